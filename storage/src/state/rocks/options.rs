@@ -13,9 +13,9 @@ pub struct Settings {
 }
 
 impl Default for Settings {
-    /// For a node that idles below 200 MiB, everything else included.
+    /// For a node that idles below 200 MiB, and grows by less than 64 MiB when files are streamed through it.
     fn default() -> Settings {
-        Settings { block_cache_bytes: 32 << 20, write_buffer_bytes: 16 << 20 }
+        Settings { block_cache_bytes: 32 << 20, write_buffer_bytes: 8 << 20 }
     }
 }
 
