@@ -95,6 +95,8 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SENSITIVE: bool = false;
     /// It only takes away: allowed on a full disk, which is how one gets room again.
     const FREES: bool = false;
+    /// It changes nothing, so a token that may only read may call it. A handler or a stream has to say so.
+    const READS: bool = matches!(<Self::Kind as kind::EndpointKind>::KIND, Kind::Query | Kind::Gather | Kind::Local);
     /// Its reply is held until all messages it sent, and those they sent, have ended (P9).
     const SETTLES: bool = false;
     /// Its entities are the whole cluster's, whoever calls: one name, one entity.
@@ -141,6 +143,8 @@ pub struct Endpoint {
     pub sensitive: bool,
     /// [`Request::FREES`]
     pub frees: bool,
+    /// [`Request::READS`]
+    pub reads: bool,
     /// [`Request::SETTLES`]
     pub settles: bool,
     /// [`Request::SHARED`]
@@ -174,6 +178,7 @@ impl Endpoint {
             internal: R::INTERNAL,
             sensitive: R::SENSITIVE,
             frees: R::FREES,
+            reads: R::READS,
             settles: R::SETTLES,
             shared: R::SHARED,
             body_bytes_max: R::BODY_BYTES_MAX,

@@ -33,6 +33,7 @@
 /// `key field` · `key field or "default"` · `key field or new` · `key new` · `key(function, "in words")`,
 /// for gathers `page(field: Item, default..max)`, for the rest nothing. In front may stand `internal` (no door knows it),
 /// `sensitive` (never logged, its kept reply sealed), `frees` (it only takes away, so a full disk does not refuse it),
+/// `reads` (a handler or stream that changes nothing: the scope `service:read` is enough for it),
 /// `settles` (its reply waits until what it sent has ended), `shared` (its entities are the whole cluster's, not the
 /// caller's) and `body(bytes)` (a larger request than 1 MiB).
 #[macro_export]
@@ -59,6 +60,9 @@ macro_rules! endpoints {
     };
     (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} frees $($rest:tt)*) => {
         $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const FREES: bool = true;} $($rest)*);
+    };
+    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} reads $($rest:tt)*) => {
+        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const READS: bool = true;} $($rest)*);
     };
     (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} settles $($rest:tt)*) => {
         $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SETTLES: bool = true;} $($rest)*);
