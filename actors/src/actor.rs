@@ -42,6 +42,8 @@ pub struct Seat {
     pub groups: u16,
     /// The cluster's own.
     pub key: [u8; 32],
+    /// Where browsers reach the cluster.
+    pub public_url: Arc<str>,
     /// A shard with nothing to do goes after this long; the next call brings it back.
     pub idle: Duration,
 }
@@ -73,6 +75,7 @@ impl Actor for ShardActor {
             carrier: seat.carrier.clone(),
             groups: seat.groups,
             key: seat.key,
+            public_url: seat.public_url.clone(),
         };
         // An actor that is gone left nothing behind: its view closes with the next one's opening.
         let post = Arc::new(move |word| drop(myself.cast(Msg::Heard(word))));

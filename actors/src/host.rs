@@ -70,6 +70,8 @@ pub struct Place {
     pub groups: u16,
     /// The cluster's own: what sensitive replies are sealed under.
     pub key: [u8; 32],
+    /// Where browsers reach the cluster.
+    pub public_url: Arc<str>,
 }
 
 pub struct Host {
@@ -83,7 +85,7 @@ impl Host {
     /// `random` never the same twice: epochs are drawn from it.
     pub fn new(place: Place, post: Post, random: StdRng) -> Host {
         let seat = Seat { service: place.service.name(), group: place.group.id(), groups: place.groups };
-        let shard = Shard::new(place.service.clone(), seat, place.key);
+        let shard = Shard::new(place.service.clone(), seat, place.key, place.public_url.clone());
         Host { place, shard, post, random }
     }
 

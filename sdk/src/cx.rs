@@ -1,5 +1,6 @@
 //! What async endpoints hold: who called, and the way to other services.
 
+use crate::public::Links;
 use crate::runtime::Heard;
 use crate::{Here, Request, Result};
 use bytes::Bytes;
@@ -13,6 +14,8 @@ use wire::endpoint::kind;
 pub trait Caller: Send + Sync {
     /// Calls as the account of the call this one belongs to, within its time.
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>>;
+    /// See [`Cx::links`].
+    fn links(&self) -> Links;
     /// The same way, for calls that happen once under this id, in the order in which they are made.
     fn under(&self, id: &str) -> Arc<dyn Caller>;
     /// A query's answer once it is another than `seen`, or `seen` itself after some time: see [`Cx::follow_for`].
@@ -43,6 +46,11 @@ impl Cx {
     /// The node the code runs on: its clock and its randomness.
     pub fn here(&self) -> &Here {
         &self.here
+    }
+
+    /// Makes public addresses for whoever calls.
+    pub fn links(&self) -> Links {
+        self.caller.links()
     }
 
     /// Calls an endpoint, `Internal` ones too, as the same account.

@@ -16,6 +16,7 @@ mod job;
 mod listing;
 pub mod names;
 mod owner;
+pub mod public;
 mod read;
 pub mod runtime;
 mod sandbox;

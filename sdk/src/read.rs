@@ -1,5 +1,6 @@
 //! Reading the rows of one entity.
 
+use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
 use crate::runtime::{Order, Rows, value::Value};
 use crate::scan::Scan;
@@ -26,6 +27,12 @@ pub trait Read {
     fn caller(&self) -> Owner {
         let scope = self.scope();
         Owner::of(&scope.key, &scope.caller)
+    }
+
+    /// Makes public addresses for whoever calls. Keep paths in rows, not addresses: the public URL may change.
+    fn links(&self) -> Links {
+        let scope = self.scope();
+        Site::new(scope.key, scope.public_url.clone()).links(scope.caller.clone())
     }
 
     /// Now, on the group's clock, which never goes back.

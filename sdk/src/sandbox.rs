@@ -5,8 +5,10 @@ mod machine;
 mod memory;
 mod outside;
 mod post;
+mod public;
 mod streams;
 
+use crate::public::Links;
 use crate::runtime::{
     Caller, CommandFn, Delta, Effects, GatherScope, Heard, Outgoing, Run, Scope, Stamps, expiry, merge,
 };
@@ -28,6 +30,10 @@ use std::time::Duration;
 use streams::Streams;
 use wire::endpoint::{decode, encode};
 use wire::{Endpoint, error::reasons};
+
+/// The key and the address of the cluster that a sandbox pretends to be.
+const KEY: [u8; 32] = [7; 32];
+const PUBLIC_URL: &str = "http://localhost:8080";
 
 /// Memory rows, a clock that stands at 0 until moved, seed 0. The same code as on a node stages, merges and expires.
 #[derive(Clone)]
@@ -181,6 +187,10 @@ impl Sandbox {
 }
 
 impl Caller for Sandbox {
+    fn links(&self) -> Links {
+        public::site().links(self.account.clone())
+    }
+
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
         let reply = if self.may_call() { self.call_raw(endpoint.name, body) } else { Err(later::dead()) };
         Box::pin(async { reply })
@@ -224,6 +234,10 @@ struct Under {
 }
 
 impl Caller for Under {
+    fn links(&self) -> Links {
+        self.sandbox.links()
+    }
+
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
         let key = format!("{} {}", self.id, self.calls.fetch_add(1, Ordering::Relaxed));
         let kept = self.sandbox.lock().kept.get(&key).cloned();
@@ -330,7 +344,8 @@ impl Inner {
             service: self.service.name(),
             entity: entity.into(),
             now: self.now,
-            key: [7; 32],
+            public_url: PUBLIC_URL.into(),
+            key: KEY,
             tables: self.service.tables().into(),
         }
     }

@@ -29,6 +29,7 @@ pub struct Service {
     tables: Vec<Declared>,
     /// Names of the indexes beside its rows.
     orders: Vec<&'static str>,
+    pub(crate) routes: Vec<crate::public::Routed>,
     examples: Vec<Example>,
     jobs: Vec<(Endpoint, Arc<JobFn>)>,
 }
@@ -57,6 +58,7 @@ impl Service {
             refusals: vec![],
             tables: vec![],
             orders: vec![],
+            routes: vec![],
             examples: vec![],
             jobs: vec![],
         }

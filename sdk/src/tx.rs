@@ -25,6 +25,8 @@ pub struct Scope {
     pub service: &'static str,
     pub entity: Arc<str>,
     pub now: Time,
+    /// Where browsers reach the cluster.
+    pub public_url: Arc<str>,
     /// The cluster's own key; never in rows, replies or logs.
     pub key: [u8; 32],
     /// The tables the service declares.

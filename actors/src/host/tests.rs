@@ -101,6 +101,7 @@ impl Scene {
             inbox: inbox.clone(),
             carrier: Arc::new(Nowhere),
             groups: 4,
+            public_url: "".into(),
             key: [3; 32],
         };
         let ended: Arc<Mutex<VecDeque<Ended>>> = Arc::default();

@@ -8,6 +8,7 @@ use crate::clock::steady;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
+use sdk::public::{Links, Site};
 use sdk::runtime::{Caller, Heard, RawItems, RawSink, pipe};
 use sdk::{Cx, Endpoint, Error};
 use std::panic::AssertUnwindSafe;
@@ -29,6 +30,11 @@ type RunHandler = Arc<dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>, Er
 type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
 
 impl Router {
+    /// What public addresses are made and read with.
+    pub fn site(&self) -> &Site {
+        &self.inner.site
+    }
+
     pub(super) async fn handler(&self, call: Call, run: &RunHandler) -> Result<Bytes, Error> {
         let id = call.endpoint.id();
         let running = AssertUnwindSafe(run(self.cx(&call), call.body.clone())).catch_unwind();
@@ -126,6 +132,10 @@ impl Inside {
 const CALL_TIME_MAX: Duration = Duration::from_secs(30);
 
 impl Caller for Inside {
+    fn links(&self) -> Links {
+        self.router.site().links(self.account.clone())
+    }
+
     fn under(&self, id: &str) -> Arc<dyn Caller> {
         let Inside { router, account, deadline, trace, .. } = self;
         Arc::new(Inside {

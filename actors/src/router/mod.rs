@@ -112,6 +112,7 @@ struct Inner {
     admission: Arc<Admission>,
     under_way: Arc<UnderWay>,
     here: Here,
+    site: sdk::public::Site,
     root: ActorRef<StartService>,
     sent: elsewhere::Sent,
     streams: streams::Streams,

@@ -29,8 +29,9 @@ impl Router {
             .read(group, call, until, |rows, now| {
                 let (entity, tables) = (entity.clone(), tables.clone());
                 let (account, caller) = (Scope::space(&call.endpoint, &call.account), call.account.clone());
-                let key = self.inner.key;
-                let scope = Scope { account, caller, service: call.endpoint.service, entity, now, key, tables };
+                let (key, public_url) = (self.inner.key, self.site().url().clone());
+                let scope =
+                    Scope { account, caller, service: call.endpoint.service, entity, now, public_url, key, tables };
                 run(&View::new(scope, rows), &call.body)
             })
             .await?;

@@ -59,6 +59,7 @@ impl Router {
                 clock: clock.clone(),
                 surroundings: surroundings.clone(),
                 key,
+                public_url: me.public_url.clone(),
                 idle: patience.idle,
                 carrier,
                 groups: count,
@@ -66,6 +67,7 @@ impl Router {
             let seat = seat(service, &groups, &common, &root).await?;
             seats.insert(name, seat);
         }
+        let site = sdk::public::Site::new(key, me.public_url.clone());
         let node = me.node;
         let machine = Arc::new(NodeMachine::new(me, clock.clone()));
         let (admission, under_way): (Arc<Admission>, Arc<UnderWay>) = Default::default();
@@ -87,6 +89,7 @@ impl Router {
             admission,
             under_way,
             here,
+            site,
             root,
             sent: Default::default(),
             launched: Semaphore::new(LAUNCHED_MAX),
@@ -128,6 +131,7 @@ struct Common {
     clock: Arc<Clock>,
     surroundings: Arc<dyn Surroundings>,
     key: [u8; 32],
+    public_url: Arc<str>,
     idle: Duration,
     carrier: Arc<Post>,
     groups: u16,
@@ -158,6 +162,7 @@ async fn seat(
             carrier: common.carrier.clone(),
             groups: common.groups,
             key: common.key,
+            public_url: common.public_url.clone(),
             idle: common.idle,
         };
         shards.insert(*group, seat);

@@ -136,6 +136,7 @@ impl Shard {
             service: command.endpoint.service,
             entity: command.entity.clone(),
             now: now.time,
+            public_url: self.public_url.clone(),
             key: self.key,
             tables: self.tables.clone(),
         };

@@ -79,6 +79,7 @@ pub struct Shard {
     tables: Arc<[Declared]>,
     /// The cluster's own.
     key: [u8; 32],
+    public_url: Arc<str>,
     seal: Seal,
     view: View,
     staged: Delta,
@@ -114,13 +115,14 @@ enum View {
 
 impl Shard {
     /// `key`: the cluster's own.
-    pub fn new(service: Arc<Service>, seat: Seat, key: [u8; 32]) -> Shard {
+    pub fn new(service: Arc<Service>, seat: Seat, key: [u8; 32], public_url: Arc<str>) -> Shard {
         let tables = service.tables().into();
         Shard {
             service,
             seat,
             tables,
             key,
+            public_url,
             seal: Seal::new(&key),
             view: View::Closed,
             staged: Delta::default(),

@@ -216,6 +216,10 @@ mod tests {
     struct CutOff(Mutex<Time>, bool);
 
     impl Caller for CutOff {
+        fn links(&self) -> crate::public::Links {
+            unreachable!("its job makes no link")
+        }
+
         fn call(&self, _: Endpoint, body: bytes::Bytes) -> BoxFuture<'static, Result<bytes::Bytes>> {
             let (asked, refuses): (JobRequest, _) = (wire::endpoint::decode(&body).unwrap(), self.1);
             Box::pin(async move {

@@ -22,7 +22,7 @@ impl Machine for Sandbox {
     }
 
     fn public_url(&self) -> &str {
-        "http://localhost:8080"
+        super::PUBLIC_URL
     }
 
     fn worker(&self) -> Result<u16> {

@@ -73,7 +73,16 @@ impl World {
     fn command(&mut self, entity: &str, f: impl FnOnce(&mut crate::Tx) -> crate::Result<()>) {
         let (account, caller, tables) = ("a".into(), "a".into(), declared(&["row"]));
         let now = Rfc3339(0);
-        let scope = Scope { account, caller, service: "demo", entity: entity.into(), now, key: [0; 32], tables };
+        let scope = Scope {
+            account,
+            caller,
+            service: "demo",
+            entity: entity.into(),
+            now,
+            public_url: "".into(),
+            key: [0; 32],
+            tables,
+        };
         super::run(&mut self.groups[group_of(entity)], scope, f).unwrap();
     }
 

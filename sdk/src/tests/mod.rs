@@ -32,7 +32,16 @@ fn pick<T: Copy>(random: &mut SmallRng, from: &[T]) -> T {
 
 fn scope(tables: &[&'static str], now_ns: i64) -> Scope {
     let (account, caller, entity, tables) = ("a".into(), "a".into(), "e".into(), declared(tables));
-    Scope { account, caller, service: "demo", entity, now: Rfc3339(now_ns), key: [0; 32], tables }
+    Scope {
+        account,
+        caller,
+        service: "demo",
+        entity,
+        now: Rfc3339(now_ns),
+        public_url: "".into(),
+        key: [0; 32],
+        tables,
+    }
 }
 
 fn declared(tables: &[&'static str]) -> Arc<[Declared]> {

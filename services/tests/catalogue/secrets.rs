@@ -30,6 +30,7 @@ fn run<R: Request>(rows: &dyn Rows, request: R) -> (R::Response, Delta, Option<T
         service: service.name(),
         entity: "a".into(),
         now: Rfc3339(100_000_000_000),
+        public_url: "".into(),
         key: [7; 32],
         tables: service.tables().into(),
     };

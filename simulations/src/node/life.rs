@@ -184,6 +184,7 @@ impl Life {
                 inbox: self.inbox(shard),
                 carrier: self.mail.clone(),
                 groups: plan.groups,
+                public_url: "".into(),
                 key: [3; 32],
             };
             let words = self.words.clone();

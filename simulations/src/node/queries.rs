@@ -87,6 +87,7 @@ impl World {
             service: endpoint.service,
             entity: entity.clone(),
             now,
+            public_url: "".into(),
             key: [3; 32],
             tables: service.tables().into(),
         };

@@ -77,8 +77,12 @@ impl Ground {
     pub fn in_group(group: u64) -> Ground {
         let start = Instant::now();
         let now = Now { time: wire::Rfc3339(1_000_000_000_000), instant: start };
-        let shard =
-            Shard::new(Arc::new(kit::service()), Seat { service: "kit", group: GroupId(group), groups: 4 }, [3; 32]);
+        let shard = Shard::new(
+            Arc::new(kit::service()),
+            Seat { service: "kit", group: GroupId(group), groups: 4 },
+            [3; 32],
+            "".into(),
+        );
         let mut ground = Ground { shard, rows: Committed::default(), start, now, epoch: 0 };
         ground.open();
         ground

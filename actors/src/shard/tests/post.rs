@@ -144,7 +144,7 @@ impl World {
         let Ground { rows, now, .. } = &self.grounds[group_of(entity)];
         let (entity, tables, now) = (entity.into(), ["count".into()].into(), now.time);
         let (account, caller) = ("alice".into(), "alice".into());
-        let scope = Scope { account, caller, service: "kit", entity, now, key: [3; 32], tables };
+        let scope = Scope { account, caller, service: "kit", entity, now, public_url: "".into(), key: [3; 32], tables };
         View::new(scope, rows).get_or_default(&kit::COUNT).unwrap()
     }
 

@@ -41,7 +41,16 @@ impl Ground {
         let tables = kit::service().tables().into();
         let (account, caller, now) = ("alice".into(), "alice".into(), self.now.time);
         let entity = entity.into();
-        let scope = sdk::runtime::Scope { account, caller, service: "kit", entity, now, key: [3; 32], tables };
+        let scope = sdk::runtime::Scope {
+            account,
+            caller,
+            service: "kit",
+            entity,
+            now,
+            public_url: "".into(),
+            key: [3; 32],
+            tables,
+        };
         View::new(scope, &self.rows).get_or_default(&kit::COUNT).unwrap()
     }
 }

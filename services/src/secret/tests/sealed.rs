@@ -57,7 +57,7 @@ impl Rows for Disk {
 fn scope(account: &str, entity: &str, key: u8) -> Scope {
     let tables = service().tables().into();
     let (account, caller, entity) = (account.into(), account.into(), entity.into());
-    Scope { account, caller, service: "secret", entity, now: Rfc3339(0), key: [key; 32], tables }
+    Scope { account, caller, service: "secret", entity, now: Rfc3339(0), public_url: "".into(), key: [key; 32], tables }
 }
 
 fn read_as(rows: &dyn Rows, scope: Scope) -> sdk::Result<GetResponse> {

@@ -1,0 +1,124 @@
+//! Public addresses, made and read: `/ROUTE/ACCOUNT/PATH?expires=SECONDS&signature=MAC`.
+//!
+//! `ACCOUNT` is the account's name, sealed for that route under the cluster's key. So every node reads it without a look-up, and
+//! nobody else can read it, make one, or carry it to another route. The signature is HMAC-SHA256 over route (and so method),
+//! account, path and expiry.
+
+use super::{ANYBODY, Access, LINK_EXPIRED, NO_SUCH_LINK, Route, Visit};
+use crate::runtime::seal::{NONCE_BYTES, Seal, derive, frame};
+use crate::{Result, Time};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use hmac::{Hmac, Mac};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
+use sha2::Sha256;
+use std::sync::Arc;
+
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
+/// Addresses must be stable. With a fixed nonce GCM-SIV tells only that two names are equal, which is what is wanted.
+const NONCE: [u8; NONCE_BYTES] = [0; NONCE_BYTES];
+const SECOND_NS: i64 = 1_000_000_000;
+
+/// The cluster as browsers see it, for runtimes.
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Site {
+    key: [u8; 32],
+    url: Arc<str>,
+}
+
+/// Makes the public addresses of the account that calls: from `cx.links()`, `tx.links()` or `view.links()`.
+pub struct Links {
+    site: Site,
+    account: Arc<str>,
+}
+
+impl Links {
+    /// The lasting address of `path`, which has no slash in front.
+    pub fn to(&self, route: &Route, path: &str) -> String {
+        let (url, name, path) = (&self.site.url, route.name, utf8_percent_encode(path, ESCAPED));
+        if route.access == Access::Shared {
+            return format!("{url}/{name}/{path}");
+        }
+        let sealed = self.site.seal().seal(name.as_bytes(), self.account.as_bytes(), NONCE);
+        format!("{url}/{name}/{}/{path}", URL_SAFE_NO_PAD.encode(&sealed[NONCE_BYTES..]))
+    }
+
+    /// An address that opens `path` and nothing else, until the whole second at or before `until`.
+    pub fn signed(&self, route: &Route, path: &str, until: Time) -> String {
+        assert!(route.is_signed(), "nobody checks signatures of /{}: make it a Route::signed", route.name);
+        let expires = until.0 / SECOND_NS;
+        let signature = self.site.mac(route, &self.account, path, expires).finalize().into_bytes();
+        format!("{}?expires={expires}&signature={}", self.to(route, path), URL_SAFE_NO_PAD.encode(signature))
+    }
+}
+
+impl Site {
+    /// `key`: the cluster's own. `url`: without a slash at its end.
+    pub fn new(key: [u8; 32], url: Arc<str>) -> Site {
+        Site { key, url }
+    }
+
+    pub fn url(&self) -> &Arc<str> {
+        &self.url
+    }
+
+    pub fn links(&self, account: Arc<str>) -> Links {
+        Links { site: self.clone(), account }
+    }
+
+    /// Whose an address is, and what it asks for. `rest`: all behind `/ROUTE/` as it was sent, with the query.
+    pub fn open(&self, route: &Route, rest: &str, now: Time) -> Result<(Arc<str>, Visit)> {
+        let read = self.read(route, rest);
+        if !route.is_signed() {
+            return read.ok_or_else(|| NO_SUCH_LINK.refuse("not found"));
+        }
+        let valid = read.filter(|(account, visit)| self.is_valid(route, account, visit, now));
+        let (account, visit) = valid.ok_or_else(|| LINK_EXPIRED.refuse("link expired, or its signature is wrong"))?;
+        Ok((account, Visit { params: vec![], ..visit }))
+    }
+
+    fn read(&self, route: &Route, rest: &str) -> Option<(Arc<str>, Visit)> {
+        let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
+        let (account, path) = if route.access == Access::Shared {
+            (ANYBODY.into(), path)
+        } else {
+            let (sealed, path) = path.split_once('/').unwrap_or((path, ""));
+            let sealed = [&NONCE[..], &URL_SAFE_NO_PAD.decode(sealed).ok()?].concat();
+            (String::from_utf8(self.seal().open(route.name.as_bytes(), &sealed)?).ok()?.into(), path)
+        };
+        let path = percent_decode_str(path).decode_utf8().ok()?.into_owned();
+        Route::carries(&path).then(|| (account, Visit { path, params: params(query), ..Visit::default() }))
+    }
+
+    fn is_valid(&self, route: &Route, account: &str, visit: &Visit, now: Time) -> bool {
+        let Ok(expires) = visit.param("expires").parse() else { return false };
+        let Ok(signature) = URL_SAFE_NO_PAD.decode(visit.param("signature")) else { return false };
+        // Compares in constant time.
+        self.mac(route, account, &visit.path, expires).verify_slice(&signature).is_ok() && now.0 / SECOND_NS < expires
+    }
+
+    fn seal(&self) -> Seal {
+        Seal::new(&derive(&self.key, b"accounts in links"))
+    }
+
+    fn mac(&self, route: &Route, account: &str, path: &str, expires: i64) -> Hmac<Sha256> {
+        let mac = Hmac::<Sha256>::new_from_slice(&derive(&self.key, b"signed links")).expect("HMAC takes any key");
+        mac.chain_update(frame(&[route.name.as_bytes(), account.as_bytes(), path.as_bytes(), &expires.to_le_bytes()]))
+    }
+}
+
+impl Route {
+    /// Whether a link can have this path: browsers and proxies rewrite `.` and `..`, so that it would lead elsewhere.
+    pub fn carries(path: &str) -> bool {
+        !path.contains(char::is_control) && !path.split('/').any(|segment| matches!(segment, "." | ".."))
+    }
+}
+
+fn params(query: &str) -> Vec<(String, String)> {
+    let decoded = |text: &str| percent_decode_str(&text.replace('+', " ")).decode_utf8_lossy().into_owned();
+    query
+        .split('&')
+        .filter_map(|pair| pair.split_once('='))
+        .map(|(name, value)| (decoded(name), decoded(value)))
+        .collect()
+}

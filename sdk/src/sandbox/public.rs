@@ -1,0 +1,53 @@
+//! A browser at the service's public routes.
+
+use super::{KEY, PUBLIC_URL, Sandbox};
+use crate::Result;
+use crate::blob::PIECE_BYTES;
+use crate::public::{NO_SUCH_LINK, Served, Site, Visit};
+use crate::runtime::Machine;
+
+pub(super) fn site() -> Site {
+    Site::new(KEY, PUBLIC_URL.into())
+}
+
+impl Sandbox {
+    /// `GET` of a public address, without a key: the redirect, or the whole content.
+    pub fn visit(&self, url: &str) -> Result<Served> {
+        let mut whole = self.visit_with(url, |_| {})?;
+        while (whole.content.0.len() as u64) < whole.size {
+            let (at, etag) = (whole.content.0.len() as i64, whole.etag.clone());
+            let piece = self.visit_with(url, |visit| (visit.at, visit.etag) = (at, etag))?;
+            assert!(piece.at == at as u64 && !piece.content.0.is_empty(), "{url} does not go on at byte {at}");
+            whole.content.0.extend(piece.content.0);
+        }
+        Ok(whole)
+    }
+
+    /// `PUT` of all this content to the address of an upload.
+    pub fn upload(&self, url: &str, content: &[u8]) -> Result<Served> {
+        let mut at = 0;
+        loop {
+            let end = content.len().min(at + PIECE_BYTES);
+            let piece = (at as i64, content[at..end].to_vec(), end == content.len());
+            let served = self.visit_with(url, |visit| (visit.at, visit.content, visit.is_last) = piece)?;
+            if end == content.len() {
+                return Ok(served);
+            }
+            at = end;
+        }
+    }
+
+    /// One visit as `change` leaves it: a `HEAD`, or a single piece.
+    pub fn visit_with(&self, url: &str, change: impl FnOnce(&mut Visit)) -> Result<Served> {
+        let found = self.lock().service.routes().iter().find_map(|routed| {
+            Some((routed.clone(), url.strip_prefix(&format!("{PUBLIC_URL}/{}/", routed.route.name()))?))
+        });
+        let (routed, rest) = found.ok_or_else(|| NO_SUCH_LINK.refuse(format!("no route has {url}")))?;
+        let (account, mut visit) = site().open(&routed.route, rest, Machine::now(self))?;
+        change(&mut visit);
+        let body = (routed.request)(&visit)?;
+        let reply = self.account(&account).call_raw(routed.endpoint.name, body.into())?;
+        self.catch_up()?;
+        wire::endpoint::decode(&reply)
+    }
+}
