@@ -1,5 +1,6 @@
 //! The `commons` binary and library: configuration, command line, doors, and how they are wired to the services.
 
+pub mod accounts;
 mod admin;
 pub mod assembly;
 pub mod cli;

@@ -10,7 +10,7 @@ use crate::gossiping;
 use crate::joining::{self, Joined};
 use crate::kept::{self, Kept, KeptError};
 use crate::outbound::Reach;
-use crate::{http, open_files, room, rpc, twins};
+use crate::{accounts, http, open_files, room, rpc, twins};
 use cluster::gossip::{self, Gossip};
 use cluster::member::Member;
 use cluster::meta::Services;
@@ -28,9 +28,6 @@ use storage::folder::{Folder, FolderError};
 use storage::state::rocks::{Presence, Rocks, Settings};
 use tokio::net::TcpListener;
 use wire::ids::{ClusterId, NodeId};
-
-/// The account everybody acts for until there are accounts.
-pub const ACCOUNT: &str = "local";
 
 /// How long a stopping node whose own doors are closed waits for what other nodes asked of it.
 const OTHERS: Duration = Duration::from_secs(3);
@@ -171,20 +168,22 @@ pub async fn run(
     let identity = folder.identity().expect("a node has settled").clone();
     let catalogue = services::all();
     let gossip: Arc<OnceLock<Gossip>> = Arc::default();
-    let node = opened.start(catalogue.clone(), gossip.clone(), on_fatal(&start.data)).await?;
+    let routed = [&catalogue[..], &[accounts::service()]].concat();
+    let node = opened.start(routed, gossip.clone(), on_fatal(&start.data)).await?;
     gossiping::begin(&start, &identity, &node.member, &keyring, &gossip)?;
     tokio::spawn(twins::watch(start.clone(), gossip.clone()));
     tokio::spawn(removed::watch(node.member.clone(), identity.node));
     let access = match start.access {
-        Mode::Token => Access::with_token(&token, ACCOUNT),
-        Mode::Dev => Access::dev(&token, ACCOUNT),
+        Mode::Token => Access::with_token(&token, accounts::LOCAL),
+        Mode::Dev => Access::dev(&token, accounts::LOCAL),
     };
+    let dispatch = Arc::new(Admin { member: node.member.clone(), router: Arc::new(node.router.clone()) });
     let doors = Arc::new(Doors {
         identity: Identity { cluster: identity.cluster, node: identity.node },
         catalogue: Catalogue::new(&catalogue),
-        access,
+        access: access.with_accounts(dispatch.clone()),
         gate: Gate::usual(),
-        dispatch: Arc::new(Admin { member: node.member.clone(), router: Arc::new(node.router.clone()) }),
+        dispatch,
         status: node.status.clone(),
     });
     let watching = tokio::spawn(watch(doors.clone(), node.member.clone(), gossip.clone(), ready));
@@ -193,9 +192,12 @@ pub async fn run(
     let doors_stop = leaving.clone();
     let served = tokio::join!(
         http::serve(http_listener, doors.clone(), doors_stop.clone()),
-        rpc::serve_with(rpc_listener, doors, rpc::Limits::default(), Some(trust), doors_stop),
+        rpc::serve_with(rpc_listener, doors.clone(), rpc::Limits::default(), Some(trust), doors_stop),
         leave(leaver, stop, &node.member),
+        doors.access.meter.run(&*doors.dispatch, leaving),
     );
+    doors.access.meter.report(&*doors.dispatch, None).await;
+    drop(doors);
     if !node.network.drain(OTHERS).await {
         tracing::warn!("other nodes' calls were still under way after {} s", OTHERS.as_secs());
     }

@@ -7,6 +7,7 @@
 //! Absent on purpose: sleeps. What has no event (a process that gets ready, a file that appears) is polled by [`wait::until`],
 //! with a deadline that says what was waited for.
 
+pub mod accounts;
 pub mod binary;
 pub mod cli;
 pub mod cluster;

@@ -35,6 +35,11 @@ pub enum Command {
     Describe(Describe),
     /// What became of the calls under a request id: commons outcome order-17 --fence
     Outcome(Outcome),
+    /// Accounts: make, limit, suspend and erase them; their usage; the audit log
+    #[command(subcommand)]
+    Account(super::operate::AccountVerb),
+    /// Tokens of an account: make, list and revoke them
+    Token(super::operate::Tokens),
     /// Show the cluster as a node sees it
     Status,
     /// List the nodes, and how they are

@@ -42,6 +42,8 @@ pub fn main() -> ExitCode {
         Command::Services => on_runtime(describe::services(&finding, format)),
         Command::Describe(wanted) => on_runtime(describe::describe(&finding, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&finding, &asked, format)),
+        Command::Account(verb) => on_runtime(operate::account(&finding, verb, format)),
+        Command::Token(asked) => on_runtime(operate::token(&finding, asked, format)),
         Command::Status => on_runtime(status::run(&finding, format)),
         Command::Nodes => on_runtime(operate::nodes(&finding, format)),
         Command::Groups => on_runtime(operate::groups(&finding, format)),

@@ -68,6 +68,9 @@ impl Catalogue {
         let own = Router::own_endpoints().into_iter().chain(crate::admin::endpoints());
         let own = own.map(|endpoint| (endpoint.name, Arc::new(Known::of(endpoint))));
         compiled.insert(actors::outcome::SERVICE, own.collect());
+        let accounts = crate::accounts::api::endpoints().into_iter();
+        let accounts = accounts.map(|endpoint| (endpoint.name, Arc::new(Known::of(endpoint))));
+        compiled.insert(crate::accounts::SERVICE, accounts.collect());
         Catalogue { services: compiled, described: describe(services).into() }
     }
 
@@ -89,6 +92,11 @@ impl Catalogue {
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
         })
+    }
+
+    /// Of all services, the node's own too.
+    pub fn names(&self) -> impl Iterator<Item = &str> {
+        self.services.keys().copied()
     }
 
     /// The services as they are told to people, by name.

@@ -1,6 +1,7 @@
 //! What every door shares: the catalogue it serves, who may enter, how much it takes in, and the way inside.
 
 pub mod access;
+mod caller;
 pub mod catalogue;
 pub mod gate;
 pub mod json;
@@ -11,11 +12,13 @@ pub mod testing;
 mod tests;
 pub mod token;
 
-pub use access::{Access, Via};
+pub use access::Access;
+pub use caller::Caller;
 pub use catalogue::{Catalogue, Known};
 pub use gate::Gate;
 pub use stop::{Stop, Stopper};
 
+use crate::accounts::{front, quota::Share};
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
@@ -80,7 +83,7 @@ pub struct Doors {
 
 /// A call let in, on its way to a service.
 pub struct Entering {
-    pub account: Arc<str>,
+    pub caller: Caller,
     pub request_id: RequestId,
     pub deadline: Instant,
     pub trace: Trace,
@@ -100,18 +103,28 @@ pub enum Answered {
 /// Items of a live stream, which counts as one while this is held.
 pub struct Items {
     items: RawItems,
-    _pass: Pass,
+    caller: Caller,
+    _held: (Pass, Option<Share>),
 }
 
 impl Items {
-    /// The next item, or how the stream ended. Cancel-safe.
+    /// The next item, or how the stream ended: also by its token's end. Cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
-        self.items.recv().await
+        loop {
+            let trusted_until = match self.caller.confirm().await {
+                Ok(Some(until)) => until,
+                Ok(None) => return self.items.recv().await,
+                Err(refused) => return Some(Err(refused)),
+            };
+            if let Ok(item) = tokio::time::timeout_at(trusted_until.into(), self.items.recv()).await {
+                return item;
+            }
+        }
     }
 
     /// One that is there already.
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
-        self.items.ready()
+        self.caller.check_now().ok().and_then(|()| self.items.ready())
     }
 
     /// For saying what the reader has taken.
@@ -128,33 +141,36 @@ impl Doors {
         call: Entering,
     ) -> impl Future<Output = Result<Answered, Error>> + Send + use<> {
         let counted = if known.endpoint.kind == Kind::Stream { Counted::Stream } else { Counted::Call };
-        // Limits of fields are enforced here and nowhere else: every call from outside passes, in binary by now.
-        let fits = check_size(&known.endpoint, call.body.len()).and_then(|()| known.endpoint.check(&call.body));
-        let pending = fits.and_then(|()| self.gate.enter(counted, call.body.len())).and_then(|pass| {
-            let Entering { account, request_id, deadline, trace, body, stale_ok } = call;
-            let call = Call { account, endpoint: known.endpoint.clone(), request_id, deadline, trace, body, stale_ok };
-            let start = AssertUnwindSafe(|| self.dispatch.call(call));
-            match std::panic::catch_unwind(start) {
-                Ok(pending) => Ok((pending, pass)),
-                Err(_) => Err(panicked()),
-            }
-        });
-        let known = known.clone();
+        let Entering { caller, request_id, deadline, trace, body, stale_ok } = call;
+        let pass = self.check(&caller, &known.endpoint, &body).and_then(|()| self.gate.enter(counted, body.len()));
+        let (account, endpoint) = (caller.account().clone(), known.endpoint.clone());
+        let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
+        let (known, inside, meter) = (known.clone(), self.dispatch.clone(), self.access.meter.clone());
         async move {
-            let answer = match pending {
-                Ok((pending, mut pass)) => {
-                    let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
+            let named = |error: Error| error.at(&known.id);
+            let mut pass = pass.map_err(named)?;
+            let mut share = caller.admit(&call).await?;
+            let pending = AssertUnwindSafe(front::dispatch(&inside, &meter, &caller, call));
+            let answer = pending.catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
+            meter.count(&caller, &known.endpoint, answer.is_err());
+            Ok(match answer.map_err(named)? {
+                Answer::Reply(bytes) => Answered::Reply(bytes),
+                Answer::Stale(bytes) => Answered::Stale(bytes),
+                Answer::Items(items) => {
                     pass.shrink();
-                    answer.map(|answer| match answer {
-                        Answer::Reply(bytes) => Answered::Reply(bytes),
-                        Answer::Stale(bytes) => Answered::Stale(bytes),
-                        Answer::Items(items) => Answered::Items(Items { items, _pass: pass }),
-                    })
+                    share.iter_mut().for_each(Share::leave_window);
+                    Answered::Items(Items { items, caller, _held: (pass, share) })
                 }
-                Err(refused) => Err(refused),
-            };
-            answer.map_err(|error| error.at(&known.id))
+            })
         }
+    }
+
+    /// Scopes and limits of fields are enforced here: every call from outside passes, in binary by now.
+    fn check(&self, caller: &Caller, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+        caller.may(endpoint)?;
+        check_size(endpoint, body.len())?;
+        endpoint.check(body)?;
+        front::check_names(endpoint, body, &self.catalogue)
     }
 }
 

@@ -8,7 +8,7 @@ use wire::endpoint::encode;
 async fn enter(doors: &Doors, id: &str) -> Result<Answered, Error> {
     let known = doors.catalogue.find("demo", "Balance").unwrap();
     let call = Entering {
-        account: "local".into(),
+        caller: doors.access.check(Some(testing::TOKEN), false).await?,
         request_id: RequestId::None,
         deadline: Instant::now() + DEADLINE_DEFAULT,
         trace: Trace::default(),

@@ -3,7 +3,7 @@
 use super::body::{self, Given};
 use super::lifeline::Lifeline;
 use super::{handshake, headers, origin, query, reply, stream};
-use crate::door::{Answered, DEADLINE_GRACE, Doors, Entering, Known, METHOD, time_for, too_late};
+use crate::door::{Answered, Caller, DEADLINE_GRACE, Doors, Entering, Known, METHOD, time_for, too_late};
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
@@ -62,7 +62,7 @@ pub(super) async fn answer(
     let arrived = Instant::now();
     let (parts, sent) = request.into_parts();
     if handshake::is_asked(&parts) {
-        let admitted = Admitted::check(doors, &parts, found);
+        let admitted = Admitted::check(doors, &parts, found).await;
         return Ok(handshake::accept(doors.clone(), parts, admitted));
     }
     if !matches!(parts.method, Method::POST | Method::GET | Method::PUT | Method::PATCH | Method::DELETE) {
@@ -71,7 +71,7 @@ pub(super) async fn answer(
         response.headers_mut().insert(header::ALLOW, METHODS);
         return Ok(response);
     }
-    let admitted = Admitted::check(doors, &parts, found)?;
+    let admitted = Admitted::check(doors, &parts, found).await?;
     let known = admitted.known.clone();
     let mut arriving = doors.gate.arriving();
     let given = match parts.method {
@@ -107,7 +107,7 @@ pub async fn run(doors: &Doors, known: &Arc<Known>, entering: Entering) -> Resul
 /// A caller that was let in, and what its request says outside of the body.
 pub struct Admitted {
     pub known: Arc<Known>,
-    account: Arc<str>,
+    caller: Caller,
     request_id: RequestId,
     time: Duration,
     trace: Trace,
@@ -118,12 +118,14 @@ pub struct Admitted {
 
 impl Admitted {
     /// The key comes first: what is behind the door is told to nobody without one.
-    pub fn check(doors: &Doors, parts: &Parts, found: Result<Arc<Known>, Error>) -> Result<Admitted, Error> {
-        let via = origin::enter(doors, parts, found.as_ref().ok().map(|known| known.endpoint.kind))?;
+    pub async fn check(doors: &Doors, parts: &Parts, found: Result<Arc<Known>, Error>) -> Result<Admitted, Error> {
+        let caller = origin::enter(doors, parts, found.as_ref().ok().map(|known| known.endpoint.kind)).await?;
         let known = found?;
+        // Before its body is read.
+        caller.may(&known.endpoint)?;
         let admit = || {
             Ok(Admitted {
-                account: via.account().clone(),
+                caller,
                 request_id: headers::request_id(&parts.headers)?,
                 time: time_for(headers::time_limit(&parts.headers)?),
                 trace: headers::trace(&parts.headers),
@@ -140,10 +142,10 @@ impl Admitted {
 
     /// With its body, ready to go inside. `arrived`: its time runs from then.
     pub fn entering(self, given: Given, arrived: Instant) -> Result<Entering, Error> {
-        let Admitted { known, account, request_id, time, trace, stale_ok, under } = self;
+        let Admitted { known, caller, request_id, time, trace, stale_ok, under } = self;
         let body = compose(&known, under, given).and_then(known.endpoint.request_from_json);
         let body = body.map_err(|error| error.at(&known.id))?.into();
-        Ok(Entering { account, request_id, deadline: arrived + time, trace, body, stale_ok })
+        Ok(Entering { caller, request_id, deadline: arrived + time, trace, body, stale_ok })
     }
 }
 

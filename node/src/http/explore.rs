@@ -40,9 +40,9 @@ static ASKED: LazyLock<Fit> = LazyLock::new(|| {
 });
 
 pub async fn answer(State(doors): State<Arc<Doors>>, what: call::Named, request: Request) -> Response {
-    let (mut parts, body) = request.into_parts();
+    let (parts, body) = request.into_parts();
     let answer = async {
-        public::admit(&doors, &mut parts)?;
+        public::admit(&doors, &parts)?;
         let Path(what) = what.map_err(|wrong| call::no_path(&wrong))?;
         let asked = read(&parts, body).await?;
         of(doors.catalogue.described(), &what, &asked, &public::server(&parts))

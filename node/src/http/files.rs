@@ -12,7 +12,7 @@ mod tests;
 
 use super::call::{self, Named, no_path};
 use super::{headers, origin, reply};
-use crate::door::{Answered, Doors, Entering, Known, METHOD};
+use crate::door::{Answered, Caller, Doors, Entering, Known, METHOD};
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
@@ -35,7 +35,7 @@ const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
 struct Place {
     project: String,
     path: String,
-    account: Arc<str>,
+    caller: Caller,
     trace: Trace,
 }
 
@@ -64,9 +64,9 @@ pub async fn answer(State(doors): State<Arc<Doors>>, rest: Named, request: Reque
 async fn file(doors: &Arc<Doors>, project: &str, path: &str, request: Request) -> Result<Response, Error> {
     let (parts, body) = request.into_parts();
     let kind = if parts.method == Method::GET { wire::Kind::Query } else { wire::Kind::Command };
-    let via = origin::enter(doors, &parts, Some(kind))?;
-    let (account, trace) = (via.account().clone(), headers::trace(&parts.headers));
-    let place = Arc::new(Place { project: project.into(), path: path.into(), account, trace });
+    let caller = origin::enter(doors, &parts, Some(kind)).await?;
+    let trace = headers::trace(&parts.headers);
+    let place = Arc::new(Place { project: project.into(), path: path.into(), caller, trace });
     let id = headers::request_id(&parts.headers)?;
     match (&parts.method, id) {
         (&Method::PUT, upload) => put::put(doors, place, upload, &parts, body).await.map_err(unmet),
@@ -161,8 +161,8 @@ impl Place {
     ) -> Result<(Arc<Known>, Answered), Error> {
         let known = doors.catalogue.find(R::SERVICE, R::ENDPOINT)?.clone();
         let body = wire::endpoint::encode(request)?.into();
-        let (account, trace) = (self.account.clone(), self.trace);
-        let entering = Entering { account, request_id, deadline, trace, body, stale_ok: false };
+        let (caller, trace) = (self.caller.clone(), self.trace);
+        let entering = Entering { caller, request_id, deadline, trace, body, stale_ok: false };
         let answered = call::run(doors, &known, entering).await?;
         Ok((known, answered))
     }

@@ -32,6 +32,7 @@ mod explore;
 mod files;
 mod handshake;
 mod headers;
+mod keys;
 mod lifeline;
 mod multipart;
 mod openapi;

@@ -24,8 +24,8 @@ pub fn route(doors: &Doors) -> MethodRouter<Arc<Doors>> {
 }
 
 fn answer(doors: &Doors, text: &str, request: Request) -> Response {
-    let (mut parts, _) = request.into_parts();
-    if let Err(refused) = public::admit(doors, &mut parts) {
+    let (parts, _) = request.into_parts();
+    if let Err(refused) = public::admit(doors, &parts) {
         return reply::error(&refused);
     }
     let text = text.replacen(SERVER, &public::server(&parts), 1);

@@ -2,7 +2,7 @@
 
 use super::routes::Peer;
 use super::{handshake, headers};
-use crate::door::{Doors, Via};
+use crate::door::{Caller, Doors};
 use axum::http::{HeaderMap, HeaderName, Method, header, request::Parts, uri::Authority};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use wire::{Error, Kind, error::reasons};
@@ -10,20 +10,25 @@ use wire::{Error, Kind, error::reasons};
 const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 
 /// Lets the caller in or says why not. `kind`: of the endpoint called, where one is.
-pub fn enter(doors: &Doors, parts: &Parts, kind: Option<Kind>) -> Result<Via, Error> {
+pub async fn enter(doors: &Doors, parts: &Parts, kind: Option<Kind>) -> Result<Caller, Error> {
     let near = parts.extensions.get::<Peer>().is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
     let mut key = headers::key(&parts.headers);
     if key.is_none() && handshake::is_asked(parts) {
         key = handshake::key(&parts.headers).map(str::to_string);
     }
-    let via = doors.access.check(key.as_deref(), near)?;
-    if let Via::Loopback(_) = via {
-        own_machine_only(parts, kind).map_err(|why| {
-            let detail = format!("{why}: in dev mode only pages and programs of this machine may call without a key");
-            reasons::FOREIGN_ORIGIN.refuse(detail).at("v1")
-        })?;
+    let caller = doors.access.check(key.as_deref(), near).await?;
+    if caller.is_keyless() {
+        refuse_foreign(parts, kind)?;
     }
-    Ok(via)
+    Ok(caller)
+}
+
+/// For requests without a key in dev mode.
+pub fn refuse_foreign(parts: &Parts, kind: Option<Kind>) -> Result<(), Error> {
+    own_machine_only(parts, kind).map_err(|why| {
+        let detail = format!("{why}: in dev mode only pages and programs of this machine may call without a key");
+        reasons::FOREIGN_ORIGIN.refuse(detail).at("v1")
+    })
 }
 
 fn own_machine_only(parts: &Parts, kind: Option<Kind>) -> Result<(), String> {

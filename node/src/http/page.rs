@@ -42,7 +42,7 @@ fn answer(doors: &Doors, page: &Page, request: Request) -> Response {
     if is_opened(&parts.headers) {
         parts.headers.remove("sec-fetch-site");
     }
-    if let Err(refused) = public::admit(doors, &mut parts) {
+    if let Err(refused) = public::admit(doors, &parts) {
         return reply::error(&refused);
     }
     let mut response = match accept::prefers_html(&parts.headers) {

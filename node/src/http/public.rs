@@ -1,30 +1,23 @@
 //! What anybody may read without a key: the catalogue, the OpenAPI document, the page.
 
-use super::origin;
+use super::{headers, origin};
 use crate::door::Doors;
 use axum::http::{HeaderName, HeaderValue, header, request::Parts, uri::Authority};
-use wire::{Error, error::reasons};
+use wire::Error;
 
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 /// Taken when the caller's own word for the address is none.
 pub const HERE: &str = "localhost:8080";
 
 /// Everybody is let in but a foreign page that reads a developer's node (P21): no key is asked, and a wrong one is no way round.
-pub fn admit(doors: &Doors, parts: &mut Parts) -> Result<(), Error> {
-    if origin::enter(doors, parts, None).is_ok() {
-        return Ok(());
-    }
-    parts.headers.remove(header::AUTHORIZATION);
-    parts.headers.remove(header::SEC_WEBSOCKET_PROTOCOL);
-    match origin::enter(doors, parts, None) {
-        Err(error) if error.is(&reasons::FOREIGN_ORIGIN) => Err(error),
-        _ => Ok(()),
-    }
+pub fn admit(doors: &Doors, parts: &Parts) -> Result<(), Error> {
+    let is_root = || headers::key(&parts.headers).is_some_and(|key| doors.access.is_root(&key));
+    if is_keyless(doors) && !is_root() { origin::refuse_foreign(parts, None) } else { Ok(()) }
 }
 
 /// Does a caller of this machine need no key?
 pub fn is_keyless(doors: &Doors) -> bool {
-    doors.access.check(None, true).is_ok()
+    doors.access.is_keyless()
 }
 
 /// The address that was asked, `host:port`: nothing that would mean something in HTML, JSON or a shell.

@@ -1,6 +1,6 @@
 //! Which path leads where.
 
-use super::{call, cors, explore, files, handshake, openapi, origin, outcome, page, reply};
+use super::{call, cors, explore, files, handshake, keys, openapi, origin, outcome, page, reply};
 use crate::door::{Doors, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -25,6 +25,7 @@ pub fn router(doors: Arc<Doors>) -> Router {
         .route("/readyz", get(ready))
         .route("/status", get(status))
         .route("/v1/_/outcome/{id}", any(outcome::answer))
+        .route("/v1/api/{*rest}", any(keys::answer))
         .route("/v1/file/{*rest}", any(files::answer))
         .route("/v1/{service}/{endpoint}", any(call::short))
         .route("/v1/{service}/{again}/{endpoint}", any(call::long))
@@ -43,8 +44,8 @@ async fn ready(State(doors): State<Arc<Doors>>) -> Response {
 
 async fn status(State(doors): State<Arc<Doors>>, request: Request) -> Response {
     let (parts, _) = request.into_parts();
-    match origin::enter(&doors, &parts, None) {
-        Ok(_) => reply::json(StatusCode::OK, &doors.status.status()),
+    match origin::enter(&doors, &parts, None).await.and_then(|caller| caller.need_admin()) {
+        Ok(()) => reply::json(StatusCode::OK, &doors.status.status()),
         Err(refused) => reply::error(&refused),
     }
 }

@@ -5,8 +5,8 @@ use super::socket::{Socket, push};
 use super::table::{Codec, Live, Table};
 use super::{Limits, hello, own};
 use crate::door::{
-    Answered, DEADLINE_GRACE, DRAIN, Doors, Entering, Known, Stop, check_request_id, gate, json, text_bytes_max,
-    time_for, too_large, too_late,
+    Answered, Caller, DEADLINE_GRACE, DRAIN, Doors, Entering, Known, Stop, check_request_id, gate, json,
+    text_bytes_max, time_for, too_large, too_late,
 };
 use bytes::{Bytes, BytesMut};
 use futures::FutureExt;
@@ -31,7 +31,7 @@ const HANGS_UP_WITHIN: Duration = Duration::from_millis(500);
 
 pub struct Connection {
     doors: Arc<Doors>,
-    account: Arc<str>,
+    caller: Caller,
     limits: Limits,
     table: Table,
     steps: FuturesUnordered<Step>,
@@ -67,14 +67,14 @@ impl Connection {
             () = stop.wait() => return Ok(()),
             admitted = hello::receive(&mut stream, &mut input, peer, &doors, deadline) => admitted?,
         };
-        let Some(via) = admitted else { return Ok(()) };
+        let Some(caller) = admitted else { return Ok(()) };
         if stop.is_leaving() {
             // Its client goes on to another address.
             return Ok(());
         }
         let now = Instant::now();
         let connection = Connection {
-            account: via.account().clone(),
+            caller,
             doors,
             limits,
             table: Table::default(),
@@ -193,8 +193,11 @@ impl Connection {
         if self.table.has(frame.stream) {
             return Err(format!("call {} is under way already", frame.stream));
         }
-        if let Some(value) = own::answer(&self.doors, &self.account, &call.service, &call.endpoint) {
-            self.send(Kind::Reply, frame.stream, &Reply { body: json_body(&value), stale: false });
+        if let Some(answer) = own::answer(&self.doors, &self.caller, &call.service, &call.endpoint) {
+            match answer {
+                Ok(value) => self.send(Kind::Reply, frame.stream, &Reply { body: json_body(&value), stale: false }),
+                Err(refused) => self.fail(frame.stream, refused),
+            }
             return Ok(());
         }
         match self.prepare(&frame, call) {
@@ -244,7 +247,7 @@ impl Connection {
         };
         let asked = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let entering = Entering {
-            account: self.account.clone(),
+            caller: self.caller.clone(),
             request_id: call.request_id,
             deadline: Instant::now() + time_for(asked),
             trace: frame.trace,

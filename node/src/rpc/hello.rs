@@ -1,7 +1,7 @@
 //! The handshake: who is there, and whether it may come in.
 
 use super::socket::Socket;
-use crate::door::{Doors, Identity, VERSION, Via};
+use crate::door::{Caller, Doors, Identity, VERSION};
 use bytes::BytesMut;
 use std::io;
 use std::net::SocketAddr;
@@ -30,7 +30,7 @@ pub async fn receive(
     peer: SocketAddr,
     doors: &Doors,
     deadline: Instant,
-) -> Result<Option<Via>, String> {
+) -> Result<Option<Caller>, String> {
     let frame = match timeout_at(deadline, first_frame(stream, input)).await {
         Ok(frame) => frame?,
         Err(_) => return Err("no hello came in time".into()),
@@ -42,14 +42,14 @@ pub async fn receive(
         (Kind::Hello, Err(why)) => return Err(format!("its hello does not decode: {why}")),
         (kind, _) => return Err(format!("it began with {kind:?} instead of a hello")),
     };
-    match admit(&hello, peer, doors) {
-        Ok(via) => {
+    match admit(&hello, peer, doors).await {
+        Ok(caller) => {
             let Identity { cluster, node } = doors.identity;
             let welcome = Welcome { cluster, node, version: VERSION.to_string() };
             let payload = codec::encode(&welcome).map_err(|why| why.to_string())?;
             send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|gone| gone.to_string())?;
             tracing::debug!(%peer, agent = hello.agent, "a client came in");
-            Ok(Some(via))
+            Ok(Some(caller))
         }
         Err(refused) => {
             let why = format!("refused: {}", refused.detail);
@@ -59,15 +59,15 @@ pub async fn receive(
     }
 }
 
-fn admit(hello: &Hello, peer: SocketAddr, doors: &Doors) -> Result<Via, Error> {
+async fn admit(hello: &Hello, peer: SocketAddr, doors: &Doors) -> Result<Caller, Error> {
     let key = Some(hello.token.as_str()).filter(|token| !token.is_empty());
-    let via = doors.access.check(key, peer.ip().to_canonical().is_loopback())?;
+    let caller = doors.access.check(key, peer.ip().to_canonical().is_loopback()).await?;
     match hello.cluster {
         Some(wanted) if wanted != doors.identity.cluster => {
             let detail = format!("this node is of cluster {}, not {wanted}: check the address", doors.identity.cluster);
             Err(OTHER_CLUSTER.refuse(detail).at("v1"))
         }
-        _ => Ok(via),
+        _ => Ok(caller),
     }
 }
 

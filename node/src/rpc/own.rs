@@ -1,18 +1,21 @@
 //! `_`: what the node itself answers over RPC, in JSON. `_.Outcome` is the runtime's, and called like any service's endpoint.
 
-use crate::door::Doors;
+use crate::door::{Caller, Doors};
 use serde_json::{Value, json};
+use wire::Error;
 
 /// The service's name; no service of the catalogue can have it.
 pub const NAME: &str = actors::outcome::SERVICE;
 
 /// `Status`: as `GET /status`. `Topology`: what a client needs to go straight to who leads. `Services`: the catalogue with
 /// schemas, as `commons describe` shows it. `None`: none of them.
-pub fn answer(doors: &Doors, account: &str, service: &str, endpoint: &str) -> Option<Value> {
+pub fn answer(doors: &Doors, caller: &Caller, service: &str, endpoint: &str) -> Option<Result<Value, Error>> {
     match (service, endpoint) {
-        (NAME, "Status") => Some(doors.status.status()),
-        (NAME, "Topology") => Some(topology(&doors.status.status(), doors.identity.node.0, account)),
-        (NAME, "Services") => Some(serde_json::to_value(doors.catalogue.described()).unwrap_or_default()),
+        (NAME, "Status") => Some(caller.need_admin().map(|()| doors.status.status())),
+        (NAME, "Topology") => {
+            Some(caller.check_now().map(|()| topology(&doors.status.status(), doors.identity.node.0, caller.account())))
+        }
+        (NAME, "Services") => Some(Ok(serde_json::to_value(doors.catalogue.described()).unwrap_or_default())),
         _ => None,
     }
 }

@@ -16,7 +16,7 @@ endpoints! { cache:
     Gather  ListKeys(ListKeysRequest)   -> ListKeysResponse,  page(keys: String, 1000..10000);
     Command Touch(TouchRequest)         -> TouchResponse,     key key;
     frees Command GetDelete(GetDeleteRequest) -> GetDeleteResponse, key key;
-    Handler GetMany(GetManyRequest)     -> GetManyResponse;
+    reads Handler GetMany(GetManyRequest)     -> GetManyResponse;
     Handler SetMany(SetManyRequest)     -> SetManyResponse;
 }
 

@@ -12,7 +12,7 @@ endpoints! { file:
     body(2 << 20) Command Save(SaveRequest) -> SaveResponse, key(|req: &SaveRequest| req.file.project.clone(), "file.project");
     frees Command Delete(DeleteRequest) -> DeleteResponse, key project;
     Command Upload(UploadRequest)     -> UploadResponse, key project;
-    Stream  Download(DownloadRequest) -> DownloadResponse;
+    reads Stream  Download(DownloadRequest) -> DownloadResponse;
 
     internal Query Piece(PieceRequest) -> PieceResponse, key project;
     internal frees Command Tidy(TidyRequest) -> DeleteResponse, key project;

@@ -7,7 +7,7 @@ use wire::{Reason, endpoints};
 
 endpoints! { helloworld:
     Local  Call(CallRequest)     -> CallResponse;
-    Stream Stream(StreamRequest) -> StreamResponse;
+    reads Stream Stream(StreamRequest) -> StreamResponse;
 }
 
 /// The name is too long.

@@ -7,7 +7,7 @@ use wire::{JsonObject, Reason, endpoints};
 
 endpoints! { mq:
     Handler Publish(PublishRequest)   -> PublishResponse;
-    Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
+    reads Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
 }
 
 /// Longest message, in bytes of JSON.

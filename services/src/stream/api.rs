@@ -11,7 +11,7 @@ endpoints! { stream:
     Command SendMessage(SendMessageRequest)     -> SendMessageResponse,   key channel;
     Query   ListMessages(ListMessagesRequest)   -> ListMessagesResponse,  key channel;
     Gather  ListChannels(ListChannelsRequest)   -> ListChannelsResponse,  page(channels: Channel, 1000..1000);
-    Stream  Subscribe(SubscribeRequest)         -> SubscribeResponse;
+    reads Stream  Subscribe(SubscribeRequest)         -> SubscribeResponse;
     frees Command DeleteMessage(DeleteMessageRequest) -> DeleteMessageResponse, key channel;
     frees Command DeleteChannel(DeleteChannelRequest) -> DeleteChannelResponse, key name;
 

@@ -11,7 +11,7 @@ endpoints! { url:
     Handler Resolve(ResolveRequest) -> ResolveResponse;
     Handler Update(UpdateRequest)   -> UpdateResponse;
     frees shared Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| id_of(&r.id, &r.short_url), "id or shortURL");
-    Handler List(ListRequest)       -> ListResponse;
+    reads Handler List(ListRequest)       -> ListResponse;
     internal shared Command Make(MakeRequest)     -> URLPair, key id;
     internal shared Command Visit(VisitRequest)   -> Link, key id;
     internal shared Command Change(ChangeRequest) -> UpdateResponse, key id;

@@ -1,5 +1,6 @@
 //! Several real nodes: they form, replicate, move, and survive what is done to them. One binary, since linking takes longer than most tests.
 
+mod accounts;
 mod clocks;
 mod cron;
 mod failures;

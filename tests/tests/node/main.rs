@@ -1,5 +1,6 @@
 //! One real node at its doors, its disk and its command line. One binary, since linking takes longer than most tests.
 
+mod accounts;
 mod bad_input;
 mod conformance;
 mod contract;
@@ -11,6 +12,7 @@ mod http_pages;
 mod http_protocol;
 mod http_robustness;
 mod idempotency;
+mod isolation;
 mod large;
 mod npm_clients;
 mod outcome;

@@ -1,13 +1,17 @@
 //! The operator's commands: what `commons nodes`, `groups`, `plan`, `moves`, `drain`, `undrain`, `remove`, `parked` and
 //! `doctor` print.
 
+mod account;
 mod follow;
 mod parked;
 #[cfg(test)]
 mod tests;
+mod token;
 mod tree;
 
+pub use account::{AccountVerb, account};
 pub use parked::parked;
+pub use token::{Tokens, token};
 pub use tree::tree;
 
 use super::args::{DutyArgs, PlanArgs};

@@ -1,0 +1,97 @@
+//! Calls whose answer depends on who asks: those of `account` and of `_`. Services never learn that; these are told here.
+
+use super::api::Actor;
+use super::meter::Meter;
+use super::private::LogRequest;
+use super::{SERVICE, SYSTEM, ask, scope, secret, storage};
+use crate::door::{Caller, Catalogue, DEADLINE_MAX};
+use actors::call::{Answer, Call, Dispatch};
+use actors::outcome::OutcomeRequest;
+use serde_json::json;
+use std::sync::Arc;
+use std::time::Instant;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Outcome};
+
+/// Endpoints of `_` that go into the audit log.
+const AUDITED: &[&str] = &["Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
+const DETAIL_CHARS_MAX: usize = 1024;
+
+/// Refuses scopes and quotas of what this node's catalogue does not have.
+pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> Result<(), Error> {
+    if endpoint.service != SERVICE {
+        return Ok(());
+    }
+    let request = (endpoint.request_to_json)(body)?;
+    let list = |field: &str| request[field].as_array().into_iter().flatten();
+    list("scopes").filter_map(|scope| scope.as_str()).try_for_each(|wanted| scope::check(wanted, catalogue))?;
+    let mut services = list("quotas").filter_map(|quota| quota["service"].as_str()).filter(|name| !name.is_empty());
+    services.try_for_each(|service| scope::check_service("quotas", service, catalogue))
+}
+
+/// Hands a call inside whose endpoint the caller may call.
+pub async fn dispatch(inside: &Arc<dyn Dispatch>, meter: &Meter, caller: &Caller, call: Call) -> Result<Answer, Error> {
+    match call.endpoint.service {
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), call)).await,
+        actors::outcome::SERVICE => Box::pin(to_runtime(inside, caller.actor(), call)).await,
+        _ => inside.call(call).await,
+    }
+}
+
+async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call) -> Result<Answer, Error> {
+    let (name, deadline) = (call.endpoint.name, call.deadline);
+    let mut request = (call.endpoint.request_to_json)(&call.body)?;
+    let account = request["account"].as_str().filter(|name| !name.is_empty()).unwrap_or(&by.account).to_string();
+    if account != by.account {
+        scope::need(&by.scopes, scope::ADMIN)?;
+    }
+    match name {
+        "Whoami" => return Ok(Answer::Reply(wire::endpoint::encode(&by)?.into())),
+        "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
+        _ => {}
+    }
+    // A request that has no such field takes no notice.
+    request["account"] = json!(account);
+    request["by"] = json!(by);
+    let body = (call.endpoint.request_from_json)(request)?.into();
+    let request_id = apart(&by, &call.request_id);
+    let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
+    if name == "Delete" {
+        storage::erase(inside, &account, deadline).await.map_err(|error| {
+            let detail = format!("the account is closed, but not all of it is erased ({}): ask again", error.detail);
+            Error { detail, outcome: Outcome::Unknown, ..error }
+        })?;
+    }
+    Ok(answer)
+}
+
+/// All callers meet under one account here: their request ids must not.
+fn apart(by: &Actor, id: &RequestId) -> RequestId {
+    let id = match id {
+        RequestId::None => return RequestId::None,
+        RequestId::Caller(id) => id.clone(),
+        RequestId::Session { client, n, .. } => format!("{client} {n}"),
+    };
+    RequestId::Caller(sdk::hex(&secret::digest(&format!("{} {} {id}", by.account, by.token))))
+}
+
+async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
+    let Endpoint { service, name, request_to_json, .. } = call.endpoint;
+    if name == "Outcome" {
+        // It tells replies, and can fence calls, of every endpoint of the service.
+        let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+        scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
+    }
+    if AUDITED.contains(&name) {
+        let detail = request_to_json(&call.body)?.to_string().chars().take(DETAIL_CHARS_MAX).collect();
+        // Beside the act and not before it: these are how a cluster that cannot write is mended.
+        tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail)));
+    }
+    inside.call(call).await
+}
+
+async fn log(inside: Arc<dyn Dispatch>, line: LogRequest) {
+    if let Err(error) = ask(&*inside, &line, Instant::now() + DEADLINE_MAX).await {
+        tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this act may be missing in the audit log");
+    }
+}

@@ -1,0 +1,58 @@
+//! Accounts, their tokens, quotas and usage, and the audit log.
+//!
+//! All of it is rows of an ordinary service, `account` ([`registry`]), with one entity an account, kept under a reserved account
+//! that no token acts for. Callers reach it through [`front`], which says who they are. Doors decide by a copy of an account's
+//! rows that is at most a second old ([`tenant`]).
+
+pub mod api;
+pub(crate) mod front;
+pub(crate) mod meter;
+pub mod private;
+pub(crate) mod quota;
+mod registry;
+pub(crate) mod scope;
+pub(crate) mod secret;
+mod storage;
+pub(crate) mod tenant;
+#[cfg(test)]
+mod tests;
+mod usage;
+
+pub use registry::service;
+
+use actors::call::{Answer, Call, Dispatch};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Request};
+
+/// The service's name.
+pub const SERVICE: &str = "account";
+/// The account that a cluster begins with, and that its own token acts for.
+pub const LOCAL: &str = "local";
+/// Whom visitors of links that are nobody's in particular count for.
+pub(crate) const ANYBODY: &str = "~public";
+/// Whose the registry's rows are.
+const SYSTEM: &str = "_";
+
+/// A call of the node's own.
+async fn ask<R: Request>(inside: &dyn Dispatch, request: &R, deadline: Instant) -> Result<R::Response, Error> {
+    let call = Call {
+        account: SYSTEM.into(),
+        endpoint: Endpoint::of::<R>(),
+        request_id: RequestId::None,
+        deadline,
+        trace: Default::default(),
+        body: wire::endpoint::encode(request)?.into(),
+        stale_ok: false,
+    };
+    match inside.call(call).await? {
+        Answer::Reply(reply) => wire::endpoint::decode(&reply),
+        _ => unreachable!("it is no stream, and may not be stale"),
+    }
+}
+
+/// Nothing here is left half changed by a panic.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

@@ -1,0 +1,145 @@
+//! How much of a node an account gets.
+//!
+//! Quotas or none, only a window of its calls is inside the runtime, where all accounts share queues; the rest wait in a line of
+//! its own, and beyond that are refused. A slow disk or follower keeps calls inside for longer, so the window admits as fast as
+//! the cluster commits, and another account's call finds at most a window's worth in front of it.
+
+use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
+use super::private::LeaseRequest;
+use super::tenant::{Tenant, unverified};
+use super::{SERVICE, ask, lock, storage};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicI64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout_at;
+use wire::{Endpoint, Error};
+
+const WINDOW: usize = 128;
+/// The longest wait for a place in the window: an election fits in.
+const WAIT: Duration = Duration::from_secs(3);
+/// Calls and streams of an account without a quota of them: an eighth of what a node takes.
+const IN_FLIGHT: i64 = 2048;
+
+/// One account's, on this node.
+pub struct Quotas {
+    window: Arc<Semaphore>,
+    /// By service; the empty name is all together.
+    budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
+}
+
+impl Default for Quotas {
+    fn default() -> Quotas {
+        Quotas { window: Arc::new(Semaphore::new(WINDOW)), budgets: Mutex::default() }
+    }
+}
+
+#[derive(Default)]
+struct Budget {
+    in_flight: AtomicI64,
+    /// Held while a batch is asked for, so that one call asks for all.
+    leased: tokio::sync::Mutex<Leased>,
+}
+
+#[derive(Default)]
+struct Leased {
+    /// The rate that they were leased under.
+    rate: i64,
+    calls: i64,
+    next: Option<Instant>,
+}
+
+/// Held by a call or stream that is under way.
+pub struct Share {
+    tenant: Arc<Tenant>,
+    budgets: Vec<Arc<Budget>>,
+    window: Option<OwnedSemaphorePermit>,
+    writes: bool,
+}
+
+impl Share {
+    /// Waits for the call's turn, or says which limit it is over.
+    pub async fn take(
+        tenant: &Arc<Tenant>,
+        account: &Account,
+        endpoint: &Endpoint,
+        deadline: Instant,
+    ) -> Result<Share, Error> {
+        let mut share = Share { tenant: tenant.clone(), budgets: Vec::new(), window: None, writes: !endpoint.reads };
+        // Whoever floods with a stolen token must not keep its owner from revoking it.
+        let is_own = [SERVICE, actors::outcome::SERVICE].contains(&endpoint.service);
+        let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
+        let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
+        for &name in names {
+            let unsaid = if is_own || name.is_empty() { IN_FLIGHT } else { i64::MAX };
+            share.count(name, quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid))?;
+        }
+        for (name, budget) in names.iter().zip(&share.budgets) {
+            let Some(quota) = quota(name) else { continue };
+            if !endpoint.reads && !endpoint.frees && storage::is_full(account, quota) {
+                let detail =
+                    format!("Request blocked. The account stores its quota of {} bytes: delete something", quota.bytes);
+                return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
+            }
+            if quota.calls_per_second > 0 {
+                budget.spend(tenant, quota, deadline).await?;
+            }
+        }
+        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), tenant.quotas.window.clone().acquire_owned());
+        share.window =
+            turn.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
+        Ok(share)
+    }
+
+    fn count(&mut self, name: &'static str, most: i64) -> Result<(), Error> {
+        let budget = lock(&self.tenant.quotas.budgets).entry(name).or_default().clone();
+        let before = budget.in_flight.fetch_add(1, Ordering::Relaxed);
+        self.budgets.push(budget);
+        if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls under way"), 100)) }
+    }
+
+    /// A stream that is live stands in nobody's way.
+    pub fn leave_window(&mut self) {
+        self.window = None;
+    }
+}
+
+impl Drop for Share {
+    fn drop(&mut self) {
+        for budget in &self.budgets {
+            budget.in_flight.fetch_sub(1, Ordering::Relaxed);
+        }
+        self.tenant.wrote.fetch_or(self.writes, Ordering::Relaxed);
+    }
+}
+
+impl Budget {
+    async fn spend(&self, tenant: &Tenant, quota: &Quota, deadline: Instant) -> Result<(), Error> {
+        let rate = quota.calls_per_second;
+        let mut leased = timeout_at(deadline.into(), self.leased.lock()).await.map_err(|_| unverified())?;
+        if leased.rate != rate || (leased.calls == 0 && leased.next <= Some(Instant::now())) {
+            let request = LeaseRequest {
+                account: tenant.name.to_string(),
+                service: quota.service.clone(),
+                calls_per_second: rate,
+            };
+            let told = ask(&*tenant.inside, &request, deadline).await.map_err(|_| unverified())?;
+            *leased = Leased {
+                rate,
+                calls: told.calls,
+                next: Some(Instant::now() + Duration::from_millis(told.wait_ms.into())),
+            };
+        }
+        if leased.calls == 0 {
+            let wait = leased.next.map_or(0, |next| next.saturating_duration_since(Instant::now()).as_millis() as u32);
+            return Err(too_many(format!("the account may make {rate} calls a second"), wait + 1));
+        }
+        leased.calls -= 1;
+        Ok(())
+    }
+}
+
+fn too_many(rule: String, wait_ms: u32) -> Error {
+    RATE_LIMITED.refuse(format!("Too Many Requests: {rule}")).retry_after_ms(wait_ms).at("v1.blocked")
+}

@@ -1,0 +1,201 @@
+//! The rows of accounts and tokens, and the rules on them. Each change sends its line to the audit log in its own commit.
+
+use super::api::*;
+use super::private::*;
+use super::{ANYBODY, LOCAL, SERVICE, scope, secret, usage};
+use sdk::prelude::*;
+use std::time::Duration;
+use wire::Request;
+
+static ACCOUNT: Row<Account> = Row::new("account");
+/// By id.
+pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
+/// Rises when a token comes or is revoked.
+static REVISION: Row<u64> = Row::new("revision");
+
+/// Accounts that nobody has to make.
+const BUILT_IN: [&str; 2] = [LOCAL, ANYBODY];
+/// How long a new token's secret is kept, sealed, for a caller that has lost the reply.
+const SECRET_KEPT: Duration = Duration::from_secs(600);
+
+/// The registry, for the router. Doors know only [`super::api::endpoints`] of it.
+pub fn service() -> Service {
+    let listed = |name: &str, account: Account, _: &ListRequest| {
+        (!account.deleted).then(|| Account { account: name.into(), ..account })
+    };
+    let service = Service::new(SERVICE, "Accounts, tokens, quotas and usage")
+        .row(&ACCOUNT)
+        .row(&REVISION)
+        .table(&TOKENS)
+        .command(create)
+        .command(update)
+        .query(|view, _: ReadRequest| live(view))
+        .gather(Listing::of(&ACCOUNT, listed).implicit(LOCAL))
+        .command(delete)
+        .command(create_token)
+        .query(list_tokens)
+        .command(revoke_token)
+        .query(snapshot)
+        .command(measured);
+    usage::declare(service)
+}
+
+fn find(rows: &impl Read) -> Result<Option<Account>> {
+    let implicit =
+        || BUILT_IN.contains(&rows.key()).then(|| Account { account: rows.key().into(), ..Account::default() });
+    Ok(rows.get(&ACCOUNT)?.or_else(implicit))
+}
+
+fn absent(rows: &impl Read) -> Error {
+    NOT_FOUND.because(format!("account: there is none named {:?}", rows.key()))
+}
+
+pub(super) fn live(rows: &impl Read) -> Result<Account> {
+    find(rows)?.filter(|account| !account.deleted).ok_or_else(|| absent(rows))
+}
+
+fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
+    if !secret::is_name(&req.account) {
+        return Err(BAD_NAME.because("account: up to 32 small letters, digits and hyphens, the first no hyphen"));
+    }
+    if let Some(there) = find(tx)? {
+        // Or its successor would own the links that it has handed out.
+        let why = if there.deleted { "was deleted, and a name is not given twice" } else { "exists" };
+        return Err(EXISTS.because(format!("account: {} {why}", req.account)));
+    }
+    let mut account =
+        Account { account: req.account, description: req.description, created: Some(tx.now()), ..Account::default() };
+    let quotas = set_quotas(&mut account, req.quotas);
+    tx.put(&ACCOUNT, &account)?;
+    audit::<CreateRequest>(tx, &req.by.unwrap_or_default(), &quotas)?;
+    Ok(account)
+}
+
+fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
+    let mut account = live(tx)?;
+    let mut changes = set_quotas(&mut account, req.quotas);
+    if let Some(description) = req.description {
+        changes += &format!(" description={description:?}");
+        account.description = description;
+    }
+    if let Some(suspended) = req.suspended {
+        changes += &format!(" suspended={suspended}");
+        account.suspended = suspended;
+    }
+    tx.put(&ACCOUNT, &account)?;
+    audit::<UpdateRequest>(tx, &req.by.unwrap_or_default(), &changes)?;
+    Ok(account)
+}
+
+/// Tells what it did, for the audit log.
+fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
+    let mut changes = String::new();
+    for quota in quotas {
+        changes += &format!(" quota={}", serde_json::json!(quota));
+        account.quotas.retain(|held| held.service != quota.service);
+        if (quota.calls_per_second, quota.in_flight, quota.bytes) != (0, 0, 0) {
+            account.quotas.push(quota);
+        }
+    }
+    if account.quotas.iter().all(|quota| quota.bytes == 0) {
+        account.stored.clear();
+    }
+    changes
+}
+
+/// Leaves the name alone behind. The account's data is erased by whoever took the call.
+fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
+    if BUILT_IN.contains(&tx.key()) {
+        return Err(BAD_NAME.because(format!("account: {} is the cluster's own, and stays", req.account)));
+    }
+    let tombstone = Account { account: req.account, deleted: true, ..Account::default() };
+    if !find(tx)?.ok_or_else(|| absent(tx))?.deleted {
+        let revision = tx.get_or_default(&REVISION)?;
+        tx.delete_all()?;
+        tx.put(&ACCOUNT, &tombstone)?;
+        tx.put(&REVISION, &(revision + 1))?;
+        audit::<DeleteRequest>(tx, &req.by.unwrap_or_default(), "")?;
+    }
+    Ok(tombstone)
+}
+
+fn create_token(tx: &mut Tx, req: CreateTokenRequest) -> Result<CreateTokenResponse> {
+    let by = req.by.unwrap_or_default();
+    within(&by, &req.scopes)?;
+    live(tx)?;
+    if tokens(tx)?.len() >= TOKENS_MAX {
+        return Err(TOO_MANY_TOKENS.because(format!("the account has {TOKENS_MAX} tokens: revoke one")));
+    }
+    let wanted = (req.ttl > 0).then(|| tx.now().plus(Duration::from_secs(req.ttl.unsigned_abs())));
+    let token = Token {
+        id: format!("{:016x}", tx.random()),
+        description: req.description,
+        scopes: req.scopes,
+        created: tx.now(),
+        expires: wanted.into_iter().chain(by.expires).min(),
+        last_used: None,
+    };
+    let mut random = [0; 20];
+    tx.fill(&mut random);
+    let secret = secret::mint(&req.account, &random);
+    let hashed = Hashed { digest: secret::digest(&secret), token: token.clone() };
+    tx.put_at_until(&TOKENS, &token.id, &hashed, token.expires)?;
+    tx.keep_reply_until(tx.now().plus(SECRET_KEPT));
+    revise(tx)?;
+    audit::<CreateTokenRequest>(tx, &by, &format!(" token={} scopes={}", token.id, token.scopes.join(",")))?;
+    Ok(CreateTokenResponse { secret, token })
+}
+
+fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
+    let by = req.by.unwrap_or_default();
+    let found = tx.get_at(&TOKENS, &req.id)?;
+    let found = found.ok_or_else(|| NOT_FOUND.because(format!("id: the account {} has no such token", req.account)))?;
+    within(&by, &found.token.scopes)?;
+    tx.delete_at(&TOKENS, &req.id)?;
+    revise(tx)?;
+    audit::<RevokeTokenRequest>(tx, &by, &format!(" token={}", req.id))?;
+    Ok(Done {})
+}
+
+/// Nobody makes or ends a token that can do more than their own.
+fn within(by: &Actor, scopes: &[String]) -> Result<()> {
+    scopes
+        .iter()
+        .try_for_each(|wanted| scope::need(&by.scopes, wanted))
+        .map_err(|error| FORBIDDEN.because(error.detail))
+}
+
+fn revise(tx: &mut Tx) -> Result<()> {
+    let revision = tx.get_or_default(&REVISION)?;
+    tx.put(&REVISION, &(revision + 1))
+}
+
+fn tokens(rows: &impl Read) -> Result<Vec<Hashed>> {
+    Ok(rows.scan(&TOKENS).take(TOKENS_MAX)?.into_iter().map(|(_, hashed)| hashed).collect())
+}
+
+fn list_tokens(view: &View, _: ListTokensRequest) -> Result<ListTokensResponse> {
+    live(view)?;
+    let mut tokens: Vec<Token> = tokens(view)?.into_iter().map(|hashed| hashed.token).collect();
+    tokens.sort_by_key(|token| token.created);
+    Ok(ListTokensResponse { tokens })
+}
+
+fn snapshot(view: &View, req: SnapshotRequest) -> Result<SnapshotResponse> {
+    let account = find(view)?.ok_or_else(|| absent(view))?;
+    let revision = view.get_or_default(&REVISION)?;
+    let tokens = (revision != req.revision).then(|| tokens(view)).transpose()?;
+    Ok(SnapshotResponse { account, now: view.now(), revision, tokens })
+}
+
+fn measured(tx: &mut Tx, req: MeasuredRequest) -> Result<Done> {
+    let account = Account { stored: req.stored, ..live(tx)? };
+    tx.put(&ACCOUNT, &account)?;
+    Ok(Done {})
+}
+
+fn audit<R: Request>(tx: &mut Tx, by: &Actor, what: &str) -> Result<()> {
+    let line = LogRequest::new(by, SERVICE, R::ENDPOINT, format!("account={}{what}", tx.key()));
+    tx.send(line)?.or_parked();
+    Ok(())
+}

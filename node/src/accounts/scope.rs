@@ -1,0 +1,71 @@
+//! What a token may do: `SERVICE:VERB`, where the verb is `read`, `write`, an endpoint's name or `*`; or `admin`, which is all.
+//!
+//! `SERVICE` alone is `SERVICE:*`, as M3O has it. The service `*` is every one of the catalogue, so neither `account` nor `_`.
+
+use super::SERVICE;
+use super::api::{BAD_SCOPE, FORBIDDEN};
+use crate::door::Catalogue;
+use wire::{Endpoint, Error};
+
+pub const ADMIN: &str = "admin";
+const ANY: &str = "*";
+const OPERATORS: &str = actors::outcome::SERVICE;
+
+fn parts(scope: &str) -> (&str, &str) {
+    scope.split_once(':').unwrap_or((scope, ANY))
+}
+
+fn grants(held: &[String], service: &str, verb: &str) -> bool {
+    held.iter().any(|scope| {
+        let (of, may) = parts(scope);
+        let is_meant = of == service || (of == ANY && ![SERVICE, OPERATORS, ADMIN].contains(&service));
+        scope == ADMIN || (is_meant && (may == ANY || may == verb))
+    })
+}
+
+/// Whoever holds these can do all that `wanted` allows, or else the refusal.
+pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
+    let (service, verb) = parts(wanted);
+    if grants(held, service, verb) { Ok(()) } else { Err(lacks(wanted)) }
+}
+
+/// Whoever holds these may call it, or else the refusal. What depends on the request is [`super::front`]'s to check.
+pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+    let verb = if endpoint.reads { "read" } else { "write" };
+    match (endpoint.service, endpoint.name) {
+        (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
+        (OPERATORS, _) => need(held, ADMIN),
+        (SERVICE, name) if !["Read", "CreateToken", "ListTokens", "RevokeToken", "Usage"].contains(&name) => {
+            need(held, ADMIN)
+        }
+        (service, name) if grants(held, service, verb) || grants(held, service, name) => Ok(()),
+        (service, _) => Err(lacks(&format!("{service}:{verb}"))),
+    }
+}
+
+fn lacks(scope: &str) -> Error {
+    FORBIDDEN.refuse(format!("Request blocked. This token lacks the scope {scope}")).at("v1.blocked")
+}
+
+/// Refuses a scope that would allow nothing: it is a typo.
+pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
+    let (service, verb) = parts(scope);
+    if scope != ADMIN && service != ANY {
+        check_service("scopes", service, catalogue)?;
+    }
+    let is_endpoint = || catalogue.find(service, verb).is_ok_and(|known| known.endpoint.name == verb);
+    match ["read", "write", ANY].contains(&verb) || is_endpoint() {
+        true => Ok(()),
+        false => Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not read, write, * or an endpoint of {service}"))),
+    }
+}
+
+/// Refuses a `field` that names no service.
+pub fn check_service(field: &str, service: &str, catalogue: &Catalogue) -> Result<(), Error> {
+    let names = || catalogue.names().filter(|name| *name != OPERATORS);
+    if names().any(|name| name == service) {
+        return Ok(());
+    }
+    let hint = crate::door::catalogue::did_you_mean(service, names());
+    Err(BAD_SCOPE.refuse(format!("{field}: there is no service {service:?}{hint}")))
+}

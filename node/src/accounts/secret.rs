@@ -1,0 +1,31 @@
+//! How a token is written: `cmn_ACCOUNT_`, 40 random hex digits, and 8 of the CRC-32 of all before.
+//!
+//! The account says where to look it up; prefix and checksum let doors and secret scanners know one without asking anybody.
+
+use sha2::{Digest, Sha256};
+
+/// Whether an account may have this name.
+pub fn is_name(name: &str) -> bool {
+    let plain = name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));
+    plain && (1..=32).contains(&name.len()) && !name.starts_with('-')
+}
+
+pub fn mint(account: &str, random: &[u8; 20]) -> String {
+    let body = format!("cmn_{account}_{}", sdk::hex(random));
+    format!("{body}{}", checksum(&body))
+}
+
+/// The account that it claims to be of, if it is written as a token.
+pub fn account_of(secret: &str) -> Option<&str> {
+    let (account, rest) = secret.strip_prefix("cmn_")?.split_once('_')?;
+    let (body, sum) = secret.split_at_checked(secret.len().checked_sub(8)?)?;
+    (rest.len() == 48 && is_name(account) && sum == checksum(body)).then_some(account)
+}
+
+pub fn digest(secret: &str) -> [u8; 32] {
+    Sha256::digest(secret).into()
+}
+
+fn checksum(body: &str) -> String {
+    format!("{:08x}", crc32fast::hash(body.as_bytes()))
+}

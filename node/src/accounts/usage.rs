@@ -1,0 +1,89 @@
+//! The registry's books: calls counted, calls leased, acts logged.
+
+use super::api::*;
+use super::private::*;
+use super::registry::{TOKENS, live};
+use sdk::Limit;
+use sdk::prelude::*;
+
+/// Calls and errors by day (since 1970) and endpoint.
+static USAGE: Table<(i64, String), (i64, i64)> = Table::new("usage").expiring();
+/// The number of each reporter's last report.
+static REPORTED: Table<u64, u64> = Table::new("reported").expiring();
+/// By service: until when its calls are spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
+static SPENT: Table<String, Time> = Table::new("spent");
+static AUDIT: Table<u64, AuditEntry> = Table::new("audit").expiring();
+
+const SECOND: i64 = 1_000_000_000;
+const DAY: i64 = 86_400 * SECOND;
+/// A second's calls are leased in so many batches: that bounds both the writes and what idle nodes hold back.
+const BATCHES: i64 = 10;
+
+pub fn declare(service: Service) -> Service {
+    let service = service.table(&USAGE).table(&REPORTED).table(&SPENT).table(&AUDIT);
+    service.command(report).query(usage).command(lease).command(log).query(audit)
+}
+
+fn kept_until(tx: &Tx) -> Time {
+    wire::Rfc3339((tx.now().0 / DAY + DAYS_KEPT) * DAY)
+}
+
+fn report(tx: &mut Tx, req: ReportRequest) -> Result<Done> {
+    live(tx)?;
+    if tx.get_at(&REPORTED, &req.reporter)?.is_some_and(|last| last >= req.number) {
+        return Ok(Done {});
+    }
+    let (now, until) = (tx.now(), kept_until(tx));
+    tx.put_at_until(&REPORTED, &req.reporter, &req.number, until)?;
+    for count in req.calls {
+        let key = (now.0 / DAY, count.endpoint);
+        let (calls, errors) = tx.get_at(&USAGE, &key)?.unwrap_or_default();
+        tx.put_at_until(&USAGE, &key, &(calls + count.calls, errors + count.errors), until)?;
+    }
+    for id in req.tokens {
+        if let Some(mut used) = tx.get_at(&TOKENS, &id)? {
+            used.token.last_used = Some(now);
+            tx.put_at_until(&TOKENS, &id, &used, used.token.expires)?;
+        }
+    }
+    Ok(Done {})
+}
+
+fn usage(view: &View, req: UsageRequest) -> Result<UsageResponse> {
+    live(view)?;
+    let first = view.now().0 / DAY + 1 - if req.days == 0 { 30 } else { req.days };
+    let sizes = Limit { default: 1000, max: 1000 };
+    let (rows, cursor) = view.scan(&USAGE).from(&(first, String::new())).page(sizes, req.limit, &req.cursor)?;
+    let usage = rows.into_iter().map(|((day, endpoint), (calls, errors))| Usage {
+        day: wire::Rfc3339(day * DAY),
+        endpoint,
+        calls,
+        errors,
+    });
+    Ok(UsageResponse { usage: usage.collect(), cursor })
+}
+
+fn lease(tx: &mut Tx, req: LeaseRequest) -> Result<LeaseResponse> {
+    live(tx)?;
+    let (now, calls) = (tx.now(), (req.calls_per_second / BATCHES).max(1));
+    let spent = tx.get_at(&SPENT, &req.service)?.unwrap_or_default().max(now).0 + calls * SECOND / req.calls_per_second;
+    let early = spent - now.0 - SECOND;
+    if early > 0 {
+        return Ok(LeaseResponse { calls: 0, wait_ms: (early / 1_000_000 + 1) as u32 });
+    }
+    tx.put_at(&SPENT, &req.service, &wire::Rfc3339(spent))?;
+    Ok(LeaseResponse { calls, wait_ms: 0 })
+}
+
+fn log(tx: &mut Tx, LogRequest { by, action, detail }: LogRequest) -> Result<Done> {
+    let next = tx.scan(&AUDIT).backwards().first()?.map_or(0, |(last, _)| last + 1);
+    let (entry, until) = (AuditEntry { at: tx.now(), by, action, detail }, kept_until(tx));
+    tx.put_at_until(&AUDIT, &next, &entry, until)?;
+    Ok(Done {})
+}
+
+fn audit(view: &View, req: AuditRequest) -> Result<AuditResponse> {
+    let (rows, cursor) =
+        view.scan(&AUDIT).backwards().page(Limit { default: 100, max: 500 }, req.limit, &req.cursor)?;
+    Ok(AuditResponse { entries: rows.into_iter().map(|(_, entry)| entry).collect(), cursor })
+}

@@ -1,0 +1,24 @@
+//! Callers of accounts other than the cluster's own.
+
+use crate::http::Http;
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+
+impl Http {
+    /// An endpoint of `account` that has to succeed.
+    pub async fn registry(&self, endpoint: &str, body: Value) -> Result<Value> {
+        self.call(&format!("/v1/account/{endpoint}"), &body).await?.done()
+    }
+
+    /// Makes an account: the same door, with a token for all of its services.
+    pub async fn new_account(&self, name: &str) -> Result<Http> {
+        self.registry("Create", json!({"account": name})).await?;
+        self.new_token(name, &["*"]).await
+    }
+
+    /// The same door with a new token.
+    pub async fn new_token(&self, account: &str, scopes: &[&str]) -> Result<Http> {
+        let made = self.registry("CreateToken", json!({"account": account, "scopes": scopes})).await?;
+        Ok(Http::new(self.at, Some(made["secret"].as_str().context("a secret")?.into())))
+    }
+}

@@ -1,0 +1,147 @@
+//! Accounts, tokens and quotas at the doors of one node.
+
+use anyhow::{Context, Result};
+use client::Client;
+use serde_json::{Value, json};
+use std::time::Duration;
+use tests::http::Http;
+use tests::wait::{pass, until};
+use tests::{Setup, Verb};
+
+/// What is promised of every change to an account.
+const HOLDS_WITHIN: Duration = Duration::from_secs(1);
+const SOON: Duration = Duration::from_secs(120);
+
+/// The reason of a refusal; empty when it was done.
+async fn reason(http: &Http, path: &str, body: Value) -> Result<String> {
+    Ok(http.call(&format!("/v1/{path}"), &body).await?.json()?["reason"].as_str().unwrap_or_default().into())
+}
+
+async fn set(http: &Http) -> Result<String> {
+    reason(http, "cache/Set", json!({"key": "k", "value": "v".repeat(2000)})).await
+}
+
+#[tokio::test]
+async fn an_accounts_life_from_the_command_line() -> Result<()> {
+    let mut node = Setup::new(Verb::Start)?.start().await?;
+    let (root, key, address) = (node.caller(), node.token().unwrap_or_default(), node.listen().to_string());
+    let cli =
+        |line: &str| tests::cli::commons(["--node", &address, "--token", &key].into_iter().chain(line.split(' ')));
+    assert!(cli("account create acme")?.out.contains("active"));
+    assert!(cli("token create --account acme --scope cahce")?.err.contains("did you mean \"cache\""));
+    let secret = cli("token create --account acme --scope cache")?.out.trim().to_string();
+    let acme = Http::new(root.at, Some(secret.clone()));
+    assert_eq!((set(&acme).await?, set(&acme).await?), (String::new(), String::new()));
+    node.stop().await?;
+    let found = std::process::Command::new("grep").args(["-rlF", &secret]).arg(node.data()).output()?;
+    assert_eq!(found.status.code(), Some(1), "the token lies on the disk: {found:?}");
+    node.restart().await?;
+    let usage = cli("account usage acme --output json")?.json()?;
+    assert_eq!(
+        usage["usage"].as_array().context("a list")?.iter().filter_map(|day| day["calls"].as_i64()).sum::<i64>(),
+        2
+    );
+    assert!(cli("token list --account acme --output json")?.json()?["tokens"][0]["last_used"].is_string());
+    for (verb, then) in
+        [("suspend", "account_suspended"), ("resume", ""), ("delete", ""), ("delete --yes", "unauthorized")]
+    {
+        let ran = cli(&format!("account {verb} acme"))?;
+        pass(HOLDS_WITHIN).await;
+        assert_eq!(set(&acme).await?, then, "{ran:?}");
+    }
+    assert_eq!(root.call("/v1/_/Stored", &json!({"account": "acme"})).await?.done()?["bytes"], "0");
+    cli("undrain 1")?;
+    let acts = ["account.Create ", "account.CreateToken", "suspended=true", "account.Delete", "_.Undrain"];
+    let logged =
+        || async { cli("account audit").map(|log| acts.iter().all(|act| log.out.contains(act)).then_some(())) };
+    until("all acts in the audit log", SOON, logged).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_tenant_reaches_neither_others_nor_the_cluster() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let root = node.caller();
+    root.new_account("acme").await?;
+    let acme = root.new_token("acme", &["*", "account"]).await?;
+    let forged = json!({"account": "local", "token": "root", "scopes": ["admin"]});
+    for endpoint in
+        ["Create", "Update", "Read", "List", "Delete", "CreateToken", "ListTokens", "RevokeToken", "Usage", "Audit"]
+    {
+        for account in ["local", "nobody"] {
+            let body = json!({"account": account, "id": "1", "scopes": ["cache"], "by": forged});
+            assert_eq!(reason(&acme, &format!("account/{endpoint}"), body).await?, "insufficient_scope", "{endpoint}");
+        }
+    }
+    let own = json!({"account": "acme", "scopes": ["admin"], "by": forged});
+    for path in ["account/CreateToken", "account/Update", "_/Nodes", "_/Parked", "_/Tree", "_/Export", "_/Logs"] {
+        assert_eq!(reason(&acme, path, own.clone()).await?, "insufficient_scope", "{path}");
+    }
+    assert_eq!(reason(&root, "account/Snapshot", own).await?, "no_such_endpoint");
+    assert_eq!((acme.get("/status").await?.code, acme.get("/metrics").await?.code), (403, 403));
+    let client = Client::builder().node(node.listen().to_string()).token(acme.token.clone().unwrap_or_default());
+    assert_eq!(
+        client
+            .connect()
+            .await?
+            .call_json("_", "Status", &json!({}))
+            .await
+            .unwrap_err()
+            .answer()
+            .map(|error| error.code),
+        Some(403)
+    );
+
+    // Kept replies and plain files are no way round a scope.
+    let narrow = acme.new_token("", &["cache"]).await?;
+    for (path, code) in [
+        ("_/outcome/k", 403),
+        ("_/outcome/k?service=secret", 403),
+        ("_/outcome/k?service=cache", 200),
+        ("file/p/f", 403),
+    ] {
+        assert_eq!(narrow.get(&format!("/v1/{path}")).await?.code, code, "{path}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn keys_as_m3o_has_them_and_keys_that_expire() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let root = node.caller();
+    let made = root.call("/v1/api/keys/generate", &json!({"scopes": ["cache"], "description": "ci"})).await?.done()?;
+    let key = Http::new(root.at, made["api_key"].as_str().map(str::to_string));
+    assert_eq!(set(&key).await?, "");
+    assert!(key.get("/v1/api/apis/list").await?.done()?["names"].to_string().contains("wallet"));
+    let listed = &root.get("/v1/api/keys/list").await?.done()?["api_keys"][0];
+    assert_eq!((&listed["id"], &listed["description"]), (&made["api_key_id"], &json!("ci")));
+    root.call("/v1/api/keys/revoke", &json!({"id": listed["id"]})).await?.done()?;
+    let brief = root.registry("CreateToken", json!({"scopes": ["*"], "ttl": 1})).await?;
+    let brief = Http::new(root.at, brief["secret"].as_str().map(str::to_string));
+    set(&brief).await?;
+    pass(HOLDS_WITHIN).await;
+    assert_eq!([set(&key).await?, set(&brief).await?], ["unauthorized"; 2]);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn quotas_of_bytes_and_of_calls_under_way() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let root = node.caller();
+    let acme = root.new_account("acme").await?;
+    let quotas = json!([{"service": "cache", "bytes": 1000}, {"service": "mq", "in_flight": 1}]);
+    root.registry("Update", json!({"account": "acme", "quotas": quotas})).await?;
+    until("the quota is full", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
+    for path in ["cache/Get", "secret/Set", "cache/Delete"] {
+        assert_eq!(reason(&acme, path, json!({"key": "k"})).await?, "", "{path}");
+    }
+    until("room again", SOON, || async { Ok(set(&acme).await?.is_empty().then_some(())) }).await?;
+
+    let topic = json!({"topic": "t", "message": {}});
+    let stream = acme.follow("/v1/mq/Subscribe", &topic).await?;
+    let refused = acme.call("/v1/mq/Publish", &topic).await?;
+    assert_eq!((refused.code, refused.header("retry-after")), (429, Some("1")));
+    drop(stream);
+    until("its place is free", SOON, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
+    node.check_no_panic()
+}

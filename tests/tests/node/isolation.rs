@@ -1,0 +1,159 @@
+//! Nothing crosses between accounts, and no scope reaches too far: over the whole endpoint table, so none needs naming.
+//!
+//! An owner goes through a service's examples. Before and after each, a new account sends the very same request, with the
+//! owner's ids, tokens, cursors and request id. It has to hear what it would hear of a node that the owner never called, and the
+//! owner what it would hear undisturbed.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use std::collections::{BTreeMap, BTreeSet};
+use tests::http::Http;
+use tests::{Setup, Verb};
+use wire::{Endpoint, Kind};
+
+/// Short links are one name space, and anybody may follow them.
+const PUBLIC: &[&str] = &["url.create", "url.resolve"];
+
+#[derive(Debug, PartialEq)]
+struct Heard {
+    done: bool,
+    body: Value,
+}
+
+fn path(endpoint: &Endpoint) -> String {
+    format!("/v1/{}/{}", endpoint.service, endpoint.name)
+}
+
+async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
+    if endpoint.kind == Kind::Stream {
+        return Ok(Heard { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
+    }
+    let reply = http.call_once(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
+    Ok(Heard { done: reply.code == 200, body: reply.json()? })
+}
+
+/// Every value as text, by its place; but for countdowns.
+fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
+    match value {
+        _ if at.ends_with("ttl") => BTreeMap::new(),
+        Value::Object(fields) => fields.iter().flat_map(|(name, part)| leaves(part, format!("{at}/{name}"))).collect(),
+        Value::Array(items) => {
+            items.iter().enumerate().flat_map(|(n, part)| leaves(part, format!("{at}/{n}"))).collect()
+        }
+        Value::String(text) => [(at, text.clone())].into(),
+        other => [(at, other.to_string())].into(),
+    }
+}
+
+/// What a node has really answered, by what the examples say it does: ids, tokens, cursors.
+#[derive(Default)]
+struct Real(BTreeMap<String, String>);
+
+impl Real {
+    /// Tells whether it is just as documented.
+    fn learn(&mut self, documented: &Value, heard: &Value) -> bool {
+        let (documented, heard) = (leaves(documented, String::new()), leaves(heard, String::new()));
+        let ids = documented.iter().filter(|(_, text)| text.len() >= 6);
+        self.0.extend(ids.filter_map(|(at, text)| Some((text.clone(), heard.get(at)?.clone()))));
+        documented == heard
+    }
+
+    fn put_in(&self, request: &Value) -> Value {
+        match request {
+            Value::Object(fields) => fields.iter().map(|(name, part)| (name.clone(), self.put_in(part))).collect(),
+            Value::Array(items) => items.iter().map(|part| self.put_in(part)).collect(),
+            Value::String(text) => json!(self.0.get(text).unwrap_or(text)),
+            other => other.clone(),
+        }
+    }
+}
+
+/// A new account tries it on both nodes.
+async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: usize) -> Result<()> {
+    if PUBLIC.contains(&endpoint.id().as_str()) {
+        return Ok(());
+    }
+    let name = format!("intruder-{:x}", rand::random::<u64>());
+    let beside = send(&nodes[0].new_account(&name).await?, endpoint, request, step).await?;
+    let apart = send(&nodes[1].new_account(&name).await?, endpoint, request, step).await?;
+    // What is made gets ids and times of its own; what has no rows has nothing to give away.
+    let is_fixed = !apart.done || (endpoint.reads && endpoint.kind != Kind::Local);
+    let places = |heard: &Heard| leaves(&heard.body, String::new()).into_keys().collect::<Vec<_>>();
+    let same = if is_fixed { beside == apart } else { beside.done && places(&beside) == places(&apart) };
+    ensure!(same, "{} {request}:\nbeside the owner {beside:?}\nelsewhere {apart:?}", endpoint.id());
+    Ok(())
+}
+
+#[tokio::test]
+async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()> {
+    let start = async || Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").start().await;
+    let (shared, control) = (start().await?, start().await?);
+    let nodes = [shared.caller(), control.caller()];
+    let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);
+    let (mut done, mut tried) = (0, 0);
+    for service in services::all() {
+        let of = |name: &str| service.endpoints().find(|endpoint| endpoint.name == name && !endpoint.internal);
+        let steps: Vec<_> =
+            service.examples().iter().filter_map(|example| Some((of(example.endpoint)?, example))).collect();
+        let covered: BTreeSet<_> = steps.iter().map(|(endpoint, _)| endpoint.name).collect();
+        let missed: Vec<_> =
+            service.endpoints().filter(|e| !e.internal && !covered.contains(e.name)).map(Endpoint::id).collect();
+        ensure!(missed.is_empty(), "without an example: {missed:?}");
+        let (mut real, mut fared) = (Real::default(), Vec::new());
+        for (step, (endpoint, example)) in steps.iter().enumerate() {
+            let request = real.put_in(&example.request);
+            intrude(&nodes, endpoint, &request, step).await?;
+            let heard = send(&owner, endpoint, &request, step).await?;
+            intrude(&nodes, endpoint, &request, step).await?;
+            fared.push((real.learn(&example.response, &heard.body), heard));
+        }
+        let mut real = Real::default();
+        for (step, ((endpoint, example), (as_documented, heard))) in steps.iter().zip(fared).enumerate() {
+            let alone = send(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
+            let is_fixed = real.learn(&example.response, &alone.body) && endpoint.kind != Kind::Local;
+            ensure!(
+                heard.done == alone.done && (as_documented || !is_fixed),
+                "{}: {heard:?}, alone {alone:?}",
+                endpoint.id()
+            );
+            (done, tried) = (done + usize::from(heard.done), tried + 1);
+        }
+    }
+    ensure!(done * 10 >= tried * 9, "only {done} of {tried} examples ran: the owner had little to take");
+    shared.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_stream_hears_its_own_account_only() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let (ours, theirs) = (node.caller().new_account("ours").await?, node.caller().new_account("theirs").await?);
+    for (listen, say) in [("mq/Subscribe", "mq/Publish"), ("event/Consume", "event/Publish")] {
+        let mut heard = ours.follow(&format!("/v1/{listen}"), &json!({"topic": "t"})).await?;
+        for (http, from) in [(&theirs, "theirs"), (&ours, "ours")] {
+            http.call(&format!("/v1/{say}"), &json!({"topic": "t", "message": {"from": from}})).await?.done()?;
+        }
+        assert_eq!(heard.next().await?.context("an item")?["message"]["from"], "ours", "{listen}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_scope_too_small_is_refused_at_every_endpoint() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let (root, all) = (node.caller(), services::all());
+    let (reader, writer) = (root.new_token("", &["*:read"]).await?, root.new_token("", &["*:write"]).await?);
+    for service in &all {
+        let others: Vec<_> = all.iter().map(|other| other.name()).filter(|name| *name != service.name()).collect();
+        let stranger = root.new_token("", &others).await?.token.unwrap_or_default();
+        let stranger = client::Client::builder().node(node.listen().to_string()).token(stranger).connect().await?;
+        for endpoint in service.endpoints().filter(|endpoint| !endpoint.internal) {
+            let (may, may_not) = if endpoint.reads { (&reader, &writer) } else { (&writer, &reader) };
+            // No object: whoever is let in gets as far as the body.
+            assert_eq!(may.call(&path(endpoint), &json!(1)).await?.code, 400, "{}", endpoint.id());
+            assert_eq!(may_not.call(&path(endpoint), &json!(1)).await?.code, 403, "{}", endpoint.id());
+            let refused = stranger.call_json(endpoint.service, endpoint.name, &json!({})).await.unwrap_err();
+            assert_eq!(refused.answer().context("an answer")?.reason, "insufficient_scope", "{}", endpoint.id());
+        }
+    }
+    node.check_no_panic()
+}
