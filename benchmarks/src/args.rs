@@ -1,106 +1,82 @@
 //! What may be typed.
 
-use anyhow::{Context, Result, bail, ensure};
+use crate::cases::CASES;
+use crate::figures;
+use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// The numbers of writers that TARGETS.md names.
-const WRITERS: &[usize] = &[1, 16, 64, 256];
-const USAGE: &str = "writes [--seconds N] [--rounds N] [--json FILE] [--writers 1,16,64,256] [--stores rpc,http,redis] \
-                     [--data DIR] [--connections N] [--groups N] [--before BINARY] [--busy]";
-
-/// What was asked for.
-#[derive(Debug)]
+/// Commons beside Redis, etcd, PostgreSQL and NATS JetStream, on this machine
+#[derive(Debug, clap::Parser)]
+#[command(bin_name = "cargo xtask bench")]
 pub struct Wanted {
-    /// A round's length, without its beginning.
+    /// What to measure; by default all
+    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied())))]
+    ids: Vec<String>,
+    /// Three rounds of one second, and a million keys for `flat`
+    #[arg(long)]
+    quick: bool,
+    /// A round's length, without its beginning
+    #[arg(long = "seconds", value_parser = seconds, default_value = "2", default_value_if("quick", "true", "1"))]
     pub round: Duration,
+    /// Of each side
+    #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
-    pub writers: Vec<usize>,
-    pub stores: Vec<String>,
+    /// Of the large node of `flat`
+    #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
+    pub keys: u64,
+    /// Numbers of workers, in place of each case's own: 1,16,64
+    #[arg(long, value_delimiter = ',', value_parser = Ranged::<usize>::from(1..=1024))]
+    pub writers: Option<Vec<usize>>,
+    /// Open loop: so many commands a second are due, and latency counts from when each was due
+    #[arg(long, value_parser = |text: &str| text.parse::<std::num::NonZeroU32>().map(|rate| f64::from(rate.get())))]
+    pub rate: Option<f64>,
+    /// Write the results there too
+    #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Where the stores' folders are made and removed again.
+    /// Draw the ratios there
+    #[arg(long, value_name = "FILE")]
+    pub svg: Option<PathBuf>,
+    /// Where the stores' folders are made and removed again; not in memory
+    #[arg(long, value_name = "DIR", default_value = std::env::temp_dir().into_os_string())]
     pub data: PathBuf,
-    /// Connections the Rust client's writers share.
-    pub connections: usize,
-    /// `commons start --groups N`, if not the usual.
-    pub groups: Option<String>,
-    /// Another build of the node, measured in turn with this one: what a change is worth.
+    /// Of our clusters, if not the usual
+    #[arg(long)]
+    pub groups: Option<u16>,
+    /// Another build of the node, in place of each peer: what a change is worth
+    #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
-    /// Others work on this machine: neither wait until they stop nor run a round again because of them.
+    /// Others work on this machine: neither wait until they stop nor run a round again because of them
+    #[arg(long)]
     pub busy: bool,
 }
 
-pub fn parse(args: &[String]) -> Result<Wanted> {
-    let Some(("writes", rest)) = args.split_first().map(|(first, rest)| (first.as_str(), rest)) else {
-        bail!("say what to measure: {USAGE}");
-    };
-    let mut wanted = Wanted {
-        round: Duration::from_secs(2),
-        rounds: 5,
-        writers: WRITERS.to_vec(),
-        stores: ["rpc", "http", "redis"].map(String::from).to_vec(),
-        json: None,
-        data: std::env::temp_dir(),
-        connections: 1,
-        groups: None,
-        before: None,
-        busy: false,
-    };
-    let mut rest = rest.iter();
-    while let Some(flag) = rest.next() {
-        if flag == "--busy" {
-            wanted.busy = true;
-            continue;
-        }
-        let value = rest.next().with_context(|| format!("{flag} needs a value: {USAGE}"))?;
-        let number = || value.parse::<usize>().with_context(|| format!("{flag} {value}: not a number"));
-        match flag.as_str() {
-            "--seconds" => {
-                let seconds: f64 = value.parse().with_context(|| format!("{flag} {value}: not a number"))?;
-                ensure!((0.2..=600.0).contains(&seconds), "--seconds {value}: from 0.2 to 600");
-                wanted.round = Duration::from_secs_f64(seconds);
-            }
-            "--rounds" => wanted.rounds = number()?.clamp(1, 1000),
-            "--connections" => wanted.connections = number()?.clamp(1, 64),
-            "--json" => wanted.json = Some(value.into()),
-            "--data" => wanted.data = value.into(),
-            "--before" => wanted.before = Some(value.into()),
-            "--groups" => wanted.groups = Some(value.clone()),
-            "--stores" => {
-                wanted.stores = value.split(',').map(String::from).collect();
-                let known = |store: &String| ["rpc", "http", "redis"].contains(&store.as_str());
-                ensure!(wanted.stores.iter().all(known), "--stores {value}: of rpc, http and redis");
-            }
-            "--writers" => {
-                let numbers = value.split(',').map(|number| Ok(number.parse::<usize>()?)).collect::<Result<Vec<_>>>();
-                wanted.writers = numbers.with_context(|| format!("--writers {value}: numbers with commas between"))?;
-                ensure!(
-                    wanted.writers.iter().all(|n| (1..=4096).contains(n)),
-                    "--writers {value}: each from 1 to 4096"
-                );
-            }
-            _ => bail!("there is no {flag}: {USAGE}"),
-        }
+impl Wanted {
+    pub fn has(&self, id: &str) -> bool {
+        self.ids.is_empty() || self.ids.iter().any(|wanted| wanted == id)
     }
-    wanted.stores.extend(wanted.before.iter().map(|_| "before".to_string()));
-    Ok(wanted)
+}
+
+fn seconds(text: &str) -> Result<Duration, &'static str> {
+    text.parse()
+        .ok()
+        .filter(|seconds| (0.2..=600.0).contains(seconds))
+        .map(Duration::from_secs_f64)
+        .ok_or("from 0.2 to 600")
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn parsed(line: &str) -> Result<Wanted> {
-        parse(&line.split(' ').map(String::from).collect::<Vec<_>>())
-    }
+    use clap::Parser;
 
     #[test]
     fn what_is_typed_is_understood_or_refused() {
-        let wanted =
-            parsed("writes --seconds 0.5 --rounds 3 --writers 1,64 --stores rpc,redis --json out.json").unwrap();
-        assert_eq!((wanted.round.as_millis(), wanted.rounds, wanted.writers), (500, 3, vec![1, 64]));
-        assert_eq!((wanted.stores, wanted.json), (vec!["rpc".into(), "redis".into()], Some("out.json".into())));
-        for wrong in ["reads", "writes --seconds", "writes --seconds 0", "writes --writers 0", "writes --stores etcd"] {
+        let parsed = |line: &str| Wanted::try_parse_from(["bench"].into_iter().chain(line.split(' ')));
+        let wanted = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
+        assert!(wanted.has("w1") && !wanted.has("w3"));
+        assert_eq!((wanted.round.as_millis(), wanted.rounds, wanted.writers), (500, 3, Some(vec![1, 64])));
+        for wrong in ["reads", "--seconds", "--seconds 0", "--writers 0", "--rate 0"] {
             assert!(parsed(wrong).is_err(), "{wrong}");
         }
     }

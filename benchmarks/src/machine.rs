@@ -26,6 +26,12 @@ impl Used {
         Ok(Used { user: next()?, system: next()? })
     }
 
+    /// Of those that are still there.
+    pub fn together(pids: &[u32]) -> Used {
+        let each = pids.iter().filter_map(|&pid| Used::of(pid).ok());
+        each.fold(Used::default(), |sum, used| Used { user: sum.user + used.user, system: sum.system + used.system })
+    }
+
     pub fn own() -> Result<Used> {
         Used::of(std::process::id())
     }

@@ -1,48 +1,79 @@
-//! `benchmarks writes …`: how many durable writes a second one node makes, beside Redis doing the same on the same disk.
-//! `cargo xtask bench writes` builds what it needs, installs Redis if it is missing, and runs it.
+//! Commons beside Redis, etcd, PostgreSQL and NATS JetStream, on the same work and the same disk. `cargo xtask bench` builds what
+//! it needs, installs the peers, and runs it.
 //!
-//! What is measured: a fixed number of writers, each with one command in flight, write 128 bytes under random ones of
-//! 100,000 keys, `cache.Set` here and `SET` there. Every reply is checked, and means that the write is on disk
-//! (`appendfsync always` there). Short rounds of all stores take turns, so that a disk or machine that changes its mind hits
-//! all of them; what is printed are medians over the rounds.
+//! What is measured ([`cases`]): a fixed number of workers, each with one command in flight; a write is 128 bytes under a random
+//! one of 100,000 keys. Every reply is checked, and means that the write is on disk. Short rounds of both sides take turns, so
+//! that a disk or machine that changes its mind hits both; what is printed are medians over the rounds.
 //!
 //! What the numbers leave out:
-//! - *Open load.* A closed loop slows down with the store it measures: p50 and p99 are what these writers saw, not what
-//!   callers see who arrive whether the store is ready or not (coordinated omission).
+//! - *Open load*, unless `--rate` is given. A closed loop slows down with the store it measures: p50 and p99 are what these
+//!   workers saw, not what callers see who arrive whether the store is ready or not (coordinated omission).
+//! - *Equal work.* Our transfer writes a line of each wallet's statement; the peers' change two numbers, and Redis's checks no
+//!   balance. Theirs is atomic, ours two steps.
 //! - *The network.* All is loopback, and the writers take their share of the same cores. The printed CPU time a command says
 //!   which part of a core store and writers used.
 //! - *Equal promises.* A write over our RPC door is done once even if its reply is lost and it is asked again: it carries a
 //!   request id whose row is written along. Over HTTP no id is sent here, and Redis has none.
 //! - *Redis's rewriting of its file* is off: it would fall into some rounds and not into others. Our own flushes and
 //!   compactions are on, and may reach into the rounds of others; each round begins when the machine is quiet.
-//! - *Long runs and big data.* 100,000 keys of 128 bytes fit into every cache there is.
+//! - *Long runs and big data.* The keys (4,096 for reads) fit into every cache there is, and values compress well.
 //! - *More than one connection to Redis a writer, or pipelining*: `redis-benchmark -P` shows other, higher numbers.
 
 mod args;
+mod cases;
+mod compare;
 mod disk;
+mod figures;
 mod load;
 mod machine;
 mod processes;
 mod report;
 mod stores;
-mod writes;
 
-use std::process::ExitCode;
+use anyhow::{Context, Result};
+use clap::Parser;
+use report::{Compared, Figure};
+use serde_json::json;
 
-fn main() -> ExitCode {
-    let args: Vec<String> = std::env::args().skip(1).collect();
-    match run(&args) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(why) => {
-            eprintln!("bench: {why:#}");
-            ExitCode::FAILURE
-        }
-    }
+/// What all measurements of a run share.
+struct Bench {
+    wanted: args::Wanted,
+    place: processes::Place,
+    device: disk::Device,
 }
 
-fn run(args: &[String]) -> anyhow::Result<()> {
-    let wanted = args::parse(args)?;
-    // One thread for all writers of all stores: each store's writers cost the same, and never more than one core.
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    runtime.block_on(writes::run(&wanted))
+// One thread for all workers of all stores: each store's workers get the same, and never more than one core.
+#[tokio::main(flavor = "current_thread")]
+async fn main() -> Result<()> {
+    let wanted = args::Wanted::parse();
+    let place = processes::Place::new(&wanted.data)?;
+    let bench = Bench { device: disk::Device::of(place.path())?, place, wanted };
+    let fsync = disk::probe(bench.place.path()).context("cannot measure the disk")?;
+    let machine = machine::described(&bench.wanted.data, &bench.device.filesystem, fsync);
+    println!("{machine}\n\n{}", Compared::HEAD);
+    let mut compared = Vec::new();
+    for case in cases::CASES.iter().filter(|case| bench.wanted.has(case.id)) {
+        compared.extend(
+            compare::run(&bench, case).await.context(case.id)?.into_iter().inspect(|of| println!("{}", of.line())),
+        );
+    }
+    println!("\n{}", Figure::HEAD);
+    let mut results: Vec<_> = compared.iter().map(Compared::json).collect();
+    for &name in figures::NAMES.iter().filter(|name| bench.wanted.has(name)) {
+        results.extend(
+            figures::run(&bench, name)
+                .await
+                .context(name)?
+                .iter()
+                .inspect(|of| println!("{}", of.line()))
+                .map(Figure::json),
+        );
+    }
+    let json = format!("{:#}\n", json!({"machine": machine, "results": results}));
+    for (path, text) in [(&bench.wanted.json, json), (&bench.wanted.svg, report::svg(&compared))] {
+        if let Some(path) = path {
+            std::fs::write(path, text).with_context(|| path.display().to_string())?;
+        }
+    }
+    Ok(())
 }

@@ -1,7 +1,7 @@
 //! Stores as processes of ours: a folder and a port each, ended by pid, gone with this program.
 
 use anyhow::{Context, Result, bail};
-use std::ffi::OsString;
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 const PREFIX: &str = "commons-bench-";
-const READY_WITHIN: Duration = Duration::from_secs(30);
+const READY_WITHIN: Duration = Duration::from_secs(120);
 
 /// A folder that goes when this is dropped.
 #[derive(Debug)]
@@ -28,8 +28,9 @@ impl Place {
         &self.0
     }
 
+    /// A new one each time.
     pub fn folder(&self, name: &str) -> Result<PathBuf> {
-        let path = self.0.join(name);
+        let path = self.0.join(format!("{name}-{:x}", rand::random::<u64>()));
         fs::create_dir_all(&path).with_context(|| format!("cannot make {}", path.display()))?;
         Ok(path)
     }
@@ -58,26 +59,43 @@ pub fn free_address() -> Result<SocketAddr> {
     Ok(listener.local_addr()?)
 }
 
+/// Tries until it works, or fails as the last try did.
+pub async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
+    let deadline = Instant::now() + READY_WITHIN;
+    loop {
+        match attempt().await {
+            // tidy: sleep because another process tells nobody when it is ready; the loop has a deadline
+            Err(_) if Instant::now() < deadline => tokio::time::sleep(Duration::from_millis(20)).await,
+            ended => return ended,
+        }
+    }
+}
+
 /// A running store. Dropped, it is killed.
 #[derive(Debug)]
 pub struct Process {
+    command: Command,
     child: Child,
     said: PathBuf,
 }
 
 impl Process {
-    /// What it says goes to `name.log` in `place`. It ends with this program, however that ends.
-    pub fn start(place: &Place, name: &str, words: &[OsString]) -> Result<Process> {
-        let said = place.path().join(format!("{name}.log"));
+    /// It runs in `folder`, and what it says goes to `log` there. It ends with this program, however that ends.
+    pub fn start<'a>(
+        folder: &Path,
+        program: impl AsRef<OsStr>,
+        words: impl IntoIterator<Item = &'a str>,
+    ) -> Result<Process> {
+        let said = folder.join("log");
         let out = File::create(&said)?;
         let mut command = Command::new("setpriv");
-        command.args(["--pdeathsig", "KILL"]).args(words);
+        command.args(["--pdeathsig", "KILL"]).arg(program).args(words).current_dir(folder);
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
         command.stdin(Stdio::null()).stderr(out.try_clone()?).stdout(out);
         let child = command.spawn().with_context(|| format!("cannot start {command:?}"))?;
-        Ok(Process { child, said })
+        Ok(Process { command, child, said })
     }
 
     pub fn pid(&self) -> u32 {
@@ -86,18 +104,32 @@ impl Process {
 
     /// Waits until something listens at `at`, or says why it never will.
     pub async fn listens(&mut self, at: SocketAddr) -> Result<()> {
-        let deadline = Instant::now() + READY_WITHIN;
-        while tokio::net::TcpStream::connect(at).await.is_err() {
-            if let Some(status) = self.child.try_wait()? {
-                bail!("it ended with {status} and said:\n{}", self.said());
-            }
-            if Instant::now() > deadline {
-                bail!("nothing listens at {at} after {READY_WITHIN:?}; it said:\n{}", self.said());
-            }
-            // tidy: sleep because another process tells nobody when it listens; the loop has a deadline
-            tokio::time::sleep(Duration::from_millis(20)).await;
+        let ended = until(async || match self.child.try_wait()? {
+            None => Ok(tokio::net::TcpStream::connect(at).await.map(|_| None)?),
+            ended => Ok(ended),
+        });
+        match ended.await {
+            Ok(None) => Ok(()),
+            Ok(Some(status)) => bail!("it ended with {status} and said:\n{}", self.said()),
+            Err(_) => bail!("nothing listens at {at} after {READY_WITHIN:?}; it said:\n{}", self.said()),
         }
+    }
+
+    /// `kill -9`.
+    pub fn kill(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+
+    pub fn restart(&mut self) -> Result<()> {
+        self.child = self.command.spawn()?;
         Ok(())
+    }
+
+    pub fn resident_mib(&self) -> Result<f64> {
+        let status = fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
+        let kib = status.lines().find_map(|line| line.strip_prefix("VmRSS:")?.strip_suffix("kB"));
+        Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? / 1024.0)
     }
 
     fn said(&self) -> String {
@@ -107,7 +139,6 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
+        self.kill();
     }
 }

@@ -23,11 +23,13 @@ pub const NODE: Need =
     Need { package: "nodejs", why: "runs M3O's JavaScript clients against a node", present: || on_path("node") };
 pub const NPM: Need = Need { package: "npm", why: "gets those clients", present: || on_path("npm") };
 
-pub const REDIS: Need = Need {
-    package: "redis-server",
-    why: "is what `bench writes` is measured beside; Debian also starts one of its own on port 6379, which is left alone",
-    present: || on_path("redis-server"),
-};
+const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
+pub const PEERS: [Need; 4] = [
+    Need { package: "redis-server", why: PEER, present: || on_path("redis-server") },
+    Need { package: "etcd-server", why: PEER, present: || on_path("etcd") },
+    Need { package: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() },
+    Need { package: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() },
+];
 
 /// Installs what is missing, or says in one sentence what to type.
 pub fn install(needs: &[Need]) -> Result<()> {

@@ -1,6 +1,6 @@
 //! What one writer wrote last under each of its keys, so that it can be held against what the store holds.
 
-use super::{KEYS, VALUE_BYTES};
+use crate::stores::Writer;
 use rand::Rng;
 use rand::rngs::SmallRng;
 use std::collections::BTreeMap;
@@ -11,6 +11,8 @@ pub struct Book {
     writer: u64,
     writers: u64,
     tag: u64,
+    keys: u64,
+    bytes: usize,
     /// By key: the number of the write.
     last: BTreeMap<u64, u64>,
     written: u64,
@@ -19,9 +21,19 @@ pub struct Book {
 }
 
 impl Book {
-    pub fn new(writer: usize, writers: usize, tag: u64) -> Book {
+    pub fn new(writer: usize, writers: usize, tag: u64, keys: u64, bytes: usize) -> Book {
         let (writer, writers) = (writer as u64, writers as u64);
-        Book { writer, writers, tag, last: BTreeMap::new(), written: 0, key: String::new(), value: String::new() }
+        Book {
+            writer,
+            writers,
+            tag,
+            keys,
+            bytes,
+            last: BTreeMap::new(),
+            written: 0,
+            key: String::new(),
+            value: String::new(),
+        }
     }
 
     pub fn seed(&self) -> u64 {
@@ -34,23 +46,44 @@ impl Book {
 
     /// What to write next; `chance` decides the key. The store answered the one before, or the round fails.
     pub fn next(&mut self, chance: u64) -> (&str, &str) {
-        let key = chance % (KEYS / self.writers) * self.writers + self.writer;
+        let key = self.choose(chance);
         self.written += 1;
         self.last.insert(key, self.written);
         put_key(&mut self.key, key);
-        put_value(&mut self.value, self.tag, key, self.written);
+        put_value(&mut self.value, self.bytes, self.tag, key, self.written);
         (&self.key, &self.value)
+    }
+
+    /// Writes each of its keys once.
+    pub async fn fill(&mut self, writer: &mut impl Writer) -> anyhow::Result<()> {
+        for n in 0..self.keys / self.writers {
+            let (key, value) = self.held(n);
+            writer.set(key, value).await?;
+        }
+        Ok(())
+    }
+
+    /// A key, and what it holds since [`Book::fill`].
+    pub fn held(&mut self, chance: u64) -> (&str, &str) {
+        let key = self.choose(chance);
+        put_key(&mut self.key, key);
+        put_value(&mut self.value, self.bytes, self.tag, key, self.last.get(&key).copied().unwrap_or_default());
+        (&self.key, &self.value)
+    }
+
+    fn choose(&self, chance: u64) -> u64 {
+        chance % (self.keys / self.writers) * self.writers + self.writer
     }
 
     /// Up to `most` keys that were written, and what each must hold.
     pub fn sample(&self, most: usize, random: &mut SmallRng) -> Vec<(String, String)> {
-        let from = random.random_range(0..KEYS);
+        let from = random.random_range(0..self.keys);
         // From a key of chance on, and around.
         let turned = self.last.range(from..).chain(self.last.range(..from));
         let expected = turned.take(most).map(|(&key, &written)| {
             let (mut name, mut value) = (String::new(), String::new());
             put_key(&mut name, key);
-            put_value(&mut value, self.tag, key, written);
+            put_value(&mut value, self.bytes, self.tag, key, written);
             (name, value)
         });
         expected.collect()
@@ -62,15 +95,16 @@ fn put_key(out: &mut String, key: u64) {
     let _ = write!(out, "key:{key:012}");
 }
 
-fn put_value(out: &mut String, tag: u64, key: u64, written: u64) {
+fn put_value(out: &mut String, bytes: usize, tag: u64, key: u64, written: u64) {
     out.clear();
     let _ = write!(out, "{tag}/{key}/{written}/");
-    out.extend(std::iter::repeat_n('v', VALUE_BYTES - out.len()));
+    out.push_str(&"v".repeat(bytes - out.len()));
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load::{KEYS, VALUE_BYTES};
     use rand::SeedableRng;
     use std::collections::BTreeSet;
 
@@ -78,7 +112,7 @@ mod tests {
     fn keys_have_one_writer_each_and_the_last_value_counts() {
         let mut seen = BTreeSet::new();
         for writer in 0..16 {
-            let mut book = Book::new(writer, 16, 9);
+            let mut book = Book::new(writer, 16, 9, KEYS, VALUE_BYTES);
             let mut keys = BTreeSet::new();
             for chance in [0, 1, 2, 1] {
                 let (key, value) = book.next(chance);

@@ -1,30 +1,29 @@
-//! One round: writers in a closed loop, what they saw, and what it took.
+//! One round: workers, what they saw, and what it took.
 
 mod book;
+mod work;
+
+pub use book::Book;
+pub use work::Work;
 
 use crate::disk::Device;
 use crate::machine::{self, Used};
 use crate::stores::Writer;
 use anyhow::{Context, Result, ensure};
-use book::Book;
-use rand::rngs::SmallRng;
-use rand::{Rng, SeedableRng};
-use std::cell::Cell;
-use std::rc::Rc;
+use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 use tokio::task::LocalSet;
+use work::Worker;
 
 /// Different keys all writers of a round choose from, together.
 pub const KEYS: u64 = 100_000;
 /// Bytes of a value.
 pub const VALUE_BYTES: usize = 128;
 /// Connections are warm and batches have their size after this long.
-const BEGINNING: Duration = Duration::from_millis(300);
-/// Keys each writer reads back when the round is over; at least so many in all, if so many were written.
-const READ_BACK: usize = 200;
+pub const BEGINNING: Duration = Duration::from_millis(300);
 
 /// What a round measured.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
     pub commands_per_second: f64,
     pub p50: Duration,
@@ -36,74 +35,61 @@ pub struct Round {
     pub writers: Duration,
     /// The part of the machine that others used meanwhile.
     pub others: f64,
-    pub read_back: usize,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Phase {
-    Beginning,
-    Measured,
-    Over,
+/// What a round is.
+#[derive(Clone, Copy, Debug)]
+pub struct Load {
+    pub work: Work,
+    pub workers: usize,
+    pub length: Duration,
+    /// Commands that are due each second; `None` = each when the one before is answered.
+    pub rate: Option<f64>,
 }
 
-/// Runs `writers` against the store with this `pid`. `tag` tells the values of rounds apart.
-pub async fn round<W: Writer + 'static>(
-    writers: Vec<W>,
-    length: Duration,
-    tag: u64,
-    pid: u32,
-    device: &Device,
-) -> Result<Round> {
-    let phase = Rc::new(Cell::new(Phase::Beginning));
-    let all = writers.len();
-    let local = LocalSet::new();
-    let running: Vec<_> = writers
-        .into_iter()
-        .enumerate()
-        .map(|(n, writer)| local.spawn_local(write(writer, Book::new(n, all, tag), phase.clone())))
-        .collect();
-    let measured = local.run_until(async {
-        wait(BEGINNING).await;
-        phase.set(Phase::Measured);
-        let before = Moment::now(pid, device)?;
-        wait(length).await;
-        let after = Moment::now(pid, device)?;
-        phase.set(Phase::Over);
-        Ok::<_, anyhow::Error>((before, after))
-    });
-    let (before, after) = measured.await?;
-    let mut latencies = Vec::new();
-    let mut read_back = 0;
-    for (n, writer) in running.into_iter().enumerate() {
-        let done = local.run_until(writer).await.context("a writer panicked")?;
-        let (seen, read) = done.with_context(|| format!("writer {n} of {all}"))?;
-        latencies.extend(seen);
-        read_back += read;
-    }
-    summary(latencies, read_back, before, after)
+/// Runs `writers` against the store with these `pids`.
+pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32], device: &Device) -> Result<Round> {
+    // Values of different rounds must not be taken for each other.
+    let tag = rand::random::<u32>().into();
+    let workers =
+        writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, load.work, n, load.workers, tag));
+    let workers = try_join_all(workers).await?;
+    let (local, began) = (LocalSet::new(), Instant::now());
+    let running = workers.into_iter().enumerate().map(|(n, worker)| local.spawn_local(drive(worker, n, load, began)));
+    let running = try_join_all(running.collect::<Vec<_>>());
+    local.run_until(wait(BEGINNING)).await;
+    let before = Moment::now(pids, device)?;
+    local.run_until(wait(load.length)).await;
+    let after = Moment::now(pids, device)?;
+    let mut done = local.run_until(running).await?.into_iter().collect::<Result<Vec<_>>>()?;
+    let gained: i64 = try_join_all(done.iter_mut().map(|(worker, _)| worker.check())).await?.iter().sum();
+    ensure!(gained == 0, "LOST: the wallets together have gained {gained}");
+    summary(done.into_iter().flat_map(|(_, seen)| seen).collect(), load.length, before, after)
 }
 
-/// Writes until the phase is over, then reads back a sample of what it wrote.
-async fn write<W: Writer>(mut writer: W, mut book: Book, phase: Rc<Cell<Phase>>) -> Result<(Vec<u32>, usize)> {
-    let mut random = SmallRng::seed_from_u64(book.seed());
-    let mut latencies = Vec::with_capacity(1 << 12);
-    loop {
-        let (key, value) = book.next(random.random());
-        let begun = Instant::now();
-        writer.set(key, value).await?;
-        match phase.get() {
-            Phase::Beginning => {}
-            Phase::Measured => latencies.push(u32::try_from(begun.elapsed().as_nanos()).unwrap_or(u32::MAX)),
-            Phase::Over => break,
+/// Works until the round is over; with the latency of each command that was answered within it.
+async fn drive<W: Writer>(
+    mut worker: Worker<W>,
+    n: usize,
+    load: Load,
+    began: Instant,
+) -> Result<(Worker<W>, Vec<Duration>)> {
+    let mut latencies = Vec::with_capacity(1 << 10);
+    for turn in (n..).step_by(load.workers) {
+        let mut due = load.rate.map_or_else(Instant::now, |rate| began + Duration::from_secs_f64(turn as f64 / rate));
+        if due > Instant::now() {
+            tokio::time::sleep_until(due.into()).await;
+            // How late our timer is, is not the store's doing.
+            due = Instant::now();
+        }
+        worker.step().await.with_context(|| format!("worker {n}"))?;
+        match began.elapsed() {
+            time if time < BEGINNING => {}
+            time if time < BEGINNING + load.length => latencies.push(due.elapsed()),
+            _ => break,
         }
     }
-    let sample = book.sample(READ_BACK.div_ceil(book.writers()), &mut random);
-    let read = sample.len();
-    for (key, value) in sample {
-        let found = writer.get(&key).await?;
-        ensure!(found == value, "LOST: {key} was acknowledged as {value:?} and holds {found:?}");
-    }
-    Ok((latencies, read))
+    Ok((worker, latencies))
 }
 
 /// The counters at a moment.
@@ -116,36 +102,35 @@ struct Moment {
 }
 
 impl Moment {
-    fn now(pid: u32, device: &Device) -> Result<Moment> {
+    fn now(pids: &[u32], device: &Device) -> Result<Moment> {
         Ok(Moment {
             at: Instant::now(),
             flushes: device.flushes(),
-            store: Used::of(pid)?,
+            store: Used::together(pids),
             own: Used::own()?,
             machine: machine::user_time()?,
         })
     }
 }
 
-fn summary(mut latencies: Vec<u32>, read_back: usize, before: Moment, after: Moment) -> Result<Round> {
+fn summary(mut latencies: Vec<Duration>, length: Duration, before: Moment, after: Moment) -> Result<Round> {
     let commands = latencies.len();
     ensure!(commands > 0, "no command was answered in the whole round");
     latencies.sort_unstable();
-    let percentile = |part: usize| Duration::from_nanos(latencies[(commands * part / 100).min(commands - 1)].into());
+    let percentile = |part: usize| latencies[(commands * part / 100).min(commands - 1)];
     let took = after.at - before.at;
     let (store, own) = (after.store.since(before.store), after.own.since(before.own));
     let machine = after.machine.saturating_sub(before.machine);
     let others = machine.saturating_sub(store.user + own.user);
     let flushes = before.flushes.zip(after.flushes).map(|(before, after)| after - before);
     Ok(Round {
-        commands_per_second: commands as f64 / took.as_secs_f64(),
+        commands_per_second: commands as f64 / length.as_secs_f64(),
         p50: percentile(50),
         p99: percentile(99),
         flushes_per_second: flushes.map(|flushes| flushes as f64 / took.as_secs_f64()),
         store: store.all() / commands as u32,
         writers: own.all() / commands as u32,
         others: others.as_secs_f64() / took.as_secs_f64() / machine::cores() as f64,
-        read_back,
     })
 }
 

@@ -1,78 +1,95 @@
-//! Our node: `commons start` as anybody would run it, without a single option for speed.
+//! Our nodes: `commons start` as anybody would run it, without a single option for speed.
 
-use super::{Http, Rpc};
-use crate::processes::{Place, Process, free_address};
-use anyhow::{Context, Result};
+use super::http::Http;
+use super::rpc::Rpc;
+use crate::Bench;
+use crate::processes::{Process, free_address, until};
+use anyhow::{Context, Result, ensure};
 use client::Client;
-use std::ffi::OsString;
+use serde_json::json;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::time::{Duration, Instant};
 
-#[derive(Debug)]
 pub struct Commons {
-    process: Process,
+    pub nodes: Vec<Node>,
+    /// The cluster's own.
+    pub token: String,
+    binary: PathBuf,
+}
+
+pub struct Node {
+    pub process: Process,
+    pub data: PathBuf,
     http: SocketAddr,
     listen: SocketAddr,
-    token: String,
 }
 
 impl Commons {
-    pub async fn start(place: &Place, name: &str, binary: &Path, groups: Option<&str>) -> Result<Commons> {
-        let data = place.folder(name)?;
-        let (http, listen) = (free_address()?, free_address()?);
-        let mut words: Vec<OsString> = vec![binary.into(), "start".into(), "--data".into(), data.clone().into()];
-        words.extend(["--http".into(), http.to_string().into(), "--listen".into(), listen.to_string().into()]);
-        words.extend(groups.into_iter().flat_map(|groups| ["--groups".into(), groups.into()]));
-        let mut process = Process::start(place, name, &words).context("the node")?;
-        process.listens(http).await.context("the node")?;
-        let token = std::fs::read_to_string(data.join("token")).context("the node's token")?.trim().to_string();
-        let node = Commons { process, http, listen, token };
-        node.ready().await?;
-        Ok(node)
+    pub async fn start(bench: &Bench, binary: &Path, nodes: usize) -> Result<Commons> {
+        let mut ours = Commons { nodes: Vec::new(), token: String::new(), binary: binary.canonicalize()? };
+        ours.grow(bench, 1).await?;
+        ours.grow(bench, nodes - 1).await?;
+        Ok(ours)
     }
 
-    pub fn pid(&self) -> u32 {
-        self.process.pid()
-    }
-
-    /// The doors listen before the groups are led: a first call waits for that.
-    async fn ready(&self) -> Result<()> {
-        let client = self.client().await?.with_deadline(Duration::from_secs(30));
-        let begun = Instant::now();
-        client.call_json("_", "Status", &serde_json::json!({})).await?;
-        let set = services::cache::SetRequest { key: "ready".into(), value: "yes".into(), ..Default::default() };
-        client.call(set).await.with_context(|| format!("the node took no write within {:?}", begun.elapsed()))?;
-        Ok(())
-    }
-
-    async fn client(&self) -> Result<Client> {
-        let builder = Client::builder().node(self.listen.to_string()).token(&self.token).agent("bench");
-        Ok(builder.connect().await?)
-    }
-
-    /// Writers over the Rust client; they share `connections`, as the parts of one program do.
-    pub async fn rpc(&self, writers: usize, connections: usize) -> Result<Vec<Rpc>> {
-        let mut clients = Vec::new();
-        for _ in 0..connections.min(writers) {
-            clients.push(self.client().await?);
+    /// Starts so many nodes more, and waits until they have their share.
+    pub async fn grow(&mut self, bench: &Bench, more: usize) -> Result<()> {
+        for _ in 0..more {
+            let (folder, http, listen) = (bench.place.folder("commons")?, free_address()?, free_address()?);
+            let mut words = format!("start --data data --http {http} --listen {listen}");
+            words.extend(bench.wanted.groups.map(|groups| format!(" --groups {groups}")));
+            if let Some(first) = self.nodes.first() {
+                std::fs::copy(first.data.join("secret"), folder.join("secret"))?;
+                words += &format!(" --join {} --secret-file secret", first.listen);
+            }
+            let mut process = Process::start(&folder, &self.binary, words.split(' '))?;
+            process.listens(http).await.context("the node")?;
+            self.nodes.push(Node { process, data: folder.join("data"), http, listen });
         }
-        Ok((0..writers).map(|n| Rpc(clients[n % clients.len()].clone())).collect())
+        self.token =
+            until(async || Ok(std::fs::read_to_string(self.nodes[0].data.join("token"))?)).await?.trim().into();
+        self.settled().await
     }
 
-    /// Writers over HTTP/1.1, each with a connection that is kept.
-    pub async fn http(&self, writers: usize) -> Result<Vec<Http>> {
-        let mut all = Vec::new();
-        for _ in 0..writers {
-            all.push(Http::connect(self.http, &self.token).await?);
-        }
-        Ok(all)
+    /// Every node leads its share, and nothing moves.
+    pub async fn settled(&self) -> Result<()> {
+        until(async || {
+            let client = self.client(&self.token).await?;
+            let told = client.call_json("_", "Nodes", &json!({})).await?;
+            let leads =
+                told["nodes"].as_array().into_iter().flatten().filter_map(|node| node["leads"].as_str()?.parse().ok());
+            let leads: Vec<u64> = leads.collect();
+            let share = leads.iter().sum::<u64>() / self.nodes.len() as u64;
+            ensure!(
+                leads.len() == self.nodes.len() && leads.iter().all(|&n| n > 0 && n + 1 >= share),
+                "leaders: {leads:?}"
+            );
+            let moves = client.call_json("_", "Moves", &json!({})).await?;
+            ensure!(moves["moves"] == json!([]), "still moving: {moves}");
+            // It asks every group.
+            Ok(client.call_json("wallet", "List", &json!({})).await.map(drop)?)
+        })
+        .await
     }
 
-    /// Fsyncs of the log so far, as the node counts them.
-    pub async fn log_fsyncs(&self) -> Result<Option<u64>> {
-        let status = self.client().await?.call_json("_", "Status", &serde_json::json!({})).await?;
-        Ok(status["log"]["syncs"].as_u64())
+    pub fn pids(&self) -> Vec<u32> {
+        self.nodes.iter().map(|node| node.process.pid()).collect()
+    }
+
+    pub async fn client(&self, token: &str) -> Result<Client> {
+        let builder = self.nodes.iter().fold(Client::builder(), |builder, node| builder.node(node.listen.to_string()));
+        Ok(builder.token(token).agent("bench").connect().await?)
+    }
+
+    /// Writers that share one Rust client, as the parts of one program do.
+    pub async fn rpc(&self, writers: usize, token: &str) -> Result<Vec<Rpc>> {
+        let client = self.client(token).await?;
+        Ok((0..writers).map(|_| Rpc { client: client.clone(), events: None }).collect())
+    }
+
+    /// A writer over HTTP/1.1, with a connection that is kept.
+    pub async fn http(&self) -> Result<Http> {
+        Http::connect(self.nodes[0].http, &self.token).await
     }
 }
 

@@ -4,7 +4,6 @@ use super::Writer;
 use super::exchange::{Exchange, find};
 use crate::processes::{Place, Process, free_address};
 use anyhow::{Context, Result, ensure};
-use std::ffi::OsString;
 use std::io::Write;
 use std::net::SocketAddr;
 
@@ -12,26 +11,23 @@ use std::net::SocketAddr;
 pub struct Redis {
     process: Process,
     at: SocketAddr,
-    pub version: String,
 }
 
 impl Redis {
     pub async fn start(place: &Place) -> Result<Redis> {
         let (folder, at) = (place.folder("redis")?, free_address()?);
         let port = at.port().to_string();
-        let said = ["redis-server", "--bind", "127.0.0.1", "--port", &port, "--daemonize", "no", "--appendonly", "yes"];
-        let durable = ["--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", "0", "--dir"];
-        let mut words: Vec<OsString> = said.into_iter().chain(durable).map(Into::into).collect();
-        words.push(folder.into());
-        let mut process = Process::start(place, "redis", &words).context("Redis")?;
+        let said = ["--bind", "127.0.0.1", "--port", &port, "--daemonize", "no", "--appendonly", "yes"];
+        let durable = ["--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", "0"];
+        let mut process = Process::start(&folder, "redis-server", said.into_iter().chain(durable))?;
         process.listens(at).await.context("Redis")?;
-        let mut redis = Redis { process, at, version: String::new() };
-        redis.version = redis.checked().await?;
+        let redis = Redis { process, at };
+        redis.checked().await?;
         Ok(redis)
     }
 
-    /// That it does what it was told, and its version.
-    async fn checked(&self) -> Result<String> {
+    /// That it does what it was told.
+    async fn checked(&self) -> Result<()> {
         let mut writer = RedisWriter { exchange: Exchange::connect(self.at).await? };
         for (name, wanted) in [("appendonly", "yes"), ("appendfsync", "always"), ("save", "")] {
             writer.ask(&["CONFIG", "GET", name])?;
@@ -39,11 +35,7 @@ impl Redis {
             let expected = format!("*2\r\n${}\r\n{name}\r\n${}\r\n{wanted}\r\n", name.len(), wanted.len());
             ensure!(reply == expected.as_bytes(), "Redis says of {name}: {}", String::from_utf8_lossy(reply));
         }
-        writer.ask(&["INFO", "server"])?;
-        let info = writer.exchange.run(bulk).await?;
-        let info = String::from_utf8_lossy(info);
-        let version = info.lines().find_map(|line| line.strip_prefix("redis_version:"));
-        Ok(version.context("INFO without redis_version")?.to_string())
+        Ok(())
     }
 
     pub fn pid(&self) -> u32 {
@@ -64,6 +56,19 @@ pub struct RedisWriter {
 }
 
 impl RedisWriter {
+    /// The last of a reply of so many lines.
+    async fn lines(&mut self, lines: usize) -> Result<String> {
+        let whole = |input: &[u8]| {
+            ensure!(
+                input[0] != b'-' && find(input, b"\n-").is_none(),
+                "Redis answered {}",
+                String::from_utf8_lossy(input)
+            );
+            Ok((input.iter().filter(|&&byte| byte == b'\n').count() >= lines).then_some(input.len()))
+        };
+        Ok(std::str::from_utf8(self.exchange.run(whole).await?)?.lines().next_back().unwrap_or_default().into())
+    }
+
     fn ask(&mut self, words: &[&str]) -> Result<()> {
         write!(self.exchange.out, "*{}\r\n", words.len())?;
         for word in words {
@@ -74,6 +79,26 @@ impl RedisWriter {
 }
 
 impl Writer for RedisWriter {
+    async fn transfer(&mut self, from: &str, to: &str) -> Result<()> {
+        [&["MULTI"][..], &["DECR", from], &["INCR", to], &["EXEC"]].iter().try_for_each(|words| self.ask(words))?;
+        self.lines(6).await.map(drop)
+    }
+
+    async fn subscribe(&mut self, topic: &str) -> Result<()> {
+        self.ask(&["XGROUP", "CREATE", topic, "g", "$", "MKSTREAM"])?;
+        self.lines(1).await.map(drop)
+    }
+
+    async fn relay(&mut self, topic: &str, message: &str) -> Result<()> {
+        self.ask(&["XADD", topic, "*", "m", message])?;
+        let id = self.lines(2).await?;
+        self.ask(&["XREADGROUP", "GROUP", "g", "c", "STREAMS", topic, ">"])?;
+        ensure!(self.lines(13).await? == message, "another message came");
+        self.ask(&["XACK", topic, "g", &id])?;
+        ensure!(self.lines(1).await? == ":1", "it was not acknowledged");
+        Ok(())
+    }
+
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
         self.ask(&["SET", key, value])?;
         let reply = self.exchange.run(line).await?;

@@ -1,20 +1,67 @@
 //! A writer over our RPC door: the `client` crate, as any Rust program would use it.
 
 use super::Writer;
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use client::Client;
 use services::cache::{GetRequest, SetRequest};
+use services::{event, wallet};
 
-pub struct Rpc(pub Client);
+pub struct Rpc {
+    pub client: Client,
+    pub events: Option<client::Items<event::ConsumeResponse>>,
+}
 
 impl Writer for Rpc {
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
-        let reply = self.0.call(SetRequest { key: key.into(), value: value.into(), ..Default::default() }).await?;
+        let reply = self.client.call(SetRequest { key: key.into(), value: value.into(), ..Default::default() }).await?;
         ensure!(reply.status == "ok", "cache.Set answered {reply:?}");
         Ok(())
     }
 
     async fn get(&mut self, key: &str) -> Result<String> {
-        Ok(self.0.call(GetRequest { key: key.into() }).await?.value)
+        Ok(self.client.call(GetRequest { key: key.into() }).await?.value)
+    }
+
+    async fn open(&mut self, id: &str, amount: i64) -> Result<()> {
+        self.client.call(wallet::CreateRequest { id: id.into(), name: id.into(), ..Default::default() }).await?;
+        self.client
+            .call(wallet::CreditRequest { id: id.into(), amount, reference: "funds".into(), ..Default::default() })
+            .await?;
+        Ok(())
+    }
+
+    async fn balance(&mut self, id: &str) -> Result<i64> {
+        Ok(self.client.call(wallet::BalanceRequest { id: id.into() }).await?.balance)
+    }
+
+    async fn transfer(&mut self, from: &str, to: &str) -> Result<()> {
+        let (from_id, to_id) = (from.into(), to.into());
+        self.client
+            .call(wallet::TransferRequest {
+                from_id,
+                to_id,
+                amount: 1,
+                reference: "bench".into(),
+                ..Default::default()
+            })
+            .await?;
+        Ok(())
+    }
+
+    async fn subscribe(&mut self, topic: &str) -> Result<()> {
+        let consume =
+            event::ConsumeRequest { topic: topic.into(), group: "g".into(), manual_ack: true, ..Default::default() };
+        self.events = Some(self.client.stream(consume).await?);
+        Ok(())
+    }
+
+    async fn relay(&mut self, topic: &str, message: &str) -> Result<()> {
+        let mut publish = event::PublishRequest { topic: topic.into(), ..Default::default() };
+        publish.message.0.insert("m".into(), message.into());
+        self.client.call(publish).await?;
+        let event = self.events.as_mut().context("no subscription")?.next().await.context("the stream has ended")??;
+        ensure!(event.message.0["m"] == message, "another message came");
+        self.client.call(event::AckRequest { topic: topic.into(), group: "g".into(), ids: vec![event.id] }).await?;
+        Ok(())
     }
 }

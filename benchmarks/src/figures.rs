@@ -1,0 +1,142 @@
+//! What is measured of our nodes alone. All nodes share one machine and its page cache: a restart reads nothing from a disk, and
+//! a killed node's peers hear at once that its connections are closed, which after a power cut they would not.
+
+use crate::cases::SET;
+use crate::load::{self, Book, Load, VALUE_BYTES, Work};
+use crate::machine::Used;
+use crate::report::{Figure, median};
+use crate::stores::{Commons, Store, Writer, binary};
+use crate::{Bench, compare};
+use anyhow::{Context, Result};
+use futures::future::{join_all, try_join_all};
+use serde_json::json;
+use std::time::{Duration, Instant};
+
+/// What may be asked for.
+pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood"];
+
+pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
+    match name {
+        "idle" => idle(bench).await,
+        "fail" => fail(bench).await,
+        "flat" => flat(bench).await,
+        _ => flood(bench).await,
+    }
+}
+
+fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
+    Figure { id, what: what.into(), value, target: None }
+}
+
+async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
+    let began = Instant::now();
+    let mut ours = Commons::start(bench, &binary()?, 1).await?;
+    let started = began.elapsed();
+    ours.grow(bench, 2).await?;
+    let joined = began.elapsed() - started;
+    load::wait(bench.wanted.round).await;
+    let (before, length) = (Used::together(&ours.pids()), 5 * bench.wanted.round);
+    load::wait(length).await;
+    let percent = 100.0 * Used::together(&ours.pids()).since(before).all().div_duration_f64(length) / 3.0;
+    Ok(vec![
+        figure("start", "s from an empty folder to an answer of every group", started.as_secs_f64()),
+        figure("join", "s until two more nodes have their share of an empty cluster", joined.as_secs_f64()),
+        Figure { target: Some((3.0, 1.5)), ..figure("idle", "% of a core for each of three idle nodes", percent) },
+    ])
+}
+
+async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
+    let (mut ours, mut longest) = (Commons::start(bench, &binary()?, 3).await?, Duration::ZERO);
+    for round in 0..bench.wanted.rounds {
+        let mut writers = ours.rpc(256, &ours.token).await?;
+        // So many keys are in every group.
+        let mut write = async || {
+            try_join_all(writers.iter_mut().zip(0..).map(async |(writer, n)| writer.set(&format!("k{n}"), "v").await))
+                .await
+        };
+        write().await?;
+        let killed = Instant::now();
+        ours.nodes[round % 3].process.kill();
+        write().await?;
+        longest = longest.max(killed.elapsed());
+        ours.nodes[round % 3].process.restart()?;
+        ours.settled().await?;
+    }
+    let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.wanted.rounds);
+    Ok(vec![Figure { target: Some((5.0, 3.0)), ..figure("fail", what, longest.as_secs_f64()) }])
+}
+
+async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
+    const FILLERS: usize = 250;
+    let (mut costs, mut figures, keys) = (Vec::new(), Vec::new(), bench.wanted.keys);
+    for keys in [1000, keys] {
+        let ours = Commons::start(bench, &binary()?, 1).await?;
+        let fillers = ours.rpc(FILLERS, &ours.token).await?.into_iter().enumerate();
+        try_join_all(
+            fillers.map(async |(n, mut writer)| Book::new(n, FILLERS, 0, keys, VALUE_BYTES).fill(&mut writer).await),
+        )
+        .await?;
+        figures.push(figure("memory", format!("MiB resident with {keys} keys"), ours.nodes[0].process.resident_mib()?));
+        let load =
+            Load { work: Work::Set { keys, bytes: VALUE_BYTES }, workers: 64, length: bench.wanted.round, rate: None };
+        let (store, mut rounds) = (Store::Rpc(ours), Vec::new());
+        for _ in 0..bench.wanted.rounds {
+            rounds.push(compare::round(bench, &store, load).await?.store.as_secs_f64());
+        }
+        costs.push(median(rounds));
+    }
+    let flat = figure("flat", format!("× the CPU time of a write with {keys} keys against 1000"), costs[1] / costs[0]);
+    figures.push(Figure { target: (keys >= 10_000_000).then_some((2.0, 1.5)), ..flat });
+    Ok(figures)
+}
+
+/// One account has ten times the calls under way that saturate the node; another writes a hundred times a second. Both run on
+/// this program's one thread, so the second one's latency includes its wait there.
+async fn flood(bench: &Bench) -> Result<Vec<Figure>> {
+    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let (greedy, modest) = (account(&ours, "greedy").await?, account(&ours, "modest").await?);
+    let (length, pids) = (2 * bench.wanted.round, ours.pids());
+    let round = async |token: &str, workers, rate| {
+        load::round(ours.rpc(workers, token).await?, Load { work: SET, workers, length, rate }, &pids, &bench.device)
+            .await
+    };
+    let (peak, quiet) = (round(&greedy, 256, None).await?, round(&modest, 4, Some(100.0)).await?);
+    let flooders = try_join_all((0..10).map(|_| ours.rpc(256, &greedy))).await?;
+    let (began, value) = (Instant::now(), "v".repeat(VALUE_BYTES));
+    let flooding = join_all(flooders.into_iter().flatten().map(async |mut writer| {
+        let mut done = 0;
+        while began.elapsed() < length + load::BEGINNING {
+            match writer.set(&format!("key:{:012}", rand::random_range(0..load::KEYS)), &value).await {
+                Ok(()) => done += 1,
+                // As `Retry-After` asks.
+                Err(_) => load::wait(Duration::from_millis(100)).await,
+            }
+        }
+        done
+    }));
+    let (done, beside) = tokio::join!(flooding, round(&modest, 4, Some(100.0)));
+    let goodput = f64::from(done.iter().sum::<u32>()) / began.elapsed().as_secs_f64();
+    let after = round(&modest, 4, Some(100.0)).await?;
+    let p99 = |when: &str, round: load::Round| {
+        figure("flood", format!("ms p99 of an account {when} another's flood"), round.p99.as_secs_f64() * 1e3)
+    };
+    Ok(vec![
+        p99("before", quiet),
+        p99("during", beside?),
+        p99("right after", after),
+        figure(
+            "flood",
+            "% of its peak that the flooding account gets done",
+            100.0 * goodput / peak.commands_per_second,
+        ),
+        figure("flood", "MiB resident after it", ours.nodes[0].process.resident_mib()?),
+    ])
+}
+
+/// Its token.
+async fn account(ours: &Commons, name: &str) -> Result<String> {
+    let root = ours.client(&ours.token).await?;
+    root.call_json("account", "Create", &json!({"account": name})).await?;
+    let made = root.call_json("account", "CreateToken", &json!({"account": name, "scopes": ["cache"]})).await?;
+    Ok(made["secret"].as_str().context("a token")?.into())
+}

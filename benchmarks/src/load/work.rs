@@ -1,0 +1,110 @@
+//! What one worker does again and again, and how it is checked.
+
+use super::VALUE_BYTES;
+use super::book::Book;
+use crate::stores::Writer;
+use anyhow::{Result, ensure};
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+
+/// Keys that are read back when a round is over, by all workers together.
+const READ_BACK: usize = 200;
+/// Keys that readers choose from; they are written before each round.
+const READ_KEYS: u64 = 4096;
+const WALLETS: usize = 1024;
+const FUNDS: i64 = 1_000_000;
+
+#[derive(Clone, Copy, Debug)]
+pub enum Work {
+    Set {
+        keys: u64,
+        bytes: usize,
+    },
+    Get {
+        writes_percent: u32,
+    },
+    /// All write one key.
+    Hot,
+    /// One unit between two random wallets.
+    Transfer,
+    /// Publish to a topic of the worker's own, get it as a group's consumer, acknowledge it.
+    Relay,
+}
+
+pub struct Worker<W> {
+    writer: W,
+    work: Work,
+    book: Book,
+    random: SmallRng,
+    /// Tells the rounds' wallets and topics apart.
+    tag: u64,
+    /// Those that it opens and counts.
+    wallets: Vec<String>,
+    topic: String,
+}
+
+impl<W: Writer> Worker<W> {
+    /// The `n`th of `all`, with what its work takes for granted.
+    pub async fn prepare(mut writer: W, work: Work, n: usize, all: usize, tag: u64) -> Result<Worker<W>> {
+        let mut book = match work {
+            Work::Set { keys, bytes } => Book::new(n, all, tag, keys, bytes),
+            _ => Book::new(n, all, tag, READ_KEYS, VALUE_BYTES),
+        };
+        let (mut wallets, topic) = (Vec::new(), format!("t{tag}-{n}"));
+        match work {
+            Work::Get { .. } => book.fill(&mut writer).await?,
+            Work::Transfer => wallets.extend((n..WALLETS).step_by(all).map(|number| wallet(tag, number))),
+            Work::Relay => writer.subscribe(&topic).await?,
+            Work::Set { .. } | Work::Hot => {}
+        }
+        for wallet in &wallets {
+            writer.open(wallet, FUNDS).await?;
+        }
+        Ok(Worker { writer, work, random: SmallRng::seed_from_u64(book.seed()), book, tag, wallets, topic })
+    }
+
+    pub async fn step(&mut self) -> Result<()> {
+        let chance = self.random.random();
+        match self.work {
+            Work::Get { writes_percent } if !self.random.random_ratio(writes_percent, 100) => {
+                let (key, value) = self.book.held(chance);
+                read(&mut self.writer, key, value).await
+            }
+            Work::Set { .. } | Work::Get { .. } => {
+                let (key, value) = self.book.next(chance);
+                self.writer.set(key, value).await
+            }
+            Work::Hot => self.writer.set("hot", self.book.next(0).1).await,
+            Work::Transfer => {
+                let from = chance as usize % WALLETS;
+                let to = (from + self.random.random_range(1..WALLETS)) % WALLETS;
+                self.writer.transfer(&wallet(self.tag, from), &wallet(self.tag, to)).await
+            }
+            Work::Relay => self.writer.relay(&self.topic, self.book.next(0).1).await,
+        }
+    }
+
+    /// Once all have stopped: reads back a sample of what it wrote, and tells what its wallets have gained.
+    pub async fn check(&mut self) -> Result<i64> {
+        if let Work::Set { .. } = self.work {
+            for (key, value) in self.book.sample(READ_BACK.div_ceil(self.book.writers()), &mut self.random) {
+                read(&mut self.writer, &key, &value).await?;
+            }
+        }
+        let mut gained = 0;
+        for wallet in &self.wallets {
+            gained += self.writer.balance(wallet).await? - FUNDS;
+        }
+        Ok(gained)
+    }
+}
+
+fn wallet(tag: u64, number: usize) -> String {
+    format!("w{tag}-{number}")
+}
+
+async fn read(writer: &mut impl Writer, key: &str, value: &str) -> Result<()> {
+    let found = writer.get(key).await?;
+    ensure!(found == value, "LOST: {key} was acknowledged as {value:?} and holds {found:?}");
+    Ok(())
+}

@@ -1,0 +1,110 @@
+//! Debian's PostgreSQL as it comes (`synchronous_commit`, `fsync`). Statements are prepared, and a transaction is one round trip.
+
+use super::Writer;
+use super::exchange::Exchange;
+use crate::processes::{Place, Process, free_address, until};
+use anyhow::{Context, Result, ensure};
+use std::net::SocketAddr;
+
+/// It refuses to run as root: in a user namespace we are somebody else, and still own our folders.
+const AS_A_USER: &[&str] = &["--map-user=65534", "sh", "-c"];
+const TABLES: &str = "CREATE TABLE kv (key text PRIMARY KEY, value text);
+    CREATE TABLE wallets (id text PRIMARY KEY, balance bigint CHECK (balance >= 0))";
+const STATEMENTS: &str = "PREPARE put AS INSERT INTO kv VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2;
+    PREPARE add AS UPDATE wallets SET balance = balance + $2 WHERE id = $1";
+
+pub struct Postgres {
+    process: Process,
+    at: SocketAddr,
+}
+
+impl Postgres {
+    pub async fn start(place: &Place) -> Result<Postgres> {
+        let at = free_address()?;
+        let script = format!(
+            "PATH=$PATH:$(ls -d /usr/lib/postgresql/*/bin | tail -n 1); initdb -D data -U postgres -A trust --no-locale --no-sync \
+             && exec postgres -D data -h 127.0.0.1 -p {} -k '' -N 1100",
+            at.port()
+        );
+        let mut process = Process::start(&place.folder("postgres")?, "unshare", [AS_A_USER, &[&script]].concat())?;
+        process.listens(at).await.context("PostgreSQL")?;
+        until(async || Session::connect(at).await).await?.query(TABLES).await?;
+        Ok(Postgres { process, at })
+    }
+
+    /// With a process for each connection that is open.
+    pub fn pids(&self) -> Result<Vec<u32>> {
+        let pid = self.process.pid();
+        let is_child = |other: &u32| {
+            std::fs::read_to_string(format!("/proc/{other}/status"))
+                .is_ok_and(|status| status.contains(&format!("PPid:\t{pid}\n")))
+        };
+        let all = std::fs::read_dir("/proc")?.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok());
+        Ok(all.filter(is_child).chain([pid]).collect())
+    }
+
+    pub async fn writer(&self) -> Result<Session> {
+        let mut session = Session::connect(self.at).await?;
+        session.query(STATEMENTS).await?;
+        Ok(session)
+    }
+}
+
+/// Protocol 3.0, simple queries.
+pub struct Session(Exchange);
+
+impl Session {
+    async fn connect(at: SocketAddr) -> Result<Session> {
+        let mut session = Session(Exchange::connect(at).await?);
+        session.send(b"", "\0\x03\0\0user\0postgres\0").await?;
+        Ok(session)
+    }
+
+    /// The one value that it selects, if any.
+    async fn query(&mut self, sql: &str) -> Result<String> {
+        self.send(b"Q", sql).await
+    }
+
+    async fn send(&mut self, kind: &[u8], text: &str) -> Result<String> {
+        self.0.out.extend([kind, &(text.len() as u32 + 5).to_be_bytes(), text.as_bytes(), b"\0"].concat());
+        let is_ready = |input: &[u8]| input[..input.len() - 1].ends_with(b"Z\0\0\0\x05");
+        let (mut rest, mut value) =
+            (self.0.run(|input| Ok(is_ready(input).then_some(input.len()))).await?, String::new());
+        while let [kind, a, b, c, d, behind @ ..] = rest {
+            let (body, next) = behind.split_at(u32::from_be_bytes([*a, *b, *c, *d]) as usize - 4);
+            ensure!(*kind != b'E' && body != b"UPDATE 0\0", "PostgreSQL answered {}", String::from_utf8_lossy(body));
+            if *kind == b'D' {
+                value = String::from_utf8(body[6..].to_vec())?;
+            }
+            rest = next;
+        }
+        Ok(value)
+    }
+}
+
+// Keys and values of the benchmark need no escape.
+impl Writer for Session {
+    async fn set(&mut self, key: &str, value: &str) -> Result<()> {
+        self.query(&format!("EXECUTE put('{key}', '{value}')")).await.map(drop)
+    }
+
+    async fn get(&mut self, key: &str) -> Result<String> {
+        self.query(&format!("SELECT value FROM kv WHERE key = '{key}'")).await
+    }
+
+    async fn open(&mut self, wallet: &str, funds: i64) -> Result<()> {
+        self.query(&format!("INSERT INTO wallets VALUES ('{wallet}', {funds})")).await.map(drop)
+    }
+
+    async fn balance(&mut self, wallet: &str) -> Result<i64> {
+        Ok(self.query(&format!("SELECT balance FROM wallets WHERE id = '{wallet}'")).await?.parse()?)
+    }
+
+    async fn transfer(&mut self, from: &str, to: &str) -> Result<()> {
+        // Rows are locked in one order, or transfers would deadlock.
+        let (first, second, gain) = if from < to { (from, to, -1) } else { (to, from, 1) };
+        self.query(&format!("BEGIN; EXECUTE add('{first}', {gain}); EXECUTE add('{second}', {}); COMMIT", -gain))
+            .await
+            .map(drop)
+    }
+}
