@@ -7,6 +7,7 @@
 //! A failed write or flush is believed for good: RocksDB would resume by itself after some errors, we stop (DESIGN §4.12).
 //! Calls block on the disk, and writes wait when compaction is far behind: never on an async thread.
 
+mod bulk;
 mod error;
 mod opening;
 mod options;
@@ -21,6 +22,7 @@ pub use options::Settings;
 use super::checksum::{self, Checked};
 use super::told::Told;
 use super::{Batch, Engine, Error, OnDamage, Op, Order, Stats, View};
+use bulk::Bulk;
 use bytes::Bytes;
 use error::classified;
 use rocksdb::properties;
@@ -45,6 +47,7 @@ const COMPACTED_AT_A_TIME: u64 = 512 << 20;
 pub struct Rocks {
     db: DB,
     unlogged: WriteOptions,
+    bulk: Bulk,
     /// The failure after which nothing is believed any more.
     dead: OnceLock<Error>,
     /// Who hears of damage that reads meet.
@@ -61,7 +64,14 @@ impl Rocks {
             DB::open(&options::of(settings, presence), folder).map_err(|error| OpenError::Engine(classified(error)))?;
         let mut unlogged = WriteOptions::default();
         unlogged.disable_wal(true);
-        Ok(Rocks { db, unlogged, dead: OnceLock::new(), damage: OnceLock::new(), full: Mutex::default() })
+        Ok(Rocks {
+            db,
+            unlogged,
+            bulk: Bulk::default(),
+            dead: OnceLock::new(),
+            damage: OnceLock::new(),
+            full: Mutex::default(),
+        })
     }
 
     fn alive(&self) -> Result<(), Error> {
@@ -103,7 +113,7 @@ impl Engine for Rocks {
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
-        let view = Checked(Moment { snapshot: self.db.snapshot() });
+        let view = Checked(Moment { snapshot: self.db.snapshot(), bulk: &self.bulk });
         read(&Told { view, tell: &self.damage });
     }
 
@@ -174,11 +184,17 @@ impl Engine for Rocks {
 /// Stored rows at one moment.
 struct Moment<'a> {
     snapshot: Snapshot<'a>,
+    bulk: &'a Bulk,
 }
 
 impl View for Moment<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        Ok(self.snapshot.get(key).map_err(classified)?.map(Bytes::from))
+        let row = self.bulk.get(key, |fill_cache| {
+            let mut options = ReadOptions::default();
+            options.fill_cache(fill_cache);
+            self.snapshot.get_opt(key, options)
+        });
+        Ok(row.map_err(classified)?.map(Bytes::from))
     }
 
     fn visit(

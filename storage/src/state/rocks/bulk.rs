@@ -1,0 +1,53 @@
+//! Keeps files that are streamed out of the block cache: one download would push out every hot row.
+//!
+//! A row's size is known only once it is read. But the pieces of a blob differ in the last bytes of their keys alone, so a
+//! large row tells on its neighbours. A wrong guess costs a read from the page cache.
+
+use std::sync::atomic::{AtomicU32, Ordering};
+
+const LARGE_BYTES: usize = 128 << 10;
+/// Of a piece's number.
+const TAIL_BYTES: usize = 4;
+
+/// Hashes of the keys, without their tails, under which large rows were read last.
+#[derive(Default)]
+pub struct Bulk([AtomicU32; 32]);
+
+impl Bulk {
+    /// `read` is told whether to keep what it reads in the cache.
+    pub fn get<E>(
+        &self,
+        key: &[u8],
+        read: impl FnOnce(bool) -> Result<Option<Vec<u8>>, E>,
+    ) -> Result<Option<Vec<u8>>, E> {
+        let stem = crc32fast::hash(&key[..key.len().saturating_sub(TAIL_BYTES)]);
+        let slot = &self.0[stem as usize % self.0.len()];
+        let expected = slot.load(Ordering::Relaxed) == stem;
+        let row = read(!expected)?;
+        let is_large = row.as_ref().is_some_and(|row| row.len() >= LARGE_BYTES);
+        if is_large != expected {
+            slot.store(if is_large { stem } else { !stem }, Ordering::Relaxed);
+        }
+        Ok(row)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_follows_a_large_neighbour_passes_the_cache_by() {
+        let bulk = Bulk::default();
+        for (key, bytes, cached) in [
+            ("film0001", LARGE_BYTES, true),
+            ("user0001", 9, true),
+            ("film0002", LARGE_BYTES, false),
+            ("film0003", 9, false),
+            ("film0003", 9, true),
+        ] {
+            let read = |fill| if fill == cached { Ok(Some(vec![0; bytes])) } else { Err(key) };
+            bulk.get(key.as_bytes(), read).unwrap();
+        }
+    }
+}
