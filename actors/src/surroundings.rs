@@ -13,6 +13,11 @@ pub trait Surroundings: Send + Sync + 'static {
     /// A generator nobody else has.
     fn random(&self) -> StdRng;
 
+    /// Cores for the CPU pool. `None`: there are no threads, and `cx.compute` runs on the spot.
+    fn cores(&self) -> Option<usize> {
+        None
+    }
+
     /// Wrong turns that its shards take: none, but where a simulation proves that it would notice.
     fn mutants(&self) -> Mutants {
         Mutants::default()
@@ -31,5 +36,9 @@ impl Surroundings for Real {
 
     fn random(&self) -> StdRng {
         StdRng::from_os_rng()
+    }
+
+    fn cores(&self) -> Option<usize> {
+        Some(std::thread::available_parallelism().map_or(1, usize::from))
     }
 }

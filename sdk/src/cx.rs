@@ -1,7 +1,7 @@
 //! What async endpoints hold: who called, and the way to other services.
 
 use crate::public::Links;
-use crate::runtime::Heard;
+use crate::runtime::{Heard, Work};
 use crate::{Here, Request, Result};
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -16,6 +16,11 @@ pub trait Caller: Send + Sync {
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>>;
     /// See [`Cx::links`].
     fn links(&self) -> Links;
+    /// See [`Cx::compute`]. A runtime without a pool does it on the spot.
+    fn compute(&self, work: Work) -> BoxFuture<'_, Result<()>> {
+        work();
+        Box::pin(async { Ok(()) })
+    }
     /// The same way, for calls that happen once under this id, in the order in which they are made.
     fn under(&self, id: &str) -> Arc<dyn Caller>;
     /// A query's answer once it is another than `seen`, or `seen` itself after some time: see [`Cx::follow_for`].

@@ -7,6 +7,7 @@
 
 pub mod blob;
 mod bus;
+mod compute;
 mod cx;
 pub mod describe;
 pub mod fetch;
@@ -39,7 +40,7 @@ pub use fetch::{Fetch, Fetched};
 pub use here::{Here, Stamp};
 pub use index::Index;
 pub use job::{JOB_UNKNOWN, Job, JobState, Retry};
-pub use listing::Listing;
+pub use listing::{CurveIndex, Listing, Nearest};
 pub use owner::Owner;
 pub use read::{Read, View};
 pub use sandbox::{Message, Sandbox};

@@ -1,5 +1,9 @@
 //! Gathers: one row of every entity, in the order of their keys or of an index, page by page.
 
+mod nearest;
+
+pub use nearest::{CurveIndex, Nearest};
+
 use crate::index::{Sorts, is_live};
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::{Order, Rows, broken_row, cursor, value::Value};
@@ -15,6 +19,7 @@ pub struct Listing<R: Page, V: 'static> {
     implicit: Option<Implicit<V>>,
     prefix: fn(&R) -> &str,
     by: Option<By<V>>,
+    nearest: Option<Nearest<R, V>>,
     order: Order,
 }
 
@@ -31,7 +36,7 @@ struct By<V: 'static> {
 impl<R: Page, V: Stored> Listing<R, V> {
     /// `item` makes an entity's line from its key and row, or leaves it out.
     pub fn of(row: &'static Row<V>, item: fn(&str, V, &R) -> Option<R::Item>) -> Listing<R, V> {
-        Listing { row, item, implicit: None, prefix: |_| "", by: None, order: Order::Ascending }
+        Listing { row, item, implicit: None, prefix: |_| "", by: None, nearest: None, order: Order::Ascending }
     }
 
     /// Only entities whose name begins with what the request says; the others are not read. In the order of an index: whose
@@ -76,6 +81,9 @@ impl<R: Page, V: Stored> Listing<R, V> {
 
     /// One group's part: up to `limit` lines behind `scope.after`.
     pub(crate) fn part(&self, scope: &GatherScope, request: &R) -> Result<Part> {
+        if let Some(nearest) = &self.nearest {
+            return self.nearest_part(nearest, scope, request);
+        }
         let prefix = (self.prefix)(request);
         let all = self.all(scope);
         let within = all.clone().beginning(prefix);

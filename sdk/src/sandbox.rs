@@ -192,6 +192,9 @@ impl Caller for Sandbox {
     }
 
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>> {
+        if let Some(neighbour) = self.neighbour(endpoint.service) {
+            return Caller::call(&neighbour, endpoint, body);
+        }
         let reply = if self.may_call() { self.call_raw(endpoint.name, body) } else { Err(later::dead()) };
         Box::pin(async { reply })
     }

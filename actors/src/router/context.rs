@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::public::{Links, Site};
-use sdk::runtime::{Caller, Heard, RawItems, RawSink, pipe};
+use sdk::runtime::{Caller, Heard, RawItems, RawSink, Work, pipe};
 use sdk::{Cx, Endpoint, Error};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -206,6 +206,14 @@ impl Caller for Inside {
             router.check(&call).map_err(|error| error.at(&id))?;
             router.follow(call, seen, time, trusts).await.map_err(|error| error.at(&id))
         })
+    }
+
+    fn compute(&self, work: Work) -> BoxFuture<'_, Result<(), Error>> {
+        let Some(pool) = &self.router.inner.pool else {
+            work();
+            return Box::pin(async { Ok(()) });
+        };
+        Box::pin(pool.run(&self.account, work))
     }
 
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<(), Error>> {

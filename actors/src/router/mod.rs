@@ -18,6 +18,7 @@ mod message;
 mod mixed;
 mod outcome;
 mod parked;
+mod pool;
 mod read;
 mod serve;
 mod start;
@@ -107,6 +108,7 @@ struct Inner {
     peers: Arc<dyn Peers>,
     hints: Hints,
     budget: Budget,
+    pool: Option<pool::Pool>,
     clock: Arc<Clock>,
     surroundings: Arc<dyn Surroundings>,
     admission: Arc<Admission>,

@@ -84,6 +84,7 @@ impl Router {
             peers,
             hints,
             budget,
+            pool: surroundings.cores().map(super::pool::Pool::new),
             clock,
             surroundings,
             admission,

@@ -21,6 +21,7 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 
 pub use crate::bus::{Hear, Heard, Line, Lines};
+pub use crate::compute::Work;
 pub use crate::cx::Caller;
 pub use crate::fetch::{Offline, Outbound};
 pub use crate::here::Machine;

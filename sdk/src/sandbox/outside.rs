@@ -1,4 +1,4 @@
-//! The servers a sandbox pretends there are.
+//! The servers and other services a sandbox pretends there are.
 
 use super::Sandbox;
 use crate::Result;
@@ -12,12 +12,24 @@ type Answer = Arc<dyn Fn(&Fetch) -> Result<Fetched> + Send + Sync>;
 pub(super) struct Outside {
     asked: Vec<Fetch>,
     answer: Option<Answer>,
+    neighbours: Vec<Sandbox>,
 }
 
 impl Sandbox {
     /// From now on `answer` is what every server says to `cx.fetch`. Before that nobody answers, as with `--outbound off`.
     pub fn answer_fetches(&self, answer: impl Fn(&Fetch) -> Result<Fetched> + Send + Sync + 'static) {
         self.lock().outside.answer = Some(Arc::new(answer));
+    }
+
+    /// What handlers ask of the service in `neighbour` is answered there, as the same account.
+    pub fn beside(self, neighbour: &Sandbox) -> Sandbox {
+        self.lock().outside.neighbours.push(neighbour.clone());
+        self
+    }
+
+    pub(super) fn neighbour(&self, service: &str) -> Option<Sandbox> {
+        let all = self.lock().outside.neighbours.clone();
+        all.iter().find(|other| other.lock().service.name() == service).map(|other| other.account(&self.account))
     }
 
     /// What was fetched so far, in order, answered or not.

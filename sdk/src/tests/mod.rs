@@ -1,6 +1,7 @@
 //! The kit against models: random operations, with the seed in every message.
 
 mod builder;
+mod compute;
 mod delta;
 mod due;
 mod fetch;

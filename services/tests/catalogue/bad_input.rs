@@ -29,7 +29,9 @@ fn fields_of_the_wrong_type() {
         for (name, part) in properties(&(endpoint.request)()) {
             let wrong: Vec<Value> = match part["type"].as_str() {
                 // An enum of words, or a message.
-                None if part["$ref"].is_string() => vec![json!("no such word"), json!(1), json!([[]])],
+                None if part["$ref"].is_string() || part["anyOf"].is_array() => {
+                    vec![json!("no such word"), json!(1), json!([[]])]
+                }
                 Some("object") if part["additionalProperties"] == true => vec![json!("a"), json!(1), json!([])],
                 Some("object") => vec![json!("a"), json!(1), json!([]), json!({"k": [1]})],
                 Some("string") => vec![json!(1), json!(true), json!(["a"]), json!({})],
@@ -37,6 +39,7 @@ fn fields_of_the_wrong_type() {
                     vec![json!("x"), json!(1.5), json!(-1), json!(1e300), json!([1])]
                 }
                 Some("integer") => vec![json!("x"), json!(1.5), json!(u64::MAX), json!(1e300), json!([1])],
+                Some("number") => vec![json!("x"), json!(true), json!([1])],
                 Some("boolean") => vec![json!("yes"), json!(1), json!([])],
                 Some("array") => vec![json!("a"), json!(1), json!({}), json!([true])],
                 _ => panic!("{}: no wrong values known for {part}", endpoint.id()),

@@ -36,7 +36,9 @@ fn a_misfit_names_its_field() {
         for (name, part) in properties(&schema) {
             let wrong: Vec<Value> = match part["type"].as_str() {
                 // An enum of words.
-                None if part["$ref"].is_string() => vec![json!("no such word"), json!(1), json!([])],
+                None if part["$ref"].is_string() || part["anyOf"].is_array() => {
+                    vec![json!("no such word"), json!(1), json!([])]
+                }
                 Some("object") => vec![json!("a"), json!(1), json!([])],
                 Some("string") => vec![json!(true), json!(["a"]), json!({})],
                 Some("integer") if part["format"].as_str().is_some_and(|format| format.starts_with('u')) => {
@@ -45,6 +47,7 @@ fn a_misfit_names_its_field() {
                 Some("integer") => {
                     vec![json!("x"), json!(1.5), json!(u64::MAX), json!("9223372036854775808"), json!([1])]
                 }
+                Some("number") => vec![json!("x"), json!(true), json!([1])],
                 Some("boolean") => vec![json!("yes"), json!([])],
                 Some("array") => vec![json!(1), json!({})],
                 _ => panic!("{}: no wrong values known for {part}", endpoint.id()),

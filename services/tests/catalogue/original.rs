@@ -177,11 +177,14 @@ fn ours(schema: &Value) -> Fields {
 }
 
 fn word(part: &Value) -> String {
+    // A message that may be left out.
+    let part = part["anyOf"].get(0).unwrap_or(part);
     if let Some(path) = part["$ref"].as_str() {
         return path.trim_start_matches("#/$defs/").to_string();
     }
     match (part["type"].as_str().unwrap_or_default(), part["format"].as_str()) {
         ("integer" | "number", Some(format)) => format.to_string(),
+        ("string", Some("byte")) => "bytes".to_string(),
         ("boolean", _) => "bool".to_string(),
         ("array", _) => format!("list of {}", word(&part["items"])),
         ("object", _) if part["additionalProperties"] == true => "object".to_string(),

@@ -1,0 +1,132 @@
+//! The CPU pool behind `cx.compute`: so many threads, so much that waits, and never all of either for one account.
+
+use sdk::Result;
+use sdk::runtime::Work;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use tokio::sync::Semaphore;
+use wire::error::reasons;
+
+/// Each may hold a decoded picture: this bounds memory too.
+const THREADS_MAX: usize = 16;
+/// Work that waits or runs: of all accounts, and of one.
+const PLACES: usize = 256;
+const PLACES_AN_ACCOUNT: usize = 64;
+
+pub(super) struct Pool {
+    threads: Arc<Semaphore>,
+    threads_an_account: usize,
+    shares: Arc<Mutex<Shares>>,
+}
+
+/// The accounts that have work here.
+type Shares = BTreeMap<Arc<str>, Share>;
+
+struct Share {
+    places: usize,
+    threads: Arc<Semaphore>,
+}
+
+/// A place in the pool, until dropped.
+struct Place {
+    account: Arc<str>,
+    shares: Arc<Mutex<Shares>>,
+}
+
+impl Pool {
+    pub(super) fn new(cores: usize) -> Pool {
+        let threads = cores.clamp(2, THREADS_MAX);
+        Pool { threads: Arc::new(Semaphore::new(threads)), threads_an_account: threads * 3 / 4, shares: Arc::default() }
+    }
+
+    /// Returns when the work is done. Dropped while it waits, it gives its place back and the work never runs.
+    pub(super) async fn run(&self, account: &Arc<str>, work: Work) -> Result<()> {
+        let (place, own) = self.enter(account)?;
+        // First the account's own turn: its long queue stands in front of nobody else.
+        let own = own.acquire_owned().await.expect("nobody closes it");
+        let thread = self.threads.clone().acquire_owned().await.expect("nobody closes it");
+        let running = tokio::task::spawn_blocking(move || {
+            // Held by the work, not by its caller: hanging up frees no thread.
+            let _held = (thread, own, place);
+            work();
+        });
+        running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
+    }
+
+    fn enter(&self, account: &Arc<str>) -> Result<(Place, Arc<Semaphore>)> {
+        let full = |why| reasons::OVERLOADED.refuse(format!("the CPU pool is full: {why}")).retry_after_ms(250);
+        let mut shares = lock(&self.shares);
+        if shares.values().map(|share| share.places).sum::<usize>() >= PLACES {
+            return Err(full(format!("{PLACES} computations wait on this node")));
+        }
+        let new = || Share { places: 0, threads: Arc::new(Semaphore::new(self.threads_an_account)) };
+        let share = shares.entry(account.clone()).or_insert_with(new);
+        if share.places >= PLACES_AN_ACCOUNT {
+            return Err(full(format!("{PLACES_AN_ACCOUNT} computations of this account wait")));
+        }
+        share.places += 1;
+        Ok((Place { account: account.clone(), shares: self.shares.clone() }, share.threads.clone()))
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        let mut shares = lock(&self.shares);
+        if let Some(share) = shares.get_mut(&self.account) {
+            share.places -= 1;
+            if share.places == 0 {
+                shares.remove(&self.account);
+            }
+        }
+    }
+}
+
+fn lock(shares: &Mutex<Shares>) -> MutexGuard<'_, Shares> {
+    shares.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt;
+    use futures::future::BoxFuture;
+    use std::sync::mpsc;
+
+    /// Work that has its place, and does not end before its sender is dropped.
+    fn hold<'p>(pool: &'p Pool, account: &str) -> (mpsc::Sender<()>, BoxFuture<'p, Result<()>>) {
+        let ((release, released), account) = (mpsc::channel(), account.into());
+        let work = Box::new(move || assert!(released.recv().is_err()));
+        let mut call = async move { pool.run(&account, work).await }.boxed();
+        assert!((&mut call).now_or_never().is_none());
+        (release, call)
+    }
+
+    async fn quick(pool: &Pool, account: &str) -> Result<()> {
+        pool.run(&account.into(), Box::new(|| ())).await
+    }
+
+    #[tokio::test]
+    async fn one_account_takes_neither_all_places_nor_all_threads() {
+        let pool = Pool::new(2);
+        let held: Vec<_> = (0..PLACES_AN_ACCOUNT).map(|_| hold(&pool, "greedy")).collect();
+        let refused = quick(&pool, "greedy").await.unwrap_err();
+        assert!(refused.is(&reasons::OVERLOADED) && refused.detail.contains("this account"), "{refused}");
+        quick(&pool, "modest").await.unwrap();
+        for (release, call) in held {
+            drop(release);
+            call.await.unwrap();
+        }
+        assert!(lock(&pool.shares).is_empty());
+    }
+
+    #[tokio::test]
+    async fn hanging_up_frees_a_place_in_the_queue_but_no_thread() {
+        let pool = Pool::new(2);
+        let (releases, calls): (Vec<_>, Vec<_>) = (0..PLACES).map(|n| hold(&pool, &n.to_string())).unzip();
+        assert!(quick(&pool, "late").await.unwrap_err().detail.contains("this node"));
+        drop(calls);
+        assert_eq!((lock(&pool.shares).len(), pool.threads.available_permits()), (2, 0));
+        drop(releases);
+        quick(&pool, "late").await.unwrap();
+    }
+}

@@ -1,0 +1,25 @@
+//! `cx.compute`: its result, and its panic.
+
+use crate::Sandbox;
+use crate::prelude::*;
+use wire::error::reasons;
+
+endpoints! { sums:
+    Handler Share(Number) -> Number;
+}
+
+/// For tests.
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct Number {
+    n: i64,
+}
+
+#[test]
+fn a_panic_is_an_error_of_that_call_alone() {
+    let share = |cx: Cx, by: Number| async move { cx.compute(move || Number { n: 12 / by.n }).await };
+    let sandbox = Sandbox::new(Service::new("sums", "For tests").handler(share));
+    let error = sandbox.call(Number { n: 0 }).unwrap_err();
+    assert!(error.is(&reasons::PANICKED) && error.id == endpoints()[0].id(), "{error}");
+    assert_eq!(sandbox.call(Number { n: 4 }).unwrap().n, 3);
+}
