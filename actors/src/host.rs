@@ -262,6 +262,7 @@ impl Host {
         match step {
             Step::Propose { term, entry, replies, launches } => {
                 let (post, epoch, n) = (self.post.clone(), replies.epoch, replies.n);
+                replies.proposed();
                 let carrier = self.place.carrier.clone();
                 let done = move |how| {
                     replies.finish(how);

@@ -1,18 +1,17 @@
 //! Messages that their receivers refused with nobody to tell (P7, P8): endpoints of the runtime itself to see them, to send them
 //! again and to drop them. For operators: they show every account's.
 
-use crate::outcome::SERVICE;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use wire::endpoint::kind;
 use wire::limits::Bound;
-use wire::{Json, Request, Rfc3339};
+use wire::{Json, Rfc3339};
 
 /// Messages on a page when nobody says, and at most.
 pub const PAGE: u32 = 100;
 pub const PAGE_MAX: u32 = 1000;
 
-const LIMIT: Bound = Bound::up_to(PAGE_MAX as i64);
+/// The bound of a page's `limit`.
+pub const LIMIT: Bound = Bound::up_to(PAGE_MAX as i64);
 /// Names of messages in one call.
 const IDS: Bound = Bound::items(1, PAGE_MAX as usize);
 
@@ -91,18 +90,20 @@ pub struct UnparkedResponse {
     pub gone: Vec<String>,
 }
 
-macro_rules! own {
+/// Declares endpoints of the runtime's own service.
+#[macro_export]
+macro_rules! own_endpoints {
     ($($name:literal: $request:ty => $response:ty;)*) => {$(
-        impl Request for $request {
+        impl wire::Request for $request {
             type Response = $response;
-            type Kind = kind::Handler;
-            const SERVICE: &'static str = SERVICE;
+            type Kind = wire::endpoint::kind::Handler;
+            const SERVICE: &'static str = $crate::outcome::SERVICE;
             const ENDPOINT: &'static str = $name;
         }
     )*};
 }
 
-own! {
+own_endpoints! {
     "Parked": ParkedRequest => ParkedResponse;
     "RetryParked": RetryParkedRequest => UnparkedResponse;
     "DropParked": DropParkedRequest => UnparkedResponse;

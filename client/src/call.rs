@@ -15,7 +15,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use wire::endpoint::kind::EndpointKind;
 use wire::error::reasons;
 use wire::fit::{Fit, Origin};
-use wire::frame::{Frame, Kind};
+use wire::frame::{Frame, Kind, Trace};
 use wire::rpc::{Body, Call, Reply, RequestId};
 use wire::{Endpoint, Key, Outcome, Request, Source, codec};
 
@@ -29,6 +29,7 @@ pub struct Client {
     deadline: Duration,
     request_id: Option<String>,
     stale_ok: bool,
+    pub(crate) trace: Trace,
 }
 
 /// A reply, and what is to be known of it.
@@ -86,12 +87,23 @@ impl Client {
         let (session, budget) = (Session::new(), Budget::new());
         let (pool, direct) = (Arc::new(pool), Arc::new(Direct::new()));
         let inner = Inner { pool, direct, session, budget, hashes: RwLock::default() };
-        Client { inner: Arc::new(inner), deadline: deadline.min(DEADLINE_MAX), request_id: None, stale_ok: false }
+        Client {
+            inner: Arc::new(inner),
+            deadline: deadline.min(DEADLINE_MAX),
+            request_id: None,
+            stale_ok: false,
+            trace: Trace::default(),
+        }
     }
 
     /// Makes its calls under this id: the same id again, from any client and within 24 hours, gets the same reply.
     pub fn with_request_id(&self, id: impl Into<String>) -> Client {
         Client { request_id: Some(id.into()), ..self.clone() }
+    }
+
+    /// Has its calls traced, as children of this span (W3C Trace Context): `commons trace ID` shows their way.
+    pub fn with_trace(&self, trace: Trace) -> Client {
+        Client { trace, ..self.clone() }
     }
 
     /// Gives its calls so long, retries included.
@@ -236,7 +248,7 @@ impl Client {
         };
         let as_json = envelope.request.type_id().is_some_and(|kind| link.takes_json(kind));
         let frame = match envelope.frame(name.id(), deadline, as_json) {
-            Ok(frame) => frame,
+            Ok(frame) => Frame { trace: self.trace, ..frame },
             Err(error) => return Tried::Final(error),
         };
         let is_read = matches!(name, Name::None);

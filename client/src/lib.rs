@@ -30,4 +30,5 @@ pub use builder::Builder;
 pub use call::{Client, Told};
 pub use error::Error;
 pub use stream::Items;
+pub use wire::frame::Trace;
 pub use wire::{Outcome, Reason, Request};

@@ -158,7 +158,8 @@ impl Open {
         loop {
             let link = client.inner.way(None, deadline).await?;
             let as_json = envelope.request.type_id().is_some_and(|kind| link.takes_json(kind));
-            let frame = envelope.frame(client.caller_id(), deadline, as_json)?;
+            let mut frame = envelope.frame(client.caller_id(), deadline, as_json)?;
+            frame.trace = client.trace;
             let opened = timeout_at(deadline, link.open(frame, WINDOW)).await;
             match opened {
                 Ok(Some((stream, events))) => return Ok(Open { link, stream, events }),

@@ -43,6 +43,13 @@ pub struct Fence {
     pub n: u64,
 }
 
+/// Names a proposal on every replica, whatever place it gets in the log: epochs are random.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub struct ProposalId {
+    pub epoch: u64,
+    pub n: u64,
+}
+
 /// An entry that does not decode. It was written by this program or a newer one: stop, never skip it.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
@@ -71,6 +78,13 @@ impl Entry {
             }
         }
         out.freeze()
+    }
+
+    /// Reads just that of an encoded entry.
+    pub fn proposal_id(encoded: &[u8]) -> Option<ProposalId> {
+        let [VERSION, _kind, writer, rest @ ..] = encoded else { return None };
+        let mut rest = rest.get(usize::from(*writer)..)?;
+        Some(ProposalId { epoch: rest.try_get_u64_le().ok()?, n: rest.try_get_u64_le().ok()? })
     }
 
     /// Shares the bytes of `input`; copies only the writer's name.

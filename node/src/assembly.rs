@@ -4,6 +4,7 @@ use crate::damage;
 use crate::door::VERSION;
 use crate::formats;
 use crate::kept::{self, Kept};
+use crate::observe::Observer;
 use crate::outbound::{self, Reach};
 use crate::peers::{Incoming, Inside, Others, outward};
 use crate::room;
@@ -16,7 +17,7 @@ use cluster::group::Group;
 use cluster::member::{self, Member};
 use cluster::meta::{self, DataKey, Meta, NodeRow, Services};
 use cluster::node::threads::{self, OnFatal, Running};
-use cluster::node::{Origin, Parts};
+use cluster::node::{Fsync, Origin, Parts};
 use cluster::topology::Topology;
 use cluster::transport::{self, Network};
 use cluster::trust::rotation::FollowError;
@@ -233,6 +234,12 @@ impl Opened {
 }
 
 impl Assembled {
+    /// From now on `observer` answers other nodes' questions, and `on_fsync` hears of the log's writes.
+    pub(crate) fn report_to(&self, observer: &Arc<Observer>, on_fsync: Box<dyn Fn(Fsync) + Send + Sync>) {
+        let _ = self.incoming.observer.set(observer.clone());
+        let _ = self.running.on_fsync.set(on_fsync);
+    }
+
     /// Lets actors and threads finish what they have, then closes the engines. Doors are closed before.
     pub fn stop(self) {
         self.router.stop();

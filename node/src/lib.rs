@@ -13,6 +13,7 @@ mod gossiping;
 pub mod http;
 mod joining;
 mod kept;
+pub mod observe;
 mod open_files;
 pub mod outbound;
 mod peers;

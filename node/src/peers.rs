@@ -1,6 +1,7 @@
 //! What this node is to others, and they to it: the router's calls and meta's questions over one network.
 
 use crate::forming;
+use crate::observe::Observer;
 use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
@@ -25,6 +26,7 @@ pub struct Incoming {
     pub receiver: OnceLock<Receiver>,
     pub member: OnceLock<Member>,
     pub router: OnceLock<Router>,
+    pub observer: OnceLock<Arc<Observer>>,
 }
 
 /// As the network holds it: its parts hold the network, and nothing would ever end if both held on.
@@ -54,6 +56,7 @@ impl Inbound for Inside {
         match what {
             kind::ROUTER => incoming.router.get().ok_or_else(starting)?.remote(from, body, time_left).await,
             kind::META => incoming.member.get().ok_or_else(starting)?.answer(&body).await,
+            kind::OBSERVE => incoming.observer.get().ok_or_else(starting)?.answer_node(&body),
             // Whatever it is of the list of: no cluster is founded while there is one.
             kind::FORM => forming::member(),
             other => Err(reasons::BAD_BODY.refuse(format!("no call of kind {other}: is this node older?"))),

@@ -54,6 +54,8 @@ async fn life(data: &Path, work: impl AsyncFnOnce(String)) {
         weight: 1,
         services: Services::All,
         outbound: crate::outbound::Reach::Off,
+        observe: Default::default(),
+        mcp: vec![],
         join: vec![],
         expect: None,
         secret_file: None,

@@ -3,12 +3,13 @@
 use crate::admin::{Admin, removed};
 use crate::assembly::{AssemblyError, Materials, Opened};
 use crate::damage;
-use crate::door::{Access, Catalogue, Doors, Gate, Identity, stop, token};
+use crate::door::{Access, Catalogue, Doors, Identity, stop, token};
 use crate::formats;
 use crate::forming::{self, Formed, List, waiting::Waiting};
 use crate::gossiping;
 use crate::joining::{self, Joined};
 use crate::kept::{self, Kept, KeptError};
+use crate::observe::{self, Observer};
 use crate::outbound::Reach;
 use crate::{accounts, http, open_files, room, rpc, twins};
 use cluster::gossip::{self, Gossip};
@@ -56,6 +57,9 @@ pub struct Start {
     pub services: Services,
     /// Whom its handlers may call.
     pub outbound: Reach,
+    pub observe: observe::Settings,
+    /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
+    pub mcp: Vec<String>,
     /// Nodes of the cluster to join. Whoever has any never founds one.
     pub join: Vec<String>,
     /// Found a cluster with so many nodes, whose addresses are those of `join`, once all of them are there.
@@ -171,18 +175,22 @@ pub async fn run(
     let routed = [&catalogue[..], &[accounts::service()]].concat();
     let node = opened.start(routed, gossip.clone(), on_fatal(&start.data)).await?;
     gossiping::begin(&start, &identity, &node.member, &keyring, &gossip)?;
+    let observer = Observer::start(&node, &start.observe);
     tokio::spawn(twins::watch(start.clone(), gossip.clone()));
     tokio::spawn(removed::watch(node.member.clone(), identity.node));
     let access = match start.access {
         Mode::Token => Access::with_token(&token, accounts::LOCAL),
         Mode::Dev => Access::dev(&token, accounts::LOCAL),
     };
-    let dispatch = Arc::new(Admin { member: node.member.clone(), router: Arc::new(node.router.clone()) });
+    let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
+    let dispatch = Arc::new(Admin { member: node.member.clone(), router: Arc::new(node.router.clone()), observer });
     let doors = Arc::new(Doors {
         identity: Identity { cluster: identity.cluster, node: identity.node },
         catalogue: Catalogue::new(&catalogue),
         access: access.with_accounts(dispatch.clone()),
-        gate: Gate::usual(),
+        gate,
+        calls,
+        mcp: start.mcp.clone(),
         dispatch,
         status: node.status.clone(),
     });

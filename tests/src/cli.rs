@@ -72,5 +72,7 @@ fn command() -> Result<Command> {
     for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "COMMONS_CA", "RUST_LOG"] {
         command.env_remove(name);
     }
+    // The contexts of whoever runs the tests lead to real clusters.
+    command.env("COMMONS_CONFIG", "/dev/null");
     Ok(command)
 }

@@ -36,17 +36,25 @@ impl Router {
     }
 
     pub(super) async fn handler(&self, call: Call, run: &RunHandler) -> Result<Bytes, Error> {
-        let id = call.endpoint.id();
+        let span = self.inner.tracer.open(&call, "handler");
+        let (id, call) = (call.endpoint.id(), Call { trace: span.context(), ..call });
         let running = AssertUnwindSafe(run(self.cx(&call), call.body.clone())).catch_unwind();
-        match tokio::time::timeout_at(call.deadline.into(), running).await {
+        let reply = match tokio::time::timeout_at(call.deadline.into(), running).await {
             Ok(Ok(reply)) => reply.map(Bytes::from),
             Ok(Err(panic)) => {
-                tracing::error!(endpoint = id, panic = crate::shard::panic_text(panic.as_ref()), "a handler panicked");
+                tracing::error!(
+                    endpoint = id,
+                    account = &*call.account,
+                    panic = crate::shard::panic_text(panic.as_ref()),
+                    "a handler panicked"
+                );
                 // It may have called others before.
                 Err(reasons::PANICKED.refuse(format!("{id} failed")).with_outcome(Outcome::Unknown))
             }
             Err(_) => Err(reasons::DEADLINE.refuse("no answer in time").with_outcome(Outcome::Unknown)),
-        }
+        };
+        span.end(reply.as_ref().err());
+        reply
     }
 
     /// Returns once the stream is live. Its code runs until it ends, or a little longer than its reader stays; the last item may
@@ -55,8 +63,13 @@ impl Router {
         let (out, mut items) = pipe(ITEMS_AHEAD);
         let (id, deadline, end) = (call.endpoint.id(), call.deadline, out.again());
         // It lives as long as its reader reads: each call in it has a time of its own. Opened again under the same id it is another
-        // stream, whose calls say other things.
-        let cx = self.cx(&Call { deadline: steady() + FOR_EVER, request_id: RequestId::None, ..call.clone() });
+        // stream, whose calls say other things. They are not traced: the trace would never end.
+        let cx = self.cx(&Call {
+            deadline: steady() + FOR_EVER,
+            request_id: RequestId::None,
+            trace: Trace::default(),
+            ..call.clone()
+        });
         let running = AssertUnwindSafe(run(cx, call.body, out)).catch_unwind();
         tokio::spawn(async move {
             let mut running = std::pin::pin!(running);
@@ -75,6 +88,7 @@ impl Router {
                 Err(panic) => {
                     tracing::error!(
                         endpoint = id,
+                        account = &*call.account,
                         panic = crate::shard::panic_text(panic.as_ref()),
                         "a stream panicked"
                     );

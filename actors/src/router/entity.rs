@@ -15,6 +15,7 @@ use sdk::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
+use wire::frame::Trace;
 use wire::ids::{GroupId, NodeId};
 use wire::rpc::{Body, RequestId};
 
@@ -125,13 +126,26 @@ impl Router {
     }
 
     async fn entity_there(&self, asked: &Entity<'_>, node: NodeId, tries: &Tries<'_>) -> Result<Answered, Miss> {
+        let span = self.inner.tracer.open(&asked.call, "forward").with("to", node.0);
+        let answer = self.forward(asked, node, tries, span.context()).await;
+        span.end(answer.as_ref().err().map(|miss| &miss.error));
+        answer
+    }
+
+    async fn forward(
+        &self,
+        asked: &Entity<'_>,
+        node: NodeId,
+        tries: &Tries<'_>,
+        trace: Trace,
+    ) -> Result<Answered, Miss> {
         let (seat, endpoint) = (asked.seat, &asked.call.endpoint);
         let mut codec = Codec::Binary;
         // Done once under its id, it need not wait for a node that leads no more.
         let once = !asked.reads() && asked.call.request_id != RequestId::None;
         let watched = once && self.inner.leader_of(asked.group) == Some(node);
         loop {
-            let message = self.message(asked, codec).map_err(own)?;
+            let message = self.message(asked, codec, trace).map_err(own)?;
             let until = if asked.reads() { tries.until(asked.patience()) } else { asked.call.deadline };
             let sent = self.inner.peers.call(node, message, until);
             let answer = tokio::select! {
@@ -168,10 +182,10 @@ impl Router {
         }
     }
 
-    fn message(&self, asked: &Entity<'_>, codec: Codec) -> Result<Bytes, Error> {
+    fn message(&self, asked: &Entity<'_>, codec: Codec, trace: Trace) -> Result<Bytes, Error> {
         let body = asked.seat.request_out(&asked.call.endpoint, &asked.call.body, codec)?;
         let message = Asked {
-            of: of(&asked.call, body),
+            of: Of { span: trace.span, ..of(&asked.call, body) },
             request_id: asked.call.request_id.clone(),
             entity: asked.entity.to_string(),
         };

@@ -31,6 +31,8 @@ const WRITE_TRY: Duration = Duration::from_secs(5);
 pub(super) enum Question<'a> {
     /// A page's lines; of this service.
     Lines(&'a ServiceSeat),
+    /// A page of a system table.
+    Table,
     /// What is kept under the id that the call asks for.
     Kept,
     /// No call under that id may run any more.
@@ -135,6 +137,7 @@ impl Router {
         groups: Vec<GroupId>,
         until: Instant,
     ) -> Vec<(GroupId, Said)> {
+        let span = self.inner.tracer.open(call, "gather").with("groups", groups.len() as u64);
         let asked = groups.into_iter().map(|group| async move {
             let said = match question {
                 Question::Lines(_)
@@ -144,6 +147,7 @@ impl Router {
                     Err(off)
                 }
                 Question::Lines(seat) => self.lines(seat, group, call, until).await,
+                Question::Table => self.table_in(group, call, until).await,
                 Question::Kept => self.kept_in(group, call, until).await,
                 Question::Fence => self.fence_in(group, call).await.map(|()| (Part::Fenced, false)),
                 Question::Parked => self.parked_in(group, call, until).await,
@@ -152,7 +156,9 @@ impl Router {
             let hint = || self.inner.leader_of(group).filter(|node| *node != self.inner.me);
             (group, said.map_err(|error| Miss::said(error, hint(), true)))
         });
-        stream::iter(asked).buffer_unordered(AT_ONCE).collect().await
+        let said: Vec<(GroupId, Said)> = stream::iter(asked).buffer_unordered(AT_ONCE).collect().await;
+        span.end(said.iter().find_map(|(_, said)| said.as_ref().err()).map(|miss| &miss.error));
+        said
     }
 
     async fn groups_there(
@@ -228,13 +234,14 @@ impl Router {
         let body = match question {
             Question::Lines(seat) => seat.request_out(&call.endpoint, &call.body, codec)?,
             // The runtime's own, of the message's version.
-            Question::Kept | Question::Fence | Question::Parked | Question::Unpark(_) => {
+            Question::Table | Question::Kept | Question::Fence | Question::Parked | Question::Unpark(_) => {
                 wire::rpc::Body::Binary { schema: 0, bytes: wire::Bytes(call.body.to_vec()) }
             }
         };
         let asked = AskedGroups { of: of(call, body), groups };
         message::encode(&match question {
             Question::Lines(_) => Remote::Gather(asked),
+            Question::Table => Remote::Table(asked),
             Question::Kept => Remote::Kept(asked),
             Question::Fence => Remote::Fence(asked),
             Question::Parked => Remote::Parked(asked),

@@ -40,6 +40,8 @@ pub(super) enum Remote {
     Listens(Topic),
     /// A stream's reader is there, and has taken so many items in all.
     Taken(u64, u64),
+    /// A page of a system table.
+    Table(AskedGroups),
 }
 
 /// What one listens to: an account's topic on a bus.

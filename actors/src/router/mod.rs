@@ -24,6 +24,7 @@ mod serve;
 mod start;
 mod streams;
 mod sweeper;
+mod sys;
 #[cfg(test)]
 mod tests;
 mod tree;
@@ -39,6 +40,8 @@ use crate::peers::Peers;
 use crate::shard::{Command, ReplyTo, RunCommand, Unpark};
 use crate::supervisor::{Order, StartService};
 use crate::surroundings::Surroundings;
+use crate::sys::{JobsRequest, OutboxRequest, TimersRequest};
+use crate::trace::{self, Tracer};
 use crate::tree::TreeRequest;
 use admission::Admission;
 use aim::Hints;
@@ -123,6 +126,9 @@ struct Inner {
     far: tokio::sync::Semaphore,
     bus: bus::Bus,
     hot: Arc<Hot>,
+    tracer: Arc<Tracer>,
+    /// Room for reads of system tables.
+    sys_pages: tokio::sync::Semaphore,
     /// What commands have launched and runs here.
     launched: tokio::sync::Semaphore,
     /// The one it was started on.
@@ -153,9 +159,12 @@ impl Router {
     }
 
     /// The endpoints of the runtime's own service that a router answers.
-    pub fn own_endpoints() -> [Endpoint; 5] {
-        [
+    pub fn own_endpoints() -> Vec<Endpoint> {
+        vec![
             Endpoint::of::<OutcomeRequest>(),
+            Endpoint::of::<JobsRequest>(),
+            Endpoint::of::<TimersRequest>(),
+            Endpoint::of::<OutboxRequest>(),
             Endpoint::of::<ParkedRequest>(),
             Endpoint::of::<RetryParkedRequest>(),
             Endpoint::of::<DropParkedRequest>(),
@@ -210,6 +219,9 @@ impl Router {
     async fn own(&self, call: Call) -> Result<Bytes, Error> {
         match call.endpoint.name {
             OutcomeRequest::ENDPOINT => self.outcome(call).await,
+            JobsRequest::ENDPOINT => self.jobs(call).await,
+            TimersRequest::ENDPOINT => self.timers(call).await,
+            OutboxRequest::ENDPOINT => self.outbox(call).await,
             ParkedRequest::ENDPOINT => self.parked(call).await,
             RetryParkedRequest::ENDPOINT => self.unpark(call, Unpark::Retry).await,
             DropParkedRequest::ENDPOINT => self.unpark(call, Unpark::Drop).await,
@@ -222,7 +234,7 @@ impl Router {
     async fn code(&self, seat: &ServiceSeat, call: Call) -> Result<Answer, Error> {
         match &seat.endpoint(call.endpoint.name)?.1 {
             Run::Local(run) => {
-                guarded(&call.endpoint, || run(&self.inner.here, &call.body)).map(|reply| Answer::Reply(reply.into()))
+                guarded(&call, || run(&self.inner.here, &call.body)).map(|reply| Answer::Reply(reply.into()))
             }
             Run::Handler(run) => self.handler(call, run).await.map(Answer::Reply),
             Run::Stream(run) => self.stream(call, run).await.map(Answer::Items),
@@ -243,8 +255,10 @@ impl Router {
         let (reply, answer) = oneshot::channel();
         let deadline = call.deadline;
         let running = self.inner.under_way.begin(&call.account, &call.request_id);
-        let (endpoint, reply) = (call.endpoint.clone(), ReplyTo::counted(reply, running));
-        let ran = reply.ran();
+        let span = self.inner.tracer.open(&call, "command").with("group", group.0);
+        let stages = trace::is_on(&call.trace).then(Box::default);
+        let (endpoint, reply) = (call.endpoint.clone(), ReplyTo::counted(reply, running, stages));
+        let progress = reply.progress();
         let no_room = if call.endpoint.frees { None } else { self.inner.peers.no_room(group) };
         let command = Command {
             account: call.account,
@@ -266,19 +280,19 @@ impl Router {
                 }
             }
             Pushed::Full => {
-                return Err(reasons::OVERLOADED
-                    .refuse("too many commands wait for this part of the service")
-                    .retry_after_ms(100));
+                let full = reasons::OVERLOADED.refuse("too many commands wait for this part of the service");
+                span.end(Some(&full));
+                return Err(full.retry_after_ms(100));
             }
         }
-        match tokio::time::timeout_at(deadline.into(), answer).await {
+        let reply = match tokio::time::timeout_at(deadline.into(), answer).await {
             Ok(Ok(reply)) => reply,
             // Its shard failed with the command in hand.
             Ok(Err(_)) => Err(reasons::LEADER_LOST
                 .refuse("the service's actor failed; ask again under the same request id")
                 .with_outcome(Outcome::Unknown)),
             // Its own part is done for good; what it sent is not, or nobody has said so yet.
-            Err(_) if ran.load(Ordering::Acquire) => Err(reasons::SETTLING
+            Err(_) if progress.ran.load(Ordering::Acquire) => Err(reasons::SETTLING
                 .refuse(format!(
                     "{} ran, and what it began has not ended yet: ask again under the same request id",
                     endpoint.id()
@@ -287,7 +301,10 @@ impl Router {
             Err(_) => Err(reasons::DEADLINE
                 .refuse("no answer in time; it may still happen: ask again under the same request id")
                 .with_outcome(Outcome::Unknown)),
-        }
+        };
+        span.stages(group, progress.stages.as_deref());
+        span.end(reply.as_ref().err());
+        reply
     }
 }
 
@@ -309,10 +326,11 @@ impl Dispatch for Router {
 }
 
 /// Runs a service's code; a panic becomes its caller's error.
-fn guarded<T>(endpoint: &Endpoint, code: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+fn guarded<T>(Call { endpoint, account, .. }: &Call, code: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
     catch_unwind(AssertUnwindSafe(code)).unwrap_or_else(|panic| {
         tracing::error!(
             endpoint = endpoint.id(),
+            account = &**account,
             panic = crate::shard::panic_text(panic.as_ref()),
             "an endpoint panicked"
         );

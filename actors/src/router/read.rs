@@ -25,7 +25,8 @@ impl Router {
         until: Instant,
     ) -> Result<(Bytes, bool), Error> {
         let tables = self.inner.tables(call.endpoint.service);
-        let (reply, stale) = self
+        let span = self.inner.tracer.open(call, "query").with("group", group.0);
+        let read = self
             .read(group, call, until, |rows, now| {
                 let (entity, tables) = (entity.clone(), tables.clone());
                 let (account, caller) = (Scope::space(&call.endpoint, &call.account), call.account.clone());
@@ -34,8 +35,9 @@ impl Router {
                     Scope { account, caller, service: call.endpoint.service, entity, now, public_url, key, tables };
                 run(&View::new(scope, rows), &call.body)
             })
-            .await?;
-        Ok((reply.into(), stale))
+            .await;
+        span.end(read.as_ref().err());
+        read.map(|(reply, stale)| (reply.into(), stale))
     }
 
     /// Runs `look` on rows at least as new as anything answered before the call, and the group's clock; on older ones only
@@ -51,7 +53,7 @@ impl Router {
         let store = seat.rows.get().ok_or_else(no_leader)?;
         let now = self.inner.clock.now();
         let guarded_look = || {
-            let found = guarded(&call.endpoint, || view(&store, call.endpoint.service, now, &look));
+            let found = guarded(call, || view(&store, call.endpoint.service, now, &look));
             // A replica that was taken away meanwhile may have lost its rows, and another one here may not have them yet.
             let is_there = seat.rows.get().is_some_and(|there| there.replica() == store.replica());
             if is_there { found } else { Err(no_leader()) }

@@ -12,6 +12,7 @@ use crate::clock::steady;
 use crate::outcome::OutcomeRequest;
 use crate::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
 use crate::shard::Unpark;
+use crate::sys::scan::Select;
 use bytes::Bytes;
 use sdk::runtime::{Gathered, Order, Run, fit};
 use sdk::{Endpoint, Error};
@@ -47,6 +48,7 @@ impl Router {
                 Remote::Command(asked) => message::encode(&router.serve(asked, deadline, Reads::No).await),
                 Remote::Query(asked) => message::encode(&router.serve(asked, deadline, Reads::Now).await),
                 Remote::Gather(asked) => router.serve_lines(asked, deadline).await,
+                Remote::Table(asked) => router.serve_own(Question::Table, asked, deadline).await,
                 Remote::Kept(asked) => router.serve_own(Question::Kept, asked, deadline).await,
                 Remote::Fence(asked) => router.serve_own(Question::Fence, asked, deadline).await,
                 Remote::Parked(asked) => router.serve_own(Question::Parked, asked, deadline).await,
@@ -190,6 +192,9 @@ impl Router {
         let groups = groups.into_iter();
         let (able, others): (Vec<_>, Vec<_>) = groups.partition(|group| !question.writes() || self.inner.leads(*group));
         let mut said = self.groups_here(question, &call, able, deadline).await;
+        if let Question::Table = question {
+            trim(&mut said, wire::endpoint::decode::<Select>(&call.body)?.wanted().of_each(), Order::Ascending);
+        }
         if let Question::Parked = question {
             parked::trim(&mut said, parked::limit(&wire::endpoint::decode(&call.body)?));
         }

@@ -13,6 +13,7 @@ use crate::mailbox::Mailbox;
 use crate::peers::Peers;
 use crate::supervisor::{NodeSupervisor, StartService};
 use crate::surroundings::Surroundings;
+use crate::trace::Tracer;
 use cluster::meta::Meta;
 use ractor::{Actor, ActorRef};
 use sdk::{Here, Service};
@@ -69,6 +70,7 @@ impl Router {
         }
         let site = sdk::public::Site::new(key, me.public_url.clone());
         let node = me.node;
+        let tracer = Arc::new(Tracer::new(node, me.incarnation));
         let machine = Arc::new(NodeMachine::new(me, clock.clone()));
         let (admission, under_way): (Arc<Admission>, Arc<UnderWay>) = Default::default();
         let here = Here::new(machine.clone());
@@ -97,6 +99,8 @@ impl Router {
             runtime: Handle::current(),
             streams: Default::default(),
             watches,
+            tracer,
+            sys_pages: Semaphore::new(super::sys::PAGES_AT_ONCE),
             far: super::follow::far(),
             bus: Default::default(),
             hot: Arc::new(super::hot::Hot::new(steady())),

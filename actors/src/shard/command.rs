@@ -52,6 +52,7 @@ impl Command {
 impl Shard {
     /// Runs `command` and adds its effects and reply to `batch`. What can be said without looking at rows is said at once.
     pub(super) fn run_one(&mut self, command: Command, rows: &dyn Rows, now: Now, seed: [u8; 32], batch: &mut Batch) {
+        command.reply.taken(now.instant);
         if let Err(error) = self.admit(&command, now) {
             return command.reply.send(Err(error));
         }
@@ -172,7 +173,12 @@ impl Shard {
             Ok(Err(error)) => Err(error.at(&command.endpoint.id())),
             Err(panic) => {
                 let what = panic_text(panic.as_ref());
-                tracing::error!(endpoint = command.endpoint.id(), panic = what, "a command panicked");
+                tracing::error!(
+                    endpoint = command.endpoint.id(),
+                    account = &**command.account,
+                    panic = what,
+                    "a command panicked"
+                );
                 self.quarantine.panicked(command.account.clone(), command.entity.clone(), now.instant);
                 let error = reasons::PANICKED.refuse(format!("{} failed; nothing was changed", command.endpoint.id()));
                 let error = error.at(&command.endpoint.id());
@@ -250,7 +256,7 @@ impl Shard {
 
     /// The answer comes when `chain` has ended; until then its caller hears at most that it ran.
     fn hold(&mut self, chain: u64, reply: ReplyTo, batch: &mut Batch) {
-        batch.replies.note(reply.ran());
+        batch.replies.note(reply.progress());
         self.settling.entry(chain).or_default().push(reply);
     }
 }

@@ -27,11 +27,11 @@ pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
 pub(crate) use kept::{CALLER_ID_KEPT_NS, Kept, keep, kept_rows, sessions_wait};
 pub use mend::{Lanes, Mended};
 pub use mutants::{Mutant, Mutants};
-pub(crate) use outbox::waits as mail_waits;
+pub(crate) use outbox::{waiting_lanes, waits as mail_waits};
 pub(crate) use parked::{Id, Most, Unpark, Wanted, find as find_parked, read as read_parked, unpark};
 pub use post::Seat;
 pub use replies::{Replies, ReplyTo};
-pub(crate) use timers::timers_wait;
+pub(crate) use timers::{next as next_timer, timers_wait};
 
 use crate::parcel::{Arrived, End, Launch, Parcel, Receipt};
 use batch::Batch;

@@ -1,9 +1,9 @@
 //! What a shard sends: messages beside the rows of the commands that sent them, until their receivers have them (P7).
 
-use crate::parcel::{End, Parcel, Receipt};
+use crate::parcel::{End, Message, Parcel, Receipt};
 use bytes::Bytes;
-use sdk::Error;
 use sdk::runtime::{Op, Order, Rows, keys};
+use sdk::{Error, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::error::reasons;
@@ -158,6 +158,17 @@ impl Outbox {
 /// Does anything wait to be sent, or to be forgotten?
 pub(crate) fn waits(rows: &dyn Rows, service: &str) -> Result<bool, Error> {
     Ok(lanes(rows, service)?.iter().any(|(_, lane)| lane.last > lane.gone))
+}
+
+/// The lanes that hold messages: where to, how many, and when the oldest was sent.
+pub(crate) fn waiting_lanes(rows: &dyn Rows, service: &str) -> Result<Vec<(End, u64, Time)>, Error> {
+    let mut waiting = vec![];
+    for (to, lane) in lanes(rows, service)?.into_iter().filter(|(_, lane)| lane.last > lane.gone) {
+        if let Some(oldest) = rows.get(&message_key(service, &to, lane.gone + 1))? {
+            waiting.push((to, lane.last - lane.gone, wire::Rfc3339(decode::<Message>(&oldest)?.sent_ns)));
+        }
+    }
+    Ok(waiting)
 }
 
 fn lanes(rows: &dyn Rows, service: &str) -> Result<Vec<(End, Kept)>, Error> {

@@ -1,11 +1,15 @@
 //! Replies that wait for their proposal or read round.
 
+use crate::clock::steady;
 use crate::parcel::{Receipt, ReceiptTo};
 use crate::router::Running;
+use crate::trace::Stages;
 use bytes::Bytes;
+use cluster::entry::ProposalId;
 use cluster::group::Settled;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Instant;
 use tokio::sync::oneshot;
 use wire::Error;
 use wire::Outcome;
@@ -16,21 +20,31 @@ pub struct ReplyTo {
     to: oneshot::Sender<Result<Bytes, Error>>,
     /// Until then the call counts as under way (P6).
     running: Option<Running>,
-    ran: Ran,
+    progress: Arc<Progress>,
 }
 
 impl ReplyTo {
     pub fn new(to: oneshot::Sender<Result<Bytes, Error>>) -> ReplyTo {
-        ReplyTo { to, running: None, ran: Ran::default() }
+        ReplyTo { to, running: None, progress: Arc::default() }
     }
 
-    pub(crate) fn counted(to: oneshot::Sender<Result<Bytes, Error>>, running: Option<Running>) -> ReplyTo {
-        ReplyTo { running, ..ReplyTo::new(to) }
+    pub(crate) fn counted(
+        to: oneshot::Sender<Result<Bytes, Error>>,
+        running: Option<Running>,
+        stages: Option<Box<Stages>>,
+    ) -> ReplyTo {
+        ReplyTo { to, running, progress: Arc::new(Progress { ran: AtomicBool::new(false), stages }) }
     }
 
-    /// Becomes true should the reply be held although the call ran (P9).
-    pub(crate) fn ran(&self) -> Ran {
-        self.ran.clone()
+    pub(crate) fn progress(&self) -> Arc<Progress> {
+        self.progress.clone()
+    }
+
+    /// Its command has left the mailbox.
+    pub(super) fn taken(&self, now: Instant) {
+        if let Some(stages) = &self.progress.stages {
+            stages.taken.get_or_init(|| now);
+        }
     }
 
     pub fn send(self, reply: Result<Bytes, Error>) {
@@ -51,11 +65,17 @@ pub struct Replies {
     waiting: Vec<Waiting>,
     receipts: Vec<(ReceiptTo, Receipt)>,
     /// Of calls whose replies wait for more than this: that they ran is certain then.
-    ran: Vec<Ran>,
+    ran: Vec<Arc<Progress>>,
 }
 
-/// Whether a call whose reply is held ran, for whoever stops waiting for it.
-pub(crate) type Ran = Arc<AtomicBool>;
+/// How far a call has come, for whoever waits for it. Nothing in a shard depends on it.
+#[derive(Default)]
+pub(crate) struct Progress {
+    /// Becomes true should the reply be held although the call ran (P9).
+    pub ran: AtomicBool,
+    /// Of a call that is traced.
+    pub stages: Option<Box<Stages>>,
+}
 
 struct Waiting {
     to: ReplyTo,
@@ -84,7 +104,7 @@ impl Replies {
         self.receipts.push((to, receipt));
     }
 
-    pub(super) fn note(&mut self, ran: Ran) {
+    pub(super) fn note(&mut self, ran: Arc<Progress>) {
         self.ran.push(ran);
     }
 
@@ -92,13 +112,28 @@ impl Replies {
         self.waiting.is_empty() && self.receipts.is_empty() && self.ran.is_empty()
     }
 
+    /// Their entry is about to be proposed.
+    pub(crate) fn proposed(&self) {
+        for stages in self.traced() {
+            stages.proposed.get_or_init(|| (steady(), ProposalId { epoch: self.epoch, n: self.n }));
+        }
+    }
+
+    fn traced(&self) -> impl Iterator<Item = &Stages> {
+        let all = self.waiting.iter().map(|waiting| &waiting.to.progress).chain(&self.ran);
+        all.filter_map(|progress| progress.stages.as_deref())
+    }
+
     /// Answers everybody, now that it is known how the proposal ended.
     pub fn finish(self, how: Settled) {
+        for stages in self.traced() {
+            stages.decided.get_or_init(steady);
+        }
         for (to, receipt) in self.receipts {
             to((how == Settled::Applied).then_some(receipt));
         }
-        for ran in self.ran.into_iter().filter(|_| how == Settled::Applied) {
-            ran.store(true, Ordering::Release);
+        for progress in self.ran.into_iter().filter(|_| how == Settled::Applied) {
+            progress.ran.store(true, Ordering::Release);
         }
         for Waiting { to, reply, kept } in self.waiting {
             to.send(match how {

@@ -66,7 +66,8 @@ pub(crate) fn timers_wait(rows: &dyn Rows, service: &str, now: Time) -> Result<b
     Ok(next(rows, service)?.is_some_and(|next| next <= now.0.saturating_add(AHEAD_NS)))
 }
 
-fn next(rows: &dyn Rows, service: &str) -> Result<Option<i64>, Error> {
+/// When the first one is due.
+pub(crate) fn next(rows: &dyn Rows, service: &str) -> Result<Option<i64>, Error> {
     let (from, to) = keys::timers_until(service, i64::MAX);
     let first = rows.scan(&from, &to, Order::Ascending, 1)?;
     Ok(first.first().and_then(|(key, _)| keys::parse_timer(service, key)).map(|(due, _)| due))

@@ -40,6 +40,8 @@ pub mod kind {
     pub const META: u8 = 2;
     /// Between nodes that have no cluster yet, which is to be formed.
     pub const FORM: u8 = 3;
+    /// About what a node has seen: its spans, log lines and counters.
+    pub const OBSERVE: u8 = 9;
 }
 
 /// Puts meta on disk.

@@ -5,6 +5,7 @@
 
 mod applier;
 mod fence;
+mod fsync;
 mod handle;
 mod leading;
 mod looper;
@@ -24,6 +25,7 @@ mod yields;
 
 pub use applier::{Applier, ApplyJob, members};
 pub use fence::{Mark, mark, mark_in};
+pub use fsync::{Fsync, OnFsync};
 pub use handle::{Handle, SendAsk};
 pub use leading::Leading;
 pub use looper::{Ask, ChangeDone, Job, LookDone, Loop};

@@ -7,8 +7,8 @@ use super::open::Parts;
 use super::outbox::Outbox;
 use super::snapshots::Snapshots;
 use super::{
-    ApplyJob, Ask, Fatal, Handle, Job, LogJob, Loop, Receiver as SnapshotReceiver, Room, SendAsk, Slot, SnapshotJob,
-    Way, Yields,
+    ApplyJob, Ask, Fatal, Fsync, Handle, Job, LogJob, Loop, OnFsync, Receiver as SnapshotReceiver, Room, SendAsk, Slot,
+    SnapshotJob, Way, Yields,
 };
 use crate::consensus::Input;
 use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, unbounded};
@@ -59,6 +59,8 @@ pub struct Running {
     pub room: Room,
     /// Counted by the log writer.
     pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
+    /// Who hears of every fsync of the log.
+    pub on_fsync: OnFsync,
     inbox: Sender<Mail>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -79,6 +81,7 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
     let (snapshot_jobs, snapshot_inbox) = unbounded();
     let (stores, slots) = (parts.stores.clone(), parts.slots.clone());
     let log_counters = Arc::new(std::sync::Mutex::new(parts.writer.log().counters()));
+    let on_fsync = OnFsync::default();
     let Parts { turning, mut writer, mut applier, .. } = parts;
     let threads = vec![
         spawn("consensus", &on_fatal, {
@@ -90,8 +93,8 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
             }
         }),
         spawn("log", &on_fatal, {
-            let (inbox, counters) = (inbox.clone(), log_counters.clone());
-            move || write(&mut writer, &log_inbox, &inbox, &counters)
+            let (inbox, counters, on_fsync) = (inbox.clone(), log_counters.clone(), on_fsync.clone());
+            move || write(&mut writer, &log_inbox, &inbox, &counters, &on_fsync)
         }),
         spawn("apply", &on_fatal, {
             let inbox = inbox.clone();
@@ -115,7 +118,7 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
             }
         }),
     ];
-    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, inbox, threads }
+    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, on_fsync, inbox, threads }
 }
 
 impl Running {
@@ -215,6 +218,7 @@ fn write(
     jobs: &Receiver<LogJob>,
     inbox: &Sender<Mail>,
     counters: &std::sync::Mutex<storage::log::Counters>,
+    on_fsync: &OnFsync,
 ) -> Result<(), Fatal> {
     let mut sealed = true;
     loop {
@@ -229,11 +233,16 @@ fn write(
             }
             Err(RecvTimeoutError::Disconnected) => return writer.rest(),
         };
-        let batch = std::iter::once(first).chain(jobs.try_iter()).collect();
+        let batch: Vec<LogJob> = std::iter::once(first).chain(jobs.try_iter()).collect();
+        let fsync = Fsync::begin(&batch);
         let synced = writer.write(batch)?;
+        let fsync = fsync.map(Fsync::end);
         sealed = false;
         *counters.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = writer.log().counters();
         tell(inbox, synced.into_iter().map(Input::Synced));
+        if let (Some(observer), Some(fsync)) = (on_fsync.get(), fsync) {
+            observer(fsync);
+        }
     }
 }
 

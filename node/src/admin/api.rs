@@ -2,21 +2,8 @@
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
-use wire::Request;
-use wire::endpoint::kind;
 
-macro_rules! own {
-    ($($name:literal: $request:ty => $response:ty;)*) => {$(
-        impl Request for $request {
-            type Response = $response;
-            type Kind = kind::Handler;
-            const SERVICE: &'static str = actors::outcome::SERVICE;
-            const ENDPOINT: &'static str = $name;
-        }
-    )*};
-}
-
-own! {
+actors::own_endpoints! {
     "Nodes": NodesRequest => NodesResponse;
     "Groups": GroupsRequest => GroupsResponse;
     "Plan": PlanRequest => PlanResponse;

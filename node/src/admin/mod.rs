@@ -5,14 +5,15 @@
 
 pub mod api;
 mod doctor;
-mod groups;
-mod moves;
-mod nodes;
+pub mod groups;
+pub mod moves;
+pub mod nodes;
 mod plan;
 pub mod removed;
 #[cfg(test)]
 mod tests;
 
+use crate::observe::{self, Observer};
 use actors::call::{Answer as Answered, Call, Dispatch, Pending};
 use actors::parked::{ParkedRequest, ParkedResponse};
 use actors::router::Router;
@@ -27,7 +28,6 @@ use cluster::meta::{Duty, Meta};
 use serde::Serialize;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use wire::error::reasons;
 use wire::ids::NodeId;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Outcome, Reason};
@@ -45,7 +45,7 @@ const PARKED_WITHIN: Duration = Duration::from_secs(1);
 
 /// The endpoints, for the catalogue.
 pub fn endpoints() -> Vec<Endpoint> {
-    vec![
+    let cluster = [
         Endpoint::of::<NodesRequest>(),
         Endpoint::of::<GroupsRequest>(),
         Endpoint::of::<PlanRequest>(),
@@ -54,13 +54,15 @@ pub fn endpoints() -> Vec<Endpoint> {
         Endpoint::of::<UndrainRequest>(),
         Endpoint::of::<RemoveRequest>(),
         Endpoint::of::<DoctorRequest>(),
-    ]
+    ];
+    cluster.into_iter().chain(observe::endpoints()).collect()
 }
 
 /// In front of the router: takes its own calls, passes on the rest.
 pub struct Admin {
     pub member: Member,
     pub router: Arc<dyn Dispatch>,
+    pub observer: Arc<Observer>,
 }
 
 impl Dispatch for Admin {
@@ -70,12 +72,12 @@ impl Dispatch for Admin {
         if !own || Router::own_endpoints().iter().any(|routers| routers.name == call.endpoint.name) {
             return self.router.call(call);
         }
-        let (member, router) = (self.member.clone(), self.router.clone());
-        Box::pin(async move { answer(&member, &*router, &call).await.map(Answered::Reply) })
+        let (member, router, observer) = (self.member.clone(), self.router.clone(), self.observer.clone());
+        Box::pin(async move { answer(&member, &*router, &observer, &call).await.map(Answered::Reply) })
     }
 }
 
-async fn answer(member: &Member, router: &dyn Dispatch, call: &Call) -> Result<Bytes, Error> {
+async fn answer(member: &Member, router: &dyn Dispatch, observer: &Observer, call: &Call) -> Result<Bytes, Error> {
     match call.endpoint.name {
         "Nodes" => encode(&nodes::nodes(&look(member, call).await?)),
         "Groups" => encode(&groups::groups(&look(member, call).await?)),
@@ -100,7 +102,7 @@ async fn answer(member: &Member, router: &dyn Dispatch, call: &Call) -> Result<B
             let asked: RemoveRequest = wire::endpoint::decode(&call.body)?;
             set(member, asked.node, Some(Duty::Leave), asked.force).await
         }
-        name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
+        _ => observer.answer(call).await,
     }
 }
 

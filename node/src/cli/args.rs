@@ -15,7 +15,7 @@ pub struct Cli {
     #[command(flatten)]
     pub finding: Finding,
     /// How to print what was asked for
-    #[arg(long, global = true, value_name = "FORMAT")]
+    #[arg(short, long, global = true, value_name = "FORMAT")]
     pub output: Option<Format>,
     #[command(subcommand)]
     pub command: Command,
@@ -62,6 +62,8 @@ pub enum Command {
     Remove(DutyArgs),
     /// Messages that were refused with nobody to tell: list them, send them again, drop them
     Parked(Parked),
+    #[command(flatten)]
+    Watch(super::watch::Watch),
     /// Show a node's actors: what failed, what rests, and its busiest entities
     Tree,
     /// Look for what is wrong, and what mends it; exit code 1 if something is
@@ -73,6 +75,14 @@ pub enum Command {
     Repair(Repair),
     /// After most nodes are lost for good: one that is left goes on alone, as a new cluster; says first what is lost
     Recover(Recover),
+    /// Keep several clusters by name, and choose among them
+    #[command(subcommand)]
+    Context(super::context::Verb),
+    /// Print a shell's script for completion: source <(commons completion bash)
+    Completion {
+        #[arg(value_parser = super::complete::SHELLS)]
+        shell: String,
+    },
     /// Print the version
     Version,
 }
@@ -240,6 +250,11 @@ pub struct Start {
     /// How log lines look
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub log_format: LogFormat,
+    #[command(flatten)]
+    pub observe: Box<crate::observe::Settings>,
+    /// Offer the endpoints within these scopes to agents, as MCP tools at /mcp: cache,wallet:read
+    #[arg(long, env = "COMMONS_MCP", value_name = "SCOPES", value_delimiter = ',', value_parser = crate::http::mcp::parse_scope)]
+    pub mcp: Vec<String>,
     /// Answer callers of this machine without a token
     #[arg(long, hide = true)]
     pub dev: bool,
@@ -331,6 +346,9 @@ pub struct Call {
     /// A read takes what the node has, though it may be behind; stderr says so when it may
     #[arg(long)]
     pub stale_ok: bool,
+    /// Have it traced; stderr says how to see the trace
+    #[arg(long)]
+    pub trace: bool,
     pub service: String,
     pub endpoint: String,
     /// --field value …, or a JSON object, or - to read one from stdin. The options above may stand here too, where no
@@ -352,7 +370,7 @@ pub enum LogFormat {
 }
 
 /// `n3`, `3`.
-fn node(text: &str) -> Result<u64, String> {
+pub fn node(text: &str) -> Result<u64, String> {
     let number = text.strip_prefix('n').unwrap_or(text).parse::<u64>().ok().filter(|node| *node > 0);
     number.ok_or_else(|| "a node is called n3, or 3; `commons nodes` lists them".into())
 }

@@ -4,6 +4,7 @@ use super::args::Call;
 use super::failure::Failure;
 use super::find::Finding;
 use super::output::{self, Format};
+use super::spinner::Spinner;
 use super::{describe, fields, on_runtime, table};
 use clap::ValueEnum;
 use client::Client;
@@ -67,6 +68,8 @@ async fn understand(
     }
     for (name, value) in given.options {
         match name.as_str() {
+            "context" => finding.context = Some(value),
+            "trace" => call.trace = value == "true",
             "node" => finding.node = Some(value),
             "token" => finding.token = Some(value),
             "token-file" => finding.token_file = Some(value.into()),
@@ -75,8 +78,9 @@ async fn understand(
             "stale-ok" => call.stale_ok = value == "true",
             "timeout" => call.timeout = Some(value.parse().map_err(|_| usage("--timeout takes milliseconds".into()))?),
             _ => {
-                *format =
-                    Some(Format::from_str(&value, true).map_err(|_| usage("--output takes json or table".into()))?)
+                *format = Some(
+                    Format::from_str(&value, true).map_err(|_| usage("--output takes table, json or yaml".into()))?,
+                )
             }
         }
     }
@@ -93,25 +97,27 @@ async fn make(mut client: Client, call: &Call, wanted: Wanted, format: Format) -
     if let Some(ms) = call.timeout {
         client = client.with_deadline(Duration::from_millis(ms));
     }
+    if call.trace {
+        let trace = client::Trace { trace: rand::random(), span: [0; 8] };
+        output::remark(&format!("to see its way: commons trace {}", sdk::hex(&trace.trace)));
+        client = client.with_trace(trace);
+    }
     if call.stale_ok {
         client = client.stale_ok();
     }
     let Wanted { service, endpoint, request } = wanted;
-    let print = |value: &Value| match format {
-        Format::Json => output::line(&value.to_string()),
-        Format::Table => output::line(&table::show(value)),
-    };
     if endpoint.kind == Kind::Stream {
         let mut items = client.stream_json(&service, &endpoint.name, &request).await?;
         while let Some(item) = items.next().await {
-            print(&item?);
+            output::show_item(format, &item?, table::show)?;
         }
         return Ok(());
     }
+    let spinner = Spinner::start("waiting for the reply");
     let told = client.call_json_told(&service, &endpoint.name, &request).await?;
+    drop(spinner);
     if told.stale {
         output::remark("this may be behind: the node did not ask the others");
     }
-    print(&told.reply);
-    Ok(())
+    output::show(format, &told.reply, table::show)
 }

@@ -26,11 +26,11 @@ impl From<Error> for Failure {
 }
 
 impl Failure {
-    /// One line for people; with `--output json` the error object behind it.
+    /// One line for people; with `--output json` or `yaml` the error object behind it.
     pub fn tell(&self, format: Format) -> ExitCode {
         output::remark(&format!("commons: {}", self.line()));
-        if format == Format::Json {
-            let object = serde_json::to_string(&self.object()).unwrap_or_default();
+        if format != Format::Table {
+            let object = output::structured(format, serde_json::to_value(self.object())).unwrap_or_default();
             output::remark(&object);
         }
         ExitCode::from(self.code())

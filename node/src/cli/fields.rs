@@ -14,9 +14,9 @@ pub struct Given {
 }
 
 /// Options of `commons call` that may stand among the fields.
-const OPTIONS: &[&str] = &["node", "token", "token-file", "ca", "output", "request-id", "timeout", STALE_OK];
-/// The one of them that stands alone.
-const STALE_OK: &str = "stale-ok";
+const OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca", "output", "request-id", "timeout"];
+/// And those that take no value.
+const SWITCHES: &[&str] = &["stale-ok", "trace"];
 
 /// `stdin` is read only when `-` asks for it.
 pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result<String>) -> Result<Given, String> {
@@ -26,6 +26,10 @@ pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result
     while let Some(arg) = args.next() {
         if arg == "--help" || arg == "-h" {
             given.wants_help = true;
+            continue;
+        }
+        if arg == "-o" {
+            given.options.push(("output".into(), args.next().cloned().ok_or("-o needs a value")?));
             continue;
         }
         let Some(flag) = arg.strip_prefix("--").filter(|flag| !flag.is_empty()) else {
@@ -47,8 +51,8 @@ pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result
             None => (flag, None),
         };
         let Some(field) = find(&fields, name) else {
-            if OPTIONS.contains(&name) {
-                let alone = (name == STALE_OK).then(|| "true".to_string());
+            if OPTIONS.contains(&name) || SWITCHES.contains(&name) {
+                let alone = SWITCHES.contains(&name).then(|| "true".to_string());
                 let value = value
                     .or(alone)
                     .or_else(|| args.next().cloned())

@@ -4,6 +4,8 @@
 
 mod args;
 mod call;
+mod complete;
+mod context;
 mod describe;
 mod failure;
 mod fields;
@@ -17,21 +19,23 @@ mod rotate;
 mod secret;
 mod serve;
 mod signals;
+mod spinner;
 mod status;
 mod table;
+mod watch;
 
 use crate::door::VERSION;
 use crate::formats;
 use args::{Cli, Command};
 use clap::Parser;
 use failure::Failure;
-use output::Format;
 use std::future::Future;
 use std::process::ExitCode;
 use wire::Formats;
 
 /// The whole program.
 pub fn main() -> ExitCode {
+    complete::answer_shell();
     // clap prints help and wrong usage itself, and ends with 0 or 2.
     let Cli { finding, output, command } = Cli::parse();
     let format = output.unwrap_or(command.format());
@@ -52,22 +56,19 @@ pub fn main() -> ExitCode {
         Command::Drain(asked) => on_runtime(operate::drain(&finding, &asked, format)),
         Command::Undrain { node } => on_runtime(operate::undrain(&finding, node, format)),
         Command::Remove(asked) => on_runtime(operate::remove(&finding, &asked, format)),
+        Command::Watch(asked) => on_runtime(watch::run(&finding, asked, format)),
         Command::Tree => on_runtime(operate::tree(&finding, format)),
         Command::Parked(asked) => on_runtime(operate::parked(&finding, asked, format)),
         Command::Doctor => on_runtime(operate::doctor(&finding, format)),
         Command::Secret(wanted) => secret::run(wanted, &finding),
         Command::Repair(repair) => serve::repair(&repair.data),
         Command::Recover(asked) => recover::run(&asked),
+        Command::Context(verb) => context::run(verb, &finding, format),
+        Command::Completion { shell } => complete::script(&shell),
         Command::Version => {
-            output::line(&match format {
-                Format::Json => {
-                    let Formats { oldest, newest } = formats::known();
-                    let formats = serde_json::json!({ "oldest": oldest, "newest": newest });
-                    serde_json::json!({ "version": VERSION, "formats": formats }).to_string()
-                }
-                Format::Table => format!("commons {VERSION}, knows {}", formats::known()),
-            });
-            Ok(())
+            let Formats { oldest, newest } = formats::known();
+            let told = serde_json::json!({ "version": VERSION, "formats": { "oldest": oldest, "newest": newest } });
+            output::show(format, &told, |_| format!("commons {VERSION}, knows {}", formats::known()))
         }
     };
     match done {

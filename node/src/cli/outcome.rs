@@ -10,9 +10,5 @@ use serde_json::json;
 pub async fn run(finding: &Finding, asked: &Outcome, format: Format) -> Result<(), Failure> {
     let request = json!({ "id": asked.id, "fence": asked.fence, "service": asked.service });
     let told = finding.connect().await?.call_json(actors::outcome::SERVICE, "Outcome", &request).await?;
-    output::line(&match format {
-        Format::Json => told.to_string(),
-        Format::Table => table::show(&told),
-    });
-    Ok(())
+    output::show(format, &told, table::show)
 }

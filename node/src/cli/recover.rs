@@ -2,6 +2,7 @@
 
 use super::args::Recover;
 use super::failure::Failure;
+use super::spinner::Spinner;
 use super::table::columns;
 use super::{on_runtime, output};
 use crate::recover::{Done, Heard, Looked, Other, Plan, RecoverError, look};
@@ -11,7 +12,10 @@ use wire::ids::GroupId;
 
 pub fn run(asked: &Recover) -> Result<(), Failure> {
     let refused = |why: RecoverError| Failure::Run(why.to_string());
-    let found = on_runtime(async { look(&asked.data).await.map_err(refused) })?;
+    let found = on_runtime(async {
+        let _spinner = Spinner::start("reading the folder and asking the other nodes");
+        look(&asked.data).await.map_err(refused)
+    })?;
     let done = match found {
         Looked::Finished(done) => {
             output::remark("a recovery of this folder was interrupted, and is finished now");
@@ -23,6 +27,7 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
                 output::line("\nNothing was changed. To do it, say --yes as well.");
                 return Ok(());
             }
+            let _spinner = Spinner::start("building the new folder");
             plan.carry_out().map_err(refused)?
         }
     };

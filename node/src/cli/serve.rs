@@ -2,6 +2,7 @@
 
 use super::args::{Dev, Start};
 use super::failure::Failure;
+use super::spinner::Spinner;
 use super::{logs, output, signals};
 use crate::dev;
 use crate::outbound::Reach;
@@ -12,7 +13,7 @@ use std::path::Path;
 
 /// Runs a node until it is told to stop.
 pub fn start(start: Start) -> Result<(), Failure> {
-    logs::start(start.log_format);
+    logs::start(start.log_format, Some(start.observe.logs.clone()));
     runtime()?.block_on(async {
         let (stopper, stop) =
             signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;
@@ -29,6 +30,7 @@ pub fn start(start: Start) -> Result<(), Failure> {
             public_url: start.public_url,
             groups: start.groups,
             replication: start.replication,
+observe: *start.observe,mcp: start.mcp,
             join: start.join,
             expect: start.expect,
             secret_file: start.secret_file,
@@ -84,14 +86,16 @@ fn service(said: &str, known: &[&str]) -> Result<String, Failure> {
 
 /// Cuts a damaged log, because its operator says so.
 pub fn repair(data: &Path) -> Result<(), Failure> {
+    let spinner = Spinner::start("reading the log");
     let report = crate::repair::repair(data).map_err(|why| Failure::Run(why.to_string()))?;
+    drop(spinner);
     output::line(report.trim_end());
     Ok(())
 }
 
 /// Runs nodes on this machine until it is told to stop.
 pub fn dev(dev: Dev) -> Result<(), Failure> {
-    logs::start(super::args::LogFormat::Text);
+    logs::start(super::args::LogFormat::Text, None);
     runtime()?.block_on(async {
         let (stopper, stop) =
             signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;

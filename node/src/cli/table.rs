@@ -33,7 +33,8 @@ fn rows_of(rows: &[Value]) -> String {
     columns(std::iter::once(head).chain(cells).collect())
 }
 
-fn plain(value: &Value) -> String {
+/// A value as one cell.
+pub fn plain(value: &Value) -> String {
     match value {
         Value::String(text) => one_line(text),
         Value::Null => "-".into(),
@@ -43,6 +44,15 @@ fn plain(value: &Value) -> String {
         }
         value => one_line(&value.to_string()),
     }
+}
+
+/// Rows below a bold head. No cell can take over the terminal.
+pub fn table(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
+    let head = head.iter().map(|name| name.to_string()).collect();
+    let rows = rows.map(|row| row.iter().map(|cell| one_line(cell)).collect());
+    let text = columns(std::iter::once(head).chain(rows).collect());
+    let (head, rows) = text.split_at(text.find('\n').unwrap_or(text.len()));
+    bold(head) + rows
 }
 
 /// Each column as wide as its widest cell; the last one as it is.

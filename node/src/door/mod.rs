@@ -79,6 +79,9 @@ pub struct Doors {
     pub gate: Arc<Gate>,
     pub dispatch: Arc<dyn Dispatch>,
     pub status: Arc<dyn Status>,
+    pub calls: Arc<crate::observe::Calls>,
+    /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
+    pub mcp: Vec<String>,
 }
 
 /// A call let in, on its way to a service.
@@ -136,6 +139,15 @@ impl Items {
 impl Doors {
     /// Hands the call inside. A panic on the way is an answer like any other; the caller's door watches the deadline.
     pub fn enter(
+        &self,
+        known: &Arc<Known>,
+        mut call: Entering,
+    ) -> impl Future<Output = Result<Answered, Error>> + Send + use<> {
+        let observed = self.calls.begin(&known.endpoint, &mut call);
+        self.let_in(known, call).inspect(move |answer| observed.end(answer.as_ref().err()))
+    }
+
+    fn let_in(
         &self,
         known: &Arc<Known>,
         call: Entering,

@@ -208,6 +208,8 @@ pub fn doors(dispatch: Arc<Fake>, edit: impl FnOnce(&mut Doors)) -> Arc<Doors> {
         gate: Gate::usual(),
         dispatch,
         status: Arc::new(Ready),
+        calls: Arc::default(),
+        mcp: vec![],
     };
     edit(&mut doors);
     Arc::new(doors)

@@ -31,8 +31,7 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
         Media::Multipart => text_bytes_max(endpoint).max(multipart::BYTES_MAX),
         Media::Json | Media::Form => text_bytes_max(endpoint),
     };
-    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
-    let bytes = timeout(ARRIVES_WITHIN, collect(headers, body, bytes_max, arriving)).await.map_err(late)??;
+    let bytes = bytes(headers, body, bytes_max, arriving).await?;
     match media {
         _ if bytes.is_empty() => Ok(Given::Nothing),
         Media::Multipart => multipart::parse(headers, bytes.into()).await.map(Given::Form),
@@ -43,6 +42,12 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
         },
         Media::Json => parse(json::text(&bytes)?),
     }
+}
+
+/// All of it, decompressed.
+pub async fn bytes(headers: &HeaderMap, body: Body, bytes_max: usize, arriving: &mut Pass) -> Result<Vec<u8>, Error> {
+    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
+    timeout(ARRIVES_WITHIN, collect(headers, body, bytes_max, arriving)).await.map_err(late)?
 }
 
 /// JSON, or nothing.

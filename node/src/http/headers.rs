@@ -76,12 +76,14 @@ fn whole(text: &str) -> Option<u64> {
     is_number.then(|| text.parse().unwrap_or(u64::MAX))
 }
 
-/// W3C Trace Context; one that does not parse is left out.
+/// W3C Trace Context; one that does not parse, or is not marked as sampled, is left out.
 pub fn trace(headers: &HeaderMap) -> Trace {
     let parse = || {
         let text = headers.get(TRACEPARENT)?.to_str().ok()?;
         let mut parts = text.split('-').skip(1);
-        Some(Trace { trace: hex(parts.next()?)?, span: hex(parts.next()?)? })
+        let trace = Trace { trace: hex(parts.next()?)?, span: hex(parts.next()?)? };
+        let [flags] = hex(parts.next()?)?;
+        (flags & 1 == 1).then_some(trace)
     };
     parse().unwrap_or_default()
 }

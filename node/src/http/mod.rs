@@ -9,6 +9,8 @@
 //! | `GET /healthz` | no | 200 while the process lives |
 //! | `GET /readyz` | no | 200 once calls are answered, else 503 and what it waits for |
 //! | `GET /status` | yes | the cluster as this node sees it |
+//! | `POST /mcp` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
+//! | `GET /metrics` | yes | this node's metrics in OpenMetrics |
 //! | `GET /` | no | `{"version": "…"}`; browsers get a page of all services |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
@@ -34,6 +36,8 @@ mod handshake;
 mod headers;
 mod keys;
 mod lifeline;
+pub(crate) mod mcp;
+mod metrics;
 mod multipart;
 mod openapi;
 mod origin;

@@ -1,6 +1,6 @@
 //! Which path leads where.
 
-use super::{call, cors, explore, files, handshake, keys, openapi, origin, outcome, page, reply};
+use super::{call, cors, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, page, reply};
 use crate::door::{Doors, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -24,6 +24,8 @@ pub fn router(doors: Arc<Doors>) -> Router {
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
         .route("/status", get(status))
+        .route("/metrics", get(metrics::answer))
+        .route("/mcp", any(mcp::answer))
         .route("/v1/_/outcome/{id}", any(outcome::answer))
         .route("/v1/api/{*rest}", any(keys::answer))
         .route("/v1/file/{*rest}", any(files::answer))
@@ -32,6 +34,7 @@ pub fn router(doors: Arc<Doors>) -> Router {
         .fallback(no_such_path)
         .method_not_allowed_fallback(wrong_method)
         .layer(middleware::from_fn(cors::every_reply))
+        .layer(middleware::map_response_with_state(doors.clone(), metrics::count))
         .with_state(doors)
 }
 

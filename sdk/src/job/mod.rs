@@ -11,7 +11,7 @@ mod work;
 
 use crate::runtime::JobFn;
 use crate::{Cx, Read, Request, Result, Tx};
-pub use row::{JOBS, JobState};
+pub use row::{JOBS, JobState, JobSummary};
 use row::{Row, Stored};
 use std::sync::Arc;
 use std::time::Duration;

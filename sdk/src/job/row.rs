@@ -58,6 +58,24 @@ pub(super) struct Row {
     pub(super) steps: BTreeMap<String, Step>,
 }
 
+/// What an operator may see of a job: neither its request nor its journal.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct JobSummary {
+    pub endpoint: String,
+    pub state: JobState,
+    /// Those that have begun.
+    pub attempts: u32,
+    pub last_error: String,
+}
+
+impl JobSummary {
+    /// From a row of [`JOBS`].
+    pub fn decode(stored: bytes::Bytes) -> Result<JobSummary> {
+        let Row { job, state, begun, last_error, .. } = Row::decode(stored)?;
+        Ok(JobSummary { endpoint: job.endpoint, state, attempts: begun, last_error })
+    }
+}
+
 impl Stored {
     pub(super) fn new(endpoint: &str, body: Vec<u8>) -> Stored {
         Stored { endpoint: endpoint.into(), body: Bytes(body) }
@@ -82,9 +100,11 @@ impl Row {
     }
 
     pub(super) fn read(read: &impl Read, name: &str) -> Result<Option<Row>> {
-        let Some(stored) = read.raw_get(&key(read, name))? else { return Ok(None) };
-        let payload = Value::decode(JOBS, stored)?.payload;
-        codec::decode(&payload).map(Some).map_err(|e| broken_row(JOBS, e))
+        read.raw_get(&key(read, name))?.map(Row::decode).transpose()
+    }
+
+    fn decode(stored: bytes::Bytes) -> Result<Row> {
+        codec::decode(&Value::decode(JOBS, stored)?.payload).map_err(|e| broken_row(JOBS, e))
     }
 
     /// Refused when it has become too large: by its request, or by the results in its journal.

@@ -210,6 +210,23 @@ pub fn place_of(key: &[u8]) -> Option<Vec<u8>> {
     Some([&rest[..table], &rest[entity..end]].concat())
 }
 
+/// What the keys of an account's rows begin with; `None`: those of all accounts.
+pub fn rows_within(account: Option<&str>) -> Vec<u8> {
+    let mut prefix = vec![ROW];
+    if let Some(account) = account {
+        escape(account.as_bytes(), &mut prefix);
+    }
+    prefix
+}
+
+/// Account and service of a row's key, and the prefix that all their rows share.
+pub fn parse_service(key: &[u8]) -> Option<(String, String, &[u8])> {
+    let (account, rest) = unescape(key.strip_prefix(&[ROW])?)?;
+    let service = &rest[..rest.iter().position(|byte| *byte == 0)?];
+    let prefix = &key[..key.len() - rest.len() + service.len() + 1];
+    Some((String::from_utf8(account).ok()?, String::from_utf8(service.to_vec()).ok()?, prefix))
+}
+
 /// Where the escaped part at the front of `bytes` ends.
 fn escaped_end(bytes: &[u8]) -> Option<usize> {
     let mut at = 0;

@@ -25,7 +25,7 @@ pub use crate::compute::Work;
 pub use crate::cx::Caller;
 pub use crate::fetch::{Offline, Outbound};
 pub use crate::here::Machine;
-pub use crate::job::JOB_CALLS_KEPT;
+pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary};
 pub use crate::listing::{GatherScope, Gathered, Part, Wanted, fit, merge};
 pub use crate::send::{Letter, Outgoing};
 pub use crate::stream::{RawItems, RawSink, Taker, pipe};

@@ -9,6 +9,7 @@ mod flipped_bits;
 mod forming;
 mod full_disk;
 mod growing;
+mod observe;
 mod operate;
 mod recover;
 mod rolling;

@@ -14,3 +14,4 @@ mod outcome;
 mod parked;
 mod rig;
 mod services;
+mod sys;

@@ -16,43 +16,23 @@ pub mod text;
 pub async fn services(finding: &Finding, format: Format) -> Result<(), Failure> {
     let all = catalogue(finding).await?;
     let short = |e: &DescribedEndpoint| json!({"name": e.name, "summary": e.summary, "kind": e.kind, "key": e.key});
-    output::line(&match format {
-        Format::Json => {
-            let all = all.iter().map(|service| {
-                let endpoints: Vec<Value> = service.endpoints.iter().map(short).collect();
-                json!({"name": service.name, "summary": service.summary, "category": service.category, "endpoints": endpoints})
-            });
-            Value::Array(all.collect()).to_string()
-        }
-        Format::Table => {
-            let rows = all.iter().map(|service| vec![service.name.clone(), service.summary.clone()]);
-            format!("{}\n\n`commons describe SERVICE` shows its endpoints.", wrapped(rows.collect()))
-        }
+    let listed = all.iter().map(|service| {
+        let endpoints: Vec<Value> = service.endpoints.iter().map(short).collect();
+        json!({"name": service.name, "summary": service.summary, "category": service.category, "endpoints": endpoints})
     });
-    Ok(())
+    output::show(format, &Value::Array(listed.collect()), |_| {
+        let rows = all.iter().map(|service| vec![service.name.clone(), service.summary.clone()]);
+        format!("{}\n\n`commons describe SERVICE` shows its endpoints.", wrapped(rows.collect()))
+    })
 }
 
 pub async fn describe(finding: &Finding, wanted: &Describe, format: Format) -> Result<(), Failure> {
     let all = catalogue(finding).await?;
-    let json = |value: serde_json::Result<String>| value.unwrap_or_default();
-    let text = match &wanted.endpoint {
-        None => {
-            let service = service(&all, &wanted.service)?;
-            match format {
-                Format::Json => json(serde_json::to_string(service)),
-                Format::Table => text::service(service),
-            }
-        }
-        Some(name) => {
-            let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
-            match format {
-                Format::Json => json(serde_json::to_string(&endpoint)),
-                Format::Table => text::endpoint(&service, &endpoint),
-            }
-        }
+    let Some(name) = &wanted.endpoint else {
+        return output::show(format, service(&all, &wanted.service)?, text::service);
     };
-    output::line(&text);
-    Ok(())
+    let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
+    output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
 }
 
 async fn catalogue(finding: &Finding) -> Result<Vec<Described>, Failure> {

@@ -17,8 +17,9 @@ pub use tree::tree;
 use super::args::{DutyArgs, PlanArgs};
 use super::failure::Failure;
 use super::find::Finding;
-use super::output::{self, Format};
-use super::table::columns;
+use super::output::{self, Format, by_severity, show};
+use super::spinner::Spinner;
+use super::table::table;
 use crate::admin::api::{
     DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, GroupShown, GroupsRequest, GroupsResponse, MoveShown,
     MovesRequest, MovesResponse, NodeShown, NodesRequest, NodesResponse, PlanRequest, PlanResponse, RemoveRequest,
@@ -151,7 +152,9 @@ pub async fn doctor(finding: &Finding, format: Format) -> Result<(), Failure> {
     show(format, &told, |DoctorResponse { findings }| match findings.is_empty() {
         true => "nothing to mend".into(),
         false => {
-            let lines = findings.iter().map(|one| format!("{}: {}\n  mend: {}", one.severity, one.what, one.mend));
+            let lines = findings.iter().map(|one| {
+                format!("{}: {}\n  mend: {}", by_severity(&one.severity, &one.severity), one.what, one.mend)
+            });
             lines.collect::<Vec<_>>().join("\n")
         }
     })?;
@@ -163,21 +166,10 @@ pub async fn doctor(finding: &Finding, format: Format) -> Result<(), Failure> {
     }
 }
 
-async fn ask<R: Request + Clone>(client: &Client, request: &R) -> Result<R::Response, Failure> {
+/// One call, with a sign of life if it takes a while.
+pub async fn ask<R: Request + Clone>(client: &Client, request: &R) -> Result<R::Response, Failure> {
+    let _spinner = Spinner::start("waiting for the cluster");
     Ok(client.call(request.clone()).await?)
-}
-
-fn show<T: serde::Serialize>(format: Format, told: &T, text: impl FnOnce(&T) -> String) -> Result<(), Failure> {
-    output::line(&match format {
-        Format::Json => serde_json::to_string(told).map_err(|why| Failure::Run(why.to_string()))?,
-        Format::Table => text(told),
-    });
-    Ok(())
-}
-
-fn table(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
-    let head = head.iter().map(|name| name.to_string()).collect();
-    columns(std::iter::once(head).chain(rows).collect())
 }
 
 fn named(group: u64) -> String {

@@ -1,0 +1,79 @@
+//! The most recent items of something that never ends: spans, log lines, fsyncs.
+
+use std::collections::VecDeque;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// A bounded buffer that forgets its oldest item. Readers take nothing out; each keeps its own position.
+pub struct Ring<T> {
+    capacity: usize,
+    inner: Mutex<Inner<T>>,
+}
+
+struct Inner<T> {
+    items: VecDeque<T>,
+    /// How many were forgotten: the position of the first item.
+    first: u64,
+}
+
+/// What a reader gets.
+#[derive(Debug, PartialEq)]
+pub struct Batch<T> {
+    pub items: Vec<T>,
+    /// Where to go on.
+    pub next: u64,
+    /// Items that were forgotten before this reader came.
+    pub missed: u64,
+}
+
+impl<T: Clone> Ring<T> {
+    pub fn new(capacity: usize) -> Ring<T> {
+        Ring { capacity, inner: Mutex::new(Inner { items: VecDeque::new(), first: 0 }) }
+    }
+
+    pub fn push(&self, item: T) {
+        self.push_after(|_| item);
+    }
+
+    /// Adds an item that depends on the one before it.
+    pub fn push_after(&self, item: impl FnOnce(Option<&T>) -> T) {
+        let mut inner = self.lock();
+        let item = item(inner.items.back());
+        if inner.items.len() >= self.capacity {
+            inner.items.pop_front();
+            inner.first += 1;
+        }
+        inner.items.push_back(item);
+    }
+
+    /// Up to `limit` items from `position` on; the first ever has position 0.
+    pub fn read(&self, position: u64, limit: usize) -> Batch<T> {
+        let inner = self.lock();
+        let from = position.max(inner.first);
+        let items: Vec<T> = inner.items.iter().skip((from - inner.first) as usize).take(limit).cloned().collect();
+        Batch { next: from + items.len() as u64, missed: from - position, items }
+    }
+
+    /// The newest `limit` items that are `wanted`, newest first. Writers wait meanwhile.
+    pub fn newest(&self, limit: usize, wanted: impl Fn(&T) -> bool) -> Vec<T> {
+        self.lock().items.iter().rev().filter(|item| wanted(item)).take(limit).cloned().collect()
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Inner<T>> {
+        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_reader_that_falls_behind_is_told_how_much_it_missed() {
+        let ring = Ring::new(3);
+        (0..5).for_each(|n| ring.push(n));
+        assert_eq!(ring.read(1, 2), Batch { items: vec![2, 3], next: 4, missed: 1 });
+        assert_eq!(ring.read(4, 2), Batch { items: vec![4], next: 5, missed: 0 });
+        assert_eq!(ring.read(5, 2), Batch { items: vec![], next: 5, missed: 0 });
+        assert_eq!(ring.newest(9, |n| n % 2 == 0), [4, 2]);
+    }
+}

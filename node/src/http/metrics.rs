@@ -1,0 +1,39 @@
+//! `GET /metrics`: the endpoint `_.Metrics` as plain text, for whoever may call that.
+
+use super::body::Given;
+use super::call::{self, Admitted};
+use super::reply;
+use crate::door::{Answered, Doors};
+use crate::observe::api::{MetricsRequest, MetricsResponse};
+use axum::extract::State;
+use axum::http::{header, request::Parts};
+use axum::response::{IntoResponse, Response};
+use std::sync::Arc;
+use std::time::Instant;
+use wire::error::reasons;
+use wire::{Error, Request};
+
+const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub async fn answer(State(doors): State<Arc<Doors>>, parts: Parts) -> Response {
+    match scrape(&doors, &parts).await {
+        Ok(MetricsResponse { text }) => ([(header::CONTENT_TYPE, OPENMETRICS)], text).into_response(),
+        Err(error) => reply::error(&error),
+    }
+}
+
+/// Counts every response on its way out.
+pub async fn count(State(doors): State<Arc<Doors>>, response: Response) -> Response {
+    doors.calls.responded(response.status().as_u16());
+    response
+}
+
+async fn scrape(doors: &Doors, parts: &Parts) -> Result<MetricsResponse, Error> {
+    let found = doors.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
+    let admitted = Admitted::check(doors, parts, found).await?;
+    let known = admitted.known.clone();
+    match call::run(doors, &known, admitted.entering(Given::Nothing, Instant::now())?).await? {
+        Answered::Reply(reply) | Answered::Stale(reply) => wire::endpoint::decode(&reply),
+        Answered::Items(_) => Err(reasons::PANICKED.refuse("metrics came as a stream")),
+    }
+}

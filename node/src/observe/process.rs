@@ -1,0 +1,29 @@
+//! What this process uses of its machine, as Linux tells it.
+
+use std::time::Duration;
+
+/// Linux reports processor time in hundredths of a second, whatever its kernel ticks in.
+const TICK_MS: u64 = 10;
+
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Usage {
+    pub cpu: Duration,
+    pub resident_bytes: u64,
+    pub threads: u64,
+}
+
+/// `None` where there is no `/proc`.
+pub(super) fn usage() -> Option<Usage> {
+    let stat = std::fs::read_to_string("/proc/self/stat").ok()?;
+    // Numbered as in proc(5); the second field is a name in brackets that may hold blanks.
+    let field = |number: usize| stat.rsplit_once(')')?.1.split_whitespace().nth(number - 3)?.parse::<u64>().ok();
+    let status = std::fs::read_to_string("/proc/self/status").ok()?;
+    let resident_kib: u64 = status.split_once("VmRSS:")?.1.split_whitespace().next()?.parse().ok()?;
+    let cpu = Duration::from_millis((field(14)? + field(15)?) * TICK_MS);
+    Some(Usage { cpu, resident_bytes: resident_kib << 10, threads: field(20)? })
+}
+
+/// How many files and sockets are open.
+pub(super) fn open_files() -> Option<usize> {
+    Some(std::fs::read_dir("/proc/self/fd").ok()?.count())
+}

@@ -1,0 +1,148 @@
+# Prometheus alerting rules. critical: callers are affected now. warning: look at it today.
+groups:
+  - name: commons
+    rules:
+      - alert: CommonsNodeDown
+        expr: up{job=~"commons.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot be scraped"
+          description: "Start the node, or check the token. `commons doctor` says how many more may fail."
+
+      - alert: CommonsClusterDown
+        expr: max by (job) (up{job=~"commons.*"}) unless (max by (job) (commons_ready) == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No node of {{ $labels.job }} is ready"
+          description: "GET /readyz says what each node waits for. Start those that are down."
+
+      - alert: CommonsNodeNotReady
+        expr: commons_ready == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} answers no calls"
+          description: "GET /readyz says what it waits for."
+
+      - alert: CommonsGroupWithoutLeader
+        expr: max by (job) (commons_cluster_leaderless_groups) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "Part of the data of {{ $labels.job }} is out of reach"
+          description: "`commons doctor` names the groups and the nodes they need."
+
+      - alert: CommonsCallsFail
+        expr: sum by (job, service) (rate(commons_call_errors_total{code=~"50[034]"}[5m]))
+          / sum by (job, service) (rate(commons_calls_total[5m])) > 0.02
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "More than 2 % of the calls to {{ $labels.service }} fail"
+          description: "`commons trace --slow` lists them with their reasons."
+
+      - alert: CommonsCallsSlow
+        expr: histogram_quantile(0.99, sum by (job, service, le) (rate(commons_call_duration_seconds_bucket{service!="_"}[5m]))) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "One call in a hundred to {{ $labels.service }} takes over a second"
+          description: "`commons trace --slow`, then `commons trace ID`."
+
+      - alert: CommonsOverloaded
+        expr: sum by (job, instance) (rate(commons_call_errors_total{reason="overloaded"}[5m])) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} turns calls away"
+          description: "`commons top` and `commons tree` show the busiest endpoints and entities."
+
+      - alert: CommonsDiskLow
+        expr: commons_disk_low == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} is nearly full"
+          description: "Delete something, give it a larger disk, or add a node."
+
+      - alert: CommonsDiskFull
+        expr: commons_disk_full == 1
+        for: 0m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} takes no writes, its disk is full"
+          description: "Deletes still work. Delete something, give it a larger disk, or add a node."
+
+      - alert: CommonsDiskSlow
+        expr: histogram_quantile(0.99, rate(commons_fsync_duration_seconds_bucket[5m])) > 0.1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Fsyncs of {{ $labels.instance }} take over 100 ms"
+          description: "Look for other users of its disk, or `commons drain` the node."
+
+      - alert: CommonsWritesStalled
+        expr: avg_over_time(commons_state_stalled[5m]) > 0.2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Compaction on {{ $labels.instance }} does not keep up"
+          description: "Write less, give it a faster disk, or add a node."
+
+      - alert: CommonsReplicaBehind
+        expr: max by (job) (commons_cluster_lag_entries) > 10000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A voter of {{ $labels.job }} is far behind its leader"
+          description: "`commons groups` shows which."
+
+      - alert: CommonsMovesStuck
+        expr: max by (job) (commons_cluster_moves) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "Replicas of {{ $labels.job }} have been moving for an hour"
+          description: "`commons moves` says what they wait for."
+
+      - alert: CommonsClocksApart
+        expr: max by (job) (commons_clock_offset_seconds) > 0.25
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The clocks of {{ $labels.job }} drift apart"
+          description: "Check NTP. A node that is 500 ms off leads nothing."
+
+      - alert: CommonsMessagesWait
+        expr: max by (job, service) (commons_outbox_age_seconds) > 60
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "Messages of {{ $labels.service }} do not arrive"
+          description: "`commons outbox` shows whom they are for, `commons doctor` what is wrong there."
+
+      - alert: CommonsMessagesParked
+        expr: sum by (job, service) (commons_parked_messages) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.service }} refused messages with nobody to tell"
+          description: "`commons parked` shows why. Retry or drop them."
+
+      - alert: CommonsTimersLate
+        expr: max by (job, service) (commons_timer_delay_seconds) > 60
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "Timers of {{ $labels.service }} are over a minute late"
+          description: "`commons timers` lists them. A full disk or a wrong clock holds them back."
+
+      - alert: CommonsFilesRunOut
+        expr: process_open_fds{job=~"commons.*"} / process_max_fds > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} is close to its limit of open files"
+          description: "Raise the hard limit (LimitNOFILE)."

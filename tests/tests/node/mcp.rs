@@ -1,0 +1,100 @@
+//! The MCP endpoint: off unless asked for, and never more than both the operator's scopes and the token allow.
+
+use anyhow::Result;
+use serde_json::{Value, json};
+use tests::cli::commons;
+use tests::http::Http;
+use tests::{Setup, Verb};
+
+fn request(method: &str, params: Value) -> Value {
+    json!({"jsonrpc": "2.0", "id": 7, "method": method, "params": params})
+}
+
+async fn call(http: &Http, name: &str, arguments: Value) -> Result<Value> {
+    http.call("/mcp", &request("tools/call", json!({"name": name, "arguments": arguments}))).await?.done()
+}
+
+async fn tools(http: &Http) -> Result<Vec<String>> {
+    let told = http.call("/mcp", &request("tools/list", json!({}))).await?.done()?;
+    let tools = told["result"]["tools"].as_array().into_iter().flatten();
+    Ok(tools.filter_map(|tool| tool["name"].as_str().map(String::from)).collect())
+}
+
+#[tokio::test]
+async fn it_is_off_unless_the_operator_names_scopes() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    assert_eq!(node.caller().call("/mcp", &request("tools/list", json!({}))).await?.code, 404);
+    for (scope, said) in [("admin", "only the catalogue's"), ("walet", "did you mean \"wallet\"")] {
+        let ran = commons(["start", "--data", "/dev/null", "--mcp", scope])?;
+        assert!(ran.code == Some(2) && ran.err.contains(said), "{ran:?}");
+    }
+    Ok(())
+}
+
+#[tokio::test]
+async fn tools_are_calls_like_any_other() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--mcp=helloworld,wallet:Credit,wallet:Balance").start().await?;
+    let root = node.caller();
+    let (alice, reader) = (root.new_account("alice").await?, root.new_token("alice", &["wallet:read"]).await?);
+    assert_eq!(tools(&root).await?.len(), 3, "no stream, and nothing beyond --mcp");
+    assert_eq!(tools(&reader).await?, ["wallet_Balance"]);
+    assert_eq!(Http::new(node.http(), None).call("/mcp", &request("tools/list", json!({}))).await?.code, 401);
+
+    let credit = json!({"amount": 5, "reference": "tip", "_request_id": "once"});
+    for _ in 0..2 {
+        assert_eq!(
+            call(&alice, "wallet_Credit", credit.clone()).await?["result"]["content"][0]["text"],
+            r#"{"balance":"5"}"#
+        );
+    }
+    for (who, balance) in [(&reader, "5"), (&root, "0")] {
+        assert_eq!(call(who, "wallet_Balance", Value::Null).await?["result"]["structuredContent"]["balance"], balance);
+    }
+    for (who, arguments, code) in
+        [(&reader, credit, 403), (&alice, json!({"amount": "x"}), 400), (&alice, json!([1]), 400)]
+    {
+        let result = call(who, "wallet_Credit", arguments).await?["result"].take();
+        assert_eq!(
+            (&result["isError"], &result["structuredContent"]["code"]),
+            (&json!(true), &json!(code)),
+            "{result}"
+        );
+    }
+    for closed in ["wallet_Debit", "helloworld_Stream", "__Outcome", "__Drain", "account_Whoami", ""] {
+        assert_eq!(call(&root, closed, json!({})).await?["error"]["code"], -32602, "{closed}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn both_eras_of_the_protocol_are_spoken_and_nonsense_is_named() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.env("COMMONS_MCP", "*").start().await?;
+    let http = node.caller();
+    let post = async |headers: &[(&str, &str)], body: &Value| {
+        http.send("POST", "/mcp", headers, body.to_string().as_bytes()).await
+    };
+    let hello = request("initialize", json!({"protocolVersion": "2025-06-18"}));
+    assert_eq!(post(&[], &hello).await?.done()?["result"]["protocolVersion"], "2025-06-18");
+    assert_eq!(post(&[], &json!({"jsonrpc": "2.0", "method": "notifications/initialized"})).await?.code, 202);
+    assert_eq!(post(&[("Origin", "https://evil.example")], &hello).await?.code, 403);
+    assert_eq!(http.get("/mcp").await?.code, 405);
+    assert!(tools(&http).await?.iter().all(|name| !name.starts_with('_') && !name.starts_with("account_")));
+
+    let newest = [("MCP-Protocol-Version", "2026-07-28"), ("Mcp-Method", "server/discover")];
+    let meta = json!({"_meta": {"io.modelcontextprotocol/protocolVersion": "2026-07-28"}});
+    assert_eq!(
+        post(&newest, &request("server/discover", meta.clone())).await?.done()?["result"]["resultType"],
+        "complete"
+    );
+    for (headers, body, code) in [
+        (&newest[..], request("tools/list", meta), -32020),
+        (&[("MCP-Protocol-Version", "1999-01-01")], request("ping", json!({})), -32022),
+        (&[], request("prompts/list", json!({})), -32601),
+        (&[], request("tools/call", json!(5)), -32602),
+        (&[], json!([hello]), -32600),
+    ] {
+        assert_eq!(post(headers, &body).await?.json()?["error"]["code"], code, "{body}");
+    }
+    assert_eq!(http.send("POST", "/mcp", &[], b"{").await?.json()?["error"]["code"], -32700);
+    node.check_no_panic()
+}

@@ -1,0 +1,127 @@
+//! What a node tells of itself: metrics, slow calls, spans for a collector. And what it never tells.
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tests::http::Http;
+use tests::{Setup, Verb};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+use tokio::time::timeout;
+
+const SOON: Duration = Duration::from_secs(60);
+
+#[tokio::test]
+async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let http = node.caller();
+    for endpoint in ["Debit", "Credit", "Credit", "MadeUp"] {
+        http.call(&format!("/v1/wallet/{endpoint}"), &json!({"amount": 5, "reference": "tip"})).await?;
+    }
+    assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
+    // The cluster's are there once the node has reported to itself.
+    http.call("/v1/_/Nodes", &json!({})).await?.done()?;
+    let reply = http.get("/metrics").await?;
+    assert!(reply.header("content-type").is_some_and(|media| media.starts_with("application/openmetrics-text")));
+    let text = reply.text();
+    for line in [
+        r#"commons_calls_total{service="wallet",endpoint="Credit"} 2"#,
+        r#"commons_call_duration_seconds_count{service="wallet",endpoint="Credit"} 2"#,
+        r#"commons_call_errors_total{service="wallet",endpoint="Debit",code="400",reason="insufficient_credit"} 1"#,
+        r#"commons_http_responses_total{code="401"} 1"#,
+        "# EOF",
+    ] {
+        assert!(text.lines().any(|has| has == line), "{line} in {text}");
+    }
+    assert!(!text.contains("MadeUp"), "callers make no series");
+    let ops = [include_str!("../../../ops/alerts.yml"), include_str!("../../../ops/dashboard.json")].concat();
+    let words = ops.split(|letter: char| !letter.is_ascii_alphanumeric() && letter != '_');
+    for name in words.filter(|word| word.starts_with("commons_") || word.starts_with("process_")) {
+        assert!(text.lines().any(|line| line.split(['{', ' ']).next() == Some(name)), "ops/ asks for {name}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_slow_call_is_logged_with_its_account_and_nothing_it_carried() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--slow-call-ms=0").start().await?;
+    let root = node.caller();
+    let alice = root.new_account("alice").await?;
+    let ask = async |endpoint: &str, body: Value| root.call(&format!("/v1/_/{endpoint}"), &body).await;
+    alice
+        .call_once("/v1/cache/Set", &json!({"key": "private-key", "value": "private-value"}), "order-17")
+        .await?
+        .done()?;
+
+    let logs = ask("Logs", json!({"account": "alice", "level": "warn", "contains": "order-17"})).await?.done()?;
+    let fields = &logs["lines"][0]["fields"];
+    assert_eq!(
+        (&logs["lines"][0]["message"], &fields["endpoint"]),
+        (&json!("slow call"), &json!("cache.Set")),
+        "{logs}"
+    );
+    let trace = ask("Trace", json!({"id": fields["trace"]})).await?.done()?;
+    assert_eq!(trace["spans"][0]["attributes"]["request_id"], "order-17");
+    assert_eq!(ask("Traces", json!({"slow": true})).await?.done()?["spans"][0]["trace"], fields["trace"]);
+    for other in [json!({"account": "bob"}), json!({"level": "error"}), json!({"contains": "order-18"})] {
+        assert_eq!(ask("Logs", other).await?.done()?["lines"], json!([]));
+    }
+    let all = [node.said(), trace.to_string(), root.get("/metrics").await?.text()].concat();
+    assert!(!all.contains("private-") && !all.contains("cmn_"), "{all}");
+
+    assert_eq!(alice.get("/metrics").await?.code, 403);
+    for endpoint in ["Trace", "Traces", "Logs", "Top", "Metrics", "Jobs", "Timers", "Outbox"] {
+        assert_eq!(alice.call(&format!("/v1/_/{endpoint}"), &json!({})).await?.code, 403, "{endpoint}");
+    }
+    for (endpoint, body, code) in [
+        ("Trace", json!({"id": "ab"}), 400),
+        ("Trace", json!({"id": "ab".repeat(16)}), 404),
+        ("Traces", json!({"limit": 1001}), 400),
+        ("Logs", json!({"level": "loud"}), 400),
+        ("Logs", json!({"after": "noon"}), 400),
+        ("Logs", json!({"node": 9}), 400),
+    ] {
+        assert_eq!(ask(endpoint, body.clone()).await?.code, code, "{body}");
+    }
+    node.check_no_panic()
+}
+
+/// Takes one request and answers it with `status`: its head and its first span.
+async fn collect(listener: &TcpListener, status: u16) -> Result<(String, Value)> {
+    let (mut stream, mut head) = (timeout(SOON, listener.accept()).await??.0, String::new());
+    while !head.ends_with("\r\n\r\n") {
+        head.push(stream.read_u8().await?.to_ascii_lowercase().into());
+    }
+    let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).context("a length")?;
+    let mut body = vec![0; length.parse()?];
+    stream.read_exact(&mut body).await?;
+    stream.write_all(format!("HTTP/1.1 {status} So\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
+    Ok((head, serde_json::from_slice::<Value>(&body)?["resourceSpans"][0]["scopeSpans"][0]["spans"][0].take()))
+}
+
+#[tokio::test]
+async fn spans_reach_a_collector_that_was_busy_at_first() -> Result<()> {
+    let collector = TcpListener::bind("127.0.0.1:0").await?;
+    let setup = Setup::new(Verb::Start)?.arg(format!("--otlp-endpoint=http://{}", collector.local_addr()?));
+    let node = setup
+        .arg("--traces-per-second=0")
+        .arg("--slow-call-ms=60000")
+        .env("OTEL_EXPORTER_OTLP_HEADERS", "x-key=a%20b")
+        .start()
+        .await?;
+    let call = async |id: u8, flags: &str| {
+        let parent = format!("00-{id:032x}-00000000000000aa-{flags}");
+        node.caller().send("POST", "/v1/helloworld/Call", &[("traceparent", &parent)], br#"{"name":"x"}"#).await?.done()
+    };
+    call(1, "00").await?;
+    call(2, "01").await?;
+    for status in [503, 200] {
+        let (head, span) = collect(&collector, status).await?;
+        assert!(head.starts_with("post /v1/traces ") && head.contains("x-key: a b"), "{head}");
+        assert_eq!(span["traceId"], format!("{:032x}", 2), "the one that was sampled");
+        assert_eq!((&span["name"], &span["parentSpanId"]), (&json!("helloworld.Call"), &json!("00000000000000aa")));
+    }
+    call(3, "01").await?;
+    assert_eq!(collect(&collector, 200).await?.1["traceId"], format!("{:032x}", 3), "what was taken is not sent again");
+    node.check_no_panic()
+}
