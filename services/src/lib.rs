@@ -7,6 +7,8 @@
 
 use sdk::{Endpoint, Service};
 
+pub mod analytics;
+pub mod avatar;
 pub mod cache;
 pub mod chat;
 pub mod cron;
@@ -15,11 +17,15 @@ pub mod file;
 pub mod helloworld;
 mod hidden;
 pub mod id;
+pub mod image;
 mod lifetime;
+pub mod location;
 pub mod mq;
 mod numbered;
 pub mod otp;
 pub mod password;
+mod picture;
+pub mod qr;
 pub mod secret;
 pub mod stream;
 pub mod time;
@@ -43,6 +49,8 @@ macro_rules! catalogue {
 }
 
 catalogue! {
+    analytics
+    avatar
     cache
     chat
     cron
@@ -50,9 +58,12 @@ catalogue! {
     file
     helloworld
     id
+    image
+    location
     mq
     otp
     password
+    qr
     secret
     stream
     time

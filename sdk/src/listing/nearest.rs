@@ -21,10 +21,12 @@ const KEYS_MAX: usize = 200_000;
 /// Orders entities by a class, then by their point on a curve.
 pub type CurveIndex<V> = Index<V, (String, u64)>;
 
+type Class<V> = (&'static CurveIndex<V>, String);
+
 /// See [`Listing::nearest`].
 pub struct Nearest<R, V: 'static> {
     /// Where to look: an index of the row, and a class in it. It may refuse the request.
-    pub among: fn(&R) -> Result<(&'static CurveIndex<V>, String)>,
+    pub among: fn(&R) -> Result<Class<V>>,
     /// How far away the points of a range, which are all those with the same first bits, are at least and at most; `None`: none
     /// of them is wanted. Of a single point, both are its distance.
     pub distances: fn(&R, RangeInclusive<u64>) -> Option<RangeInclusive<u64>>,

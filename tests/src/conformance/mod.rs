@@ -4,6 +4,7 @@
 //! `services/examples.json` has one known exchange for most endpoints of the original, its lists cut at two items. A reply may
 //! have more fields than documented (ours are listed in `services/tests/catalogue/original.rs`), never fewer or others.
 
+mod picture;
 mod prepare;
 mod shape;
 
@@ -36,6 +37,9 @@ pub enum Found {
 
 /// Endpoints whose documented value nobody can repeat, and why. All others have to answer it.
 const VARIES: &[(&str, &str)] = &[
+    ("analytics.List", "time passes"),
+    ("analytics.Read", "time passes"),
+    ("avatar.Generate", "without a name it is new each time"),
     ("chat.Delete", "a group's id is new each time"),
     ("chat.Invite", "a group's id is new each time"),
     ("chat.Join", "ids are new each time, and time passes"),
@@ -43,7 +47,10 @@ const VARIES: &[(&str, &str)] = &[
     ("event.Consume", "the example's reply is of another topic than its request"),
     ("event.Read", "an event's id is new each time"),
     ("id.Generate", "an id is new each time"),
+    ("image.Resize", "the example's reply is its request, not resized"),
+    ("image.Upload", "the picture is at the node that keeps it"),
     ("password.Generate", "a password is new each time"),
+    ("qr.Codes", "an id is new each time"),
     ("stream.ListChannels", "time passes"),
     ("time.Now", "time passes"),
     ("time.Zone", "time passes"),

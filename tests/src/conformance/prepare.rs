@@ -26,6 +26,15 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             let body = json!({"id": id, "destinationURL": "https://mysite.com/this-is-a-rather-long-web-address"});
             http.call("/v1/url/Create", &body).await?.done()?;
         }
+        "image.Upload" => request["url"] = super::picture::serve().await?.into(),
+        "location.Read" => {
+            let location = json!({"latitude": 51.511061, "longitude": -0.120022, "timestamp": "1622802761"});
+            let body = json!({"entity": {"id": request["id"], "type": "bike", "location": location}});
+            http.call("/v1/location/Save", &body).await?.done()?;
+        }
+        "qr.Codes" => {
+            http.call("/v1/qr/Generate", &json!({"text": "Helloworld"})).await?.done()?;
+        }
         "otp.Validate" => {
             let made = http.call("/v1/otp/Generate", &json!({"id": request["id"]})).await?.done()?;
             request["code"] = made["code"].clone();

@@ -1,0 +1,153 @@
+//! What a file says of itself, read before any decoder believes it.
+//!
+//! A decoder's own word for the size is not enough: a frame may be larger than its canvas, a tile than its picture, and a colour
+//! profile of a few kilobytes may inflate to hundreds of megabytes.
+
+#[derive(Default)]
+pub struct Header<'a> {
+    pub format: &'static str,
+    /// The most that any part of the file claims.
+    pub width: u32,
+    pub height: u32,
+    pub exif: &'a [u8],
+    /// The file without what a decoder would unpack for nothing.
+    pub stripped: Option<Vec<u8>>,
+}
+
+impl Header<'_> {
+    fn of(format: &'static str) -> Self {
+        Header { format, ..Header::default() }
+    }
+
+    fn claim(&mut self, width: u32, height: u32) {
+        (self.width, self.height) = (self.width.max(width), self.height.max(height));
+    }
+}
+
+/// `None`: it is no picture that we read.
+pub fn read(file: &[u8]) -> Option<Header<'_>> {
+    match file {
+        [0x89, b'P', b'N', b'G', ..] => png(file),
+        [0xff, 0xd8, 0xff, ..] => jpeg(file),
+        [b'G', b'I', b'F', ..] => gif(file),
+        [b'B', b'M', ..] => bmp(file),
+        [b'I', b'I', 42, 0, ..] => tiff(file, little),
+        [b'M', b'M', 0, 42, ..] => tiff(file, big),
+        [b'R', b'I', b'F', b'F', ..] => webp(file),
+        _ => None,
+    }
+}
+
+fn big(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
+    Some(file.get(at..at + bytes)?.iter().fold(0, |number, byte| number << 8 | u32::from(*byte)))
+}
+
+fn little(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
+    Some(big(file, at, bytes)?.swap_bytes() >> (32 - 8 * bytes))
+}
+
+fn png(file: &[u8]) -> Option<Header<'_>> {
+    let (signature, mut rest) = file.split_at_checked(8)?;
+    let (mut header, mut stripped) = (Header::of("png"), signature.to_vec());
+    loop {
+        let (chunk, behind) = rest.split_at_checked(12 + big(rest, 0, 4)? as usize)?;
+        let (kind, body) = (&chunk[4..8], &chunk[8..chunk.len() - 4]);
+        if matches!(kind, b"IHDR" | b"PLTE" | b"tRNS" | b"IDAT" | b"IEND") {
+            stripped.extend_from_slice(chunk);
+        }
+        match kind {
+            b"IHDR" => header.claim(big(body, 0, 4)?, big(body, 4, 4)?),
+            b"eXIf" => header.exif = body,
+            b"IEND" => return Some(Header { stripped: Some(stripped), ..header }),
+            _ => {}
+        }
+        rest = behind;
+    }
+}
+
+fn jpeg(file: &[u8]) -> Option<Header<'_>> {
+    let (mut header, mut stripped, mut rest) = (Header::of("jpeg"), file[..2].to_vec(), &file[2..]);
+    loop {
+        // Cameras leave bytes between segments. The decoder gets none of them, so it finds the segments that we find.
+        rest = &rest[rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xfe]))?..];
+        let (segment, behind) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
+        let body = segment.get(4..)?;
+        match segment[1] {
+            0xc0..=0xc2 => header.claim(big(body, 3, 2)?, big(body, 1, 2)?),
+            0xe1 => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(header.exif),
+            0xda => return Some(Header { stripped: Some([&stripped, rest].concat()), ..header }),
+            _ => {}
+        }
+        // Frames, tables, the restart interval, and the two that say what the colours are.
+        if matches!(segment[1], 0xc0..=0xc2 | 0xc4 | 0xdb | 0xdd | 0xe0 | 0xee) {
+            stripped.extend_from_slice(segment);
+        }
+        rest = behind;
+    }
+}
+
+fn gif(file: &[u8]) -> Option<Header<'_>> {
+    let (mut header, flags) = (Header::of("gif"), *file.get(10)?);
+    header.claim(little(file, 6, 2)?, little(file, 8, 2)?);
+    let mut at = 13 + if flags & 0x80 == 0 { 0 } else { 6 << (flags & 7) };
+    // Extensions, each a row of blocks, in front of the first frame.
+    while file.get(at) == Some(&b'!') {
+        at += 2;
+        while let length @ 1.. = *file.get(at)? {
+            at += 1 + usize::from(length);
+        }
+        at += 1;
+    }
+    header.claim(little(file, at + 5, 2)?, little(file, at + 7, 2)?);
+    (file[at] == b',').then_some(header)
+}
+
+fn bmp(file: &[u8]) -> Option<Header<'_>> {
+    let bytes = if little(file, 14, 4)? == 12 { 2 } else { 4 };
+    // Below 0 where the top row comes first.
+    let height = little(file, 18 + bytes, bytes)?.cast_signed().unsigned_abs();
+    Some(Header { width: little(file, 18, bytes)?, height, ..Header::of("bmp") })
+}
+
+fn tiff(file: &[u8], number: fn(&[u8], usize, usize) -> Option<u32>) -> Option<Header<'_>> {
+    const SHORT: u32 = 3;
+    const LONG: u32 = 4;
+    let (mut header, directory) = (Header { exif: file, ..Header::of("tiff") }, number(file, 4, 4)? as usize);
+    for at in (0..number(file, directory, 2)? as usize).map(|n| directory + 2 + 12 * n) {
+        let count = number(file, at + 4, 4).filter(|count| *count as usize <= file.len())?;
+        let value = match (number(file, at + 2, 2)?, count) {
+            (SHORT, 1) => number(file, at + 8, 2),
+            (LONG, 1) => number(file, at + 8, 4),
+            _ => None,
+        };
+        match number(file, at, 2)? {
+            // Of the picture, and of a tile.
+            256 | 322 => header.claim(value?, 0),
+            257 | 323 => header.claim(0, value?),
+            // Compressed as jpeg: each strip would be a file of its own, of any size.
+            259 if matches!(value?, 6 | 7) => return None,
+            // Samples of a pixel.
+            277 if value? > 5 => return None,
+            _ => {}
+        }
+    }
+    Some(header)
+}
+
+fn webp(file: &[u8]) -> Option<Header<'_>> {
+    let (mut header, mut at, end) = (Header::of("webp"), 12, 8 + little(file, 4, 4)? as usize);
+    while at < end {
+        let length = little(file, at + 4, 4)? as usize;
+        let (kind, body) = (&file[at..at + 4], file.get(at + 8..at + 8 + length)?);
+        match kind {
+            b"VP8X" => header.claim(little(body, 4, 3)? + 1, little(body, 7, 3)? + 1),
+            b"VP8 " => header.claim(little(body, 6, 2)? & 0x3fff, little(body, 8, 2)? & 0x3fff),
+            b"VP8L" => header.claim((little(body, 1, 4)? & 0x3fff) + 1, (little(body, 1, 4)? >> 14 & 0x3fff) + 1),
+            b"EXIF" => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(body),
+            _ => {}
+        }
+        // A frame of an animation has chunks inside.
+        at += 8 + if kind == b"ANMF" { 16 } else { length.next_multiple_of(2) };
+    }
+    Some(Header { stripped: Some(file.get(..end)?.to_vec()), ..header })
+}
