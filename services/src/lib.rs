@@ -20,6 +20,7 @@ pub mod id;
 pub mod image;
 mod lifetime;
 pub mod location;
+mod media;
 pub mod mq;
 mod numbered;
 pub mod otp;
@@ -27,6 +28,7 @@ pub mod password;
 mod picture;
 pub mod qr;
 pub mod secret;
+pub mod space;
 pub mod stream;
 pub mod time;
 pub mod url;
@@ -65,6 +67,7 @@ catalogue! {
     password
     qr
     secret
+    space
     stream
     time
     url

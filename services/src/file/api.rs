@@ -1,6 +1,7 @@
 //! What the world sees of `file`.
 
 use schemars::JsonSchema;
+use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
@@ -16,6 +17,7 @@ endpoints! { file:
 
     internal Query Piece(PieceRequest) -> PieceResponse, key project;
     internal frees Command Tidy(TidyRequest) -> DeleteResponse, key project;
+    internal Query Serve(ServeRequest) -> Served, key project;
 }
 
 /// Most bytes of a file that Save and Read carry.
@@ -110,6 +112,10 @@ pub struct ReadRequest {
 pub struct ReadResponse {
     /// the file
     pub file: Record,
+    /// anyone can fetch it
+    pub public: bool,
+    /// lasting link, only when public
+    pub url: String,
 }
 
 /// List the files of a project below a folder, by path.
@@ -147,7 +153,7 @@ pub struct ListResponse {
 pub struct SaveRequest {
     /// file
     pub file: Record,
-    /// let anyone fetch the file: not yet
+    /// let anyone fetch the file, until it is deleted, uploaded anew or saved without this
     pub public: bool,
     /// only if the file has this version; 0 = whatever it has, -1 = only if there is none
     #[schemars(transform = EXPECTED.on())]
@@ -294,4 +300,19 @@ pub struct TidyRequest {
     /// the project
     #[schemars(transform = PROJECT.on())]
     pub project: String,
+}
+
+/// Read a piece of a public file.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ServeRequest {
+    /// the file's project
+    #[schemars(transform = PROJECT.on())]
+    pub project: String,
+    /// the file's path, without the slash in front
+    #[schemars(transform = FOLDER.on())]
+    pub path: String,
+    /// the first byte wanted
+    #[schemars(transform = VERSION.on())]
+    pub at: i64,
 }

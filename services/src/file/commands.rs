@@ -2,6 +2,7 @@
 
 use super::api::*;
 use super::path::{File, Folder, file, folder};
+use super::public::{self, PUBLIC};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use sdk::blob::{self, Blob, Blobs, Upload};
@@ -9,7 +10,6 @@ use sdk::hex;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::error::reasons::NOT_YET;
 
 pub static FILES: Table<String, About> = Table::new("files");
 pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
@@ -24,8 +24,8 @@ pub struct About {
     created: Time,
     updated: Time,
     metadata: BTreeMap<String, String>,
-    version: i64,
-    blob: Blob,
+    pub version: i64,
+    pub blob: Blob,
 }
 
 fn shown(project: &str, path: String, about: About) -> Record {
@@ -45,7 +45,12 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
         Ok(text) => (text, Encoding::Text),
         Err(bytes) => (STANDARD.encode(bytes.as_bytes()), Encoding::Base64),
     };
-    Ok(ReadResponse { file: Record { content, encoding, ..shown(&req.project, path, about) } })
+    let url = public::url(view, &path, about.version)?;
+    Ok(ReadResponse {
+        file: Record { content, encoding, ..shown(&req.project, path, about) },
+        public: !url.is_empty(),
+        url,
+    })
 }
 
 pub fn list(view: &View, req: ListRequest) -> Result<ListResponse> {
@@ -63,9 +68,6 @@ pub fn list(view: &View, req: ListRequest) -> Result<ListResponse> {
 }
 
 pub fn save(tx: &mut Tx, req: SaveRequest) -> Result<SaveResponse> {
-    if req.public {
-        return Err(NOT_YET.refuse("public: files for everybody come with Accounts"));
-    }
     let Record { project, path, content, created, metadata, encoding, .. } = req.file;
     let File(path) = file(&project, &path)?;
     let content = match encoding {
@@ -80,8 +82,9 @@ pub fn save(tx: &mut Tx, req: SaveRequest) -> Result<SaveResponse> {
     }
     expect(tx, &path, req.if_version)?;
     let blob = tx.put_blob(&CONTENT, &path, &content)?;
-    keep(tx, path, blob, Some((created, metadata)))?;
-    Ok(SaveResponse::default())
+    let version = keep(tx, path.clone(), blob, Some((created, metadata)))?;
+    let url = if req.public { public::publish(tx, &path, version, &content)? } else { String::new() };
+    Ok(SaveResponse { url })
 }
 
 /// `if_version` of a request.
@@ -127,11 +130,13 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
             if let Some(old) = tx.get_at(&FILES, &path)? {
                 tx.delete_blob(&CONTENT, &path, &old.blob);
                 tx.delete_at(&FILES, &path)?;
+                tx.delete_at(&PUBLIC, &path)?;
             }
         }
         None if req.if_version != 0 => return Err(BAD_PATH.because("if_version is for one file, not for a folder")),
         None => {
             tx.delete_range(&FILES, &first, &end);
+            tx.delete_range(&PUBLIC, &first, &end);
             tx.delete_blobs(&CONTENT, &first, &end);
         }
     }

@@ -1,11 +1,11 @@
 //! Files of any size by project and path.
 //!
-//! Not yet: public files, signed links and an account's quota (they come with *Accounts*), copies and moves, older versions, an end
-//! (`ttl`).
+//! Not yet: older versions; and what `space` has: large public files, signed links, copies and moves, an end (`ttl`).
 
 mod api;
 mod commands;
 mod path;
+mod public;
 #[cfg(test)]
 mod tests;
 
@@ -14,7 +14,6 @@ pub use api::*;
 use commands::{CONTENT, FILES};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service};
-use wire::error::reasons::NOT_YET;
 
 /// What `commons services` lists as `file`.
 pub fn service() -> Service {
@@ -23,6 +22,7 @@ pub fn service() -> Service {
             .category("storage")
             .display_name("Files")
             .table(&FILES)
+            .table(&public::PUBLIC)
             .blobs(&CONTENT)
             .query(commands::read)
             .query(commands::list)
@@ -32,9 +32,11 @@ pub fn service() -> Service {
             .stream(commands::download)
             .query(commands::piece)
             .command(commands::tidy)
+            .query(public::serve)
+            .route(&public::ROUTE, public::request)
             .refuses::<ReadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, NOT_FOUND, TOO_LARGE])
             .refuses::<ListRequest>(&[BAD_PATH, BAD_PROJECT])
-            .refuses::<SaveRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, CHANGED, TOO_LARGE, BAD_CONTENT, NOT_YET])
+            .refuses::<SaveRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, CHANGED, TOO_LARGE, BAD_CONTENT])
             .refuses::<DeleteRequest>(&[MISSING_BOTH, BAD_PATH, BAD_PROJECT, CHANGED])
             .refuses::<UploadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, WRONG_PLACE, CHANGED, TOO_LARGE])
             .refuses::<DownloadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, NOT_FOUND, CHANGED]),
@@ -49,7 +51,11 @@ fn examples(service: Service) -> Service {
     let digest = "97b21f3f2361837e0a4c738bdcc3589bc9083e5a441db98b40113cea1ac90deb".to_string();
     service
         .example("Save a file", SaveRequest { file: file(), ..Default::default() }, SaveResponse::default())
-        .example("Read it", ReadRequest { project: project(), path: path() }, ReadResponse { file: about() })
+        .example(
+            "Read it",
+            ReadRequest { project: project(), path: path() },
+            ReadResponse { file: about(), ..Default::default() },
+        )
         .example(
             "List a folder",
             ListRequest { project: project(), path: "/documents".into(), ..Default::default() },

@@ -213,7 +213,30 @@ fn each_refusal_names_its_reason() {
     refused(save(&files, "a", &large), "file.save", TOO_LARGE);
     save(&files, "a", &large[1..]).unwrap();
     assert_eq!(read(&files, "a").unwrap().content.len(), CONTENT_BYTES_MAX);
-    let file = Record { path: "a".into(), ..Default::default() };
-    let public = files.call(SaveRequest { file, public: true, ..Default::default() }).unwrap_err();
-    assert_eq!(public.code, 501);
+    refused(publish(&files, "a/./b"), "file.save", BAD_PATH);
+}
+
+fn publish(files: &Sandbox, path: &str) -> Result<String> {
+    let file = Record { path: path.into(), content: "for all".into(), ..Default::default() };
+    Ok(files.call(SaveRequest { file, public: true, ..Default::default() })?.url)
+}
+
+#[test]
+fn what_takes_a_public_files_place_is_private() {
+    for deleted in ["other", "big", "/"] {
+        for is_uploaded in [false, true] {
+            let files = files();
+            let url = publish(&files, "big").unwrap();
+            let shown = || files.call(ReadRequest { path: "big".into(), ..Default::default() }).unwrap();
+            assert_eq!((files.visit(&url).unwrap().content.0, shown().url), (b"for all".to_vec(), url.clone()));
+            files.call(DeleteRequest { path: deleted.into(), ..Default::default() }).unwrap();
+            assert_eq!(files.visit(&url).is_ok(), deleted == "other");
+            match is_uploaded {
+                true => drop(upload(&files, 0, b"secret", true).unwrap()),
+                false => drop(save(&files, "big", "secret").unwrap()),
+            }
+            refused(files.visit(&url), "file.serve", NOT_FOUND);
+            assert!(!shown().public);
+        }
+    }
 }

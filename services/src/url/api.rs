@@ -1,6 +1,7 @@
 //! What the world sees of `url`.
 
 use schemars::JsonSchema;
+use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
 use wire::{Reason, Rfc3339, endpoints};
@@ -19,6 +20,7 @@ endpoints! { url:
     internal Command Draw(DrawRequest)     -> DrawResponse, key(|_| LINKS.into(), "the caller's list");
     internal frees Command Note(NoteRequest)     -> Noted, key(|_| LINKS.into(), "the caller's list");
     internal Query   Mine(MineRequest)     -> MineResponse, key(|_| LINKS.into(), "the caller's list");
+    internal Handler Follow(FollowRequest) -> Served;
 }
 
 /// The one entity of an account that knows which links are its own.
@@ -315,4 +317,15 @@ pub struct MineResponse {
     pub ids: Vec<String>,
     /// where the next page begins; empty = there is none
     pub cursor: String,
+}
+
+/// A browser asks for a short link.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct FollowRequest {
+    /// its id
+    #[schemars(transform = ANY_ID.on())]
+    pub id: String,
+    /// it only looks, which is no visit
+    pub is_head: bool,
 }

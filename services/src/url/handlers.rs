@@ -1,8 +1,9 @@
 //! What only the node that answers knows: its public address, which short links begin with and none may lead to.
 
 use super::api::*;
-use sdk::fetch::Url;
+use sdk::fetch::{Host, Url};
 use sdk::prelude::*;
+use sdk::public::Served;
 use wire::error::reasons::DISK_FULL;
 
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
@@ -28,14 +29,26 @@ pub async fn shorten(cx: Cx, req: ShortenRequest) -> Result<ShortenResponse> {
 
 pub async fn resolve(cx: Cx, req: ResolveRequest) -> Result<ResolveResponse> {
     let id = named(&req.id, &req.short_url)?;
-    let link = match cx.call(VisitRequest { id: id.clone() }).await {
+    Ok(ResolveResponse { destination_url: destination(visit(&cx, id).await)? })
+}
+
+pub async fn follow(cx: Cx, req: FollowRequest) -> Result<Served> {
+    let link = if req.is_head { cx.call(LookRequest { id: req.id }).await } else { visit(&cx, req.id).await };
+    destination(link).map(Served::redirect)
+}
+
+async fn visit(cx: &Cx, id: String) -> Result<Link> {
+    match cx.call(VisitRequest { id: id.clone() }).await {
         // Links go on leading somewhere where nothing can be counted any more.
         Err(error) if error.is(&DISK_FULL) => cx.call(LookRequest { id }).await,
         visited => visited,
-    };
+    }
+}
+
+fn destination(link: Result<Link>) -> Result<String> {
     match link.map_err(own)? {
         Link { used_up: true, .. } => Err(NOT_FOUND.because("not found: it has led there as often as it should")),
-        Link { pair, .. } => Ok(ResolveResponse { destination_url: pair.destination_url }),
+        Link { pair, .. } => Ok(pair.destination_url),
     }
 }
 
@@ -77,8 +90,12 @@ fn check(cx: &Cx, destination: &str) -> Result<()> {
     let bad = |why: &str| BAD_DESTINATION.because(format!("destinationURL: {why}"));
     let to = Url::parse(destination).map_err(|why| bad(&why))?;
     // Whatever it speaks: who asks for http is often sent on to https.
-    let is_here = |here: Url| to.host == here.host && (to.port == here.port || to.https != here.https);
-    match Url::parse(cx.here().public_url()).is_ok_and(is_here) && to.path.starts_with(PREFIX) {
+    let is_here = |here: Url| {
+        let by_path = to.host == here.host && to.path.starts_with(PREFIX);
+        let by_host = matches!(&here.host, Host::Name(name) if to.host == Host::Name(format!("u.{name}")));
+        (by_path || by_host) && (to.port == here.port || to.https != here.https)
+    };
+    match Url::parse(cx.here().public_url()).is_ok_and(is_here) {
         true => Err(bad("is a short link itself")),
         false => Ok(()),
     }

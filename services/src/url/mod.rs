@@ -14,8 +14,9 @@ mod tests;
 pub use api::*;
 
 use commands::{LINK, MINE, change, delete, draw, look, make, mine, note, visit};
-use handlers::{create, list, resolve, shorten, update};
+use handlers::{create, follow, list, resolve, shorten, update};
 use sdk::Service;
+use sdk::public::Route;
 use wire::Rfc3339;
 
 /// What `commons services` lists as `url`.
@@ -47,6 +48,8 @@ pub fn service() -> Service {
         .command(draw)
         .command(note)
         .query(mine)
+        .handler(follow)
+        .route(&Route::shared("u"), |visit| Ok(FollowRequest { id: id_of("", &visit.path), is_head: visit.is_head }))
         .refuses::<CreateRequest>(&[BAD_ID, BAD_DESTINATION, BAD_EXPIRY, ALREADY_EXISTS])
         .refuses::<ShortenRequest>(&[BAD_DESTINATION])
         .refuses::<ResolveRequest>(&[MISSING_ID, NOT_FOUND])

@@ -40,6 +40,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             request["code"] = made["code"].clone();
         }
         "event.Read" => publish(http, "event", &request["topic"]).await?,
+        // The example has a placeholder there. Head and Read find what it stores.
+        "space.Update" => request["object"] = json!("/9j/4AAQ"),
         "stream.ListChannels" => {
             let body = json!({"name": "general", "description": "The channel for all things"});
             http.call("/v1/stream/CreateChannel", &body).await?.done()?;

@@ -1,0 +1,61 @@
+//! What content is. Its first bytes decide; a name or a caller's word only chooses among the kinds of text.
+
+/// How many of the first bytes are looked at.
+const LOOKED_AT: usize = 8192;
+/// Extension, media type.
+const TEXTS: &[(&str, &str)] = &[
+    ("css", "text/css"),
+    ("csv", "text/csv"),
+    ("htm", "text/html"),
+    ("html", "text/html"),
+    ("ics", "text/calendar"),
+    ("js", "text/javascript"),
+    ("json", "application/json"),
+    ("md", "text/markdown"),
+    ("mjs", "text/javascript"),
+    ("svg", "image/svg+xml"),
+    ("txt", "text/plain"),
+    ("vtt", "text/vtt"),
+    ("xml", "application/xml"),
+];
+
+/// The media type of what begins with `content`. `claimed`: what its sender says it is, if anything.
+pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
+    let head = &content[..content.len().min(LOOKED_AT)];
+    // Text comes first: some signatures are as short as "BM".
+    if !is_text(head) || head.starts_with(b"%PDF-") {
+        let known = infer::get(head).filter(|kind| kind.matcher_type() != infer::MatcherType::Text);
+        return known.map_or("application/octet-stream", |kind| kind.mime_type());
+    }
+    let claimed = claimed.split(';').next().unwrap_or_default().trim();
+    let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+    let by_claim = TEXTS.iter().find(|(_, known)| known.eq_ignore_ascii_case(claimed));
+    let by_name = TEXTS.iter().find(|(known, _)| known.eq_ignore_ascii_case(extension));
+    by_claim.or(by_name).map_or("text/plain", |(_, known)| known)
+}
+
+/// UTF-8, perhaps cut within its last letter, without the control characters that no text has.
+fn is_text(head: &[u8]) -> bool {
+    let is_utf8 = std::str::from_utf8(head).err().is_none_or(|error| error.error_len().is_none());
+    is_utf8 && head.iter().all(|byte| *byte >= b' ' || b"\t\n\x0c\r\x1b".contains(byte))
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn content_decides_and_words_only_choose_among_texts() {
+        let rows: [(&[u8], _, _, _); 8] = [
+            (b"\x89PNG\r\n\x1a\n", "a.html", "text/html", "image/png"),
+            (b"<html><script>", "a.png", "image/png", "text/plain"),
+            (b"<html>\0", "a.html", "", "application/octet-stream"),
+            (b"%PDF-1.4", "a", "", "application/pdf"),
+            (b"BMW,1", "a.CSV", "", "text/csv"),
+            (b"{}", "a.txt", "application/json; charset=x", "application/json"),
+            (b"a", "a", "text/x\r\nSet-Cookie: a", "text/plain"),
+            (b"", "", "", "text/plain"),
+        ];
+        for (content, name, claimed, want) in rows {
+            assert_eq!(super::sniff(content, name, claimed), want, "{name} {claimed}");
+        }
+    }
+}

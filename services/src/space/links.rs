@@ -1,0 +1,40 @@
+//! The three public routes. Signed paths are `ETAG/NAME`: a link is for one content, and ends in the name a browser saves it by.
+
+use super::api::*;
+use super::rows::{PUBLIC, not_found};
+use sdk::prelude::*;
+use sdk::public::{Links, Route, Visit};
+use std::time::Duration;
+
+pub static SPACE: Route = Route::owned("space");
+pub static DOWNLOAD: Route = Route::signed("download");
+pub static UPLOAD: Route = Route::upload("upload");
+
+const USUAL_SECS: u64 = 300;
+
+/// Empty unless the object is public.
+pub fn lasting(links: &Links, name: &str, visibility: &str) -> String {
+    if visibility == PUBLIC { links.to(&SPACE, name) } else { String::new() }
+}
+
+pub fn signed(rows: &impl Read, route: &Route, etag: &str, until: Time) -> String {
+    rows.links().signed(route, &format!("{etag}/{}", rows.key()), until)
+}
+
+pub fn until(rows: &impl Read, expires_in: i64) -> Time {
+    rows.now().plus(Duration::from_secs(if expires_in == 0 { USUAL_SECS } else { expires_in.unsigned_abs() }))
+}
+
+pub fn public(visit: &Visit) -> Result<PieceRequest> {
+    Ok(PieceRequest { name: visit.path.clone(), etag: visit.etag.clone(), at: visit.at, if_public: true })
+}
+
+pub fn download(visit: &Visit) -> Result<PieceRequest> {
+    let (etag, name) = visit.path.split_once('/').ok_or_else(not_found)?;
+    Ok(PieceRequest { name: name.into(), etag: etag.into(), at: visit.at, if_public: false })
+}
+
+pub fn upload(visit: &Visit) -> Result<PartRequest> {
+    let PieceRequest { name, etag, at, .. } = download(visit)?;
+    Ok(PartRequest { name, etag, at, content: Bytes(visit.content.clone()), last: visit.is_last })
+}

@@ -1,0 +1,67 @@
+//! One entity a name. Each write gets an etag, under which its content lies for all its life: pending, the object's, then retired.
+//! A timer named by the etag discards the content, unless it is the object's for good: so none is ever left behind.
+
+use super::api::*;
+use sdk::blob::{Blob, Blobs};
+use sdk::prelude::*;
+use sdk::public::Route;
+use std::collections::BTreeMap;
+
+pub static OBJECT: Row<Object> = Row::new("object").expiring();
+/// Writes that are not complete, by etag. No read sees them.
+pub static PENDING: Table<String, Pending> = Table::new("pending");
+/// What was replaced a short while ago, by etag: for those who are reading it, and for links that were signed for it.
+pub static RETIRED: Table<String, Object> = Table::new("retired").expiring();
+pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
+
+pub const PUBLIC: &str = "public";
+const PRIVATE: &str = "private";
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Object {
+    pub etag: String,
+    pub blob: Blob,
+    pub content_type: String,
+    pub is_public: bool,
+    pub metadata: BTreeMap<String, String>,
+    pub created: Time,
+    pub modified: Time,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Pending {
+    pub terms: Terms,
+    pub bytes_max: u64,
+}
+
+impl Object {
+    pub fn visibility(&self) -> String {
+        if self.is_public { PUBLIC } else { PRIVATE }.into()
+    }
+}
+
+pub fn is_public(visibility: &str) -> Result<bool> {
+    match visibility {
+        PUBLIC => Ok(true),
+        PRIVATE | "" => Ok(false),
+        _ => Err(BAD_VISIBILITY.because("visibility: must be public or private")),
+    }
+}
+
+/// Names are refused, never mended: no two spellings mean one object.
+pub fn check_name(name: &str) -> Result<()> {
+    if !Route::carries(name) || name.contains('\\') || name.split('/').any(str::is_empty) {
+        let rule = "Invalid name: no empty segment, \".\" or \"..\", no backslash, no control character";
+        return Err(BAD_NAME.because(rule));
+    }
+    Ok(())
+}
+
+pub fn found(rows: &impl Read) -> Result<Object> {
+    check_name(rows.key())?;
+    rows.get(&OBJECT)?.ok_or_else(not_found)
+}
+
+pub fn not_found() -> Error {
+    NOT_FOUND.because("Object not found")
+}
