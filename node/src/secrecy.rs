@@ -48,6 +48,7 @@ async fn life(data: &Path, work: impl AsyncFnOnce(String)) {
         listen: any,
         advertise: None,
         public_url: None,
+        tls: None,
         groups: 2,
         replication: 3,
         zone: String::new(),

@@ -45,6 +45,8 @@ pub struct Start {
     pub advertise: Option<String>,
     /// Where browsers reach the cluster, if not at `http`: `https://example.com`.
     pub public_url: Option<String>,
+    /// With them `http` speaks TLS, and nothing else.
+    pub tls: Option<http::tls::Files>,
     /// Groups of a cluster that is founded now.
     pub groups: u16,
     /// Replicas of each group in a cluster that is founded now, once it has as many nodes.
@@ -119,6 +121,8 @@ pub enum StartError {
         "{node} runs at {elsewhere} right now: this folder is a copy of its folder. Delete the copy, and join with an empty folder as a new node"
     )]
     Twin { node: NodeId, elsewhere: String },
+    #[error("{0}")]
+    Tls(String),
     #[error("gossip: {0}")]
     Gossip(#[from] gossip::GossipError),
     #[error("{0}: {1}")]
@@ -139,6 +143,7 @@ pub async fn run(
     if start.advertise.is_none() && start.listen.ip().is_unspecified() {
         return Err(StartError::Unreachable(start.listen));
     }
+    let tls = start.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
     open_files::raise();
     room::make_way(&start.data);
     let mut folder = Folder::open(&start.data, formats::known())?;
@@ -198,8 +203,9 @@ pub async fn run(
     let trust = trust(keyring, &node.network);
     let (leaver, leaving) = stop::channel();
     let doors_stop = leaving.clone();
+    let routes = http::visit::Routes::new(&catalogue, node.router.site().clone());
     let served = tokio::join!(
-        http::serve(http_listener, doors.clone(), doors_stop.clone()),
+        http::serve(http_listener, doors.clone(), routes, tls, doors_stop.clone()),
         rpc::serve_with(rpc_listener, doors.clone(), rpc::Limits::default(), Some(trust), doors_stop),
         leave(leaver, stop, &node.member),
         doors.access.meter.run(&*doors.dispatch, leaving),
@@ -384,7 +390,7 @@ fn open(
         token,
         groups: start.groups,
         replication: start.replication,
-        public_url: start.public_url.clone().unwrap_or_else(|| public_url(start.http)),
+        public_url: start.public_url.clone().unwrap_or_else(|| public_url(start)),
         http: start.http.to_string(),
         listen: advertised(start),
         zone: start.zone.clone(),
@@ -418,9 +424,10 @@ pub fn advertised(start: &Start) -> String {
 }
 
 /// Where a browser on this machine reaches the HTTP door, or any where it is open to others.
-fn public_url(http: SocketAddr) -> String {
+fn public_url(start: &Start) -> String {
+    let (http, scheme) = (start.http, if start.tls.is_some() { "https" } else { "http" });
     let is_here = http.ip().is_loopback() || http.ip().is_unspecified();
-    if is_here { format!("http://localhost:{}", http.port()) } else { format!("http://{http}") }
+    if is_here { format!("{scheme}://localhost:{}", http.port()) } else { format!("{scheme}://{http}") }
 }
 
 /// Who may speak to this node as what.

@@ -146,14 +146,16 @@ async fn exchange(stream: TcpStream, bytes: &[u8]) -> Result<Reply> {
     };
     tokio::select! {
         biased;
-        reply = receive(BufReader::new(input)) => reply,
+        reply = receive(BufReader::new(input), bytes.starts_with(b"HEAD ")) => reply,
         () = sending => unreachable!("it never ends"),
     }
 }
 
-async fn receive(mut input: impl AsyncBufReadExt + Unpin) -> Result<Reply> {
+async fn receive(mut input: impl AsyncBufReadExt + Unpin, is_head: bool) -> Result<Reply> {
     let mut reply = head(&mut input).await?;
-    body_of(&mut reply, &mut input).await?;
+    if !is_head && reply.code != 304 {
+        body_of(&mut reply, &mut input).await?;
+    }
     Ok(reply)
 }
 

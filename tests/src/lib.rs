@@ -19,6 +19,7 @@ pub mod load;
 pub mod npm;
 pub mod place;
 pub mod port;
+pub mod visitor;
 pub mod wait;
 
 mod node;

@@ -35,6 +35,12 @@ impl Router {
         &self.inner.site
     }
 
+    /// The only internal endpoints that a door may call: it knows them by their routes, never by name.
+    pub(super) fn has_public_route(&self, endpoint: &Endpoint) -> bool {
+        let seat = self.inner.services.get(endpoint.service);
+        seat.is_some_and(|seat| seat.service.routes().iter().any(|routed| routed.endpoint.name == endpoint.name))
+    }
+
     pub(super) async fn handler(&self, call: Call, run: &RunHandler) -> Result<Bytes, Error> {
         let span = self.inner.tracer.open(&call, "handler");
         let (id, call) = (call.endpoint.id(), Call { trace: span.context(), ..call });

@@ -316,7 +316,7 @@ impl Dispatch for Router {
             // A handler's calls count under its own id.
             let asks = endpoint.service == crate::outcome::SERVICE;
             let _running = (!asks).then(|| router.inner.under_way.begin(&call.account, &call.request_id));
-            if endpoint.internal {
+            if endpoint.internal && !router.has_public_route(&endpoint) {
                 let detail = format!("no endpoint {}", endpoint.id());
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"));
             }

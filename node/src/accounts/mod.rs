@@ -31,8 +31,6 @@ use wire::{Endpoint, Error, Request};
 pub const SERVICE: &str = "account";
 /// The account that a cluster begins with, and that its own token acts for.
 pub const LOCAL: &str = "local";
-/// Whom visitors of links that are nobody's in particular count for.
-pub(crate) const ANYBODY: &str = "~public";
 /// Whose the registry's rows are.
 const SYSTEM: &str = "_";
 

@@ -2,8 +2,9 @@
 
 use super::api::*;
 use super::private::*;
-use super::{ANYBODY, LOCAL, SERVICE, scope, secret, usage};
+use super::{LOCAL, SERVICE, scope, secret, usage};
 use sdk::prelude::*;
+use sdk::public::ANYBODY;
 use std::time::Duration;
 use wire::Request;
 

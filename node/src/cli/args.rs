@@ -216,6 +216,12 @@ pub struct Start {
     /// Where browsers reach the cluster, as https://example.com: what links to it begin with. This node's --http when not given
     #[arg(long, value_name = "URL", value_parser = public_url)]
     pub public_url: Option<String>,
+    /// Answer HTTPS at --http with this certificate chain (PEM); it is read again whenever it changes
+    #[arg(long, value_name = "FILE", requires = "tls_key")]
+    pub tls_cert: Option<PathBuf>,
+    /// The private key of --tls-cert (PEM)
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub tls_key: Option<PathBuf>,
     /// A node of the cluster to join; may be given several times. A folder that is a node's already ignores it
     #[arg(long, value_name = "ADDR")]
     pub join: Vec<String>,

@@ -28,6 +28,7 @@ pub fn start(start: Start) -> Result<(), Failure> {
             listen,
             advertise: start.advertise,
             public_url: start.public_url,
+            tls: start.tls_cert.zip(start.tls_key).map(|(cert, key)| crate::http::tls::Files { cert, key }),
             groups: start.groups,
             replication: start.replication,
 observe: *start.observe,mcp: start.mcp,

@@ -3,6 +3,7 @@
 use super::lifeline::Lifeline;
 use super::patience::Patience;
 use super::routes::Peer;
+use super::tls::Tls;
 use crate::door::{DRAIN, Stop};
 use axum::Router;
 use hyper::body::Incoming;
@@ -19,6 +20,7 @@ use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep_until, timeout};
+use tokio_rustls::TlsAcceptor;
 use tower::Service as _;
 
 /// What a connection may ask of us.
@@ -49,7 +51,13 @@ Commons-Outcome: not_run\r\nCommons-Source: cluster\r\nConnection: close\r\nCont
 {\"id\":\"v1\",\"code\":503,\"detail\":\"too many connections: try again shortly\",\"status\":\"Service Unavailable\",\
 \"reason\":\"overloaded\",\"outcome\":\"not_run\",\"source\":\"cluster\"}";
 
-pub async fn serve(listener: TcpListener, router: Router, limits: Limits, mut stop: Stop) -> io::Result<()> {
+pub async fn serve(
+    listener: TcpListener,
+    tls: Option<Tls>,
+    router: Router,
+    limits: Limits,
+    mut stop: Stop,
+) -> io::Result<()> {
     let room = Arc::new(Semaphore::new(limits.connections));
     let turned_away = Arc::new(Semaphore::new(TURNED_AWAY_MAX));
     let graceful = GracefulShutdown::new();
@@ -71,7 +79,10 @@ pub async fn serve(listener: TcpListener, router: Router, limits: Limits, mut st
         };
         let Ok(place) = room.clone().try_acquire_owned() else {
             tracing::warn!(%peer, limit = limits.connections, "too many HTTP connections: one is turned away");
-            if let Ok(turn) = turned_away.clone().try_acquire_owned() {
+            // Over TLS, to say so would cost a handshake.
+            if tls.is_none()
+                && let Ok(turn) = turned_away.clone().try_acquire_owned()
+            {
                 tokio::spawn(async move {
                     turn_away(stream).await;
                     drop(turn);
@@ -81,7 +92,14 @@ pub async fn serve(listener: TcpListener, router: Router, limits: Limits, mut st
         };
         prepare(&stream);
         let lifeline = Lifeline::new(stop.clone(), Arc::new(place));
-        tokio::spawn(connection(stream, peer, router.clone(), limits, graceful.watcher(), lifeline));
+        let opening = open(stream, tls.as_ref().map(Tls::acceptor), limits.patience, stop.clone());
+        let (router, watcher) = (router.clone(), graceful.watcher());
+        tokio::spawn(async move {
+            match opening.await {
+                Ok(stream) => connection(stream, peer, router, limits, watcher, lifeline).await,
+                Err(error) => tracing::debug!(%peer, %error, "a TLS handshake failed"),
+            }
+        });
     }
     drop(listener);
     // Connections first; a WebSocket has left hyper's hands and shows by its place only.
@@ -93,6 +111,25 @@ pub async fn serve(listener: TcpListener, router: Router, limits: Limits, mut st
         tracing::warn!("HTTP calls were still under way after {} s: their connections are cut", DRAIN.as_secs());
     }
     Ok(())
+}
+
+/// With TLS or without: hyper is compiled once for both.
+trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {}
+impl<S: AsyncRead + AsyncWrite + Unpin + Send> Duplex for S {}
+
+/// Shakes hands, where the door speaks TLS.
+async fn open(
+    stream: TcpStream,
+    tls: Option<TlsAcceptor>,
+    within: Duration,
+    mut stop: Stop,
+) -> io::Result<Box<dyn Duplex>> {
+    let Some(tls) = tls else { return Ok(Box::new(stream)) };
+    tokio::select! {
+        biased;
+        opened = timeout(within, tls.accept(stream)) => Ok(Box::new(opened??)),
+        () = stop.wait() => Err(io::Error::other("the node stops")),
+    }
 }
 
 /// Small replies leave at once, and a peer that vanished is noticed.

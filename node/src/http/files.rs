@@ -4,14 +4,15 @@
 //! `PUT` that says the same sends the rest (the names are those of draft-ietf-httpbis-resumable-upload). A `GET` goes on with
 //! `Range` and `If-Range`; `If-Match` and `If-None-Match` hold for both.
 
-mod get;
-mod put;
-mod range;
+pub mod get;
+pub mod put;
+pub mod range;
 #[cfg(test)]
 mod tests;
 
 use super::call::{self, Named, no_path};
 use super::{headers, origin, reply};
+use crate::accounts::api::STORAGE_QUOTA;
 use crate::door::{Answered, Caller, Doors, Entering, Known, METHOD};
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
@@ -25,11 +26,11 @@ use wire::rpc::RequestId;
 use wire::{Error, Source};
 
 /// How long one part of a file may take to be read or written, whoever leads just then.
-const PART_WITHIN: Duration = Duration::from_secs(30);
-const AGAIN: Duration = Duration::from_millis(200);
+pub const PART_WITHIN: Duration = Duration::from_secs(30);
+pub const AGAIN: Duration = Duration::from_millis(200);
 
-const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
-const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
+pub const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
+pub const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
 
 /// A file, and who asks for it.
 struct Place {
@@ -127,7 +128,7 @@ fn bad(rule: &str) -> Error {
     reasons::BAD_BODY.refuse(rule).at("file.upload")
 }
 
-fn empty(status: StatusCode) -> Response {
+pub fn empty(status: StatusCode) -> Response {
     let mut response = Response::new(axum::body::Body::empty());
     *response.status_mut() = status;
     response
@@ -169,12 +170,13 @@ impl Place {
 }
 
 /// The cluster says "not now".
-fn is_passing(error: &Error) -> bool {
-    error.source == Source::Cluster && matches!(error.code, 429 | 503) && !error.is(&reasons::DISK_FULL)
+pub fn is_passing(error: &Error) -> bool {
+    let is_full = error.is(&reasons::DISK_FULL) || error.is(&STORAGE_QUOTA);
+    error.source == Source::Cluster && matches!(error.code, 429 | 503) && !is_full
 }
 
 /// A header that holds a whole number; `None`: it is not there.
-fn number(parts: &Parts, name: HeaderName) -> Result<Option<i64>, Error> {
+pub fn number(parts: &Parts, name: HeaderName) -> Result<Option<i64>, Error> {
     let Some(value) = parts.headers.get(&name) else { return Ok(None) };
     let number = value.to_str().ok().filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()));
     let number = number.and_then(|text| text.parse().ok());

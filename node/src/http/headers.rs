@@ -88,6 +88,11 @@ pub fn trace(headers: &HeaderMap) -> Trace {
     parse().unwrap_or_default()
 }
 
+/// For the reply to a call that is traced: its caller's own header.
+pub fn echo_trace(headers: &HeaderMap) -> Option<(HeaderName, HeaderValue)> {
+    headers.get(TRACEPARENT).filter(|_| trace(headers) != Trace::default()).map(|said| (TRACEPARENT, said.clone()))
+}
+
 fn hex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut out = [0; N];
     if text.len() != 2 * N || !text.is_ascii() {

@@ -14,6 +14,7 @@
 //! | `GET /` | no | `{"version": "…"}`; browsers get a page of all services |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
+//! | `/u/…`, `/files/…`, `/space/…` and the like | no | the services' public routes: see [`visit`] |
 //! | any `OPTIONS` | no | 200 with nothing in it |
 //!
 //! Bodies: JSON, `application/x-www-form-urlencoded`, `multipart/form-data` (10 MiB), as they are or in gzip or deflate.
@@ -27,6 +28,7 @@
 
 mod body;
 mod call;
+mod compress;
 mod connection;
 mod cors;
 mod encoding;
@@ -50,6 +52,8 @@ mod reply;
 mod routes;
 mod socket;
 mod stream;
+pub mod tls;
+pub mod visit;
 
 pub use routes::{Peer, router};
 
@@ -59,8 +63,18 @@ use std::sync::Arc;
 use tokio::net::TcpListener;
 
 /// Serves until `stop`, then lets calls under way finish.
-pub async fn serve(listener: TcpListener, doors: Arc<Doors>, stop: Stop) -> io::Result<()> {
-    connection::serve(listener, router(doors), connection::Limits::default(), stop).await
+pub async fn serve(
+    listener: TcpListener,
+    doors: Arc<Doors>,
+    routes: visit::Routes,
+    tls: Option<tls::Tls>,
+    stop: Stop,
+) -> io::Result<()> {
+    let mut router = compress::replies_of(routes.before(router(doors.clone()), doors));
+    if tls.is_some() {
+        router = router.layer(axum::Extension(public::OverTls));
+    }
+    connection::serve(listener, tls, router, connection::Limits::default(), stop).await
 }
 
 #[cfg(test)]

@@ -31,8 +31,13 @@ pub fn host(parts: &Parts) -> String {
     given.filter(plain).unwrap_or(HERE).to_string()
 }
 
-/// `https://host` where a proxy says that it speaks TLS for us.
+/// In each request of a door that speaks TLS.
+#[derive(Clone, Copy)]
+pub struct OverTls;
+
+/// `https://host` over TLS, or where a proxy says that it speaks TLS for us.
 pub fn server(parts: &Parts) -> String {
-    let is_tls = parts.headers.get(FORWARDED_PROTO).is_some_and(|scheme| scheme == HeaderValue::from_static("https"));
+    let is_tls = parts.extensions.get::<OverTls>().is_some()
+        || parts.headers.get(FORWARDED_PROTO).is_some_and(|scheme| scheme == HeaderValue::from_static("https"));
     format!("{}://{}", if is_tls { "https" } else { "http" }, host(parts))
 }

@@ -42,11 +42,22 @@ fn describe(error: &Error, headers: &mut HeaderMap) {
     };
     headers.insert(OUTCOME, HeaderValue::from_static(outcome));
     headers.insert(SOURCE, HeaderValue::from_static(source));
-    if error.retry_after_ms > 0 {
+    if error.retry_after_ms > 0 || (error.source == Source::Cluster && matches!(error.code, 429 | 503)) {
         // Whole seconds, upwards: a client that comes back too early is refused again.
-        headers.insert(header::RETRY_AFTER, HeaderValue::from(u64::from(error.retry_after_ms).div_ceil(1000)));
+        headers.insert(header::RETRY_AFTER, HeaderValue::from(u64::from(error.retry_after_ms).div_ceil(1000).max(1)));
     }
     if error.code == 401 {
         headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use wire::error::reasons::{BAD_BODY, NO_QUORUM};
+
+    #[test]
+    fn not_now_always_says_when() {
+        assert_eq!(super::error(&NO_QUORUM.refuse("cut off")).headers()["retry-after"], "1");
+        assert!(!super::error(&BAD_BODY.refuse("never")).headers().contains_key("retry-after"));
     }
 }

@@ -9,6 +9,7 @@ mod flipped_bits;
 mod forming;
 mod full_disk;
 mod growing;
+mod links;
 mod observe;
 mod operate;
 mod recover;

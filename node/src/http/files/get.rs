@@ -17,11 +17,11 @@ use wire::rpc::RequestId;
 use wire::{Error, Reason};
 
 /// No byte of the file is in the range that was asked for.
-const NO_SUCH_RANGE: Reason = Reason { code: 416, word: "no_such_range" };
+pub const NO_SUCH_RANGE: Reason = Reason { code: 416, word: "no_such_range" };
 /// So often a file may change between a look at it and its first byte.
 const CHANGES: usize = 5;
 
-pub async fn get(doors: &Doors, place: &Place, parts: &Parts) -> Result<Response, Error> {
+pub(super) async fn get(doors: &Doors, place: &Place, parts: &Parts) -> Result<Response, Error> {
     let mut changes = 0;
     loop {
         match answer(doors, place, parts).await {
@@ -137,7 +137,7 @@ async fn carry(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::
 type Left = (mpsc::Receiver<io::Result<Bytes>>, u64);
 
 /// hyper's side. An error cuts the answer off: its length was told, so nobody takes it for whole.
-async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)> {
+pub async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)> {
     match pieces.recv().await {
         Some(piece) => {
             let left = left.saturating_sub(piece.as_ref().map_or(0, |piece| piece.len() as u64));

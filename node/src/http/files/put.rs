@@ -38,7 +38,7 @@ struct Upload {
     is_begun: bool,
 }
 
-pub async fn put(
+pub(super) async fn put(
     doors: &Arc<Doors>,
     place: Arc<Place>,
     upload: RequestId,
@@ -47,9 +47,14 @@ pub async fn put(
 ) -> Result<Response, Error> {
     let told = take(doors, place, upload, parts, &mut body).await;
     if told.is_err() {
-        tokio::spawn(tokio::time::timeout(DRAINS_FOR, async move { while let Some(Ok(_)) = body.frame().await {} }));
+        drain(body);
     }
     told
+}
+
+/// Reads what is left of a body that was refused.
+pub fn drain(mut body: Body) {
+    tokio::spawn(tokio::time::timeout(DRAINS_FOR, async move { while let Some(Ok(_)) = body.frame().await {} }));
 }
 
 async fn take(
@@ -74,7 +79,7 @@ async fn take(
     let if_version = if_version(parts)?;
     let (doors, digest) = (doors.clone(), String::new());
     let mut upload = Upload { doors, place, name, is_named, at, digest, if_version, is_begun: false };
-    let mut pieces = Pieces { body, waiting: BytesMut::new(), arrived: 0, length };
+    let mut pieces = Pieces::of(body, length);
     let known = if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
     upload.digest.clone_from(&known.digest);
     let kept = match known.version {
@@ -89,7 +94,7 @@ async fn take(
 }
 
 /// A body, piece by piece.
-struct Pieces<'a> {
+pub struct Pieces<'a> {
     body: &'a mut Body,
     waiting: BytesMut,
     arrived: i64,
@@ -98,8 +103,12 @@ struct Pieces<'a> {
 }
 
 impl Pieces<'_> {
+    pub fn of(body: &mut Body, length: Option<i64>) -> Pieces<'_> {
+        Pieces { body, waiting: BytesMut::new(), arrived: 0, length }
+    }
+
     /// The next one, and whether it is the last, which alone may be short or empty.
-    async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
+    pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
         loop {
             if self.waiting.len() > PIECE_BYTES {
                 return Ok((self.waiting.split_to(PIECE_BYTES).to_vec(), false));
@@ -203,7 +212,7 @@ impl Drop for Upload {
 }
 
 /// What has arrived of an upload, and whether that is all; 404 when nothing has.
-pub async fn how_far(doors: &Doors, place: &Place, upload: String) -> Result<Response, Error> {
+pub(super) async fn how_far(doors: &Doors, place: &Place, upload: String) -> Result<Response, Error> {
     let request =
         UploadRequest { project: place.project.clone(), path: place.path.clone(), upload, ..Default::default() };
     let UploadResponse { received, version, .. } = place.call(doors, &request, RequestId::None).await?;

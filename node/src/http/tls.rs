@@ -1,0 +1,83 @@
+//! TLS at the HTTP door, with the operator's certificate. Its files are read again every second, so a renewal needs neither a
+//! restart nor a signal; until both fit together, the pair before them is shown.
+
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
+use tokio_rustls::rustls::{ServerConfig, crypto::ring};
+
+const READ_EVERY: Duration = Duration::from_secs(1);
+
+/// `--tls-cert` and `--tls-key`, both PEM.
+#[derive(Clone, Debug)]
+pub struct Files {
+    /// The certificate, then those between it and a root.
+    pub cert: PathBuf,
+    pub key: PathBuf,
+}
+
+/// The latest pair that was good.
+pub struct Tls(watch::Receiver<TlsAcceptor>);
+
+/// What both files hold, or why they cannot be read.
+type Contents = Result<[Vec<u8>; 2], String>;
+
+impl Tls {
+    /// Reads them, and goes on doing so until it is dropped. The error names flag and file.
+    pub fn load(files: Files) -> Result<Tls, String> {
+        let contents = files.read();
+        let (latest, tls) = watch::channel(files.acceptor(&contents)?);
+        tokio::spawn(reload(files, contents, latest));
+        Ok(Tls(tls))
+    }
+
+    pub(super) fn acceptor(&self) -> TlsAcceptor {
+        self.0.borrow().clone()
+    }
+}
+
+/// Contents are compared, not times: renewals swap links and copy dates.
+async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<TlsAcceptor>) {
+    while tokio::time::timeout(READ_EVERY, latest.closed()).await.is_err() {
+        let reader = files.clone();
+        let Ok(contents) = tokio::task::spawn_blocking(move || reader.read()).await else { return };
+        if contents == seen {
+            continue;
+        }
+        seen = contents;
+        match files.acceptor(&seen) {
+            Ok(acceptor) => {
+                latest.send_replace(acceptor);
+                tracing::info!("the TLS certificate was reloaded");
+            }
+            Err(why) => tracing::warn!(why, "the TLS certificate stays as it was"),
+        }
+    }
+}
+
+impl Files {
+    fn read(&self) -> Contents {
+        let read = |flag, path: &Path| std::fs::read(path).map_err(|why| format!("{flag} {}: {why}", path.display()));
+        Ok([read("--tls-cert", &self.cert)?, read("--tls-key", &self.key)?])
+    }
+
+    fn acceptor(&self, contents: &Contents) -> Result<TlsAcceptor, String> {
+        let [chain, key] = contents.as_ref().map_err(String::clone)?;
+        let (cert_file, key_file) = (self.cert.display(), self.key.display());
+        let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().unwrap_or_default();
+        if chain.is_empty() {
+            return Err(format!("--tls-cert {cert_file}: must be certificates in PEM"));
+        }
+        let key = PrivateKeyDer::from_pem_slice(key)
+            .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
+        let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+            .with_safe_default_protocol_versions()
+            .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
+            .map_err(|why| format!("--tls-key {key_file} does not go with --tls-cert {cert_file}: {why}"))?;
+        config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
+        Ok(Arc::new(config).into())
+    }
+}

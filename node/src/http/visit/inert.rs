@@ -1,0 +1,61 @@
+//! Users' content never acts for the node's origin, where the console keeps its key: whatever a service says it is.
+//!
+//! Opened by itself it is sandboxed: no script, no form, an origin of its own. And on the node's origin nothing is called a script,
+//! which `script-src 'self'` would let into a page, and no document is shown that could pass for one of the node's.
+
+use super::Origin;
+use axum::http::{HeaderMap, HeaderValue, header};
+
+const POLICY: &str =
+    "sandbox; default-src 'none'; img-src 'self' data:; media-src 'self'; style-src 'self' 'unsafe-inline'";
+const UNKNOWN: &str = "application/octet-stream";
+
+pub fn every_reply(headers: &mut HeaderMap) {
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(POLICY));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    // An address may hold a signature or a token.
+    headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
+    headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
+}
+
+/// `Content-Type` and `Content-Disposition` of what a service calls `said`.
+pub fn describe(said: &str, origin: Origin) -> (String, &'static str) {
+    let said = said.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
+    // Of a list, browsers believe the last.
+    let is_word =
+        |part: &str| !part.is_empty() && part.bytes().all(|c| c.is_ascii_alphanumeric() || b".+-".contains(&c));
+    let Some((kind, subtype)) = said.split_once('/').filter(|(kind, subtype)| is_word(kind) && is_word(subtype)) else {
+        return (UNKNOWN.into(), "attachment");
+    };
+    if origin == Origin::Node && subtype.contains("script") {
+        return describe("text/plain", origin);
+    }
+    let is_passive = match kind {
+        "image" | "audio" | "video" => !subtype.contains("xml"),
+        "text" => matches!(subtype, "plain" | "css" | "csv" | "markdown" | "vtt"),
+        _ => said == "application/json",
+    };
+    let charset = if kind == "text" { "; charset=utf-8" } else { "" };
+    (format!("{said}{charset}"), if is_passive || origin == Origin::Route { "inline" } else { "attachment" })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_is_passive_is_shown_on_the_nodes_origin() {
+        let rows = [
+            ("image/png", "image/png", "inline"),
+            ("image/png;,text/html", "image/png", "inline"),
+            ("image/png,text/html", UNKNOWN, "attachment"),
+            ("", UNKNOWN, "attachment"),
+            ("image/svg+xml", "image/svg+xml", "attachment"),
+            (" TEXT/HTML", "text/html; charset=utf-8", "attachment"),
+            ("application/x-ecmascript", "text/plain; charset=utf-8", "inline"),
+        ];
+        for (said, told, disposition) in rows {
+            assert_eq!(describe(said, Origin::Node), (told.into(), disposition), "{said}");
+        }
+    }
+}

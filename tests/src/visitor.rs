@@ -1,0 +1,33 @@
+//! Somebody who was given a link, and has no key.
+
+use crate::http::{Http, Reply};
+use anyhow::{Context, Result};
+use serde_json::Value;
+
+/// A URL's path and query.
+pub fn target(url: &Value) -> Result<String> {
+    let path = url.as_str().and_then(|url| url.splitn(4, '/').nth(3));
+    Ok(format!("/{}", path.with_context(|| format!("{url} is no URL"))?))
+}
+
+/// Bytes in which a piece in the wrong place shows.
+pub fn content(bytes: usize) -> Vec<u8> {
+    (0..bytes).map(|n| (n % 251) as u8).collect()
+}
+
+impl Http {
+    /// The [`target`] of the `url` that an endpoint, such as `space/Upload`, answers.
+    pub async fn link(&self, endpoint: &str, body: Value) -> Result<String> {
+        target(&self.call(&format!("/v1/{endpoint}"), &body).await?.done()?["url"])
+    }
+
+    /// The same door, without a key.
+    pub fn visitor(&self) -> Http {
+        Http::new(self.at, None)
+    }
+
+    /// `GET` without a key.
+    pub async fn visit(&self, target: &str, headers: &[(&str, &str)]) -> Result<Reply> {
+        Ok(self.visitor().send("GET", target, headers, b"").await?)
+    }
+}

@@ -1,0 +1,23 @@
+//! A link is the cluster's, not that of the node that made it.
+
+use anyhow::Result;
+use serde_json::json;
+use std::time::Duration;
+use tests::cluster::{Cluster, Size};
+use tests::{visitor::content, wait};
+
+const SOON: Duration = Duration::from_secs(120);
+
+#[tokio::test]
+async fn any_node_honours_a_link_also_when_its_maker_is_dead() -> Result<()> {
+    let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
+    cluster.settled(SOON).await?;
+    let (maker, whole) = (cluster.http(0), content(700_000));
+    let upload = maker.link("space/Upload", json!({"name": "a"})).await?;
+    assert_eq!(cluster.http(1).visitor().send("PUT", &upload, &[], &whole).await?.code, 200);
+    let download = maker.link("space/Download", json!({"name": "a"})).await?;
+    cluster.nodes[0].kill()?;
+    let answer = || async { Ok(Some(cluster.http(2).visit(&download, &[]).await?).filter(|reply| reply.code < 503)) };
+    assert!(wait::until("new leader", SOON, answer).await?.body == whole);
+    cluster.check_no_panic()
+}

@@ -1,0 +1,50 @@
+//! What the door does to any reply: compression, `traceparent`.
+
+use anyhow::Result;
+use serde_json::json;
+use std::io::read_to_string;
+use tests::{Setup, Verb};
+
+#[tokio::test]
+async fn replies_are_compressed_as_asked_but_for_secrets_and_streams() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let (http, long) = (node.caller(), json!({"key": "k", "value": "abc".repeat(1000)}));
+    http.call("/v1/cache/Set", &long).await?.done()?;
+    http.call("/v1/secret/Set", &long).await?.done()?;
+    let rows = [
+        ("gzip, deflate, br, zstd", Some("zstd")),
+        ("zstd;q=0.5, GZIP", Some("gzip")),
+        ("*", Some("gzip")),
+        ("gzip;q=0, br", None),
+        ("identity, gzip;q=0.1", None),
+    ];
+    for path in ["/v1/cache/Get?key=k", "/openapi.json"] {
+        let plain = http.get(path).await?.text();
+        for (accepted, coding) in rows {
+            let reply = http.send("GET", path, &[("Accept-Encoding", accepted)], b"").await?;
+            assert_eq!(reply.header("content-encoding"), coding, "{path}: {accepted}");
+            let text = match coding {
+                Some("zstd") => read_to_string(zstd::Decoder::new(&reply.body[..])?)?,
+                Some(_) => read_to_string(flate2::read::GzDecoder::new(&reply.body[..]))?,
+                None => reply.text(),
+            };
+            assert!(text == plain && (coding.is_none() || reply.body.len() < plain.len() / 2), "{path}: {accepted}");
+        }
+    }
+    for path in ["/v1/secret/Get?key=k", "/v1/helloworld/Stream?messages=100", "/healthz"] {
+        let reply = http.send("GET", path, &[("Accept-Encoding", "gzip")], b"").await?;
+        assert_eq!((reply.code, reply.header("content-encoding")), (200, None), "{path}");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_traceparent_comes_back_if_it_is_one() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let parent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    for (sent, back) in [(parent, Some(parent)), ("nonsense", None)] {
+        let reply = node.caller().send("GET", "/v1/helloworld/Call", &[("traceparent", sent)], b"").await?;
+        assert_eq!(reply.header("traceparent"), back);
+    }
+    node.check_no_panic()
+}

@@ -1,0 +1,86 @@
+//! The HTTP door with the operator's certificate.
+
+use anyhow::Result;
+use rcgen::{CertifiedKey, KeyPair};
+use std::fs;
+use std::sync::Arc;
+use std::time::Duration;
+use tests::{Node, Setup, Verb, wait};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio_rustls::rustls::{ClientConfig, RootCertStore, crypto::ring};
+use tokio_rustls::{TlsConnector, client::TlsStream};
+use tokio_tungstenite::tungstenite::http::Request;
+
+const SOON: Duration = Duration::from_secs(60);
+
+type Pair = CertifiedKey<KeyPair>;
+
+fn pair() -> Result<Pair> {
+    Ok(rcgen::generate_simple_self_signed(["localhost".to_string()])?)
+}
+
+fn spawn(cert: &Pair, key: &Pair) -> Result<Node> {
+    let setup = Setup::new(Verb::Start)?;
+    let [cert_file, key_file] = ["cert", "key"].map(|name| setup.folder().join(name));
+    fs::write(&cert_file, cert.cert.pem())?;
+    fs::write(&key_file, key.signing_key.serialize_pem())?;
+    setup.arg("--tls-cert").arg(cert_file).arg("--tls-key").arg(key_file).spawn()
+}
+
+async fn connect(node: &Node, trusted: &Pair, protocol: &str) -> Result<TlsStream<TcpStream>> {
+    let mut roots = RootCertStore::empty();
+    roots.add(trusted.cert.der().clone())?;
+    let config = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()));
+    let mut config = config.with_safe_default_protocol_versions()?.with_root_certificates(roots).with_no_client_auth();
+    config.alpn_protocols = vec![protocol.into()];
+    let stream = TcpStream::connect(node.http()).await?;
+    Ok(TlsConnector::from(Arc::new(config)).connect("localhost".try_into()?, stream).await?)
+}
+
+async fn get(node: &Node, trusted: &Pair, path: &str) -> Result<String> {
+    let (mut stream, token) = (connect(node, trusted, "http/1.1").await?, node.token().unwrap_or_default());
+    let head =
+        format!("GET {path} HTTP/1.1\r\nHost: asked\r\nAuthorization: Bearer {token}\r\nConnection: close\r\n\r\n");
+    stream.write_all(head.as_bytes()).await?;
+    let mut reply = String::new();
+    stream.read_to_string(&mut reply).await?;
+    Ok(reply)
+}
+
+async fn ready(node: &Node, trusted: &Pair) -> Result<()> {
+    let ask =
+        || async { Ok(get(node, trusted, "/readyz").await.ok().filter(|reply| reply.starts_with("HTTP/1.1 200"))) };
+    wait::until("answer over TLS", SOON, ask).await.map(drop)
+}
+
+#[tokio::test]
+async fn a_certificate_is_renewed_without_a_gap() -> Result<()> {
+    let (old, new) = (pair()?, pair()?);
+    let node = spawn(&old, &old)?;
+    ready(&node, &old).await?;
+    assert!(node.caller().get("/healthz").await.is_err(), "plain HTTP is answered");
+    assert!(get(&node, &old, "/v1/space/Upload?name=a").await?.contains("https://localhost:"));
+    assert!(get(&node, &old, "/openapi.json").await?.contains("https://asked"));
+    let stream = connect(&node, &old, "h2").await?;
+    assert_eq!(stream.get_ref().1.alpn_protocol(), Some(&b"h2"[..]));
+    let (client, connection) = h2::client::handshake(stream).await?;
+    tokio::spawn(connection);
+
+    fs::write(node.setup.folder().join("cert"), new.cert.pem())?;
+    wait::until("word of the half", SOON, || async { Ok(node.said().find("does not go with")) }).await?;
+    get(&node, &old, "/healthz").await?;
+    fs::write(node.setup.folder().join("key"), new.signing_key.serialize_pem())?;
+    ready(&node, &new).await?;
+    assert!(connect(&node, &old, "h2").await.is_err());
+    let (reply, _) = client.ready().await?.send_request(Request::get("https://localhost/healthz").body(())?, true)?;
+    assert_eq!(reply.await?.status(), 200, "on a connection from before");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn another_certificates_key_stops_the_start() -> Result<()> {
+    let exit = spawn(&pair()?, &pair()?)?.ended(SOON).await?;
+    assert!(!exit.status.success() && exit.said.contains("does not go with --tls-cert"), "{}", exit.said);
+    Ok(())
+}
