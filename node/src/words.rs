@@ -1,4 +1,4 @@
-//! Words for people that the command line and the page share.
+//! Words for people at the command line.
 
 use wire::Kind;
 

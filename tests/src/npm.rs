@@ -6,6 +6,7 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
 
 /// A program in a folder with `package.json` and `package-lock.json`.
 #[derive(Debug)]
@@ -33,8 +34,17 @@ impl Program {
 
     /// Runs it to its end, a minute at most; what it prints.
     pub fn run(&self, args: &[&str]) -> Result<String> {
+        self.run_within(Duration::from_secs(60), args)
+    }
+
+    /// As [`Program::run`], with another limit.
+    pub fn run_within(&self, limit: Duration, args: &[&str]) -> Result<String> {
         let mut command = Command::new("timeout");
-        command.args(["60", "node"]).arg(&self.script).args(args).env("NODE_PATH", &self.modules);
+        command
+            .args([&limit.as_secs().to_string(), "node"])
+            .arg(&self.script)
+            .args(args)
+            .env("NODE_PATH", &self.modules);
         for name in ["NODE_OPTIONS", "M3O_API_TOKEN", "MICRO_KEY"] {
             command.env_remove(name);
         }

@@ -5,6 +5,7 @@
 
 mod bench;
 mod cargo;
+mod clients;
 mod data;
 mod dev;
 mod drill;
@@ -32,6 +33,7 @@ const COMMANDS: &[Command] = &[
     ("test", "everything that must hold [--fast: 8 minutes, for people at work]", test::run),
     ("new", "a service to start from: new service NAME", new::run),
     ("openapi", "write services/openapi.json and the examples of the client anew from the types", passing::openapi),
+    ("clients", "write the TypeScript client as an npm package [--out DIR]", clients::run),
     ("tidy", "check the house rules that no compiler keeps", tidy::run),
     ("simulate", "whole-cluster simulations: --seeds N | --seed S [--trace]", passing::simulate),
     ("conformance", "the catalogue's published examples against a node, a line each", passing::conformance),

@@ -20,8 +20,13 @@ pub const STRACE: Need =
     Need { package: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
 
 pub const NODE: Need =
-    Need { package: "nodejs", why: "runs M3O's JavaScript clients against a node", present: || on_path("node") };
+    Need { package: "nodejs", why: "runs JavaScript clients and browser tests", present: || on_path("node") };
 pub const NPM: Need = Need { package: "npm", why: "gets those clients", present: || on_path("npm") };
+pub const CHROMIUM: Need = Need {
+    package: "chromium",
+    why: "is the browser of the console's tests",
+    present: || on_path("chromium") || is_set("CHROMIUM"),
+};
 
 const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
 pub const PEERS: [Need; 4] = [

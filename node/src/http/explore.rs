@@ -5,7 +5,7 @@ mod documents;
 use super::{call, public, query, reply};
 use crate::door::catalogue::did_you_mean;
 use crate::door::{Doors, NO_SUCH_PATH, TOO_SLOW, json as text};
-use axum::body::Body;
+use axum::body::{Body, Bytes};
 use axum::extract::{Path, Request, State};
 use axum::http::{Method, StatusCode, header, request::Parts};
 use axum::response::Response;
@@ -59,11 +59,7 @@ async fn read(parts: &Parts, body: Body) -> Result<Value, Error> {
     if parts.method == Method::GET {
         return Ok(ASKED.take(under, Origin::Json)?);
     }
-    let collected = timeout(ARRIVES_WITHIN, Limited::new(body, BODY_BYTES_MAX).collect()).await;
-    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
-    let large =
-        |_| reasons::TOO_LARGE.refuse(format!("the catalogue is asked in at most {} KiB", BODY_BYTES_MAX >> 10));
-    let bytes = collected.map_err(late)?.map_err(large)?.to_bytes();
+    let bytes = small_body(body).await?;
     let media = parts.headers.get(header::CONTENT_TYPE).and_then(|media| media.to_str().ok()).unwrap_or_default();
     // curl -d says "form" whatever it sends.
     let is_form = media.starts_with("application/x-www-form-urlencoded") && !bytes.trim_ascii_start().starts_with(b"{");
@@ -72,6 +68,15 @@ async fn read(parts: &Parts, body: Body) -> Result<Value, Error> {
         false => ASKED.take_part(text::body(&bytes)?, Origin::Json)?,
     };
     Ok(ASKED.take(merge(under, over), Origin::Json)?)
+}
+
+/// The body of a caller who showed no key.
+pub async fn small_body(body: Body) -> Result<Bytes, Error> {
+    let collected = timeout(ARRIVES_WITHIN, Limited::new(body, BODY_BYTES_MAX).collect()).await;
+    let late = |_| TOO_SLOW.refuse(format!("the body did not arrive within {} s", ARRIVES_WITHIN.as_secs()));
+    let large =
+        |_| reasons::TOO_LARGE.refuse(format!("the catalogue is asked in at most {} KiB", BODY_BYTES_MAX >> 10));
+    Ok(collected.map_err(late)?.map_err(large)?.to_bytes())
 }
 
 fn of(all: &[Described], what: &str, asked: &Value, server: &str) -> Result<Value, Error> {

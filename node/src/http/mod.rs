@@ -11,7 +11,8 @@
 //! | `GET /status` | yes | the cluster as this node sees it |
 //! | `POST /mcp` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
 //! | `GET /metrics` | yes | this node's metrics in OpenMetrics |
-//! | `GET /` | no | `{"version": "…"}`; browsers get a page of all services |
+//! | `GET /` | no | `{"version": "…"}`; browsers get the console |
+//! | `/console/…` | no | its files, and the descriptions of services that it shows |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
 //! | `/u/…`, `/files/…`, `/space/…` and the like | no | the services' public routes: see [`visit`] |
@@ -30,6 +31,7 @@ mod body;
 mod call;
 mod compress;
 mod connection;
+mod console;
 mod cors;
 mod encoding;
 mod explore;
@@ -44,7 +46,6 @@ mod multipart;
 mod openapi;
 mod origin;
 mod outcome;
-mod page;
 mod patience;
 mod public;
 mod query;

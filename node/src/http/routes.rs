@@ -1,6 +1,6 @@
 //! Which path leads where.
 
-use super::{call, cors, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, page, reply};
+use super::{call, console, cors, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
 use crate::door::{Doors, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -18,7 +18,7 @@ pub struct Peer(pub SocketAddr);
 /// The door without its socket.
 pub fn router(doors: Arc<Doors>) -> Router {
     Router::new()
-        .route("/", page::route(&doors))
+        .merge(console::routes(&doors))
         .route("/openapi.json", openapi::route(&doors))
         .route("/publicapi/explore/{what}", any(explore::answer))
         .route("/healthz", get(|| async { "ok\n" }))

@@ -4,7 +4,7 @@
 
 pub mod field;
 pub mod openapi;
-mod rust;
+pub mod rust;
 pub mod shell;
 
 pub use field::Field;
@@ -17,7 +17,7 @@ use wire::fit::{Fit, Origin};
 use wire::limits::keyword;
 use wire::{Endpoint, Kind};
 
-/// A service as `commons describe`, the page at `/` and the catalogue routes tell of it.
+/// A service as `commons describe`, the console and the catalogue routes tell of it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Described {
     pub name: String,

@@ -1,6 +1,7 @@
 //! Several real nodes: they form, replicate, move, and survive what is done to them. One binary, since linking takes longer than most tests.
 
 mod accounts;
+mod browser;
 mod clocks;
 mod cron;
 mod failures;

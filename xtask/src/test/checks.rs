@@ -76,7 +76,7 @@ fn black_box(name: &str) -> Result<Command> {
 
 /// Tests over real processes find the binary by COMMONS_BIN.
 pub fn tests(_: Round) -> Result<Done> {
-    needs::install(&[needs::CURL, needs::STRACE, needs::NODE, needs::NPM])?;
+    needs::install(&[needs::CURL, needs::STRACE, needs::NODE, needs::NPM, needs::CHROMIUM])?;
     let mut command = cargo::building(&["test", "--release", "--workspace", "--no-fail-fast"])?;
     command.env("COMMONS_BIN", crate::house::target().join("release/commons"));
     // Drawn anew at every run by hand; a round of everything is the same each time.

@@ -2,9 +2,7 @@
 
 use super::*;
 use crate::door::Catalogue;
-use base64::{Engine as _, engine::general_purpose::STANDARD};
 use sdk::Service;
-use sha2::{Digest, Sha256};
 
 const BROWSER: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
 
@@ -37,56 +35,44 @@ async fn browsers_get_the_page_and_programs_the_version() {
     assert_eq!((reply.code, reply.header("content-type")), (200, "text/html; charset=utf-8"));
     let vary: Vec<_> = reply.headers.get_all("vary").iter().collect();
     assert_eq!(vary, ["Accept", "Origin"]);
-    for part in
-        ["id=\"wallet.Credit\"", "Add to a wallet.", "commons call wallet Credit", "curl 127.0.0.1:9/v1/wallet/Credit"]
-    {
-        assert!(reply.text.contains(part), "{part} is not on the page");
-    }
-    assert!(!reply.text.contains("localhost:8080"), "the address is the one that was asked");
+    assert!(reply.text.contains("/console/main.js"), "{}", reply.text);
     let reply = send(&door, request("GET", "/", &[("accept", "*/*")], "")).await;
     assert_eq!(reply.json(), json!({"version": crate::door::VERSION}));
     assert_eq!(send(&door, request("POST", "/", &[("accept", BROWSER)], "")).await.code, 405);
 }
 
 #[tokio::test]
-async fn the_page_fetches_nothing_and_runs_only_its_own_script() {
-    let reply = page(&with(&services::all()), "localhost").await;
+async fn the_page_runs_only_the_nodes_own_files_and_makes_markup_of_nothing() {
+    let door = with(&services::all());
+    let reply = page(&door, "localhost\"><b>").await;
+    assert_eq!(reply.text, include_str!("../../../console/index.html"), "nothing is written into it");
     let policy = reply.header("content-security-policy");
-    for tag in ["style", "script"] {
-        let inside = reply.text.split_once(&format!("<{tag}>")).unwrap().1.split_once(&format!("</{tag}>")).unwrap().0;
-        let hash = format!("{tag}-src 'sha256-{}'", STANDARD.encode(Sha256::digest(inside)));
-        assert!(policy.contains(&hash), "{policy} does not name {hash}");
-        assert_eq!(reply.text.matches(&format!("<{tag}")).count(), 1);
+    for rule in ["default-src 'none';", "script-src 'self';", "frame-ancestors 'none';", "trusted-types 'none'"] {
+        assert!(policy.contains(rule) && !policy.contains("unsafe"), "{policy}");
     }
-    assert!(policy.starts_with("default-src 'none';") && policy.contains("frame-ancestors 'none'"), "{policy}");
-    for part in [" src=", "@import", "url(", "<link rel=\"style", " onclick", " style="] {
-        assert!(!reply.text.contains(part), "{part} is on the page");
+    let script = send(&door, request("GET", "/console/main.js", &[], "")).await;
+    assert_eq!((script.code, script.header("content-type")), (200, "text/javascript; charset=utf-8"));
+    for (tag, code) in [(script.header("etag"), 304), ("W/\"older\"", 200)] {
+        assert_eq!(send(&door, request("GET", "/console/main.js", &[("if-none-match", tag)], "")).await.code, code);
     }
-    for target in reply.text.split("href=\"").skip(1) {
-        assert!(target.starts_with(['/', '#']) || target.starts_with("data:,"), "{}", &target[..40.min(target.len())]);
+    for path in ["/console/../Cargo.toml", "/console/nothing.js", "/console/catalogue/wallt"] {
+        assert_eq!(send(&door, request("GET", path, &[], "")).await.json()["code"], 404, "{path}");
     }
 }
 
 #[tokio::test]
-async fn nothing_that_is_described_becomes_markup() {
-    use crate::door::testing::{BalanceRequest, CreditResponse};
-    let evil = "<script>alert(1)</script>\"'><img src=x>";
-    let service = Service::new("demo", "<script>alert(1)</script>\"'><img src=x>")
-        .category("<b>")
-        .display_name("<script>x")
-        .not_yet::<BalanceRequest>("<i>")
-        .example(
-            "<img src=x>",
-            BalanceRequest { id: evil.into() },
-            CreditResponse { note: evil.into(), ..Default::default() },
-        );
-    let door = with(&[service]);
-    let reply = page(&door, "localhost\"><b>").await;
-    assert_eq!(reply.code, 200);
-    for part in ["<script>a", "<script>x", "<img", "<b>", "<i>"] {
-        assert!(!reply.text.contains(part), "{part} is on the page");
+async fn the_console_is_told_of_services_and_given_calls_as_code() {
+    let door = with(&services::all());
+    let wallet = send(&door, request("GET", "/console/catalogue/wallet", &[], "")).await;
+    assert!(wallet.text.contains("Add to a wallet.") && wallet.header("x-content-type-options") == "nosniff");
+    let path = "/console/snippets/wallet/Credit";
+    let code = send(&door, request("POST", path, &[], r#"{"amount":"9007199254740993"}"#)).await.json();
+    assert_eq!(code["cli"], "commons call wallet Credit --amount 9007199254740993");
+    assert!(code["rust"].as_str().unwrap().contains("amount: 9007199254740993,"), "{code}");
+    for (body, code) in [(r#"{"amount":[{}],"metadata":7}"#, 200), ("{", 400), (&" ".repeat(20_000), 413)] {
+        assert_eq!(send(&door, request("POST", path, &[], body.to_string())).await.code, code);
     }
-    assert!(reply.text.contains("&lt;script&gt;alert(1)"), "it is shown all the same");
+    assert_eq!(send(&door, request("POST", "/console/snippets/wallet/Nothing", &[], "{}")).await.code, 404);
 }
 
 #[tokio::test]
@@ -180,7 +166,7 @@ async fn no_foreign_page_reads_a_developers_node() {
     let (wrong, right) = ("Bearer cmn_wrong", format!("Bearer {TOKEN}"));
     let origin = ("origin", "http://evil.example");
     let site = ("sec-fetch-site", "cross-site");
-    for path in ["/", "/openapi.json", "/publicapi/explore/Index"] {
+    for path in ["/", "/console/catalogue", "/console/main.js", "/openapi.json", "/publicapi/explore/Index"] {
         assert_eq!(send(&door, request("GET", path, &[], "")).await.code, 200, "{path}");
         for foreign in [vec![origin], vec![site], vec![origin, ("authorization", wrong)], vec![("origin", "null")]] {
             let reply = send(&door, request("GET", path, &foreign, "")).await;

@@ -1,0 +1,136 @@
+// Calls over HTTP: one idempotency key, as many tries as the time allows, one answer. `transport.d.ts` documents the options.
+
+const FIRST_PAUSE_MS = 50;
+const LONGEST_PAUSE_MS = 2000;
+
+export class CommonsError extends Error {
+  name = "CommonsError";
+
+  constructor({ detail, code, reason, outcome, source, retry_after_ms: retryAfterMs = 0 }, options) {
+    super(detail, options);
+    Object.assign(this, { code, reason, outcome, source, retryAfterMs });
+  }
+}
+
+const isErrorObject = (value) => ["code", "detail", "reason", "outcome", "source"].every((field) => value?.[field] !== undefined);
+const mayPass = ({ source, code }) => source === "client" || (source === "cluster" && [429, 503, 504].includes(code));
+
+function asCommonsError(cause) {
+  if (cause instanceof CommonsError) return cause;
+  return new CommonsError({ detail: `no answer: ${cause.message}`, code: 0, reason: "no_answer", outcome: "unknown", source: "client" }, { cause });
+}
+
+export class Transport {
+  #urls;
+  #headers;
+  #timeoutMs;
+  #fetch;
+  #current = 0;
+
+  constructor({ url = "http://localhost:8080", token, timeoutMs = 30_000, fetch = globalThis.fetch } = {}) {
+    this.#urls = [url].flat().map((one) => one.replace(/\/+$/, ""));
+    if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
+      throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
+    }
+    this.#headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
+    this.#timeoutMs = timeoutMs;
+    this.#fetch = fetch.bind(globalThis);
+  }
+
+  read(path, request, options = {}) {
+    return this.#retry(path, request, options, (response) => response.json());
+  }
+
+  write(path, request, options = {}) {
+    return this.read(path, request, { ...options, idempotencyKey: options.idempotencyKey ?? randomKey() });
+  }
+
+  stream(path, request, options = {}) {
+    return this.#retry(path, request, options, (response) => items(response.body.getReader(), options.signal));
+  }
+
+  async #retry(path, request, { idempotencyKey, signal, timeoutMs = this.#timeoutMs }, take) {
+    const body = JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
+    const headers = new Headers(this.#headers);
+    if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
+    const deadline = performance.now() + timeoutMs;
+    // A node that hangs must leave time for another.
+    const tryMs = this.#urls.length > 1 ? timeoutMs / 2 : timeoutMs;
+    let known = "not_run";
+    for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
+      const node = this.#current;
+      const withinMs = Math.max(1, Math.ceil(Math.min(tryMs, deadline - performance.now())));
+      try {
+        return await this.#once(this.#urls[node] + path, { body, headers, signal }, withinMs, take);
+      } catch (cause) {
+        signal?.throwIfAborted();
+        const error = asCommonsError(cause);
+        // "Not run" speaks of this try only: an earlier one may have.
+        if (known !== "ran" && error.outcome !== "not_run") known = error.outcome;
+        Object.assign(error, { outcome: known, idempotencyKey });
+        if (!mayPass(error)) throw error;
+        this.#current = (node + 1) % this.#urls.length;
+        const waitMs = Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2));
+        if (performance.now() + waitMs >= deadline) throw error;
+        await wait(waitMs, signal);
+      }
+    }
+  }
+
+  async #once(url, { body, headers, signal }, withinMs, take) {
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(new Error(`${url} took more than ${withinMs} ms`)), withinMs);
+    headers.set("Commons-Timeout-Ms", withinMs);
+    try {
+      const either = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
+      const response = await this.#fetch(url, { method: "POST", body, headers, signal: either });
+      if (response.ok) return await take(response);
+      const error = await response.json().catch(() => null);
+      throw isErrorObject(error) ? new CommonsError(error) : new Error(`HTTP ${response.status} from ${url}, but not from a node`);
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+}
+
+/** One JSON object a line. Blank lines keep the connection alive; an error is the last line. */
+async function* items(reader, signal) {
+  const decoder = new TextDecoder();
+  let rest = "";
+  try {
+    for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+      const lines = (rest + decoder.decode(chunk.value, { stream: true })).split("\n");
+      rest = lines.pop();
+      for (const line of lines.filter(Boolean)) {
+        const item = JSON.parse(line);
+        if (isErrorObject(item)) throw new CommonsError(item);
+        yield item;
+      }
+    }
+    if (rest) throw new Error("the stream ended in the middle of an item");
+  } catch (cause) {
+    signal?.throwIfAborted();
+    throw asCommonsError(cause);
+  } finally {
+    // Fails only if the stream broke, which has been thrown.
+    reader.cancel().catch(() => {});
+  }
+}
+
+/** Not `randomUUID`: pages on plain HTTP lack it. */
+function randomKey() {
+  return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}
+
+/** Ends early when `signal` aborts. */
+function wait(ms, signal) {
+  return new Promise((resolve) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      resolve();
+    };
+    const timer = setTimeout(end, ms);
+    signal?.addEventListener("abort", end);
+  });
+}

@@ -1,0 +1,70 @@
+// Try an endpoint: the request, the response, and the same call as code.
+
+import { fill, h } from "../lib/dom.js";
+import { button, card, choice, field, form, notice, select } from "../lib/widgets.js";
+import { signInDialog } from "../pages/sign-in.js";
+import { formEditor, jsonEditor } from "./form.js";
+import { responseCard } from "./response.js";
+import { isStream, snippets } from "./snippets.js";
+
+export function explorer(context, service, endpoint) {
+  const [fields, problem] = [h("div"), h("div")];
+  const response = responseCard(context, service, endpoint);
+  let [mode, editor] = ["Form", null];
+
+  function edit(request) {
+    editor = mode === "Form" ? formEditor(endpoint, request) : jsonEditor(request);
+    fill(fields, editor.element);
+  }
+
+  /** The request; or null, and the user is told what is wrong with it. */
+  function read() {
+    try {
+      fill(problem);
+      return editor.read();
+    } catch (error) {
+      fill(problem, notice("bad", error.message));
+      return null;
+    }
+  }
+
+  function load(example) {
+    edit(example?.request ?? {});
+    response.showExample(example);
+  }
+
+  function submit() {
+    if (!context.caller) return signInDialog();
+    const request = read();
+    if (request) response.send(request);
+  }
+
+  const modes = choice("Edit as", ["Form", "JSON"], mode, (chosen) => {
+    const request = read();
+    // What was typed stays until it can be read.
+    if (!request) return void (modes.querySelector("input:not(:checked)").checked = true);
+    mode = chosen;
+    edit(request);
+  });
+
+  load(endpoint.examples[0]);
+  const code = snippets(context, service, endpoint, () => editor.read());
+  const titles = endpoint.examples.map(({ title }, index) => [String(index), title]);
+  const action = !context.caller ? "Sign in to send" : isStream(endpoint) ? "Follow" : "Send";
+  const clear = () => {
+    edit({});
+    code.update();
+  };
+  const request = form("stack.padded", submit,
+    titles.length > 1 && field("Example", select(titles, { onchange: ({ target }) => load(endpoint.examples[target.value]) })),
+    fields,
+    h("div.send", problem, h("div.row", h("button.primary", action), button("Clear", clear), h("small", "Calls are real; examples build on each other."))),
+  );
+  request.oninput = code.update;
+  request.onkeydown = (event) => {
+    if (event.key !== "Enter" || !(event.ctrlKey || event.metaKey)) return;
+    event.preventDefault();
+    submit();
+  };
+  return h("div.columns", card("Request", request, modes), h("div.stack", response.element, code.element));
+}

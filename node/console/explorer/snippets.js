@@ -1,0 +1,68 @@
+// The request as code. The node writes curl, CLI and Rust, with the code that writes the examples of the docs.
+
+import { send, session } from "../lib/api.js";
+import { fill, h } from "../lib/dom.js";
+import { card, choice, copyButton } from "../lib/widgets.js";
+
+/** As in `node/src/http/explore.rs`. */
+const BODY_BYTES_MAX = 16 << 10;
+const TYPING_PAUSE_MS = 150;
+
+let language = "curl";
+
+/** A card that shows what `read()` gives, anew after each `update()`. The token itself is never in it. */
+export function snippets({ signal, catalogue }, service, endpoint, read) {
+  const block = h("pre.snippet", { tabindex: 0 });
+  const needsToken = !catalogue.keyless || Boolean(session.token);
+  let timer, latest;
+
+  async function write() {
+    const body = read();
+    if (language === "JS") return javascript(service, endpoint, body, needsToken);
+    if (new Blob([JSON.stringify(body)]).size > BODY_BYTES_MAX) return "This request is too large to show as code.";
+    const { curl, cli, rust } = await (await send(`/console/snippets/${service.name}/${endpoint.name}`, { body, signal })).json();
+    const header = needsToken ? ' \\\n  -H "Authorization: Bearer $COMMONS_TOKEN"' : "";
+    const start = `${isStream(endpoint) ? "-N " : ""}${location.origin}`;
+    // One option a line: the card is narrower than a terminal.
+    const narrow = curl.replace(/^curl [^/]+(\S+)[\s\\]+(-H '[^']+')[\s\\]+/, `curl ${start}$1 \\\n  $2 \\\n  `);
+    return { curl: narrow + header, CLI: cli, Rust: rust }[language];
+  }
+
+  async function refresh() {
+    block.setAttribute("aria-busy", "true");
+    const mine = (latest = write().catch((error) => error.message));
+    const text = await mine;
+    if (mine === latest) fill(block, text).removeAttribute("aria-busy");
+  }
+
+  function update() {
+    clearTimeout(timer);
+    timer = setTimeout(refresh, TYPING_PAUSE_MS);
+  }
+
+  const languages = choice("Language", ["curl", "CLI", "Rust", "JS"], language, (chosen) => {
+    language = chosen;
+    refresh();
+  });
+  refresh();
+  return { element: card("Code", block, languages, copyButton(block)), update };
+}
+
+export const isStream = (endpoint) => endpoint.kind === "stream";
+
+/** Plain `fetch`, so that it runs with nothing installed. */
+function javascript(service, endpoint, body, needsToken) {
+  const lines = [
+    `const url = "${location.origin}/v1/${service.name}/${endpoint.name}";`,
+    "const response = await fetch(url, {",
+    '  method: "POST",',
+    "  headers: {",
+    '    "Content-Type": "application/json",',
+    needsToken && "    Authorization: `Bearer ${process.env.COMMONS_TOKEN}`,",
+    "  },",
+    `  body: JSON.stringify(${JSON.stringify(body, null, 2).replaceAll("\n", "\n  ")}),`,
+    "});",
+    isStream(endpoint) ? "for await (const chunk of response.body) process.stdout.write(chunk);" : "console.log(await response.json());",
+  ];
+  return lines.filter(Boolean).join("\n");
+}

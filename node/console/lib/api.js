@@ -1,0 +1,70 @@
+// Every request of the console. The token lives in this tab's session storage and travels as a header, never as a cookie.
+
+const TOKEN = "commons.token";
+
+export const session = {
+  get token() {
+    return sessionStorage.getItem(TOKEN);
+  },
+  /** Signs in, or out with null. `notice` tells the user why. */
+  change(token, notice = "") {
+    if (token) sessionStorage.setItem(TOKEN, token);
+    else sessionStorage.removeItem(TOKEN);
+    dispatchEvent(new CustomEvent("sessionchange", { detail: notice }));
+  },
+};
+
+/** A failed request. `body` is the API's error object; `code` is 0 when no answer came. */
+export class ApiError extends Error {
+  constructor(body) {
+    super(body.detail);
+    Object.assign(this, { code: body.code, body });
+  }
+}
+
+/** GET, or POST when there is a body. Resolves to a successful `Response`. */
+export async function send(path, { body, signal, headers, token = session.token } = {}) {
+  const response = await fetch(path, {
+    method: body ? "POST" : "GET",
+    body: JSON.stringify(body),
+    headers: { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }), ...headers },
+    credentials: "omit",
+    signal,
+  }).catch(() => {
+    throw new ApiError({ code: 0, detail: `The node at ${location.host} does not answer.`, outcome: "unknown" });
+  });
+  if (response.ok) return response;
+  const fallback = { code: response.status, detail: `The answer was HTTP ${response.status}.`, outcome: "unknown" };
+  const error = await response.json().catch(() => fallback);
+  // A service's own 401, such as a user's wrong password, says nothing about our token.
+  if (error.code === 401 && error.source === "cluster" && token && token === session.token) {
+    session.change(null, "Your token is no longer accepted: it has expired or was revoked.");
+  }
+  throw new ApiError(error);
+}
+
+export const get = async (path, signal) => (await send(path, { signal })).json();
+
+/** `call("wallet/Balance", { id })` */
+export const call = async (endpoint, body = {}, signal) => (await send(`/v1/${endpoint}`, { body, signal })).json();
+
+/** The lines of a streamed response, in the batches in which they arrive. */
+export async function* lines(response) {
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let rest = "";
+  for (let chunk = await reader.read(); !chunk.done; chunk = await reader.read()) {
+    const complete = (rest + chunk.value).split("\n");
+    rest = complete.pop();
+    yield complete.filter(Boolean);
+  }
+}
+
+/** `JSON.parse` that keeps integers beyond 2^53 exact for `JSON.stringify`, in browsers that can. */
+export function parseExact(text) {
+  const isRounded = (value) => Number.isInteger(value) && !Number.isSafeInteger(value);
+  return JSON.parse(text, (_, value, context) => (isRounded(value) && context ? JSON.rawJSON(context.source) : value));
+}
+
+export function randomHex(bytes) {
+  return Array.from(crypto.getRandomValues(new Uint8Array(bytes)), (byte) => byte.toString(16).padStart(2, "0")).join("");
+}

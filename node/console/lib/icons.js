@@ -1,0 +1,27 @@
+// Line icons on a grid of 24. They always stand beside a word, so screen readers skip them.
+
+import { h } from "./dom.js";
+
+const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
+
+const PATHS = {
+  overview: "M3 12h4l3-8 4 16 3-8h4",
+  services: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
+  streams: "M3 8c6-6 12 6 18 0M3 16c6-6 12 6 18 0",
+  accounts: `${ring(12, 8, 4)}M4 21c1-8 15-8 16 0`,
+  tokens: `${ring(8, 16, 4)}M11 13l9-9M16 8l3 3`,
+  usage: "M5 20v-7M12 20V4M19 20V9",
+  audit: "M12 3l8 3c0 8-2 12-8 15-6-3-8-7-8-15zM9 11l2 3 4-5",
+  nodes: "M4 4h16v6H4zM4 14h16v6H4zM7 7h1M7 17h1",
+  actors: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
+  jobs: `${ring(12, 12, 9)}M12 7v5l3 2`,
+  parked: "M3 13l3-8h12l3 8v6H3zM3 13h5l1 2h6l1-2h5",
+  traces: "M3 6h11M7 12h11M13 18h8",
+  logs: "M4 7l5 5-5 5M12 18h8",
+  theme: `${ring(12, 12, 9)}M12 3v18M12 9l5-4M12 15l8-7M13 20l8-7`,
+  document: "M6 3h8l5 5v13H6zM13 3v6h6",
+  session: "M10 4H5v16h5M10 12h11M17 8l4 4-4 4",
+  menu: "M4 6h16M4 12h16M4 18h16",
+};
+
+export const icon = (name) => h("svg.icon", { viewBox: "0 0 24 24", "aria-hidden": "true" }, h("path", { d: PATHS[name] }));

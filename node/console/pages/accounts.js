@@ -1,0 +1,107 @@
+// Tenants, their quotas, and the audit log.
+
+import { call } from "../lib/api.js";
+import { h, href } from "../lib/dom.js";
+import { bytes, count, moment, plural, sum } from "../lib/format.js";
+import { live, paged } from "../lib/live.js";
+import { badge, button, card, dialog, field, heading, input, select, table } from "../lib/widgets.js";
+import { tokenCard } from "./tokens.js";
+
+const state = (row) => (row.suspended ? badge("suspended", "warn") : badge("active", "good"));
+
+export function accounts(context) {
+  if (context.path[0]) return accountPage(context, context.path[0]);
+  const columns = [
+    ["Account", (row) => h("a", { href: href("accounts", row.account) }, row.account)],
+    ["Description", (row) => row.description || "–", "wrap"],
+    ["State", state],
+    ["Limits", (row) => (row.quotas.length ? plural(row.quotas.length, "quota") : "None")],
+    ["Created", (row) => moment(row.created)],
+  ];
+  const list = paged(context.signal, "account/List", {}, ({ accounts: rows }) =>
+    table({ label: "Accounts", rows, columns, key: (row) => row.account, none: "No account has been created yet." }));
+  return [heading("Accounts", "Each has its own data, tokens and limits.", button("New account", create, "primary")), h("div.card", list)];
+}
+
+function create() {
+  dialog({
+    title: "New account", action: "Create",
+    content: [
+      field("Name", input({ name: "account", required: true }), "Up to 32 small letters, digits and hyphens."),
+      field("Description", input({ name: "description" })),
+    ],
+    submit: async (values) => location.assign(href("accounts", (await call("account/Create", values)).account)),
+  });
+}
+
+function accountPage({ signal, catalogue }, account) {
+  const update = (change) => call("account/Update", { account, ...change }).then(view.refresh);
+  const edit = (quota) => editQuota(catalogue, quota, update);
+  const view = live(signal, 5000, async (signal) => {
+    const row = await call("account/Read", { account }, signal);
+    const action = row.suspended ? "Resume" : "Suspend";
+    const toggle = () => dialog({
+      title: `${action} ${account}?`, action,
+      content: h("p", "While an account is suspended, its tokens and public links are refused. Its data stays."),
+      submit: () => update({ suspended: !row.suspended }),
+    });
+    return [
+      h("div.card.padded.row", state(row), h("p.grow", row.description), button(action, toggle), button("Delete", () => erase(account))),
+      card("Quotas", quotas(row, edit), button("Set a quota", () => edit({}))),
+    ];
+  });
+  return [heading(account, "Account", h("a.button", { href: href("usage", account) }, "See usage")), view, tokenCard(signal, account)];
+}
+
+function quotas({ quotas: rows, stored }, edit) {
+  const limit = (value) => (Number(value) ? count(value) : "–");
+  const used = ({ service }) => sum(stored.filter((part) => !service || part.service === service), "bytes");
+  return table({
+    label: "Quotas", rows, key: (row) => row.service, none: "It has no limits.",
+    columns: [
+      ["Service", (row) => row.service || "All together"],
+      ["Calls/s", (row) => limit(row.calls_per_second), "number"],
+      ["Calls at once", (row) => limit(row.in_flight), "number"],
+      ["Storage", (row) => (Number(row.bytes) ? `${bytes(used(row))} of ${bytes(row.bytes)}` : "–"), "number"],
+      ["Actions", (row) => button("Edit", () => edit(row)), "actions"],
+    ],
+  });
+}
+
+function editQuota(catalogue, quota, update) {
+  const names = "service" in quota ? [quota.service] : ["", ...catalogue.services.map(({ name }) => name)];
+  const limit = (label, name) => field(label, input({ name, type: "number", min: 0, required: true, value: quota[name] ?? 0 }));
+  dialog({
+    title: "Set a quota", action: "Save",
+    content: [
+      h("p.muted", "It replaces the quota that the service has. 0 means no limit."),
+      field("Service", select(names.map((name) => [name, name || "All together"]), { name: "service" })),
+      limit("Calls per second", "calls_per_second"),
+      limit("Calls at once, on each node", "in_flight"),
+      limit("Bytes stored", "bytes"),
+    ],
+    submit: (values) => update({ quotas: [values] }),
+  });
+}
+
+function erase(account) {
+  dialog({
+    title: `Delete ${account}?`, action: "Delete", danger: true,
+    content: [
+      h("p", "All of its data is erased, and its name is never given again. This cannot be undone."),
+      field(`Type ${account} to confirm`, input({ required: true, pattern: account })),
+    ],
+    submit: () => call("account/Delete", { account }).then(() => location.assign(href("accounts"))),
+  });
+}
+
+export function audit({ signal }) {
+  const columns = [
+    ["When", (row) => moment(row.at)],
+    ["Who", (row) => h("code", row.by)],
+    ["Action", (row) => h("strong", row.action)],
+    ["Detail", (row) => row.detail, "wrap.wide"],
+  ];
+  const list = paged(signal, "account/Audit", {}, ({ entries: rows }) => table({ label: "Audit log", rows, columns, none: "Nothing yet." }));
+  return [heading("Audit log", "What was done to accounts, tokens and nodes, the newest first."), h("div.card", list)];
+}

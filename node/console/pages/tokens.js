@@ -1,0 +1,53 @@
+// An account's tokens. A new one's secret is shown once and kept nowhere.
+
+import { call } from "../lib/api.js";
+import { h } from "../lib/dom.js";
+import { moment } from "../lib/format.js";
+import { live } from "../lib/live.js";
+import { badge, button, card, codeBlock, copyButton, dialog, field, heading, input, select, table } from "../lib/widgets.js";
+
+const DAY = 86_400;
+const LIFETIMES = [[3600, "In an hour"], [DAY, "In a day"], [30 * DAY, "In 30 days"], [365 * DAY, "In a year"], [0, "When mine does, if ever"]];
+const SCOPES = "Separated by spaces: `wallet:read`, `wallet:Debit`, `wallet:*`, `*:read`, `*` for every service, `account:*` for tokens, `admin`.";
+
+export function tokens({ signal, caller }) {
+  return [heading("Tokens", `Keys to the account \`${caller.account}\`. Give each program its own.`), tokenCard(signal, caller.account)];
+}
+
+export function tokenCard(signal, account) {
+  const revoke = ({ id, description }) => dialog({
+    title: `Revoke ${description || id}?`, action: "Revoke", danger: true,
+    content: h("p", "Within a second no node accepts it, and its streams end. This cannot be undone."),
+    submit: () => call("account/RevokeToken", { account, id }).then(list.refresh),
+  });
+  const columns = [
+    ["Token", (row) => [h("div", row.description), h("code.muted", row.id)], "wrap"],
+    ["Scopes", (row) => h("div.row", row.scopes.map((scope) => badge(scope, scope === "admin" ? "warn" : "info")))],
+    ["Last used", (row) => moment(row.last_used, "Never")],
+    ["Expires", (row) => moment(row.expires, "Never")],
+    ["Actions", (row) => button("Revoke", () => revoke(row)), "actions"],
+  ];
+  const list = live(signal, 5000, async (signal) => {
+    const { tokens: rows } = await call("account/ListTokens", { account }, signal);
+    return table({ label: "Tokens", rows, columns, key: (row) => row.id, none: "It has no tokens." });
+  });
+  return card("Active tokens", list, button("New token", () => create(account, list.refresh), "primary"));
+}
+
+function create(account, created) {
+  dialog({
+    title: `New token for ${account}`, action: "Create",
+    content: [
+      field("Description", input({ name: "description", placeholder: "What will use it" })),
+      field("Scopes", input({ name: "scopes", value: "*:read", required: true }), SCOPES),
+      field("Expires", select(LIFETIMES, { name: "ttl", value: 30 * DAY })),
+    ],
+    submit: async ({ scopes, ...values }) => {
+      const { secret } = await call("account/CreateToken", { ...values, account, scopes: scopes.split(/[\s,]+/).filter(Boolean) });
+      created();
+      const block = codeBlock(secret);
+      // Once this dialog has closed, so that the focus returns to where it came from.
+      setTimeout(dialog, 0, { title: "Your new token", content: [h("p", "Copy it now: it is not shown again."), block, copyButton(block)] });
+    },
+  });
+}

@@ -1,0 +1,74 @@
+// Recent traced and slow calls, and the way of one call through the cluster.
+
+import { call } from "../lib/api.js";
+import { h, href } from "../lib/dom.js";
+import { micros, moment, nodeName, plural } from "../lib/format.js";
+import { live } from "../lib/live.js";
+import { badge, card, choice, form, heading, input, notice, table } from "../lib/widgets.js";
+
+export function traces({ signal, path: [id] }) {
+  const box = input({ name: "id", "aria-label": "Trace id", placeholder: "Trace id", required: true, pattern: "[0-9a-fA-F]{32}", title: "32 hex digits" });
+  const search = form("row", ({ id }) => location.assign(href("traces", id.toLowerCase())), box, h("button", "Find"));
+  if (!id) return [heading("Traces", "Slow calls, and calls sent with a `traceparent` header, as those you try here are.", search), recent(signal)];
+  return [heading("Trace", id, search), live(signal, 5000, async (signal) => waterfall(await call("_/Trace", { id }, signal)))];
+}
+
+/** Says whose part of an answer is missing. */
+export function incomplete(nodes) {
+  return h("div", nodes.length > 0 && notice("warn", `No answer from ${nodes.map(nodeName).join(", ")}: something may be missing here.`));
+}
+
+function recent(signal) {
+  let slow = false;
+  const columns = [
+    ["Call", (row) => h("a", { href: href("traces", row.trace) }, row.name)],
+    ["Result", (row) => (row.error ? badge(row.error, "bad") : badge("ok", "good"))],
+    ["Account", (row) => row.account],
+    ["Node", (row) => nodeName(row.node)],
+    ["Started", (row) => moment(row.start)],
+    ["Took", (row) => micros(row.duration_us), "number"],
+  ];
+  const list = live(signal, 3000, async (signal) => {
+    const { spans: rows, unreachable } = await call("_/Traces", { slow, limit: 50 }, signal);
+    return [incomplete(unreachable), table({ label: "Recent calls", rows, columns, key: (row) => row.span, none: "No such call lately." })];
+  });
+  return card("Recent calls", list, choice("Show", ["All", "Slow"], "All", (chosen) => {
+    slow = chosen === "Slow";
+    list.refresh();
+  }));
+}
+
+/** `Date` ends at milliseconds, and most spans are shorter. */
+function startMicros({ start }) {
+  const [fraction = ""] = start.match(/\.\d+/) ?? [];
+  return Date.parse(start.replace(fraction, "")) * 1000 + Number(fraction) * 1e6;
+}
+
+/** Each span below its parent. One whose parent is not here, as the caller's own never is, stands at the top. */
+function nested(spans) {
+  const known = new Set(spans.map(({ span }) => span));
+  const children = Map.groupBy(spans, ({ parent }) => (known.has(parent) ? parent : null));
+  const below = (parent, depth) => (children.get(parent) ?? []).flatMap((one) => [{ ...one, depth }, ...below(one.span, depth + 1)]);
+  return below(null, 0);
+}
+
+const indented = (depth, content) => (depth ? h("div.indented", indented(depth - 1, content)) : content);
+
+function waterfall({ spans, unreachable }) {
+  const first = Math.min(...spans.map(startMicros));
+  const total = Math.max(1, ...spans.map((span) => startMicros(span) - first + Number(span.duration_us)));
+  const percent = (time) => `${(99.5 * time) / total}%`;
+  const bar = (span) => h("svg.span", { role: "img", "aria-label": `starts after ${micros(startMicros(span) - first)}` },
+    h(`rect.${span.error ? "bad" : "good"}`, {
+      x: percent(startMicros(span) - first), width: percent(Math.max(span.duration_us, total / 200)), height: "100%", rx: 3,
+    }));
+  const details = (span) => h("small", Object.entries(span.attributes).map((pair) => pair.join("=")).join(" "));
+  const columns = [
+    ["Span", (span) => indented(span.depth, [h("strong", span.name), " ", span.error && badge(span.error, "bad"), " ", details(span)]), "wrap"],
+    ["Node", (span) => nodeName(span.node)],
+    ["Took", (span) => micros(span.duration_us), "number"],
+    ["Timeline", bar, "timeline"],
+  ];
+  const title = `${plural(spans.length, "span")} in ${micros(total)}`;
+  return [incomplete(unreachable), card(title, table({ label: "Spans", rows: nested(spans), columns, none: "Nothing is kept of it." }))];
+}

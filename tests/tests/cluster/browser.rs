@@ -1,0 +1,50 @@
+//! The console and the TypeScript client against real nodes, in headless Chromium. The steps and what they insist on are in
+//! `tests/clients/browser/`; screenshots stay in `tmp/console/` of the target folder.
+
+use anyhow::{Context, Result};
+use std::path::Path;
+use std::time::Duration;
+use tests::cluster::{Cluster, Size};
+use tests::npm::Program;
+use tests::{Node, Setup, Verb};
+
+/// Runs `NAME.js ADDRESS TOKEN FOLDER MORE…`, with an empty folder for what it leaves.
+async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<()> {
+    let scripts = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/browser");
+    let cache = Path::new(env!("CARGO_TARGET_TMPDIR"));
+    let folder = cache.join(name);
+    if folder.exists() {
+        std::fs::remove_dir_all(&folder)?;
+    }
+    std::fs::create_dir_all(&folder)?;
+    let first = [format!("http://{}", node.http()), node.token().unwrap_or_default(), folder.display().to_string()];
+    let args = [&first[..], more].concat();
+    let driven = tokio::task::spawn_blocking(move || {
+        let args: Vec<&str> = args.iter().map(String::as_str).collect();
+        Program::new(&scripts, &format!("{name}.js"), cache)?.run_within(Duration::from_secs(600), &args)
+    });
+    print!("{}", driven.await??);
+    Ok(())
+}
+
+#[tokio::test]
+async fn a_stranger_finds_their_way_through_the_console() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 3, groups: 6 }, None).await?;
+    cluster.settled(Duration::from_secs(120)).await?;
+    drive("console", &cluster.nodes[0], &[cluster.nodes[2].pid().to_string()]).await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test]
+async fn in_dev_mode_every_form_holds_its_examples() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.start().await?;
+    drive("forms", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_typescript_client_works_in_node_and_chromium() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    drive("typescript", &node, &[]).await?;
+    node.check_no_panic()
+}
