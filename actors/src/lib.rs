@@ -6,6 +6,7 @@ pub mod clock;
 pub mod host;
 #[cfg(test)]
 mod kit;
+pub mod leaving;
 pub mod machine;
 mod mailbox;
 pub mod outcome;

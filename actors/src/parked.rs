@@ -93,12 +93,13 @@ pub struct UnparkedResponse {
 /// Declares endpoints of the runtime's own service.
 #[macro_export]
 macro_rules! own_endpoints {
-    ($($name:literal: $request:ty => $response:ty;)*) => {$(
+    ($($name:literal: $request:ty => $response:ty $({ $($more:item)* })?;)*) => {$(
         impl wire::Request for $request {
             type Response = $response;
             type Kind = wire::endpoint::kind::Handler;
             const SERVICE: &'static str = $crate::outcome::SERVICE;
             const ENDPOINT: &'static str = $name;
+            $($($more)*)?
         }
     )*};
 }

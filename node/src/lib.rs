@@ -13,6 +13,7 @@ mod gossiping;
 pub mod http;
 mod joining;
 mod kept;
+mod linked;
 pub mod observe;
 mod open_files;
 pub mod outbound;

@@ -175,7 +175,7 @@ pub async fn run(
         return Ok(());
     };
     let identity = folder.identity().expect("a node has settled").clone();
-    let catalogue = services::all();
+    let catalogue = crate::linked::services();
     let gossip: Arc<OnceLock<Gossip>> = Arc::default();
     let routed = [&catalogue[..], &[accounts::service()]].concat();
     let node = opened.start(routed, gossip.clone(), on_fatal(&start.data)).await?;

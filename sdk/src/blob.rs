@@ -30,6 +30,19 @@ pub struct Piece {
     content: Bytes,
 }
 
+impl Piece {
+    /// The payload of a row that holds `content`.
+    pub(crate) fn pack(content: &[u8]) -> Result<Vec<u8>> {
+        wire::endpoint::encode(&Piece { sum: xxh3_64(content), content: Bytes(content.to_vec()) })
+    }
+
+    /// The content in a row's payload; 500 when it is damaged.
+    pub(crate) fn unpack(table: &str, payload: &[u8]) -> Result<Bytes> {
+        let Piece { sum, content } = wire::codec::decode(payload).map_err(|why| broken_row(table, why))?;
+        if xxh3_64(&content.0) == sum { Ok(content) } else { Err(broken_row(table, "a piece is damaged")) }
+    }
+}
+
 /// Content that is not whole yet; or was, and is somebody's now.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Upload {
@@ -63,7 +76,9 @@ impl<K: TableKey + Clone + 'static> Blobs<K> {
 impl Service {
     /// Declares the two tables of `blobs`.
     pub fn blobs<K: TableKey + Clone + 'static>(self, blobs: &'static Blobs<K>) -> Service {
-        self.table(&blobs.pieces).table(&blobs.uploads)
+        let mut service = self.table(&blobs.pieces).table(&blobs.uploads);
+        service.type_mut(blobs.pieces.name()).pieces = true;
+        service
     }
 }
 

@@ -9,6 +9,9 @@ use serde::{Deserialize, Serialize};
 pub struct Owner([u8; 16]);
 
 impl Owner {
+    /// Stands in an export, which is of no cluster.
+    pub(crate) const NOBODY: Owner = Owner([0; 16]);
+
     pub(crate) fn of(key: &[u8; 32], account: &str) -> Owner {
         Owner(*derive(key, &frame(&[b"owner", account.as_bytes()])).first_chunk().expect("32 bytes"))
     }

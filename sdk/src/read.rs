@@ -90,7 +90,7 @@ pub trait Read {
 
     /// What [`Tx::seal`](crate::Tx::seal) sealed for this entity under this `label`; 500 when it was moved or damaged.
     fn open(&self, label: &str, sealed: &wire::Bytes) -> Result<Vec<u8>> {
-        crate::seal::open(self.scope(), label, sealed)
+        crate::seal::open(self.scope(), &crate::runtime::account_key::AccountKey::of(self)?, label, sealed)
     }
 
     /// The rows of a table in key order, or a part of them.

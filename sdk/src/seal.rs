@@ -7,17 +7,17 @@
 //! | 12 | nonce |
 //! | rest | ciphertext and tag ([`runtime::seal`](crate::runtime::seal)) |
 //!
-//! The key is derived from the cluster's for one account and service. That one is random, made once, and kept in the meta group
+//! The key is that of one account and service ([`AccountKey`]). The cluster's is random, made once, and kept in the meta group
 //! wrapped under the cluster's secret (P19): to change the secret wraps it anew, so all that is sealed opens as before.
 
 use crate::read::Read;
 use crate::runtime::Scope;
-use crate::runtime::seal::{NONCE_BYTES, Seal, derive, frame};
+use crate::runtime::account_key::{AccountKey, KEY_ID_BYTES};
+use crate::runtime::seal::{NONCE_BYTES, Seal, frame};
 use crate::{Bytes, Result, Tx};
 use wire::error::reasons;
 
 const VERSION: u8 = 1;
-const KEY_ID_BYTES: usize = 4;
 /// What a sealed value takes more than its plain text.
 pub const SEAL_BYTES: usize = 1 + KEY_ID_BYTES + NONCE_BYTES + 16;
 
@@ -27,20 +27,20 @@ impl Tx<'_> {
     pub fn seal(&mut self, label: &str, plain: &[u8]) -> Bytes {
         let mut nonce = [0; NONCE_BYTES];
         self.fill(&mut nonce);
-        let scope = self.scope();
-        let sealed = of(scope).seal(&place(scope, label), plain, nonce);
-        Bytes([&[VERSION][..], &key_id(scope), &sealed].concat())
+        let key = self.account_key();
+        let sealed = Seal::new(&key.key).seal(&place(self.scope(), &key, label), plain, nonce);
+        Bytes([&[VERSION][..], &key.id, &sealed].concat())
     }
 }
 
 /// [`Read::open`].
-pub(crate) fn open(scope: &Scope, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
+pub(crate) fn open(scope: &Scope, key: &AccountKey, label: &str, sealed: &Bytes) -> Result<Vec<u8>> {
     let cannot = |why: String| reasons::CANNOT_DECRYPT.refuse(format!("cannot decrypt: {why}"));
     let Some((&version, rest)) = sealed.0.split_first() else { return Err(cannot("there is nothing".into())) };
     if version != VERSION {
         return Err(cannot(format!("it has version {version}; this program reads {VERSION}")));
     }
-    let (under, ours) = (rest.first_chunk::<KEY_ID_BYTES>(), key_id(scope));
+    let (under, ours) = (rest.first_chunk::<KEY_ID_BYTES>(), key.id);
     match under {
         Some(under) if *under == ours => {}
         Some(under) => {
@@ -48,22 +48,12 @@ pub(crate) fn open(scope: &Scope, label: &str, sealed: &Bytes) -> Result<Vec<u8>
         }
         None => return Err(cannot("it is cut off".into())),
     }
-    let opened = of(scope).open(&place(scope, label), &rest[KEY_ID_BYTES..]);
+    let opened = Seal::new(&key.key).open(&place(scope, key, label), &rest[KEY_ID_BYTES..]);
     opened.ok_or_else(|| cannot(format!("it does not verify under data key {}", hex(&ours))))
 }
 
-fn of(scope: &Scope) -> Seal {
-    let info = frame(&[b"sealed in rows", scope.account.as_bytes(), scope.service.as_bytes()]);
-    Seal::new(&derive(&scope.key, &info))
-}
-
-fn place(scope: &Scope, label: &str) -> Vec<u8> {
-    frame(&[scope.account.as_bytes(), scope.service.as_bytes(), scope.entity.as_bytes(), label.as_bytes()])
-}
-
-/// Derived, so that it tells nothing of the key.
-fn key_id(scope: &Scope) -> [u8; KEY_ID_BYTES] {
-    *derive(&scope.key, b"its name").first_chunk().expect("32 bytes")
+fn place(scope: &Scope, key: &AccountKey, label: &str) -> Vec<u8> {
+    frame(&[key.account.as_bytes(), scope.service.as_bytes(), scope.entity.as_bytes(), label.as_bytes()])
 }
 
 /// Two digits a byte, in lower case.

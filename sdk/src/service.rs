@@ -2,6 +2,7 @@
 
 use crate::job::{self, Job};
 use crate::read::{View, page_limit};
+use crate::runtime::portable::TableType;
 use crate::runtime::{Gathered, ItemJson, JobFn, Run, Wanted};
 use crate::table::Stored;
 use crate::tx::Declared;
@@ -27,6 +28,7 @@ pub struct Service {
     entries: Vec<(Endpoint, Run)>,
     refusals: Vec<(&'static str, &'static [Reason])>,
     tables: Vec<Declared>,
+    pub(crate) types: Vec<TableType>,
     /// Names of the indexes beside its rows.
     orders: Vec<&'static str>,
     pub(crate) routes: Vec<crate::public::Routed>,
@@ -57,6 +59,7 @@ impl Service {
             entries: vec![],
             refusals: vec![],
             tables: vec![],
+            types: vec![],
             orders: vec![],
             routes: vec![],
             examples: vec![],
@@ -77,6 +80,7 @@ impl Service {
     /// Declares a row: only what is declared can be touched.
     pub fn row<V: Stored>(self, row: &'static Row<V>) -> Service {
         let mut service = self.declare(Declared::row(row));
+        service.types.push(TableType::row(row));
         for index in row.layout.indexes() {
             service.check_name(index.name());
             service.orders.push(index.name());
@@ -85,7 +89,8 @@ impl Service {
     }
 
     /// Declares a table.
-    pub fn table<K: TableKey, V: Stored>(self, table: &'static Table<K, V>) -> Service {
+    pub fn table<K: TableKey, V: Stored>(mut self, table: &'static Table<K, V>) -> Service {
+        self.types.push(TableType::table(table));
         let indexes = table.layout.indexes().map(|index| index.name().into());
         indexes.fold(self.declare(table.name().into()), Service::declare)
     }
@@ -104,7 +109,13 @@ impl Service {
 
     /// The function of an endpoint that reads and writes one entity.
     pub fn command<R: Request<Kind = kind::Command>>(self, f: fn(&mut Tx, R) -> Result<R::Response>) -> Service {
-        self.entry::<R>(Run::Command(Arc::new(move |tx, body| encode(&f(tx, decode(body)?)?))))
+        self.entry::<R>(Run::Command(Arc::new(move |tx, body| {
+            let reply = f(tx, decode(body)?);
+            match tx.failed.take() {
+                Some(error) => Err(error),
+                None => encode(&reply?),
+            }
+        })))
     }
 
     /// The function of an endpoint that reads one entity.

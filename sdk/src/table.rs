@@ -166,9 +166,16 @@ pub trait TableKey: Sized {
     fn write(&self, out: &mut Vec<u8>);
     /// The key at the front of `bytes`, and the rest.
     fn read(bytes: &[u8]) -> Option<(Self, &[u8])>;
+    /// How an export shows it to people.
+    fn json(&self) -> serde_json::Value {
+        crate::hex(&key_bytes(self)).into()
+    }
 }
 
 impl TableKey for String {
+    fn json(&self) -> serde_json::Value {
+        self.as_str().into()
+    }
     fn write(&self, out: &mut Vec<u8>) {
         keys::escape(self.as_bytes(), out);
     }
@@ -191,6 +198,9 @@ impl TableKey for Bytes {
 macro_rules! unsigned {
     ($($t:ty),*) => {$(
         impl TableKey for $t {
+            fn json(&self) -> serde_json::Value {
+                serde_json::to_value(self).unwrap_or_else(|_| self.to_string().into())
+            }
             fn write(&self, out: &mut Vec<u8>) {
                 out.extend_from_slice(&self.to_be_bytes());
             }
@@ -204,6 +214,9 @@ macro_rules! unsigned {
 unsigned!(u8, u16, u32, u64, u128);
 
 impl TableKey for i64 {
+    fn json(&self) -> serde_json::Value {
+        (*self).into()
+    }
     /// The sign bit is flipped, so that negative keys come first.
     fn write(&self, out: &mut Vec<u8>) {
         ((*self as u64) ^ (1 << 63)).write(out);
@@ -215,6 +228,9 @@ impl TableKey for i64 {
 }
 
 impl<A: TableKey, B: TableKey> TableKey for (A, B) {
+    fn json(&self) -> serde_json::Value {
+        vec![self.0.json(), self.1.json()].into()
+    }
     fn write(&self, out: &mut Vec<u8>) {
         self.0.write(out);
         self.1.write(out);

@@ -4,15 +4,15 @@ use crate::index::Change;
 use crate::job::JOBS;
 use crate::read::Read;
 use crate::runtime::keys::{self, RowKey};
+use crate::runtime::seal::{derive, frame};
 use crate::runtime::{Delta, Layered, Op, Order, Rows, value::Value};
 use crate::send::{Letter, Outgoing};
 use crate::table::{Layout, Stored, key_bytes};
 use crate::timer::TIMERS;
 use crate::{Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
-use hmac::{Hmac, Mac};
 use rand::{RngCore, SeedableRng, rngs::StdRng};
-use sha2::Sha256;
+use std::cell::OnceCell;
 use std::sync::Arc;
 
 /// Whose rows a function sees, and when it is.
@@ -96,6 +96,8 @@ pub struct Tx<'a> {
     pub(crate) outgoing: Vec<Outgoing>,
     pub(crate) fired: Option<Time>,
     pub(crate) launches: Vec<Letter>,
+    /// Why the command fails, whatever it returns.
+    pub(crate) failed: OnceCell<crate::Error>,
 }
 
 /// All that a command wants to happen, beside its reply.
@@ -113,7 +115,17 @@ impl<'a> Tx<'a> {
     #[doc(hidden)]
     pub fn new(scope: Scope, base: &'a dyn Rows, seed: [u8; 32]) -> Tx<'a> {
         let (delta, random) = (Delta::default(), StdRng::from_seed(seed));
-        Tx { scope, base, delta, random, reply_until: None, outgoing: vec![], fired: None, launches: vec![] }
+        Tx {
+            scope,
+            base,
+            delta,
+            random,
+            reply_until: None,
+            outgoing: vec![],
+            fired: None,
+            launches: vec![],
+            failed: OnceCell::new(),
+        }
     }
 
     #[doc(hidden)]
@@ -209,16 +221,10 @@ impl<'a> Tx<'a> {
         self.random.fill_bytes(out);
     }
 
-    /// A digest of `bytes` that only this cluster can make, and another one in every entity: what a row keeps of a secret
+    /// A digest of `bytes` that takes the account's key to make, and another one in every entity: what a row keeps of a secret
     /// that is too short to be hashed plainly.
     pub fn keyed_digest(&self, bytes: &[u8]) -> [u8; 32] {
-        let Scope { account, service, entity, key, .. } = &self.scope;
-        let mut mac = Hmac::<Sha256>::new_from_slice(key).expect("HMAC takes keys of any length");
-        for part in [&b"digest"[..], account.as_bytes(), service.as_bytes(), entity.as_bytes(), bytes] {
-            mac.update(&(part.len() as u64).to_le_bytes());
-            mac.update(part);
-        }
-        mac.finalize().into_bytes().into()
+        derive(&self.account_key().key, &frame(&[b"digest", self.scope.entity.as_bytes(), bytes]))
     }
 
     /// The reply carries something that ends at `due`: what is kept of it under the call's request id goes then, if not

@@ -28,6 +28,15 @@ pub fn example(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
+/// Another binary of the workspace.
+pub fn program(name: &str) -> Result<PathBuf> {
+    let path = beside_this(name)?;
+    if !path.is_file() {
+        bail!("there is no {}: `cargo build --release --workspace --bins` builds it", path.display());
+    }
+    Ok(path)
+}
+
 /// Something in `target/release`: tests run in its `deps`, binaries in itself.
 fn beside_this(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;

@@ -8,6 +8,7 @@ mod cargo;
 mod clients;
 mod data;
 mod dev;
+mod dist;
 mod drill;
 mod house;
 mod needs;
@@ -30,6 +31,7 @@ const COMMANDS: &[Command] = &[
         dev::run,
     ),
     ("build", "build the release binary; its path is the last line", passing::build_and_print),
+    ("dist", "a tarball with a Dockerfile, a .deb and their checksums [--out DIR] [--revision N]", dist::run),
     ("test", "everything that must hold [--fast: 8 minutes, for people at work]", test::run),
     ("new", "a service to start from: new service NAME", new::run),
     ("openapi", "write services/openapi.json and the examples of the client anew from the types", passing::openapi),

@@ -16,6 +16,9 @@ pub const LIBCLANG: Need =
     Need { package: "libclang-dev", why: "reads RocksDB's header, so that Rust can call it", present: has_libclang };
 pub const CURL: Need = Need { package: "curl", why: "makes the README's HTTP calls", present: || on_path("curl") };
 
+pub const DPKG_DEV: Need =
+    Need { package: "dpkg-dev", why: "finds what the .deb depends on", present: || on_path("dpkg-shlibdeps") };
+
 pub const STRACE: Need =
     Need { package: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
 

@@ -41,12 +41,14 @@ pub(super) enum Question<'a> {
     Parked,
     /// Those of them that the call names are sent again, or dropped.
     Unpark(Unpark),
+    /// A step through the rows of the call's account.
+    Leaving { writes: bool },
 }
 
 impl Question<'_> {
     /// Only the group's leader can do it.
     pub(super) fn writes(self) -> bool {
-        matches!(self, Question::Fence | Question::Unpark(_))
+        matches!(self, Question::Fence | Question::Unpark(_) | Question::Leaving { writes: true })
     }
 }
 
@@ -148,6 +150,9 @@ impl Router {
                 }
                 Question::Lines(seat) => self.lines(seat, group, call, until).await,
                 Question::Table => self.table_in(group, call, until).await,
+                Question::Leaving { .. } => {
+                    Box::pin(self.leaving_in(group, call, until)).await.map(|part| (part, false))
+                }
                 Question::Kept => self.kept_in(group, call, until).await,
                 Question::Fence => self.fence_in(group, call).await.map(|()| (Part::Fenced, false)),
                 Question::Parked => self.parked_in(group, call, until).await,
@@ -234,14 +239,18 @@ impl Router {
         let body = match question {
             Question::Lines(seat) => seat.request_out(&call.endpoint, &call.body, codec)?,
             // The runtime's own, of the message's version.
-            Question::Table | Question::Kept | Question::Fence | Question::Parked | Question::Unpark(_) => {
-                wire::rpc::Body::Binary { schema: 0, bytes: wire::Bytes(call.body.to_vec()) }
-            }
+            Question::Table
+            | Question::Kept
+            | Question::Fence
+            | Question::Parked
+            | Question::Unpark(_)
+            | Question::Leaving { .. } => wire::rpc::Body::Binary { schema: 0, bytes: wire::Bytes(call.body.to_vec()) },
         };
         let asked = AskedGroups { of: of(call, body), groups };
         message::encode(&match question {
             Question::Lines(_) => Remote::Gather(asked),
             Question::Table => Remote::Table(asked),
+            Question::Leaving { writes } => Remote::Leaving(writes, asked),
             Question::Kept => Remote::Kept(asked),
             Question::Fence => Remote::Fence(asked),
             Question::Parked => Remote::Parked(asked),

@@ -42,6 +42,8 @@ pub(super) enum Remote {
     Taken(u64, u64),
     /// A page of a system table.
     Table(AskedGroups),
+    /// A step through an account's rows, and whether it writes.
+    Leaving(bool, AskedGroups),
 }
 
 /// What one listens to: an account's topic on a bus.
@@ -126,6 +128,7 @@ pub(super) enum Part {
     Parked(ParkedPart),
     /// Those that were still there.
     Unparked(Vec<Id>),
+    Leaving(super::leaving::Step),
 }
 
 /// Some parked messages of a group, in order.

@@ -14,6 +14,7 @@ mod groups;
 mod hot;
 mod keys;
 mod lease;
+mod leaving;
 mod message;
 mod mixed;
 mod outcome;
@@ -33,6 +34,7 @@ mod under_way;
 
 use crate::call::{Answer, Call, Dispatch, Pending};
 use crate::clock::{Clock, steady};
+use crate::leaving::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
 use crate::mailbox::{Mailbox, Pushed};
 use crate::outcome::OutcomeRequest;
 use crate::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
@@ -165,6 +167,10 @@ impl Router {
             Endpoint::of::<JobsRequest>(),
             Endpoint::of::<TimersRequest>(),
             Endpoint::of::<OutboxRequest>(),
+            Endpoint::of::<StoredRequest>(),
+            Endpoint::of::<EraseRequest>(),
+            Endpoint::of::<ExportRequest>(),
+            Endpoint::of::<ImportRequest>(),
             Endpoint::of::<ParkedRequest>(),
             Endpoint::of::<RetryParkedRequest>(),
             Endpoint::of::<DropParkedRequest>(),
@@ -222,6 +228,10 @@ impl Router {
             JobsRequest::ENDPOINT => self.jobs(call).await,
             TimersRequest::ENDPOINT => self.timers(call).await,
             OutboxRequest::ENDPOINT => self.outbox(call).await,
+            StoredRequest::ENDPOINT | EraseRequest::ENDPOINT | ExportRequest::ENDPOINT | ImportRequest::ENDPOINT => {
+                // Boxed, or every call would carry its size.
+                Box::pin(self.leaving(call)).await
+            }
             ParkedRequest::ENDPOINT => self.parked(call).await,
             RetryParkedRequest::ENDPOINT => self.unpark(call, Unpark::Retry).await,
             DropParkedRequest::ENDPOINT => self.unpark(call, Unpark::Drop).await,

@@ -49,6 +49,7 @@ impl Router {
                 Remote::Query(asked) => message::encode(&router.serve(asked, deadline, Reads::Now).await),
                 Remote::Gather(asked) => router.serve_lines(asked, deadline).await,
                 Remote::Table(asked) => router.serve_own(Question::Table, asked, deadline).await,
+                Remote::Leaving(writes, asked) => router.serve_own(Question::Leaving { writes }, asked, deadline).await,
                 Remote::Kept(asked) => router.serve_own(Question::Kept, asked, deadline).await,
                 Remote::Fence(asked) => router.serve_own(Question::Fence, asked, deadline).await,
                 Remote::Parked(asked) => router.serve_own(Question::Parked, asked, deadline).await,
@@ -170,6 +171,7 @@ impl Router {
         let call = Call {
             account: of.account.as_str().into(),
             endpoint: match question {
+                Question::Leaving { .. } => Endpoint::of::<crate::leaving::ExportRequest>(),
                 Question::Parked => Endpoint::of::<ParkedRequest>(),
                 Question::Unpark(Unpark::Retry) => Endpoint::of::<RetryParkedRequest>(),
                 Question::Unpark(Unpark::Drop) => Endpoint::of::<DropParkedRequest>(),

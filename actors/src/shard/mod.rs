@@ -21,6 +21,7 @@ mod sessions;
 #[cfg(test)]
 mod tests;
 mod timers;
+pub(crate) mod traces;
 
 pub(crate) use command::panic_text;
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};

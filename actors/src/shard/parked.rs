@@ -119,7 +119,7 @@ impl FromStr for Id {
 }
 
 /// Of all rows of a service's, or of one account's of them.
-fn within(service: &str, account: &str) -> Vec<u8> {
+pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
     let mut key = prefix(PARKED, service);
     if !account.is_empty() {
         keys::escape(account.as_bytes(), &mut key);

@@ -6,6 +6,7 @@ use super::private::LogRequest;
 use super::{SERVICE, SYSTEM, ask, scope, secret, storage};
 use crate::door::{Caller, Catalogue, DEADLINE_MAX};
 use actors::call::{Answer, Call, Dispatch};
+use actors::leaving::{ExportRequest, ImportRequest};
 use actors::outcome::OutcomeRequest;
 use serde_json::json;
 use std::sync::Arc;
@@ -76,18 +77,34 @@ fn apart(by: &Actor, id: &RequestId) -> RequestId {
 }
 
 async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
-    let Endpoint { service, name, request_to_json, .. } = call.endpoint;
+    let Endpoint { service, name, .. } = call.endpoint;
     if name == "Outcome" {
         // It tells replies, and can fence calls, of every endpoint of the service.
         let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
         scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
     }
-    if AUDITED.contains(&name) {
-        let detail = request_to_json(&call.body)?.to_string().chars().take(DETAIL_CHARS_MAX).collect();
+    if let Some(act) = audited(&call)? {
+        let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();
         // Beside the act and not before it: these are how a cluster that cannot write is mended.
         tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail)));
     }
     inside.call(call).await
+}
+
+/// What the audit log keeps of a call, if anything. Of exports and imports a service's first call, and never rows or keys.
+fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
+    Ok(match call.endpoint.name {
+        "Export" => {
+            let ExportRequest { account, service, cursor } = wire::endpoint::decode(&call.body)?;
+            cursor.is_empty().then(|| json!({ "account": account, "service": service }))
+        }
+        "Import" => {
+            let ImportRequest { account, service, key, dry_run, .. } = wire::endpoint::decode(&call.body)?;
+            (!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service }))
+        }
+        name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
+        _ => None,
+    })
 }
 
 async fn log(inside: Arc<dyn Dispatch>, line: LogRequest) {

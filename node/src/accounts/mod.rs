@@ -6,7 +6,6 @@
 
 pub mod api;
 pub(crate) mod front;
-mod leaving;
 pub(crate) mod meter;
 pub mod private;
 pub(crate) mod quota;

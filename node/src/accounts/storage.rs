@@ -4,11 +4,11 @@
 
 use super::api::{Account, Quota, Stored};
 use super::ask;
-use super::leaving::{EraseRequest, StoredRequest};
 use super::private::MeasuredRequest;
 use super::tenant::{TRUSTED, Tenant};
 use crate::door::DEADLINE_MAX;
 use actors::call::Dispatch;
+use actors::leaving::{EraseRequest, StoredRequest};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use wire::Error;

@@ -123,7 +123,7 @@ async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
 
 /// The services of this program.
 fn known() -> Vec<&'static str> {
-    services::all().iter().map(|service| service.name()).collect()
+    crate::linked::services().iter().map(|service| service.name()).collect()
 }
 
 fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {

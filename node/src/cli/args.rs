@@ -71,6 +71,10 @@ pub enum Command {
     /// The cluster's secret, and the certificate its clients trust
     #[command(subcommand)]
     Secret(Secret),
+    /// Write all that an account holds to a folder: commons export --account local DIR
+    Export(super::leaving::Export),
+    /// Read such a folder into an account that holds nothing, of this cluster or any other
+    Import(super::leaving::Import),
     /// After damage to a lone node's log: cut it, and say what is lost
     Repair(Repair),
     /// After most nodes are lost for good: one that is left goes on alone, as a new cluster; says first what is lost

@@ -46,7 +46,7 @@ async fn understand(
     finding: &mut Finding,
     format: &mut Option<Format>,
 ) -> Result<Option<Wanted>, Failure> {
-    let own = described(&services::all());
+    let own = described(&crate::linked::services());
     let found = match describe::endpoint(&own, &call.service, &call.endpoint) {
         // This binary does not know it: the node may, if one was named.
         Err(unknown) if finding.is_known() => {

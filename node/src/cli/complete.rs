@@ -44,7 +44,7 @@ fn with_names(command: clap::Command) -> clap::Command {
 }
 
 fn service_names() -> Vec<CompletionCandidate> {
-    services::all().iter().map(|service| candidate(service.name(), service.summary())).collect()
+    crate::linked::services().iter().map(|service| candidate(service.name(), service.summary())).collect()
 }
 
 fn endpoint_names() -> Vec<CompletionCandidate> {
@@ -66,7 +66,7 @@ fn context_names() -> Vec<CompletionCandidate> {
 /// The service that the line names so far, and the word behind it. The shell passes the line as arguments.
 fn typed() -> Option<(Described, String)> {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
-    let (mut words, all) = (words.skip_while(|word| word != "call" && word != "describe"), services::all());
+    let (mut words, all) = (words.skip_while(|word| word != "call" && word != "describe"), crate::linked::services());
     let service = words.find_map(|word| all.iter().find(|service| service.name() == word))?;
     Some((sdk::describe::describe(std::slice::from_ref(service)).pop()?, words.next().unwrap_or_default()))
 }

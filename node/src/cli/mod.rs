@@ -10,6 +10,7 @@ mod describe;
 mod failure;
 mod fields;
 mod find;
+mod leaving;
 mod logs;
 mod operate;
 mod outcome;
@@ -32,6 +33,14 @@ use failure::Failure;
 use std::future::Future;
 use std::process::ExitCode;
 use wire::Formats;
+
+/// The whole program, with services of one's own beside the catalogue: `examples/poll` shows how. Call it once.
+pub fn main_with(own: Vec<sdk::Service>) -> ExitCode {
+    match crate::linked::add(own) {
+        Ok(()) => main(),
+        Err(why) => Failure::Usage(why).tell(output::Format::Table),
+    }
+}
 
 /// The whole program.
 pub fn main() -> ExitCode {
@@ -61,6 +70,8 @@ pub fn main() -> ExitCode {
         Command::Parked(asked) => on_runtime(operate::parked(&finding, asked, format)),
         Command::Doctor => on_runtime(operate::doctor(&finding, format)),
         Command::Secret(wanted) => secret::run(wanted, &finding),
+        Command::Export(asked) => on_runtime(leaving::export(&finding, &asked, format)),
+        Command::Import(asked) => on_runtime(leaving::import(&finding, &asked, format)),
         Command::Repair(repair) => serve::repair(&repair.data),
         Command::Recover(asked) => recover::run(&asked),
         Command::Context(verb) => context::run(verb, &finding, format),

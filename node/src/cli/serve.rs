@@ -64,7 +64,7 @@ observe: *start.observe,mcp: start.mcp,
 
 /// What `--services` says: nothing for all of them, `none`, or names of services that there are.
 fn services(said: &[String]) -> Result<Services, Failure> {
-    let known: Vec<&str> = services::all().iter().map(|service| service.name()).collect();
+    let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
     match said {
         [] => Ok(Services::All),
         [none] if none == "none" => Ok(Services::Only(BTreeSet::new())),

@@ -29,14 +29,20 @@ const END: [u8; 2] = [0, 1];
 pub struct RowKey(Vec<u8>);
 
 impl RowKey {
-    /// All rows of `table` in an account: what a gather scans.
-    pub fn table(account: &str, service: &str, table: &str) -> RowKey {
+    /// All rows of an account in a service.
+    pub fn service(account: &str, service: &str) -> RowKey {
         let mut key = Vec::with_capacity(48 + account.len());
         key.push(ROW);
         escape(account.as_bytes(), &mut key);
         name(service, &mut key);
-        name(table, &mut key);
         RowKey(key)
+    }
+
+    /// All rows of `table` in an account: what a gather scans.
+    pub fn table(account: &str, service: &str, table: &str) -> RowKey {
+        let mut key = RowKey::service(account, service);
+        name(table, &mut key.0);
+        key
     }
 
     /// All rows of one entity in `table`.
@@ -225,6 +231,49 @@ pub fn parse_service(key: &[u8]) -> Option<(String, String, &[u8])> {
     let service = &rest[..rest.iter().position(|byte| *byte == 0)?];
     let prefix = &key[..key.len() - rest.len() + service.len() + 1];
     Some((String::from_utf8(account).ok()?, String::from_utf8(service.to_vec()).ok()?, prefix))
+}
+
+/// Prefixes of all that an account stores: its rows, and its orders of entities.
+pub fn stored_by(account: &str) -> [Vec<u8>; 2] {
+    [of_account(ROW, account), of_account(ORDERED, account)]
+}
+
+/// Prefix of all that is kept under an account's request ids.
+pub fn once_of(account: &str) -> Vec<u8> {
+    of_account(ONCE, account)
+}
+
+fn of_account(tag: u8, account: &str) -> Vec<u8> {
+    let mut key = vec![tag];
+    escape(account.as_bytes(), &mut key);
+    key
+}
+
+/// The service whose shard writes a key, of any tag.
+pub fn service_of(key: &[u8]) -> Option<String> {
+    let rest = match key.split_first()? {
+        (&ROW | &ORDERED, rest) => &rest[escaped_end(rest)?..],
+        (&ONCE, rest) => unescape(unescape(rest)?.1)?.1,
+        (_, rest) => rest,
+    };
+    String::from_utf8(rest.split(|byte| *byte == 0).next()?.to_vec()).ok()
+}
+
+/// The parts of a row's key, but for its service.
+pub struct Parsed {
+    pub account: String,
+    pub table: String,
+    pub entity: String,
+    pub row: Vec<u8>,
+}
+
+/// `None`: it is no row of an entity.
+pub fn parse(key: &[u8]) -> Option<Parsed> {
+    let (account, rest) = unescape(key.strip_prefix(&[ROW])?)?;
+    let mut parts = rest.splitn(3, |byte| *byte == 0).skip(1);
+    let (table, (entity, row)) = (parts.next()?, unescape(parts.next()?)?);
+    let text = |bytes: Vec<u8>| String::from_utf8(bytes).ok();
+    Some(Parsed { account: text(account)?, table: text(table.to_vec())?, entity: text(entity)?, row: row.to_vec() })
 }
 
 /// Where the escaped part at the front of `bytes` ends.

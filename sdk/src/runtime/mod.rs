@@ -2,11 +2,13 @@
 //!
 //! For runtimes only: a service that names this module breaks its own isolation, and `xtask tidy` refuses it.
 
+pub mod account_key;
 pub mod cursor;
 pub mod delta;
 pub mod expiry;
 pub mod keys;
 mod layered;
+pub mod portable;
 pub mod seal;
 mod stamps;
 pub mod value;

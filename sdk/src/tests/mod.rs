@@ -10,6 +10,7 @@ mod keys;
 mod later;
 mod listing;
 mod names;
+mod portable;
 mod scan;
 mod seal;
 mod send;

@@ -75,4 +75,4 @@ pub fn service() -> Service {
 }
 
 /// The Sandbox's, of the job in the examples.
-const SECRET: &str = "2464fb1a8643be78c58340cf4108a8bcdb2d0ecb489aac56b44594f408b0ffd9";
+const SECRET: &str = "e1e6f3365ac0884d12380db9aaf55ddb21d7c0ef6e46c522073accec1beda999";

@@ -57,8 +57,8 @@ pub fn service() -> Service {
             "Prepare an authenticator app",
             EnrollRequest { id: id(), issuer: "Example".into(), ..Default::default() },
             EnrollResponse {
-                secret: "5RGSFCLEVH4Q7UGSWP2SRGITYLSTGC4M".into(),
-                uri: "otpauth://totp/Example:asim%40example.com?secret=5RGSFCLEVH4Q7UGSWP2SRGITYLSTGC4M&issuer=Example\
+                secret: "PPVMWEB6AEPE4YDJ5POINC7JJFEG62KF".into(),
+                uri: "otpauth://totp/Example:asim%40example.com?secret=PPVMWEB6AEPE4YDJ5POINC7JJFEG62KF&issuer=Example\
                       &algorithm=SHA1&digits=6&period=30"
                     .into(),
                 recovery_codes: recovery.split(' ').map(String::from).collect(),
@@ -67,7 +67,7 @@ pub fn service() -> Service {
         )
         .example(
             "Check a code of the app",
-            VerifyRequest { id: id(), code: "798719".into() },
+            VerifyRequest { id: id(), code: "986596".into() },
             VerifyResponse { success: true, recovery: false, recovery_left: 10 },
         )
         .example("Forget the app", UnenrollRequest { id: id() }, UnenrollResponse {})

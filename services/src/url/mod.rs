@@ -34,6 +34,7 @@ pub fn service() -> Service {
         .category("web")
         .display_name("URL")
         .row(&LINK)
+        .owned(&LINK, |link| &mut link.owner)
         .table(&MINE)
         .handler(create)
         .handler(shorten)

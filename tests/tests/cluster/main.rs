@@ -10,6 +10,7 @@ mod flipped_bits;
 mod forming;
 mod full_disk;
 mod growing;
+mod leaving;
 mod links;
 mod observe;
 mod operate;

@@ -20,6 +20,7 @@ mod mcp;
 mod npm_clients;
 mod observe;
 mod outcome;
+mod package;
 mod parked;
 mod programs;
 mod public;

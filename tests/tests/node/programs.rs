@@ -1,6 +1,7 @@
 //! Programs of ours that people run: the client's example, and `chaos` itself.
 
 use anyhow::{Context, Result, ensure};
+use serde_json::json;
 use std::io::{BufRead, BufReader};
 use std::process::{Command, Stdio};
 use std::time::Duration;
@@ -72,4 +73,21 @@ async fn a_harness_that_is_killed_leaves_no_process() -> Result<()> {
         Ok(children.iter().all(|pid| !is_alive(*pid)).then_some(()))
     })
     .await
+}
+
+#[tokio::test]
+async fn a_strangers_service_runs_in_a_node_of_its_own() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.program(Some(binary::program("poll")?)).start().await?;
+    let http = node.caller();
+    http.call("/v1/poll/Create", &json!({"id": "lunch", "question": "What?", "choices": ["soup", "rice"]}))
+        .await?
+        .done()?;
+    let mut live = http.follow("/v1/poll/Watch", &json!({"id": "lunch"})).await?;
+    assert_eq!(live.next().await?.context("how it stands")?["votes"], json!({"rice": "0", "soup": "0"}));
+    // By the plain `commons`, which learns of the service from the node.
+    let voted = tests::cli::call(&node, "poll Vote --id lunch --voter ada --choice soup".split(' '))?;
+    ensure!(voted.code == Some(0), "{voted:?}");
+    assert_eq!(live.next().await?.context("the vote")?["votes"], json!({"rice": "0", "soup": "1"}));
+    http.call("/v1/wallet/Balance", &json!({})).await?.done()?;
+    node.check_no_panic()
 }

@@ -12,6 +12,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 /// Rooms that build without RocksDB and libclang, in seconds: each alone, since a workspace build unifies features.
 const LIGHT: &[&str] = &["wire", "sdk", "services", "storage", "cluster", "client", "simulations"];
 
+const PUBLISHED: &[&str] = &["wire", "sdk", "places", "services", "client"];
+
 pub fn fmt(_: Round) -> Result<Done> {
     cargo::run(&mut cargo::asking(&["fmt", "--all", "--check"]))?;
     Ok(Done::Passed)
@@ -49,6 +51,17 @@ pub fn light(round: Round) -> Result<Done> {
     // No part of the workspace: nothing else would notice that it no longer compiles.
     let args = ["check", "--quiet", "--release", "--manifest-path", "fuzz/Cargo.toml"];
     run_within(10 * MINUTE, &mut cargo::asking(&args))?;
+    Ok(Done::Passed)
+}
+
+/// What strangers build on, as far as that shows without compiling: the crates pack, and `poll`'s own manifest resolves.
+pub fn packages(_: Round) -> Result<Done> {
+    let mut package = cargo::asking(&["package", "--quiet", "--no-verify", "--allow-dirty", "--exclude-lockfile"]);
+    run_within(5 * MINUTE, package.args(PUBLISHED.iter().flat_map(|room| ["-p", room])))?;
+    let root = crate::house::root();
+    std::fs::copy(root.join("Cargo.lock"), root.join("examples/poll/Cargo.lock"))?;
+    let args = ["tree", "--offline", "--depth", "0", "--manifest-path", "examples/poll/Cargo.toml"];
+    run_within(MINUTE, &mut cargo::asking(&args))?;
     Ok(Done::Passed)
 }
 

@@ -50,6 +50,7 @@ const STEPS: &[Step] = &[
     Step { name: "tidy", run: checks::tidy, beside: false, by: ALWAYS },
     Step { name: "clippy", run: checks::clippy, beside: false, by: ALWAYS },
     Step { name: "deny", run: deny::check, beside: false, by: ALWAYS },
+    Step { name: "packages", run: checks::packages, beside: false, by: ALWAYS },
     Step { name: "build", run: checks::build, beside: false, by: ALWAYS },
     Step { name: "tests", run: checks::tests, beside: false, by: ALWAYS },
     Step { name: "simulate", run: checks::simulate, beside: true, by: ALWAYS },

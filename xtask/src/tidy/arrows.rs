@@ -19,7 +19,7 @@ const ROOMS: &[(&str, &[&str], &[&str])] = &[
     ("tests", &["client", "services", "wire"], &[]),
     ("benchmarks", &["client", "services", "wire"], &[]),
     ("fuzz", &["services", "wire"], &[]),
-    ("examples", &["node", "sdk", "wire", "client", "services"], &[]),
+    ("examples", &["node", "sdk", "wire", "client", "services"], &["simulations"]),
     ("xtask", &[], &[]),
 ];
 

@@ -36,9 +36,9 @@ impl House {
         self.files.iter().filter(|file| file.path.ends_with(".rs"))
     }
 
-    /// The manifests of the rooms, not the root's.
+    /// The manifests of the rooms, not the root's, nor that of the example which shows a stranger's crate.
     pub fn manifests(&self) -> impl Iterator<Item = &File> {
-        self.files.iter().filter(|file| file.path.ends_with("/Cargo.toml"))
+        self.files.iter().filter(|file| file.path.ends_with("/Cargo.toml") && file.path != "examples/poll/Cargo.toml")
     }
 
     pub fn root_manifest(&self) -> Option<&File> {

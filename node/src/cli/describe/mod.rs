@@ -36,7 +36,7 @@ pub async fn describe(finding: &Finding, wanted: &Describe, format: Format) -> R
 }
 
 async fn catalogue(finding: &Finding) -> Result<Vec<Described>, Failure> {
-    if finding.is_told() { of_node(finding).await } else { Ok(described(&services::all())) }
+    if finding.is_told() { of_node(finding).await } else { Ok(described(&crate::linked::services())) }
 }
 
 /// The services of the node that was named.

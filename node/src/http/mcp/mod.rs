@@ -44,7 +44,9 @@ pub fn parse_scope(scope: &str) -> Result<String, String> {
     if [Some(scope::ADMIN), Some(crate::accounts::SERVICE)].contains(&scope.split(':').next()) {
         return Err("only the catalogue's services are offered as tools".into());
     }
-    scope::check(scope, &Catalogue::new(&services::all())).map(|()| scope.into()).map_err(|error| error.detail)
+    scope::check(scope, &Catalogue::new(&crate::linked::services()))
+        .map(|()| scope.into())
+        .map_err(|error| error.detail)
 }
 
 pub async fn answer(State(doors): State<Arc<Doors>>, request: Request) -> Response {

@@ -1,0 +1,46 @@
+//! Going through ranges of a group's rows, a bounded step at a time.
+
+use bytes::Bytes;
+use sdk::Error;
+use sdk::runtime::{Order, Rows, keys};
+
+/// A step ends once its rows have cost so many bytes: it fits into a frame, and what it deletes into an entry.
+const STEP_BYTES: usize = 2 << 20;
+/// What a row costs however small it is.
+const ROW_BYTES: usize = 1024;
+/// Rows read at a time: few while they are large.
+const FEW: usize = 8;
+const MANY: usize = 32;
+
+/// Takes a row's key and value, and says how many more bytes it has made of them.
+pub(super) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
+
+/// Visits the rows below `prefixes` in key order, beginning at `from`. Returns where the next step begins, if one is needed.
+pub(super) fn walk(
+    rows: &dyn Rows,
+    mut prefixes: Vec<Vec<u8>>,
+    from: &[u8],
+    visit: Visit<'_>,
+) -> Result<Option<wire::Bytes>, Error> {
+    prefixes.sort();
+    let (mut spent, mut portion) = (0, FEW);
+    for prefix in prefixes {
+        let (mut at, end) = (from.max(&prefix).to_vec(), keys::successor(&prefix));
+        while at < end {
+            let some = rows.scan(&at, &end, Order::Ascending, portion)?;
+            let were_last = some.len() < portion;
+            portion = if some.iter().any(|(_, value)| value.len() > STEP_BYTES / MANY) { FEW } else { MANY };
+            for (key, value) in some {
+                at = [&key[..], &[0]].concat();
+                spent += ROW_BYTES + key.len() + value.len() + visit(key, value)?;
+                if spent >= STEP_BYTES {
+                    return Ok(Some(wire::Bytes(at)));
+                }
+            }
+            if were_last {
+                break;
+            }
+        }
+    }
+    Ok(None)
+}

@@ -1,0 +1,77 @@
+//! The key of one account in one service: what its rows' secrets are sealed and digested under.
+//!
+//! It is derived from the cluster's, unless the account was imported and brought its own. Then it is a row in every group,
+//! wrapped under the cluster's. So rows move between clusters as they are, and no cluster's key ever leaves it.
+
+use super::keys::RowKey;
+use super::seal::{NONCE_BYTES, Seal, derive, frame};
+use super::value::Value;
+use super::{Op, Rows, Scope, broken_row};
+use crate::{Read, Result, Tx};
+use bytes::Bytes;
+use serde::{Deserialize, Serialize};
+use wire::endpoint::{decode, encode};
+
+/// The table that an imported key lies in; no service can declare it.
+pub const KEY: &str = "~key";
+pub(crate) const KEY_ID_BYTES: usize = 4;
+
+/// Opens all that one account has sealed in one service, and nothing else.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct AccountKey {
+    pub(crate) key: [u8; 32],
+    /// Names the cluster's key that it stems from, and tells nothing of it.
+    pub(crate) id: [u8; KEY_ID_BYTES],
+    /// The account's name in that cluster: sealed values are bound to it.
+    pub(crate) account: String,
+}
+
+impl AccountKey {
+    /// That of `account` in `service`, by the rows of any group.
+    pub fn read(rows: &dyn Rows, cluster_key: &[u8; 32], account: &str, service: &str) -> Result<AccountKey> {
+        AccountKey::from_row(rows.get(row(account, service).as_bytes())?, cluster_key, account, service)
+    }
+
+    pub(crate) fn of(rows: &(impl Read + ?Sized)) -> Result<AccountKey> {
+        let Scope { key, account, service, .. } = rows.scope();
+        AccountKey::from_row(rows.raw_get(&row(account, service))?, key, account, service)
+    }
+
+    fn from_row(stored: Option<Bytes>, cluster_key: &[u8; 32], account: &str, service: &str) -> Result<AccountKey> {
+        let Some(stored) = stored else {
+            let info = frame(&[b"sealed in rows", account.as_bytes(), service.as_bytes()]);
+            let id = *derive(cluster_key, b"its name").first_chunk().expect("32 bytes");
+            return Ok(AccountKey { key: derive(cluster_key, &info), id, account: account.into() });
+        };
+        let opened = wrap(cluster_key).open(row(account, service).as_bytes(), &Value::decode(KEY, stored)?.payload);
+        decode(&opened.ok_or_else(|| broken_row(KEY, "it does not open under this cluster's key"))?)
+    }
+
+    /// Makes it the key of the command's account and service, in the command's group.
+    pub fn install(&self, tx: &mut Tx) -> Result<()> {
+        let (row, mut nonce) = (row(&tx.scope().account, tx.service()), [0; NONCE_BYTES]);
+        tx.fill(&mut nonce);
+        let wrapped = wrap(&tx.scope().key).seal(row.as_bytes(), &encode(self)?, nonce);
+        tx.stage(Op::Put { key: row.into_bytes(), value: Value::encode(1, 0, &wrapped) });
+        Ok(())
+    }
+}
+
+impl Tx<'_> {
+    /// For what returns no error to its author. If the key cannot be read the whole command fails, so nobody ever sees what was
+    /// made with the wrong one.
+    pub(crate) fn account_key(&self) -> AccountKey {
+        AccountKey::of(self).unwrap_or_else(|error| {
+            self.failed.get_or_init(|| error);
+            AccountKey { key: derive(&self.scope().key, b"void"), id: [0; KEY_ID_BYTES], account: String::new() }
+        })
+    }
+}
+
+fn row(account: &str, service: &str) -> RowKey {
+    RowKey::entity(account, service, KEY, "")
+}
+
+fn wrap(cluster_key: &[u8; 32]) -> Seal {
+    Seal::new(&derive(cluster_key, b"imported keys"))
+}

@@ -1,0 +1,81 @@
+//! What export and import must know of a table's types, with these erased.
+
+use crate::runtime::value::Value;
+use crate::table::{Layout, whole_key};
+use crate::{Owner, Result, Row, Service, Stored, Table, TableKey};
+use std::sync::Arc;
+
+/// A declared row or table.
+#[derive(Clone)]
+pub(crate) struct TableType {
+    pub(super) values: &'static dyn Values,
+    /// A row's key for people.
+    pub(super) key: fn(&[u8]) -> Option<serde_json::Value>,
+    /// Its rows are pieces of blobs.
+    pub(crate) pieces: bool,
+    pub(super) hand_over: Option<Arc<HandOver>>,
+}
+
+/// Whose a shared row is, and the row as it would be of another owner.
+type HandOver = dyn Fn(&Value, Owner) -> Result<(Owner, Value)> + Send + Sync;
+
+pub(super) trait Values: Sync {
+    fn name(&self) -> &'static str;
+    /// `None`: JSON cannot say it.
+    fn json(&self, stored: &Value) -> Option<String>;
+    /// Name and sort key of each order of entities that it stands in; an error if it does not decode.
+    fn orders(&self, stored: &Value) -> Result<Vec<(&'static str, Vec<u8>)>>;
+}
+
+impl<V: Stored> Values for Layout<V> {
+    fn name(&self) -> &'static str {
+        self.name
+    }
+
+    fn json(&self, stored: &Value) -> Option<String> {
+        serde_json::to_string(&self.decode(stored).ok()?).ok()
+    }
+
+    fn orders(&self, stored: &Value) -> Result<Vec<(&'static str, Vec<u8>)>> {
+        let (value, mut orders) = (self.decode(stored)?, vec![]);
+        for index in self.indexes() {
+            if let (true, Some(sort)) = (self.single, index.key(&value)) {
+                orders.push((index.name(), sort));
+            }
+        }
+        Ok(orders)
+    }
+}
+
+impl TableType {
+    pub(crate) fn row<V: Stored>(row: &'static Row<V>) -> TableType {
+        TableType { values: &row.layout, key: |_| None, pieces: false, hand_over: None }
+    }
+
+    pub(crate) fn table<K: TableKey, V: Stored>(table: &'static Table<K, V>) -> TableType {
+        let key = |bytes: &[u8]| Some(whole_key::<K>(bytes)?.json());
+        TableType { values: &table.layout, key, pieces: false, hand_over: None }
+    }
+}
+
+impl Service {
+    /// Says which field of a `shared` entity's row names the account it belongs to: the row is exported, imported and erased
+    /// with that account. Other shared rows are the cluster's, and stay. It must hold nothing sealed.
+    pub fn owned<V: Stored>(mut self, row: &'static Row<V>, owner: fn(&mut V) -> &mut Owner) -> Service {
+        self.type_mut(row.name()).hand_over = Some(Arc::new(move |stored, to| {
+            let mut value = row.layout.decode(stored)?;
+            let from = std::mem::replace(owner(&mut value), to);
+            Ok((from, Value::decode(row.name(), row.layout.encode(&value, stored.due_ns)?)?))
+        }));
+        self
+    }
+
+    pub(crate) fn type_mut(&mut self, table: &str) -> &mut TableType {
+        let found = self.types.iter_mut().find(|known| known.values.name() == table);
+        found.unwrap_or_else(|| panic!("table {table} is not declared yet: add .row() or .table() before"))
+    }
+
+    pub(super) fn type_of(&self, table: &str) -> Option<&TableType> {
+        self.types.iter().find(|known| known.values.name() == table)
+    }
+}

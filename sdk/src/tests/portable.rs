@@ -1,0 +1,97 @@
+//! Rows that leave one cluster and come into another.
+
+use super::{run, scope};
+use crate::runtime::account_key::AccountKey;
+use crate::runtime::portable::{Holding, Portable};
+use crate::runtime::{Run, Scope, TIMERS, Timer, keys};
+use crate::sandbox::Memory;
+use crate::{blob::Blobs, prelude::*};
+use std::sync::Arc;
+use wire::{Rfc3339, endpoint::encode};
+
+static BY_SIZE: Index<i64, i64> = Index::new("by_size", |size| Some(*size));
+static BY_VALUE: Index<i64, i64> = Index::new("by_value", |value| Some(*value));
+static SIZE: Row<i64> = Row::new("size").expiring().index(&BY_SIZE);
+static VALUES: Table<String, i64> = Table::new("values").expiring().index(&BY_VALUE);
+static CONTENT: Blobs<u8> = Blobs::new("pieces", "uploads");
+
+endpoints! { demo:
+    internal Command Ring(Ring) -> Bytes, key(|_| "e".into(), "e");
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+struct Ring {}
+
+fn service() -> Service {
+    let service = Service::new("demo", "").row(&SIZE).table(&VALUES).blobs(&CONTENT);
+    service.command(|tx, _: Ring| Ok(tx.seal("", b"plain")))
+}
+
+/// Account `a` of one cluster, or `b` of another.
+fn of(account: &str) -> (Scope, Holding) {
+    let key = [account.as_bytes()[0]; 32];
+    let scope = Scope { account: account.into(), key, tables: service().tables().into(), ..scope(&[], 0) };
+    (scope, Holding::new(Arc::new(service()), account, &key))
+}
+
+fn filled(account: &str) -> Memory {
+    let mut rows = Memory::default();
+    run(&mut rows, of(account).0, |tx| {
+        tx.put_until(&SIZE, &7, Rfc3339(50)).unwrap();
+        tx.put_at_until(&VALUES, &"k\0".into(), &-3, Rfc3339(60)).unwrap();
+        tx.put_blob(&CONTENT, &1, b"content").unwrap();
+        tx.set_timer("ring", Rfc3339(5), Ring {}).unwrap();
+    });
+    rows
+}
+
+fn exported(now_ns: i64) -> Vec<Portable> {
+    let rows = filled("a");
+    let own = rows.iter().filter(|(key, _)| keys::parse(key).is_some());
+    own.filter_map(|(key, value)| of("a").1.export(key, value.clone(), now_ns).unwrap()).collect()
+}
+
+#[test]
+fn imported_rows_are_as_if_they_had_been_written_there() {
+    let (mut rows, (scope, holding)) = (Memory::default(), of("b"));
+    run(&mut rows, scope, |tx| exported(0).iter().for_each(|row| holding.place(row).unwrap().write(tx)));
+    assert_eq!(rows, filled("b"));
+}
+
+#[test]
+fn what_has_expired_stays_behind_and_a_late_timer_does_not() {
+    assert_eq!(exported(60).iter().map(|row| &row.table).collect::<Vec<_>>(), ["pieces", TIMERS]);
+}
+
+#[test]
+fn rows_that_the_service_could_not_have_written_are_refused() {
+    let good = exported(0).into_iter().find(|row| row.table == "size").unwrap();
+    let timer = Bytes(encode(&Timer { endpoint: "Other".into(), body: Bytes::default() }).unwrap());
+    for (row, why) in [
+        (Portable { table: "~key".into(), ..good.clone() }, "no such table"),
+        (Portable { table: "size\0".into(), ..good.clone() }, "no such table"),
+        (Portable { shared: true, ..good.clone() }, "no account owns"),
+        (Portable { version: 2, ..good.clone() }, "upgrade it"),
+        (Portable { piece: true, ..good.clone() }, "tables of blobs"),
+        (Portable { content: Bytes(vec![1]), ..good.clone() }, "does not decode"),
+        (Portable { table: TIMERS.into(), content: timer, ..good }, "internal command"),
+    ] {
+        let error = of("b").1.place(&row).err().expect(why);
+        assert!(error.code == 400 && error.detail.contains(why), "{error}");
+    }
+}
+
+#[test]
+fn secrets_hold_under_an_imported_key_and_nothing_is_sealed_without_it() {
+    let (mut rows, (a, _), (b, _)) = (Memory::default(), of("a"), of("b"));
+    let (sealed, digest) = run(&mut rows, a.clone(), |tx| (tx.seal("", b"plain"), tx.keyed_digest(b"code")));
+    let holds = |tx: &mut Tx| (tx.open("", &sealed).is_ok(), tx.keyed_digest(b"code") == digest);
+    assert_eq!(run(&mut rows, b.clone(), holds), (false, false));
+    let key = AccountKey::read(&rows, &a.key, "a", "demo").unwrap();
+    run(&mut rows, b.clone(), |tx| key.install(tx)).unwrap();
+    assert_eq!(run(&mut rows, b.clone(), holds), (true, true));
+    assert!(rows.iter().all(|(_, value)| value.windows(32).all(|part| part != key.key)));
+    let Some((_, Run::Command(ring))) = service().run("Ring").cloned() else { panic!("a command") };
+    let unreadable = run(&mut rows, Scope { key: [9; 32], ..b }, |tx| ring(tx, &encode(&Ring {})?));
+    assert!(unreadable.unwrap_err().detail.contains("~key"));
+}

@@ -1,0 +1,222 @@
+//! An account takes its data to another cluster, under another name, and is erased; its neighbour works all the while.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::time::Duration;
+use tests::cli::{Ran, commons};
+use tests::cluster::{Cluster, Size};
+use tests::http::Http;
+use tests::load::steady::{self, Steady, Up};
+use tests::place::Place;
+use tests::{Node, wait};
+
+const SOON: Duration = Duration::from_secs(90);
+const FILM: &str = "/v1/file/site/film";
+const SECRET: &str = "correct horse battery";
+
+async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
+    http.call(&format!("/v1/{endpoint}"), &body).await?.done().with_context(|| endpoint.to_string())
+}
+
+/// `commons LINE DIR`; an error has its words.
+fn cli(node: &Node, line: &str, dir: &Path) -> Result<Ran> {
+    let line = format!("--node {} --token {} {line}", node.listen(), node.token().unwrap_or_default());
+    let ran = commons(line.split(' ').chain(dir.to_str()))?;
+    ensure!(ran.code == Some(0), "{:?}: {}", ran.code, ran.err);
+    Ok(ran)
+}
+
+fn refused(ran: Result<Ran>, why: &str) {
+    let said = ran.expect_err(why).to_string();
+    assert!(said.contains(why), "{said}");
+}
+
+async fn stored(node: &Node, account: &str) -> Result<u64> {
+    let told = call(&node.caller(), "_/Stored", json!({"account": account})).await?;
+    Ok(told["bytes"].as_str().context("a number")?.parse()?)
+}
+
+async fn neighbour(cluster: &Cluster) -> Result<Steady> {
+    let up = Up::default();
+    up.add(cluster.http(0));
+    Ok(Steady::start(vec![cluster.client(0).await?], &up, true))
+}
+
+/// More than a page.
+fn film() -> Vec<u8> {
+    (0..2_500_000_u32).map(|n| (n % 251) as u8).collect()
+}
+
+async fn fill(http: &Http) -> Result<()> {
+    for n in 0..6 {
+        let (id, key) = (format!("w{n}"), format!("key-{n}"));
+        call(http, "wallet/Create", json!({"id": id})).await?;
+        call(http, "wallet/Credit", json!({"id": id, "amount": 100, "reference": "tip", "visible": true})).await?;
+        call(http, "cache/Set", json!({"key": key, "value": id, "ttl": n * 3600})).await?;
+        call(http, "secret/Set", json!({"key": key, "value": SECRET})).await?;
+        call(http, "chat/Create", json!({"name": id})).await?;
+        call(http, "event/Publish", json!({"topic": "orders", "message": {"n": n}})).await?;
+        call(http, "url/Create", json!({"id": key, "destinationURL": "https://example.com/"})).await?;
+    }
+    http.send("PUT", FILM, &[], &film()).await?.done()?;
+    let beat = json!({"id": "beat", "name": "n", "description": "d", "interval": "@every 10s", "callback": "http://127.0.0.1:9/"});
+    call(http, "cron/Schedule", beat).await?;
+    let transfer = json!({"from_id": "w0", "to_id": "w1", "amount": 7, "reference": "rent", "visible": true});
+    http.call_once("/v1/wallet/Transfer", &transfer, "rent").await?.done().map(drop)
+}
+
+/// What its owner sees of an account.
+async fn seen(http: &Http) -> Result<Vec<Value>> {
+    let mut seen = vec![];
+    for list in ["wallet/List", "cache/ListKeys", "chat/List", "url/List"] {
+        seen.push(call(http, list, json!({})).await?);
+    }
+    seen.push(call(http, "event/Read", json!({"topic": "orders"})).await?);
+    for n in 0..6 {
+        let key = json!({"key": format!("key-{n}")});
+        seen.push(call(http, "wallet/Transactions", json!({"id": format!("w{n}")})).await?);
+        seen.push(call(http, "secret/Get", key.clone()).await?);
+        let cached = call(http, "cache/Get", key).await?;
+        seen.push(json!([cached["value"], cached["version"], cached["ttl"] == "0"]));
+    }
+    ensure!(http.get(FILM).await?.body == film(), "the film is another one");
+    Ok(seen)
+}
+
+async fn cluster(nodes: usize, groups: u16) -> Result<Cluster> {
+    // With one replica of each group, steps must travel to other nodes.
+    let flags = ["--public-url", "https://short.example", "--replication", "1"];
+    let size = Size { nodes, groups };
+    Cluster::start_with(size, None, |_, setup| Ok(flags.into_iter().fold(setup, |setup, flag| setup.arg(flag)))).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_moves_whole_and_leaves_nothing_behind() -> Result<()> {
+    let (old, new, place) = (cluster(2, 4).await?, cluster(2, 3).await?, Place::new()?);
+    for cluster in [&old, &new] {
+        wait::until("group on the second node", SOON, || async {
+            Ok(cluster.led_by(1).await?.into_iter().find(|group| *group > 0))
+        })
+        .await?;
+    }
+    let (from, to, dir) = (&old.nodes[0], &new.nodes[0], &place.path().join("export"));
+    let (acme, moved) = (from.caller().new_account("acme").await?, to.caller().new_account("moved").await?);
+    call(&from.caller(), "url/Create", json!({"id": "neighbour", "destinationURL": "https://example.org/"})).await?;
+    let code = call(&acme, "otp/Generate", json!({"id": "ada", "expiry": 600})).await?["code"].clone();
+    fill(&acme).await?;
+    let before = seen(&acme).await?;
+    let loads = [(neighbour(&old).await?, from), (neighbour(&new).await?, to)];
+
+    cli(from, "export --account acme", dir)?;
+    let files = tests::place::contents(dir)?;
+    let has = |text: &str| files.values().any(|file| String::from_utf8_lossy(file).contains(text));
+    assert!(has(r#""reference":"rent""#) && !has(SECRET) && !has("neighbour"));
+    assert!(std::fs::read(dir.join("file/blobs/1"))? == film());
+    cli(to, "import --account moved", dir)?;
+    assert_eq!(seen(&moved).await?, before);
+    assert_eq!(call(&moved, "otp/Validate", json!({"id": "ada", "code": code})).await?["success"], true);
+    let next = async || anyhow::Ok(call(&moved, "cron/Jobs", json!({})).await?["jobs"][0]["next"].clone());
+    let first = next().await?;
+
+    assert!((2_500_000..2_600_000).contains(&stored(from, "acme").await?));
+    let erase = async || call(&from.caller(), "_/Erase", json!({"account": "acme"})).await;
+    assert_ne!(erase().await?["rows"], "0");
+    assert_eq!(stored(from, "acme").await?, 0);
+    assert_eq!(acme.get("/v1/_/outcome/rent").await?.done()?["state"], "not_seen");
+    assert_eq!(acme.call("/v1/url/Resolve", &json!({"id": "key-0"})).await?.code, 404);
+    call(&acme, "url/Resolve", json!({"id": "neighbour"})).await?;
+    erase().await?;
+    for (load, node) in loads {
+        steady::check(&load.end().await?, &node.caller()).await?;
+    }
+
+    // And back, with the keys that it had brought along.
+    let back = &place.path().join("back");
+    cli(to, "export --account moved", back)?;
+    cli(from, "import --account acme", back)?;
+    assert_eq!(seen(&acme).await?, before);
+    wait::until("run of the imported schedule", SOON, || async { Ok((next().await? != first).then_some(())) }).await?;
+    old.check_no_panic().and(new.check_no_panic())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> Result<()> {
+    let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
+    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let acme = node.caller().new_account("acme").await?;
+    acme.send("PUT", FILM, &[], b"short").await?.done()?;
+    call(&acme, "url/Create", json!({"id": "mine", "destinationURL": "https://example.com/"})).await?;
+    refused(cli(node, "export --account amce", dir), "holds nothing");
+    cli(node, "export --account acme", dir)?;
+    refused(cli(node, "export --account acme", dir), "exists");
+    refused(cli(node, "import", dir), "already");
+    refused(cli(node, "import --account copy", dir), "no account");
+    node.caller().new_account("copy").await?;
+    refused(cli(node, "import --account copy", dir), "url \"mine\" is another account's");
+    assert_eq!(stored(node, "copy").await?, 0);
+
+    call(&acme, "cache/Set", json!({"key": "later", "value": "1"})).await?;
+    let keys = async || anyhow::Ok(call(&acme, "cache/ListKeys", json!({})).await?["keys"].clone());
+    for file in ["file/blobs/1", "url/rows.jsonl"].map(|file| dir.join(file)) {
+        let whole = std::fs::read(&file)?;
+        std::fs::write(&file, [b" ", &whole[..]].concat())?;
+        refused(cli(node, "import --account acme --replace", dir), "checksum");
+        std::fs::write(&file, whole)?;
+    }
+    assert_eq!(keys().await?, json!(["later"]));
+    cli(node, "import --account acme --replace", dir)?;
+    assert_eq!(keys().await?, json!([]));
+    assert!(cli(node, "import --account copy --skip-taken", dir)?.err.contains("left out"));
+    call(&node.caller(), "_/Erase", json!({"account": "copy"})).await?;
+    assert_eq!(call(&acme, "url/List", json!({})).await?["urlPairs"][0]["id"], "mine");
+
+    let audit = call(&node.caller(), "account/Audit", json!({"limit": 500})).await?.to_string();
+    assert!(audit.contains("Export") && audit.contains("Import"), "{audit}");
+
+    let key = call(&node.caller(), "_/Export", json!({"account": "copy", "service": "file"})).await?["key"].clone();
+    for (http, endpoint, body, code) in [
+        (&node.caller(), "Erase", json!({}), 400),
+        (&node.caller(), "Erase", json!({"account": "_"}), 400),
+        (&node.caller(), "Import", json!({"account": "acme", "service": "account"}), 400),
+        (&node.caller(), "Import", json!({"account": "acme", "service": "file", "key": key}), 409),
+        (&node.caller(), "Export", json!({"account": "acme", "service": "file", "cursor": "1016300"}), 400),
+        (&acme, "Export", json!({"account": "local", "service": "file"}), 403),
+        (&acme, "Erase", json!({"account": "local"}), 403),
+    ] {
+        assert_eq!(http.call(&format!("/v1/_/{endpoint}"), &body).await?.code, code, "{endpoint} {body}");
+    }
+    cluster.check_no_panic()
+}
+
+/// Whether an account that goes on working holds still for long enough is chance; what is exported of it is not.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_export_begun_amid_transfers_holds_all_the_money() -> Result<()> {
+    let (cluster, place) = (cluster(1, 8).await?, Place::new()?);
+    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let http = node.caller();
+    for id in (0..8).map(|n| n.to_string()) {
+        call(&http, "wallet/Create", json!({"id": id})).await?;
+        call(&http, "wallet/Credit", json!({"id": id, "amount": 1000, "reference": "start"})).await?;
+    }
+    let (stop, stopped) = tokio::sync::watch::channel(false);
+    let paying = tokio::spawn(async move {
+        for n in (0..).take_while(|_| !*stopped.borrow()) {
+            let (from, to) = ((n % 8).to_string(), ((n + 3) % 8).to_string());
+            call(&http, "wallet/Transfer", json!({"from_id": from, "to_id": to, "amount": 7})).await?;
+        }
+        anyhow::Ok(())
+    });
+    let hasty = cli(node, "export --account local --wait 0", dir);
+    stop.send_replace(true);
+    if hasty.is_err() {
+        refused(hasty, "wallet keep changing");
+        cli(node, "export --account local", dir)?;
+    }
+    paying.await??;
+    cli(node, "import --account local --replace", dir)?;
+    let wallets = call(&node.caller(), "wallet/List", json!({})).await?;
+    let balances = wallets["accounts"].as_array().context("wallets")?.iter();
+    assert_eq!(balances.filter_map(|wallet| wallet["balance"].as_str()?.parse::<i64>().ok()).sum::<i64>(), 8000);
+    cluster.check_no_panic()
+}

@@ -1,0 +1,45 @@
+//! What `cargo xtask dist` makes, as somebody gets it who compiles nothing.
+
+use anyhow::{Result, ensure};
+use std::process::Command;
+use tests::cli::Ran;
+use tests::{Setup, Verb, binary};
+
+fn run(command: &mut Command) -> Result<String> {
+    let ran = Ran::from(command.output()?);
+    ensure!(ran.code == Some(0), "{:?} ended with {:?}:\n{}{}", command.get_program(), ran.code, ran.out, ran.err);
+    Ok(ran.out)
+}
+
+#[test]
+fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()> {
+    // Where a node is installed, the test would start a twin of it.
+    if !binary::is_root() || !binary::on_path("dpkg") || std::fs::exists("/var/lib/commons")? {
+        println!("NOT run: it takes root, on a Debian without Commons");
+        return Ok(());
+    }
+    let setup = Setup::new(Verb::Start)?;
+    for revision in ["1", "2"] {
+        let mut dist = Command::new(binary::program("xtask")?);
+        dist.args(["dist", "--uncompressed", "--revision", revision, "--binary"]).arg(binary::commons()?);
+        run(dist.arg("--out").arg(setup.folder()))?;
+    }
+    let unpack = "sha256sum --check SHA256SUMS && tar xf *.tar && cd commons-*/ && ./commons version \
+                  && test -f Dockerfile && grep -q GeoNames NOTICE && grep -q 'Tokio Contributors' NOTICE";
+    run(Command::new("sh").args(["-c", unpack]).current_dir(setup.folder()))?;
+    // Its mounts and processes go with it.
+    let mut apart = Command::new("timeout");
+    apart.args([
+        "--signal=KILL",
+        "300",
+        "unshare",
+        "--mount",
+        "--pid",
+        "--kill-child",
+        "bash",
+        "-c",
+        include_str!("package.sh"),
+    ]);
+    apart.env("HTTP", setup.http().to_string()).env("COMMONS_NODE", setup.listen().to_string());
+    run(apart.env_remove("COMMONS_TOKEN").current_dir(setup.folder())).map(drop)
+}

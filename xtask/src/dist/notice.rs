@@ -1,0 +1,47 @@
+//! The notices that must go wherever the program goes: of the data in it, and of the crates it is made of.
+
+use crate::{cargo, house};
+use anyhow::{Context, Result};
+use std::collections::BTreeMap;
+use std::fmt::Write;
+use std::fs;
+use std::path::Path;
+
+/// Deep enough for the C libraries that crates carry, and for our services' data.
+const DEPTH: usize = 3;
+
+/// Ours, then every crate with its licence, then each text once.
+pub fn whole() -> Result<String> {
+    let tree = ["tree", "--quiet", "-p", "node", "--edges", "normal", "--prefix", "none", "--format", "|{p} "];
+    let (linked, metadata) = (super::said(&mut cargo::asking(&tree))? + " ", cargo::metadata(true)?);
+    let mut notice = fs::read_to_string(house::root().join("NOTICE"))? + "\nThe program is made of these crates:\n\n";
+    let mut texts = BTreeMap::<String, Vec<&str>>::new();
+    for package in metadata["packages"].as_array().context("cargo metadata without packages")? {
+        let [name, version, licence, manifest] =
+            ["name", "version", "license", "manifest_path"].map(|field| package[field].as_str().unwrap_or_default());
+        if linked.contains(&format!("|{name} v{version} ")) {
+            writeln!(notice, "    {name} {version}: {licence}")?;
+            for text in licences(Path::new(manifest).parent().context("a manifest lies in a folder")?, DEPTH)? {
+                texts.entry(text).or_default().push(name);
+            }
+        }
+    }
+    for (text, names) in texts {
+        write!(notice, "\n======== Of {}:\n\n{text}", names.join(", "))?;
+    }
+    Ok(notice)
+}
+
+fn licences(dir: &Path, depth: usize) -> Result<Vec<String>> {
+    let mut texts = vec![];
+    for entry in fs::read_dir(dir)? {
+        let entry = entry?;
+        let (kind, name) = (entry.file_type()?, entry.file_name().to_string_lossy().to_uppercase());
+        if kind.is_dir() && depth > 0 {
+            texts.extend(licences(&entry.path(), depth - 1)?);
+        } else if kind.is_file() && ["LICEN", "NOTICE"].iter().any(|word| name.contains(word)) {
+            texts.push(String::from_utf8_lossy(&fs::read(entry.path())?).into());
+        }
+    }
+    Ok(texts)
+}
