@@ -5,13 +5,19 @@
 //!
 //! Absent on purpose: locks, clocks, files, sockets, account names, and any word about where a row lies.
 
+// `endpoints!` takes some steps for each line, and `db` has over thirty.
+#![recursion_limit = "256"]
+
 use sdk::{Endpoint, Service};
 
 pub mod analytics;
 pub mod avatar;
+#[cfg(test)]
+mod by_json;
 pub mod cache;
 pub mod chat;
 pub mod cron;
+pub mod db;
 pub mod event;
 pub mod file;
 pub mod helloworld;
@@ -27,9 +33,12 @@ pub mod otp;
 pub mod password;
 mod picture;
 pub mod qr;
+pub mod search;
 pub mod secret;
+mod sort_key;
 pub mod space;
 pub mod stream;
+mod syntax;
 pub mod time;
 pub mod url;
 mod versions;
@@ -56,6 +65,7 @@ catalogue! {
     cache
     chat
     cron
+    db
     event
     file
     helloworld
@@ -66,6 +76,7 @@ catalogue! {
     otp
     password
     qr
+    search
     secret
     space
     stream

@@ -9,6 +9,8 @@ mod jobs;
 #[cfg(all(test, feature = "mutants"))]
 mod mutants;
 mod registers;
+mod searches;
+mod tables;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -28,6 +30,8 @@ pub fn all() -> Vec<Workload> {
         // After its second try `cron` rests for 30 s; beside that, the lease of a node that is gone.
         Workload::new("jobs", jobs::run).within_ms(60_000),
         Workload::new("registers", registers::run),
+        Workload::new("searches", searches::run),
+        Workload::new("tables", tables::run),
         Workload::new("timers", timers::run),
     ]
 }
@@ -38,8 +42,10 @@ pub fn services() -> Services {
         vec![
             services::cache::service(),
             services::cron::service(),
+            services::db::service(),
             services::event::service(),
             services::file::service(),
+            services::search::service(),
             crate::node::probe::service(),
             services::wallet::service(),
         ]

@@ -39,6 +39,17 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             let made = http.call("/v1/otp/Generate", &json!({"id": request["id"]})).await?.done()?;
             request["code"] = made["code"].clone();
         }
+        "db.Read" | "db.Update" | "db.Truncate" => {
+            let record = json!({"id": "1", "name": "Jane", "age": 43, "isActive": true});
+            http.call("/v1/db/Update", &json!({"table": request["table"], "record": record, "upsert": true}))
+                .await?
+                .done()?;
+        }
+        "search.Delete" | "search.Search" | "search.DeleteIndex" => {
+            let data = json!({"name": "John Doe", "age": 37, "starsign": "Leo"});
+            let body = json!({"index": request["index"], "id": "1234", "data": data, "replace": true});
+            http.call("/v1/search/Index", &body).await?.done()?;
+        }
         "event.Read" => publish(http, "event", &request["topic"]).await?,
         // The example has a placeholder there. Head and Read find what it stores.
         "space.Update" => request["object"] = json!("/9j/4AAQ"),

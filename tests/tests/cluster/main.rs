@@ -17,6 +17,7 @@ mod operate;
 mod recover;
 mod rolling;
 mod scaling;
+mod search;
 mod secret;
 mod transfers;
 mod versions;

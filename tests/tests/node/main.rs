@@ -24,6 +24,7 @@ mod package;
 mod parked;
 mod programs;
 mod public;
+mod records;
 mod rpc_garbage;
 mod sensitive;
 mod session;

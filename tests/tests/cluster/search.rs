@@ -1,0 +1,66 @@
+//! An index outlives its leader: the first answer of any other node has every record, and so has that of the leader once it is back.
+
+use anyhow::{Result, ensure};
+use serde_json::{Value, json};
+use std::time::Duration;
+use tests::cluster::{Cluster, Size};
+use tests::http::Http;
+use tests::wait;
+
+const SOON: Duration = Duration::from_secs(60);
+/// One group, so that its leader is the index's.
+const THREE: Size = Size { nodes: 3, groups: 1 };
+
+/// Asked again only while the cluster says "not now": a wrong answer is final.
+async fn answer(door: &Http, path: &str, body: Value, id: &str) -> Result<Value> {
+    let ask = || async {
+        let reply = door.call_once(path, &body, id).await?;
+        if matches!(reply.code, 429 | 503 | 504) { Ok(None) } else { reply.done().map(Some) }
+    };
+    wait::until(path, SOON, ask).await
+}
+
+/// All records up to `last` are found, and that one first by its rare word.
+async fn finds(door: &Http, last: usize) -> Result<()> {
+    let body = json!({"index": "i", "query": format!("text == 'common rare{last}'")});
+    let found = answer(door, "/v1/search/Search", body, "search").await?;
+    ensure!(found["total"] == last && found["records"][0]["data"]["n"] == last, "after {last} records: {found}");
+    Ok(())
+}
+
+/// Ten more, each looked for at once at another node.
+async fn write(doors: &[Http], written: &mut usize) -> Result<()> {
+    for n in *written + 1..=*written + 10 {
+        let body = json!({"index": "i", "data": {"text": format!("Common and rare{n}"), "n": n}});
+        answer(&doors[n % doors.len()], "/v1/search/Index", body, &format!("index-{n}")).await?;
+        finds(&doors[(n + 1) % doors.len()], n).await?;
+    }
+    *written += 10;
+    Ok(())
+}
+
+async fn leader(cluster: &Cluster) -> Result<Option<usize>> {
+    for node in cluster.members() {
+        if cluster.led_by(node).await?.contains(&1) {
+            return Ok(Some(node));
+        }
+    }
+    Ok(None)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn records_are_found_at_once_though_their_leader_is_killed() -> Result<()> {
+    let (mut cluster, mut written) = (Cluster::start(THREE, None).await?, 0);
+    cluster.settled(SOON).await?;
+    write(&cluster.https(0), &mut written).await?;
+    let leader = wait::until("a leader", SOON, || leader(&cluster)).await?;
+    let others = [1, 2].map(|next| cluster.http((leader + next) % THREE.nodes));
+    cluster.nodes[leader].kill()?;
+    for door in &others {
+        finds(door, written).await?;
+    }
+    write(&others, &mut written).await?;
+    cluster.nodes[leader].restart().await?;
+    finds(&cluster.http(leader), written).await?;
+    cluster.check_no_panic()
+}
