@@ -56,7 +56,7 @@ fn field_names() -> Vec<CompletionCandidate> {
     let found = typed()
         .and_then(|(service, next)| describe::endpoint(std::slice::from_ref(&service), &service.name, &next).ok());
     let fields = found.into_iter().flat_map(|(_, endpoint)| endpoint.fields);
-    fields.map(|field| candidate(&format!("--{}", field.name.replace('_', "-")), &field.doc)).collect()
+    fields.map(|field| candidate(&format!("--{}", field.name), &field.doc)).collect()
 }
 
 fn context_names() -> Vec<CompletionCandidate> {

@@ -46,6 +46,10 @@ impl Failure {
     fn line(&self) -> String {
         match self {
             Failure::Usage(what) | Failure::Run(what) => output::one_line(what),
+            // Who typed `commons drain` has never heard of `_.drain`, and the detail says it all.
+            Failure::Call(Error::Answered(error)) if error.id.starts_with("_.") && matches!(error.code, 400 | 404) => {
+                output::one_line(&error.detail)
+            }
             Failure::Call(error) => {
                 let advice = match (error, error.outcome()) {
                     (Error::Unreachable { .. }, Outcome::NotRun) => {

@@ -41,18 +41,18 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 const SLOW_CALL_MS: u64 = 1000;
 const TRACES_PER_SECOND: u32 = 10;
 
-/// What `commons start` is told about it.
+/// What `commons start` is told about it. The variables also reach the nodes of `commons dev`.
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "observe")]
 pub struct Settings {
     /// Log calls that take this long or longer
-    #[arg(long, value_name = "MS", default_value_t = SLOW_CALL_MS)]
+    #[arg(long, env = "COMMONS_SLOW_CALL_MS", value_name = "MS", default_value_t = SLOW_CALL_MS)]
     pub slow_call_ms: u64,
     /// Trace up to so many calls a second, beside those whose callers ask for it
-    #[arg(long, value_name = "N", default_value_t = TRACES_PER_SECOND)]
+    #[arg(long, env = "COMMONS_TRACES_PER_SECOND", value_name = "N", default_value_t = TRACES_PER_SECOND)]
     pub traces_per_second: u32,
     /// Send spans to this OpenTelemetry collector (OTLP/HTTP), as http://localhost:4318, with the headers in OTEL_EXPORTER_OTLP_HEADERS
-    #[arg(long, value_name = "URL", value_parser = otlp::Collector::parse)]
+    #[arg(long, env = "COMMONS_OTLP_ENDPOINT", value_name = "URL", value_parser = otlp::Collector::parse)]
     pub otlp_endpoint: Option<otlp::Collector>,
     /// Where log lines are kept; whoever sets up logging adds it as a layer.
     #[arg(skip)]

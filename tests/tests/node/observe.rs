@@ -4,7 +4,7 @@ use anyhow::{Context, Result};
 use serde_json::{Value, json};
 use std::time::Duration;
 use tests::http::Http;
-use tests::{Setup, Verb};
+use tests::{Setup, Verb, wait};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 use tokio::time::timeout;
@@ -19,9 +19,12 @@ async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
         http.call(&format!("/v1/wallet/{endpoint}"), &json!({"amount": 5, "reference": "tip"})).await?;
     }
     assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
-    // The cluster's are there once the node has reported to itself.
-    http.call("/v1/_/Nodes", &json!({})).await?.done()?;
-    let reply = http.get("/metrics").await?;
+    // A busy machine leaves out what takes too long.
+    let reply = wait::until("a whole scrape", SOON, || async {
+        let reply = http.get("/metrics").await?;
+        Ok(["commons_cluster_", "commons_outbox_"].iter().all(|part| reply.text().contains(part)).then_some(reply))
+    })
+    .await?;
     assert!(reply.header("content-type").is_some_and(|media| media.starts_with("application/openmetrics-text")));
     let text = reply.text();
     for line in [
