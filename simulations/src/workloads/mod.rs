@@ -6,6 +6,8 @@ mod feed;
 mod files;
 mod history;
 mod jobs;
+#[cfg(test)]
+mod media;
 #[cfg(all(test, feature = "mutants"))]
 mod mutants;
 mod registers;

@@ -42,7 +42,7 @@ fn endpoints() -> Result<Vec<Endpoint>> {
             let word = |schema: &Value| match schema["format"].as_str() {
                 Some("date-time") => "time".to_string(),
                 Some("byte") => "bytes".to_string(),
-                _ if is_record(schema) => "record".to_string(),
+                _ if is_record(schema) || is_record(&schema["anyOf"][0]) => "record".to_string(),
                 // What may be left out is of a type or null.
                 _ => match schema["type"].as_array() {
                     Some(types) => types.iter().find(|kind| *kind != "null").and_then(Value::as_str),
@@ -128,6 +128,7 @@ fn wrong_values(kind: &str) -> Vec<(Value, &'static str)> {
             (json!("9223372036854775808"), "out of range"),
             (json!(1e300), ""),
         ],
+        "number" => vec![(json!("five"), "number"), (json!(true), "number"), (json!([1]), "number")],
         "boolean" => vec![(json!("maybe"), "bool"), (json!(2), "bool"), (json!([]), "bool")],
         "array" => vec![(json!(5), "list"), (json!({}), "list")],
         "object" => vec![(json!(5), "map"), (json!([]), "map")],

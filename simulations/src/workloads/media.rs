@@ -1,0 +1,149 @@
+//! What `analytics`, `location`, `qr` and `image` promise, each in worlds of its own.
+
+use super::{broken, sure};
+use crate::Simulation;
+use crate::cluster::Plan;
+use crate::run::Run;
+use futures::future::try_join_all;
+use services::{analytics, avatar, event, image, location, qr};
+use std::collections::BTreeSet;
+use std::fmt::Debug;
+
+const SEEDS: u64 = 3;
+
+fn same<T: PartialEq + Debug>(what: &str, found: T, told: T) -> Result<(), String> {
+    if found == told { Ok(()) } else { broken(format!("{what}: {found:?}, and should be {told:?}")) }
+}
+
+#[test]
+fn an_event_is_counted_once() {
+    Simulation::of(|| vec![analytics::service()]).clients(1, counts).seeds(SEEDS).check();
+}
+
+async fn counts(run: Run) -> Result<(), String> {
+    let told: u64 = try_join_all((0..3).map(|_| track(&run))).await?.iter().sum();
+    let client = run.client(run.account());
+    let events = sure("a list", client.call(analytics::ListRequest::default()).await)?.events;
+    same("the total", events.iter().map(|event| event.value).sum(), told)?;
+    let days = sure("a query", client.call(analytics::QueryRequest { name: "a".into(), ..Default::default() }).await)?;
+    same("the sum of all days", days.points.iter().map(|point| point.value).sum(), told)
+}
+
+async fn track(run: &Run) -> Result<u64, String> {
+    let (client, mut told) = (run.client(run.account()), 0);
+    while run.goes_on() {
+        sure("an event", client.call(analytics::TrackRequest { name: "a".into(), ..Default::default() }).await)?;
+        told += 1;
+        run.pause(150).await;
+    }
+    Ok(told)
+}
+
+#[test]
+fn what_moves_is_found_once_where_it_is_and_crosses_a_fence_once() {
+    Simulation::of(|| vec![event::service(), location::service()]).clients(1, moves).seeds(SEEDS).check();
+}
+
+async fn moves(run: Run) -> Result<(), String> {
+    let client = run.client(run.account());
+    let north = |degrees: u64, timestamp| Some(location::Point { latitude: degrees as f64, longitude: 0.0, timestamp });
+    // Between 4 and 5 degrees.
+    let fence = location::FenceRequest { id: "0".into(), center: north(0, 0), radius: 5e5, ..Default::default() };
+    sure("a fence", client.call(fence).await)?;
+    let (mut timestamp, mut crossings) = (0, vec![]);
+    while run.goes_on() {
+        timestamp += 1;
+        let mut places: Vec<(u64, String)> = (0..5).map(|id| (run.between(0, 9), id.to_string())).collect();
+        if (places[0].0 < 5) != (crossings.len() % 2 == 1) {
+            crossings.push(timestamp);
+        }
+        places.sort();
+        let entity = |(degrees, id)| location::Entity { id, location: north(degrees, timestamp), ..Default::default() };
+        let entities: Vec<_> = places.into_iter().map(entity).collect();
+        sure("a batch", client.call(location::SaveBatchRequest { entities: entities.clone(), ttl: 0 }).await)?;
+        let search = location::SearchRequest { center: north(0, 0), radius: 2e6, limit: 3, ..Default::default() };
+        let first = sure("a search", client.call(search.clone()).await)?;
+        let rest = sure("a search", client.call(location::SearchRequest { cursor: first.cursor, ..search }).await)?;
+        let found = first.entities.into_iter().chain(rest.entities).map(|it| location::Entity { distance: 0.0, ..it });
+        same("the nearest", found.collect(), entities)?;
+        run.pause(400).await;
+    }
+    // Messages may still be under way; the world bounds how long.
+    loop {
+        let read = event::ReadRequest { topic: "location".into(), limit: 1000, ..Default::default() };
+        let events = sure("events", client.call(read).await)?.events;
+        if events.len() >= crossings.len() {
+            let told = events.iter().filter_map(|event| event.message.0["location"]["timestamp"].as_i64());
+            return same("crossings", told.collect(), crossings);
+        }
+        run.pause(200).await;
+    }
+}
+
+#[test]
+fn a_call_that_is_tried_again_keeps_one_picture_and_all_of_it() {
+    let services = || vec![avatar::service(), image::service(), qr::service(), visitor::service()];
+    // Logs and snapshots of other worlds are too small for a piece.
+    let roomy = |plan| Plan { segment_bytes: 8 << 20, window_bytes_max: 1 << 20, chunk_bytes: 256 << 10, ..plan };
+    Simulation::of(services).plan(roomy).clients(1, names).clients(1, pieces).seeds(SEEDS).check();
+}
+
+async fn names(run: Run) -> Result<(), String> {
+    let (client, mut told) = (run.client("names"), BTreeSet::new());
+    let name = |url: &str| url.rsplit('/').next().map(String::from);
+    while run.goes_on() {
+        let code = qr::GenerateRequest { text: "a".into(), size: 64, ..Default::default() };
+        let face = avatar::GenerateRequest { upload: true, size: 16, ..Default::default() };
+        told.insert(name(&sure("a code", client.call(code).await)?.qr));
+        told.insert(name(&sure("an avatar", client.call(face).await)?.url));
+        run.pause(400).await;
+    }
+    let codes = sure("codes", client.call(qr::CodesRequest { limit: 1000, ..Default::default() }).await)?.codes;
+    let images = sure("images", client.call(image::ListRequest { limit: 1000, ..Default::default() }).await)?.images;
+    same(
+        "what is kept",
+        codes.iter().map(|it| name(&it.file)).chain(images.iter().map(|it| name(&it.url))).collect(),
+        told,
+    )
+}
+
+/// Two upload under one name at once, two pieces each.
+async fn pieces(run: Run) -> Result<(), String> {
+    const GIF: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0\xff\0\0\0\0\0,\0\0\0\0\x01\0\x01\0\0\x02\x02D\x01\0;";
+    let client = run.client("pieces");
+    for round in (0..3).take_while(|_| run.goes_on()) {
+        let files = [2 * round, 2 * round + 1].map(|mark| [GIF, &vec![mark; sdk::blob::PIECE_BYTES]].concat());
+        let upload = |file| image::UploadRequest { name: "a".into(), file: wire::Bytes(file), ..Default::default() };
+        sure("an upload", try_join_all(files.clone().map(|file| client.call(upload(file)))).await)?;
+        let mut found = vec![];
+        for _ in 0..2 {
+            let piece = visitor::VisitRequest { at: found.len() as i64 };
+            found.extend(sure("a piece", client.call(piece).await)?.content.0);
+        }
+        same("it is one of the two", files.contains(&found), true)?;
+        run.pause(6000).await;
+    }
+    Ok(())
+}
+
+/// These worlds have no doors, and so no public routes.
+mod visitor {
+    use sdk::prelude::*;
+    use services::image::ServeRequest;
+
+    endpoints! { visitor:
+        Handler Visit(VisitRequest) -> sdk::public::Served;
+    }
+
+    /// A piece of the picture `a`.
+    #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+    pub struct VisitRequest {
+        pub at: i64,
+    }
+
+    pub fn service() -> Service {
+        Service::new(endpoints()[0].service, "For tests").handler(|cx, VisitRequest { at }| async move {
+            cx.call(ServeRequest { name: "a".into(), at, ..Default::default() }).await
+        })
+    }
+}

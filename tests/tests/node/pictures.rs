@@ -1,0 +1,31 @@
+//! A picture's way through a real node: a form, the CPU pool, pieces on disk, a kill, and a visitor without a key.
+
+use anyhow::{Context, Result};
+use serde_json::json;
+use tests::http::Http;
+use tests::{Setup, Verb};
+
+const PICTURE: &[u8] = include_bytes!("../../../services/src/picture/tests/files/sideways.jpeg");
+
+#[tokio::test]
+async fn an_upload_outlives_its_node_and_is_public_until_deleted() -> Result<()> {
+    let mut node = Setup::new(Verb::Start)?.start().await?;
+    let file: Vec<u8> = PICTURE.iter().copied().chain((0..251).cycle()).take(1_500_000).collect();
+    let head = b"--b\r\nContent-Disposition: form-data; name=\"file\"; filename=\"a\"\r\n\r\n";
+    let form = [head, &file[..], b"\r\n--b--\r\n"].concat();
+    let headers = [("Content-Type", "multipart/form-data; boundary=b"), ("Idempotency-Key", "once")];
+    let kept = node.caller().send("POST", "/v1/image/Upload", &headers, &form).await?.done()?;
+    node.kill()?;
+    node.restart().await?;
+
+    let url = kept["url"].as_str().context("an address")?;
+    let (path, visitor) = (&url[url.find("/images/").context("its path")?..], Http::new(node.http(), None));
+    let shown = visitor.get(path).await?;
+    assert_eq!((shown.code, shown.header("content-type"), shown.body == file), (200, Some("image/jpeg"), true));
+    node.caller().call("/v1/image/Delete", &json!({"url": url})).await?.done()?;
+    // The same call again is told the same, and brings nothing back.
+    assert_eq!(node.caller().send("POST", "/v1/image/Upload", &headers, &form).await?.done()?, kept);
+    assert_eq!(visitor.get(path).await?.code, 404);
+    assert_eq!(visitor.get("/avatar/ada.png?size=16").await?.header("content-type"), Some("image/png"));
+    node.check_no_panic()
+}
