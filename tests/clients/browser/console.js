@@ -253,7 +253,7 @@ async function onAPhone() {
 
 const STEPS = [
   firstVisit, findAndCallByKeyboard, copiedCodeRuns, aLostAnswerCountsOnce, traceTheCall, tailAStream, accountTokenRevoke,
-  operatorsPages, retryAParkedMessage, drainAndUndrain, oldNewsIsMarked, aKilledNodeIsSeen, removeIt, onAPhone,
+  operatorsPages, suspendAndDelete, retryAParkedMessage, drainAndUndrain, oldNewsIsMarked, aKilledNodeIsSeen, removeIt, onAPhone,
 ];
 
 withPage(async (...given) => {

@@ -1,7 +1,7 @@
 // The console of a node in dev mode: no sign-in, a form for every endpoint there is, and descriptions that never become markup.
 
 const assert = require("node:assert/strict");
-const { address, withPage, loaded } = require("./chromium.js");
+const { address, withPage, loaded, inspect } = require("./chromium.js");
 
 /** In the page: each example goes into its form and is read back. */
 async function roundTrips() {
@@ -36,6 +36,16 @@ withPage(async (page) => {
   const trips = JSON.parse(await page.evaluate(roundTrips));
   assert.ok(trips.length > 100);
   for (const trip of trips) assertSame(...trip);
+
+  await page.goto(`${address}/#/services/image/Resize`);
+  await page.getByRole("button", { name: "Clear" }).click();
+  const buffer = await page.locator(".brand").screenshot({ caret: "initial" });
+  await page.getByLabel("Read base64 from a file").setInputFiles({ name: "logo.png", mimeType: "image/png", buffer });
+  await page.waitForFunction(() => document.querySelector("[name=base64]").value);
+  await page.locator("[name=width]").first().fill("120");
+  await page.getByRole("button", { name: "Send" }).click();
+  await page.waitForFunction(() => document.querySelector(".preview")?.naturalWidth === 120);
+  await inspect(page, "picture");
 
   const evil = "<script>alert(1)</script>\"'><img src=x>";
   await page.route("**/console/catalogue/cache", async (route) => {
