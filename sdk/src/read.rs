@@ -2,6 +2,7 @@
 
 use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
+use crate::runtime::seal::{derive, frame};
 use crate::runtime::{Order, Rows, value::Value};
 use crate::scan::Scan;
 use crate::table::{Stored, key_bytes};
@@ -33,6 +34,13 @@ pub trait Read {
     fn links(&self) -> Links {
         let scope = self.scope();
         Site::new(scope.key, scope.public_url.clone()).links(scope.caller.clone())
+    }
+
+    /// A digest of `bytes` that only this cluster can make, the same for all accounts and entities of the service: for a lot
+    /// that all nodes draw alike and nobody foresees. Not for rows, which may be exported to another cluster.
+    fn cluster_digest(&self, bytes: &[u8]) -> [u8; 32] {
+        let scope = self.scope();
+        derive(&scope.key, &frame(&[b"cluster digest", scope.service.as_bytes(), bytes]))
     }
 
     /// Now, on the group's clock, which never goes back.

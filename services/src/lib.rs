@@ -17,13 +17,18 @@ mod by_json;
 pub mod cache;
 pub mod chat;
 pub mod cron;
+mod day;
 pub mod db;
+mod embedded;
+pub mod emoji;
 pub mod event;
 pub mod file;
 pub mod helloworld;
 mod hidden;
+pub mod holidays;
 pub mod id;
 pub mod image;
+pub mod joke;
 mod lifetime;
 pub mod location;
 mod media;
@@ -32,17 +37,21 @@ mod numbered;
 pub mod otp;
 pub mod password;
 mod picture;
+mod prose;
 pub mod qr;
 pub mod search;
 pub mod secret;
+pub mod sentiment;
 mod sort_key;
 pub mod space;
+pub mod spam;
 pub mod stream;
 mod syntax;
 pub mod time;
 pub mod url;
 mod versions;
 pub mod wallet;
+pub mod wordle;
 
 /// One word a service, in the order of the alphabet.
 macro_rules! catalogue {
@@ -66,11 +75,14 @@ catalogue! {
     chat
     cron
     db
+    emoji
     event
     file
     helloworld
+    holidays
     id
     image
+    joke
     location
     mq
     otp
@@ -78,9 +90,12 @@ catalogue! {
     qr
     search
     secret
+    sentiment
     space
+    spam
     stream
     time
     url
     wallet
+    wordle
 }

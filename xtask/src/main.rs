@@ -9,6 +9,7 @@ mod clients;
 mod data;
 mod dev;
 mod dist;
+mod docs;
 mod drill;
 mod house;
 mod needs;
@@ -34,8 +35,13 @@ const COMMANDS: &[Command] = &[
     ("dist", "a tarball with a Dockerfile, a .deb and their checksums [--out DIR] [--revision N]", dist::run),
     ("test", "everything that must hold [--fast: 8 minutes, for people at work]", test::run),
     ("new", "a service to start from: new service NAME", new::run),
-    ("openapi", "write services/openapi.json and the examples of the client anew from the types", passing::openapi),
     ("clients", "write the TypeScript client as an npm package [--out DIR]", clients::run),
+    (
+        "openapi",
+        "write services/openapi.json, the client's examples and README's table anew from the types",
+        passing::openapi,
+    ),
+    ("docs", "the catalogue's docs as a static site [DIR]; prints the path of its first page", docs::run),
     ("tidy", "check the house rules that no compiler keeps", tidy::run),
     ("simulate", "whole-cluster simulations: --seeds N | --seed S [--trace]", passing::simulate),
     ("conformance", "the catalogue's published examples against a node, a line each", passing::conformance),
@@ -55,7 +61,7 @@ const COMMANDS: &[Command] = &[
         "measure beside Redis, etcd, PostgreSQL and NATS on this machine: [ID…] [--quick] [--json FILE]",
         bench::run,
     ),
-    ("data", "make the data we check in anew from what registries serve (needs pip and npm)", data::run),
+    ("data", "make the data we check in anew from what registries serve [SET…] (needs pip, npm and apt)", data::run),
     ("setup", "install what is missing and make the RocksDB archive (once a machine)", setup),
     ("env", "print export lines for a shell: eval \"$(cargo xtask env)\"", env),
 ];

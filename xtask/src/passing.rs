@@ -22,7 +22,7 @@ pub fn openapi(_: &[String]) -> Result<()> {
     let mut command = cargo::asking(&args);
     cargo::run(command.env("COMMONS_WRITE_DERIVED", "1").stdout(std::process::Stdio::null()))?;
     eprintln!(
-        "services/openapi.json and client/tests/examples/calls.rs are as the types say; `git diff` shows what changed"
+        "services/openapi.json, the client's examples and README's table are as the types say; `git diff` shows what changed"
     );
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! What is derived from the catalogue and checked in, so that a change of the API shows as a change of these files.
 //! `cargo xtask openapi` writes them anew.
 
-use sdk::describe::{describe, openapi::openapi};
+use sdk::describe::{Described, describe, openapi::openapi};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -11,7 +11,44 @@ use std::path::PathBuf;
 fn derived() -> Vec<(&'static str, String)> {
     let document = openapi(&services::all(), env!("CARGO_PKG_VERSION"));
     let document = serde_json::to_string_pretty(&document).expect("a document is plain data");
-    vec![("services/openapi.json", document + "\n"), ("client/tests/examples/calls.rs", calls())]
+    vec![
+        ("services/openapi.json", document + "\n"),
+        ("client/tests/examples/calls.rs", calls()),
+        ("README.md", readme()),
+    ]
+}
+
+/// Of this run: clones share a target folder, and may have been built elsewhere.
+fn root() -> PathBuf {
+    PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it")).join("..")
+}
+
+fn read(path: &str) -> String {
+    std::fs::read_to_string(root().join(path)).unwrap_or_else(|why| panic!("{path}: {why}"))
+}
+
+/// As it is, but for its table of services.
+fn readme() -> String {
+    let readme = read("README.md");
+    let (before, table) = readme.split_once("\n| service |").expect("README has a table of services");
+    let (_, after) = table.split_once("\n\n").expect("an empty line ends the table");
+    let rows: String = describe(&services::all()).iter().map(row).collect();
+    format!("{before}\n| service | what for | endpoints | status |\n|---|---|---|---|\n{rows}\n{after}")
+}
+
+/// The status is what the service says of itself: endpoints that answer 501, and "Not yet" at the head of its `mod.rs`.
+fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
+    let names = |built: bool| {
+        let wanted = endpoints.iter().filter(|endpoint| endpoint.not_yet.is_empty() == built);
+        wanted.map(|endpoint| endpoint.name.as_str()).collect::<Vec<_>>().join(", ")
+    };
+    let source = format!("services/src/{name}/mod.rs");
+    let status = match names(false).as_str() {
+        "" if read(&source).contains("//! Not yet") => format!("works, with [gaps]({source})"),
+        "" => "works".into(),
+        missing => format!("[not yet]({source}): {missing}"),
+    };
+    format!("| `{name}` | {summary} | {} | {status} |\n", names(true))
 }
 
 /// Every example as Rust: compiled by the client's tests, and compared with what it must send.
@@ -47,8 +84,7 @@ fn raw(text: &str) -> String {
 
 #[test]
 fn files_are_as_the_catalogue_says() {
-    // Of this run: clones share a target folder, and may have been built elsewhere.
-    let root = PathBuf::from(std::env::var_os("CARGO_MANIFEST_DIR").expect("cargo says it")).join("..");
+    let root = root();
     for (path, want) in derived() {
         if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
             std::fs::write(root.join(path), &want).unwrap_or_else(|why| panic!("{path}: {why}"));

@@ -46,9 +46,11 @@ const VARIES: &[(&str, &str)] = &[
     ("chat.Send", "ids are new each time, and time passes"),
     ("event.Consume", "the example's reply is of another topic than its request"),
     ("event.Read", "an event's id is new each time"),
+    ("holidays.List", "the example is another source's, which lacks Northern Ireland's day off on 3 January"),
     ("id.Generate", "an id is new each time"),
     ("image.Resize", "the example's reply is its request, not resized"),
     ("image.Upload", "the picture is at the node that keeps it"),
+    ("joke.Random", "jokes are drawn by chance"),
     ("password.Generate", "a password is new each time"),
     ("qr.Codes", "an id is new each time"),
     ("space.Head", "the link is this cluster's own"),
@@ -61,6 +63,8 @@ const VARIES: &[(&str, &str)] = &[
     ("url.Shorten", "an id is new each time"),
     ("wallet.Create", "the example's reply has another description than its request, and a new id"),
     ("wallet.Transactions", "ids and moments of its transactions"),
+    ("wordle.Guess", "each day has another word"),
+    ("wordle.Next", "time passes"),
 ];
 
 impl Example {

@@ -24,7 +24,8 @@ fn at(path: &str, ours: &Value, documented: &Value, free: &[String]) -> Result<(
         // The documented list is cut; the path of an item is that of its list.
         (Value::Array(ours), Value::Array(theirs)) => {
             let Some(documented) = theirs.first() else { return Ok(()) };
-            ensure!(!ours.is_empty(), "{path} is empty: nothing to compare");
+            // A holiday of the whole country has no regions, in the original too.
+            ensure!(!ours.is_empty() || path == "holidays.regions", "{path} is empty: nothing to compare");
             ours.iter().try_for_each(|ours| at(path, ours, documented, free))
         }
         _ => {
@@ -46,6 +47,8 @@ pub fn has_value(ours: &Value, documented: &Value) -> bool {
         (Value::Array(ours), Value::Array(theirs)) => {
             ours.len() >= theirs.len() && ours.iter().zip(theirs).all(|(ours, documented)| has_value(ours, documented))
         }
+        // To JSON, 1.0 is 1.
+        (Value::Number(ours), Value::Number(theirs)) if ours.is_f64() => ours.as_f64() == theirs.as_f64(),
         (ours, documented) => ours == documented,
     }
 }

@@ -110,7 +110,9 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         let mut real = Real::default();
         for (step, ((endpoint, example), (as_documented, heard))) in steps.iter().zip(fared).enumerate() {
             let alone = send(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
-            let is_fixed = real.learn(&example.response, &alone.body) && endpoint.kind != Kind::Local;
+            // Each cluster has its own word of the day: one of the two may be as documented by luck.
+            let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
+            let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
             ensure!(
                 heard.done == alone.done && (as_documented || !is_fixed),
                 "{}: {heard:?}, alone {alone:?}",
