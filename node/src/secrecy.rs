@@ -53,6 +53,7 @@ async fn life(data: &Path, work: impl AsyncFnOnce(String)) {
         replication: 3,
         zone: String::new(),
         weight: 1,
+        mail: services::user::MailProvider::None,
         services: Services::All,
         outbound: crate::outbound::Reach::Off,
         observe: Default::default(),

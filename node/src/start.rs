@@ -62,6 +62,8 @@ pub struct Start {
     pub observe: observe::Settings,
     /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
     pub mcp: Vec<String>,
+    /// Who takes the mails of the service `user`.
+    pub mail: services::user::MailProvider,
     /// Nodes of the cluster to join. Whoever has any never founds one.
     pub join: Vec<String>,
     /// Found a cluster with so many nodes, whose addresses are those of `join`, once all of them are there.
@@ -175,7 +177,7 @@ pub async fn run(
         return Ok(());
     };
     let identity = folder.identity().expect("a node has settled").clone();
-    let catalogue = crate::linked::services();
+    let catalogue = services::user::with_mail(crate::linked::services(), start.mail.clone());
     let gossip: Arc<OnceLock<Gossip>> = Arc::default();
     let routed = [&catalogue[..], &[accounts::service()]].concat();
     let node = opened.start(routed, gossip.clone(), on_fatal(&start.data)).await?;

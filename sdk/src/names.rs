@@ -17,7 +17,7 @@
 //! durably gone, and only that frees the name. A timer of the name's asks every [`OVERDUE_AFTER`]. Names are an account's own; what
 //! is unique in the whole cluster is an entity that all accounts share (`services::url`).
 
-use crate::{Key, Read, Reason, Request, Result, Row, Service, Table, Time, Tx, View};
+use crate::{Error, Key, Read, Reason, Request, Result, Row, Service, Table, Time, Tx};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::marker::PhantomData;
@@ -36,6 +36,11 @@ pub trait Names: Clone + Default + Send + Sync + 'static {
     const SERVICE: &'static str;
     /// What the second one hears, of a command that `settles`.
     const TAKEN: Reason;
+
+    /// The whole refusal: for a service with names of several kinds, each with a reason of its own.
+    fn taken(name: &str) -> Error {
+        Self::TAKEN.because(format!("{name} is taken"))
+    }
 
     /// Runs on the claimant: the name is its own. It must not refuse.
     fn granted(tx: &mut Tx, name: &str) -> Result<()>;
@@ -122,7 +127,7 @@ impl<N: Names> Request for NameRequest<N> {
     type Response = Heard;
     type Kind = kind::Command;
     const SERVICE: &'static str = N::SERVICE;
-    const ENDPOINT: &'static str = "Name";
+    const ENDPOINT: &'static str = "~Name";
     const KEY: &'static str = "name";
     const INTERNAL: bool = true;
     fn key(&self) -> Key {
@@ -134,7 +139,7 @@ impl<N: Names> Request for ClaimRequest<N> {
     type Response = Heard;
     type Kind = kind::Command;
     const SERVICE: &'static str = N::SERVICE;
-    const ENDPOINT: &'static str = "Claim";
+    const ENDPOINT: &'static str = "~Claim";
     const KEY: &'static str = "claimant";
     const INTERNAL: bool = true;
     fn key(&self) -> Key {
@@ -143,7 +148,7 @@ impl<N: Names> Request for ClaimRequest<N> {
 }
 
 impl Service {
-    /// Names of `N`: two internal endpoints, `Name` and `Claim`, and their tables.
+    /// Names of `N`: two internal endpoints, which stand in no `api.rs`, and their tables.
     pub fn names<N: Names>(self) -> Service {
         self.row(&HOLDER).table(&CLAIMS).command(name::<N>).command(claim::<N>)
     }
@@ -179,8 +184,8 @@ pub fn claimed(rows: &impl Read, name: &str) -> Result<Option<Claimed>> {
 }
 
 /// On the name: whose it is. One that is only reserved is nobody's yet.
-pub fn holder(view: &View) -> Result<Option<String>> {
-    Ok(view.get(&HOLDER)?.filter(|holder| holder.confirmed).map(|holder| holder.claimant))
+pub fn holder(rows: &impl Read) -> Result<Option<String>> {
+    Ok(rows.get(&HOLDER)?.filter(|holder| holder.confirmed).map(|holder| holder.claimant))
 }
 
 /// The command that has the claimant of `name` asked, if its reservation is overdue.
@@ -193,7 +198,7 @@ fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Heard> {
     let holder = tx.get(&HOLDER)?;
     let is_its = holder.as_ref().is_some_and(|holder| holder.claim == claim);
     match (word, holder) {
-        (NameWord::Reserve, Some(_)) if !is_its => return Err(N::TAKEN.because(format!("{name} is taken"))),
+        (NameWord::Reserve, Some(_)) if !is_its => return Err(N::taken(&name)),
         (NameWord::Reserve, _) => {
             let granted = to_claimant::<N>(&claimant, &name, &claim, ClaimWord::Granted);
             let since = tx.now();

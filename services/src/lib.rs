@@ -5,8 +5,8 @@
 //!
 //! Absent on purpose: locks, clocks, files, sockets, account names, and any word about where a row lies.
 
-// `endpoints!` takes some steps for each line, and `db` has over thirty.
-#![recursion_limit = "256"]
+// `endpoints!` takes a step for each word of its table, and those of `db` and `user` are long.
+#![recursion_limit = "512"]
 
 use sdk::{Endpoint, Service};
 
@@ -15,7 +15,10 @@ pub mod avatar;
 #[cfg(test)]
 mod by_json;
 pub mod cache;
+mod changes;
 pub mod chat;
+pub mod comments;
+pub mod contact;
 pub mod cron;
 mod day;
 pub mod db;
@@ -28,17 +31,21 @@ mod hidden;
 pub mod holidays;
 pub mod id;
 pub mod image;
+mod inner;
 pub mod joke;
 mod lifetime;
+pub mod lists;
 pub mod location;
 mod media;
 pub mod mq;
+pub mod notes;
 mod numbered;
 pub mod otp;
 pub mod password;
 mod picture;
 mod prose;
 pub mod qr;
+mod records;
 pub mod search;
 pub mod secret;
 pub mod sentiment;
@@ -49,6 +56,7 @@ pub mod stream;
 mod syntax;
 pub mod time;
 pub mod url;
+pub mod user;
 mod versions;
 pub mod wallet;
 pub mod wordle;
@@ -73,6 +81,8 @@ catalogue! {
     avatar
     cache
     chat
+    comments
+    contact
     cron
     db
     emoji
@@ -83,8 +93,10 @@ catalogue! {
     id
     image
     joke
+    lists
     location
     mq
+    notes
     otp
     password
     qr
@@ -96,6 +108,7 @@ catalogue! {
     stream
     time
     url
+    user
     wallet
     wordle
 }

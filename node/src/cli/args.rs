@@ -248,6 +248,8 @@ pub struct Start {
     /// Which servers its services may call on behalf of callers; public when not given
     #[arg(long, value_name = "REACH")]
     pub outbound: Option<Reach>,
+    #[command(flatten)]
+    pub mail: super::mail::MailFlags,
     /// Room kept for deletes on a full disk, as 256MiB; 1 % of the disk when not given, 64 to 256 MiB, less on a small disk
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub ballast: Option<u64>,

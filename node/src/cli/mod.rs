@@ -12,6 +12,7 @@ mod fields;
 mod find;
 mod leaving;
 mod logs;
+mod mail;
 mod operate;
 mod outcome;
 mod output;

@@ -38,6 +38,7 @@ observe: *start.observe,mcp: start.mcp,
             ballast: start.ballast,
             zone: start.zone.unwrap_or_default(),
             weight: start.weight,
+            mail: start.mail.provider(start.dev)?,
             services: services(&start.services)?,
             // On its developer's machine the servers to call are there too.
             outbound: start.outbound.unwrap_or(if start.dev { Reach::Private } else { Reach::Public }),

@@ -7,12 +7,12 @@
 //! Not yet: sending the code (`send_to`, `template`) comes with the services email and sms.
 
 mod api;
-mod apps;
+pub(crate) mod apps;
 mod codes;
-mod draw;
+pub(crate) mod draw;
 #[cfg(test)]
 mod tests;
-mod totp;
+pub(crate) mod totp;
 
 pub use api::*;
 
@@ -67,7 +67,7 @@ pub fn service() -> Service {
         )
         .example(
             "Check a code of the app",
-            VerifyRequest { id: id(), code: "986596".into() },
+            VerifyRequest { id: id(), code: "392928".into() },
             VerifyResponse { success: true, recovery: false, recovery_left: 10 },
         )
         .example("Forget the app", UnenrollRequest { id: id() }, UnenrollResponse {})

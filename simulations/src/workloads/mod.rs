@@ -2,6 +2,7 @@
 
 mod bank;
 mod counters;
+mod edits;
 mod feed;
 mod files;
 mod history;
@@ -10,6 +11,7 @@ mod jobs;
 mod media;
 #[cfg(all(test, feature = "mutants"))]
 mod mutants;
+mod names;
 mod registers;
 mod searches;
 mod tables;
@@ -26,11 +28,13 @@ pub fn all() -> Vec<Workload> {
     vec![
         Workload::new("bank", bank::run),
         Workload::new("counters", counters::run),
+        Workload::new("edits", edits::run),
         Workload::new("feed", feed::run),
         Workload::new("files", files::run),
         Workload::new("history", history::run),
         // After its second try `cron` rests for 30 s; beside that, the lease of a node that is gone.
         Workload::new("jobs", jobs::run).within_ms(60_000),
+        Workload::new("names", names::run),
         Workload::new("registers", registers::run),
         Workload::new("searches", searches::run),
         Workload::new("tables", tables::run),
@@ -43,12 +47,17 @@ pub fn services() -> Services {
     Arc::new(|| {
         vec![
             services::cache::service(),
+            services::comments::service(),
+            services::contact::service(),
             services::cron::service(),
             services::db::service(),
             services::event::service(),
             services::file::service(),
             services::search::service(),
+            services::lists::service(),
+            services::notes::service(),
             crate::node::probe::service(),
+            services::user::service(),
             services::wallet::service(),
         ]
     })

@@ -21,7 +21,7 @@ async fn main() -> ExitCode {
 }
 
 async fn run() -> Result<usize> {
-    let node = Setup::new(Verb::Start)?.arg("--outbound").arg("private").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--outbound").arg("private").arg("--mail=outbox").start().await?;
     let mut wrong = 0;
     for example in examples()? {
         let said = match check(&node.caller(), &example).await {

@@ -4,6 +4,7 @@
 //! `services/examples.json` has one known exchange for most endpoints of the original, its lists cut at two items. A reply may
 //! have more fields than documented (ours are listed in `services/tests/catalogue/original.rs`), never fewer or others.
 
+mod people;
 mod picture;
 mod prepare;
 mod shape;
@@ -44,6 +45,12 @@ const VARIES: &[(&str, &str)] = &[
     ("chat.Invite", "a group's id is new each time"),
     ("chat.Join", "ids are new each time, and time passes"),
     ("chat.Send", "ids are new each time, and time passes"),
+    ("comments.Delete", "ids are new each time, and time passes"),
+    ("comments.Events", "ids are new each time, and time passes"),
+    ("comments.List", "ids are new each time, and time passes"),
+    ("comments.Read", "ids are new each time, and time passes"),
+    ("contact.List", "ids are new each time, and time passes"),
+    ("contact.Read", "ids are new each time, and time passes"),
     ("event.Consume", "the example's reply is of another topic than its request"),
     ("event.Read", "an event's id is new each time"),
     ("holidays.List", "the example is another source's, which lacks Northern Ireland's day off on 3 January"),
@@ -51,6 +58,14 @@ const VARIES: &[(&str, &str)] = &[
     ("image.Resize", "the example's reply is its request, not resized"),
     ("image.Upload", "the picture is at the node that keeps it"),
     ("joke.Random", "jokes are drawn by chance"),
+    ("lists.Create", "ids are new each time, and time passes"),
+    ("lists.List", "ids are new each time, and time passes"),
+    ("lists.Update", "ids are new each time, and time passes"),
+    ("notes.Create", "ids are new each time, and time passes"),
+    ("notes.Delete", "ids are new each time, and time passes"),
+    ("notes.Events", "ids are new each time, and time passes"),
+    ("notes.List", "ids are new each time, and time passes"),
+    ("notes.Read", "ids are new each time, and time passes"),
     ("password.Generate", "a password is new each time"),
     ("qr.Codes", "an id is new each time"),
     ("space.Head", "the link is this cluster's own"),
@@ -61,6 +76,8 @@ const VARIES: &[(&str, &str)] = &[
     ("time.Zone", "time passes"),
     ("url.Create", "time passes, and the link is at the node that made it"),
     ("url.Shorten", "an id is new each time"),
+    ("user.Login", "ids are new each time, and time passes"),
+    ("user.Read", "ids are new each time, and time passes"),
     ("wallet.Create", "the example's reply has another description than its request, and a new id"),
     ("wallet.Transactions", "ids and moments of its transactions"),
     ("wordle.Guess", "each day has another word"),

@@ -6,6 +6,7 @@ use serde_json::{Value, json};
 
 /// Brings it about; the request, with what only a call can tell (a code) put in.
 pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> {
+    super::people::before(http, id, &mut request).await?;
     match id {
         "wallet.Delete" | "wallet.Balance" => wallet(http, &request["id"]).await?,
         "wallet.Transfer" => {
@@ -72,6 +73,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
 pub async fn once_live(http: &Http, id: &str, request: &Value) -> Result<()> {
     match id {
         "event.Consume" => publish(http, "event", &request["topic"]).await,
+        "notes.Events" => http.call("/v1/notes/Delete", request).await?.done().map(drop),
+        "comments.Events" => http.call("/v1/comments/Delete", request).await?.done().map(drop),
         "mq.Subscribe" => publish(http, "mq", &request["topic"]).await,
         "chat.Join" => {
             let (group, user) = (&request["group_id"], "user-1");

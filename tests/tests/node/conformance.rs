@@ -6,7 +6,7 @@ use tests::{Setup, Verb};
 
 #[tokio::test]
 async fn every_published_example_is_answered_as_documented() -> Result<()> {
-    let node = Setup::new(Verb::Start)?.arg("--outbound").arg("private").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--outbound").arg("private").arg("--mail=outbox").start().await?;
     let all = examples()?;
     for service in ["cache", "helloworld", "wallet"] {
         assert!(all.iter().any(|example| example.service == service), "no example of {service}");

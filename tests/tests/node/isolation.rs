@@ -86,7 +86,9 @@ async fn intrude(nodes: &[Http; 2], endpoint: &Endpoint, request: &Value, step: 
 
 #[tokio::test]
 async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()> {
-    let start = async || Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").start().await;
+    let start = async || {
+        Setup::new(Verb::Start)?.arg("--public-url").arg("https://example.com").arg("--mail=outbox").start().await
+    };
     let (shared, control) = (start().await?, start().await?);
     let nodes = [shared.caller(), control.caller()];
     let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);

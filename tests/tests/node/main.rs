@@ -22,6 +22,7 @@ mod observe;
 mod outcome;
 mod package;
 mod parked;
+mod people;
 mod pictures;
 mod programs;
 mod public;

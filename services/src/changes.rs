@@ -1,0 +1,172 @@
+//! The change feed of a service: what happened to an account's records in the last ten minutes, in one order.
+//!
+//! A command sends its change to the account's feed in its own commit, so none is lost, doubled or forged, and those of one
+//! record stay in order. The feed numbers them; a reader's position is such a number. The command does not wait for the feed: a
+//! stream that begins "now" may still get a change that was answered a moment ago.
+
+use sdk::prelude::*;
+use sdk::{Key, Request, Stored};
+use std::marker::PhantomData;
+use std::time::Duration;
+use wire::endpoint::{decode, encode, kind};
+use wire::limits::Bound;
+
+/// `after` is no position that this feed gave out.
+pub const BAD_POSITION: Reason = Reason::bad_request("bad_position");
+/// Changes behind this position are over ten minutes old and gone: list the records, and follow from now.
+pub const POSITION_EXPIRED: Reason = Reason { code: 410, word: "position_expired" };
+pub const POSITION: Bound = Bound::bytes(0, 20);
+
+const KEPT: Duration = Duration::from_secs(600);
+/// The feed's entity. A caller can name it as a record's id, so no record is deleted by `delete_all` unless it was found.
+const FEED: &str = "~changes";
+const ANSWER_BYTES: usize = 1 << 20;
+const ANSWER_CHANGES: usize = 100;
+
+/// The number of the newest change.
+static HEAD: Row<u64> = Row::new("changes_head");
+static CHANGES: Table<u64, Change> = Table::new("changes").large().expiring();
+
+/// A record whose changes can be followed.
+pub trait Followed: Stored + Clone + Default + Send + Sync + 'static {
+    const SERVICE: &'static str;
+    /// An item of the service's stream.
+    type Frame: Serialize + Send;
+
+    fn id(&self) -> &str;
+    fn frame(self, event: String, position: String) -> Self::Frame;
+}
+
+/// What happened to a record.
+#[derive(Clone, Copy)]
+pub enum Event {
+    Create,
+    Update,
+    Delete,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+struct Change {
+    event: String,
+    id: String,
+    /// In binary: as JSON, a text may be six times as long.
+    record: Bytes,
+}
+
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, bound = "")]
+#[schemars(bound = "", rename = "AppendRequest")]
+struct AppendRequest<F: Followed> {
+    change: Change,
+    #[serde(skip)]
+    of: PhantomData<F>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct Appended {}
+
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(default, bound = "")]
+#[schemars(bound = "", rename = "NewsRequest")]
+struct NewsRequest<F: Followed> {
+    id: String,
+    /// `None`: behind the newest.
+    after: Option<u64>,
+    #[serde(skip)]
+    of: PhantomData<F>,
+}
+
+#[derive(Serialize, Deserialize, JsonSchema)]
+struct News {
+    changes: Vec<(u64, Change)>,
+    /// How far the feed was read, past the changes of other records too.
+    read_to: u64,
+}
+
+impl<F: Followed> Request for AppendRequest<F> {
+    type Response = Appended;
+    type Kind = kind::Command;
+    const SERVICE: &'static str = F::SERVICE;
+    const ENDPOINT: &'static str = "~Changed";
+    const INTERNAL: bool = true;
+    const BODY_BYTES_MAX: usize = 2 << 20;
+    fn key(&self) -> Key {
+        Key::of(FEED)
+    }
+}
+
+impl<F: Followed> Request for NewsRequest<F> {
+    type Response = News;
+    type Kind = kind::Query;
+    const SERVICE: &'static str = F::SERVICE;
+    const ENDPOINT: &'static str = "~Changes";
+    const INTERNAL: bool = true;
+    fn key(&self) -> Key {
+        Key::of(FEED)
+    }
+}
+
+/// Gives a service the feed's rows and its two internal endpoints.
+pub fn add<F: Followed>(service: Service) -> Service {
+    service
+        .row(&HEAD)
+        .table(&CHANGES)
+        .command(|tx, req: AppendRequest<F>| append(tx, &req.change))
+        .query(|view, req: NewsRequest<F>| news(view, &req.id, req.after))
+}
+
+/// In the command that changes `record`.
+pub fn publish<F: Followed>(tx: &mut Tx, event: Event, record: &F) -> Result<()> {
+    let event = match event {
+        Event::Create => "create",
+        Event::Update => "update",
+        Event::Delete => "delete",
+    };
+    let change = Change { event: event.into(), id: record.id().into(), record: Bytes(encode(record)?) };
+    tx.send(AppendRequest::<F> { change, of: PhantomData })?.or_parked();
+    Ok(())
+}
+
+/// Streams the changes of record `id` (empty: of all) behind the position `after` (empty: from now on).
+pub async fn follow<F: Followed>(cx: Cx, id: String, after: String, mut out: Sink<F::Frame>) -> Result<()> {
+    let behind = |after| NewsRequest::<F> { id: id.clone(), after, of: PhantomData };
+    let after = (!after.is_empty()).then(|| after.parse().map_err(|_| bad_position())).transpose()?;
+    let mut news = cx.call(behind(after)).await.map_err(crate::inner::as_own)?;
+    out.live();
+    loop {
+        for (position, Change { event, record, .. }) in std::mem::take(&mut news.changes) {
+            let frame = decode::<F>(&record.0)?.frame(event, position.to_string());
+            if out.send(frame).await.is_err() {
+                return Ok(());
+            }
+        }
+        let Ok(next) = out.unless_closed(cx.follow(behind(Some(news.read_to)), &news)).await else { return Ok(()) };
+        news = next.map_err(crate::inner::as_own)?;
+    }
+}
+
+fn append(tx: &mut Tx, change: &Change) -> Result<Appended> {
+    let number = tx.get_or_default(&HEAD)? + 1;
+    tx.put_at_until(&CHANGES, &number, change, tx.now().plus(KEPT))?;
+    tx.put(&HEAD, &number)?;
+    Ok(Appended {})
+}
+
+fn news(view: &View, id: &str, after: Option<u64>) -> Result<News> {
+    let head = view.get_or_default(&HEAD)?;
+    let after = after.unwrap_or(head);
+    if after > head {
+        return Err(bad_position());
+    }
+    if after < head && view.due_at(&CHANGES, &(after + 1))?.is_none() {
+        return Err(POSITION_EXPIRED.because("after: changes behind it are gone, they are kept for 10 minutes"));
+    }
+    let mut changes = view.scan(&CHANGES).after(&after).within(ANSWER_BYTES).take(ANSWER_CHANGES)?;
+    let read_to = changes.last().map_or(after, |(number, _)| *number);
+    changes.retain(|(_, change)| id.is_empty() || change.id == id);
+    Ok(News { changes, read_to })
+}
+
+fn bad_position() -> Error {
+    BAD_POSITION.because("after: must be the position of an event of this feed")
+}

@@ -1,0 +1,52 @@
+//! What the examples of `user`, `notes`, `lists`, `comments` and `contact` take for granted.
+
+use crate::http::Http;
+use anyhow::Result;
+use serde_json::{Value, json};
+
+async fn call(http: &Http, service: &str, endpoint: &str, body: Value) -> Result<Value> {
+    http.call(&format!("/v1/{service}/{endpoint}"), &body).await?.done()
+}
+
+/// Brings it about, and puts ids and codes into the request; nothing for other services.
+pub async fn before(http: &Http, id: &str, request: &mut Value) -> Result<()> {
+    match id.split_once('.').unwrap_or_default() {
+        ("user", endpoint) => user(http, endpoint, request).await?,
+        (service @ ("notes" | "lists" | "comments" | "contact"), endpoint) => {
+            let name = service.trim_end_matches('s');
+            let id = call(http, service, "Create", record()).await?[name]["id"].clone();
+            match endpoint {
+                "Create" | "List" => {}
+                "Update" => request[name]["id"] = id,
+                _ => request["id"] = id,
+            }
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Each service takes the fields it knows.
+fn record() -> Value {
+    let entries = json!([{"label": "home"}]);
+    json!({"name": "joe", "text": "a", "items": ["a"],
+        "phones": entries, "emails": entries, "links": entries, "addresses": entries, "social_medias": entries})
+}
+
+/// The examples follow each other: Create makes joe, Update changes his email.
+async fn user(http: &Http, endpoint: &str, request: &mut Value) -> Result<()> {
+    match endpoint {
+        "Delete" => {
+            let ann = json!({"id": request["id"], "username": "ann", "email": "ann@x.org", "password": "Password1"});
+            call(http, "user", "Create", ann).await?;
+        }
+        "Login" => drop(call(http, "user", "Update", json!({"id": "user-1", "email": request["email"]})).await?),
+        "ResetPassword" => {
+            let mail = json!({"email": request["email"], "subject": "Reset", "text_content": "$code"});
+            call(http, "user", "SendPasswordResetEmail", mail).await?;
+            request["code"] = call(http, "user", "Outbox", json!({})).await?["mails"][0]["text"].clone();
+        }
+        _ => {}
+    }
+    Ok(())
+}

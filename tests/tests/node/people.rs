@@ -1,0 +1,122 @@
+//! What no sandbox shows of `user` and the change feeds: request ids, the node's flags, a real provider, browsers, files, sizes.
+
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use tests::http::Http;
+use tests::place::contents;
+use tests::{Setup, Verb};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
+
+const PASSWORDS: [&str; 2] = ["first-correct-horse", "second-battery-staple"];
+
+fn joe() -> Value {
+    json!({"username": "joe", "email": "joe@example.com", "password": PASSWORDS[0]})
+}
+
+fn mail() -> Value {
+    json!({"email": "joe@example.com", "subject": "Hi", "textContent": "$micro_verification_link", "redirectUrl": "https://example.com/#/yes"})
+}
+
+/// A call and its repetition, which has the same answer.
+async fn twice(http: &Http, endpoint: &str, body: &Value) -> Result<Value> {
+    let path = format!("/v1/user/{endpoint}");
+    let first = http.call_once(&path, body, endpoint).await?.done()?;
+    assert_eq!(http.call_once(&path, body, endpoint).await?.done()?, first, "{endpoint}");
+    Ok(first)
+}
+
+#[tokio::test]
+async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Result<()> {
+    let mut node = Setup::new(Verb::Start)?.arg("--mail=outbox").env("RUST_LOG", "trace").start().await?;
+    let (http, [old, new]) = (node.caller(), PASSWORDS);
+    let id = twice(&http, "Create", &joe()).await?["account"]["id"].clone();
+    twice(
+        &http,
+        "UpdatePassword",
+        &json!({"userId": id, "oldPassword": old, "newPassword": new, "confirmPassword": new}),
+    )
+    .await?;
+    let session = twice(&http, "Login", &json!({"username": "joe", "password": new})).await?["session"]["id"].clone();
+    // Or a request id would be a way to guess without being counted.
+    for (password, code) in [("a guess", 401), ("another", 422), (new, 422)] {
+        let guess = json!({"username": "joe", "password": password});
+        assert_eq!(http.call_once("/v1/user/Login", &guess, "guess").await?.code, code);
+    }
+    let outcome = http.get("/v1/_/outcome/guess").await?.text();
+    assert!(!outcome.contains("argon2"), "{outcome}");
+
+    twice(&http, "SendVerificationEmail", &mail()).await?;
+    let mails = http.call("/v1/user/Outbox", &json!({})).await?.done()?["mails"].clone();
+    assert_eq!(mails.as_array().map(Vec::len), Some(1));
+    let link = mails[0]["text"].as_str().context("a text")?;
+    let (browser, path) = (Http::new(node.http(), None), &link[link.find("/verify/").context("a link")?..]);
+    let clicked = browser.get(path).await?;
+    assert_eq!((clicked.code, clicked.header("location")), (302, Some("https://example.com/#/yes")));
+    assert_eq!(browser.get(path).await?.code, 400);
+    let read = http.call("/v1/user/ReadSession", &json!({"sessionId": session})).await?.done()?;
+    assert_eq!(read["account"]["verified"], true);
+
+    node.kill()?;
+    let files = contents(&node.data())?;
+    let all: Vec<_> = files.values().map(|bytes| String::from_utf8_lossy(bytes)).chain([node.said().into()]).collect();
+    let is_there = |text: &str| all.iter().any(|content| content.contains(text));
+    let secrets = [old, new, session.as_str().context("an id")?, link.split(['=', '&']).nth(1).context("a token")?];
+    assert_eq!((is_there("joe@example.com"), secrets.map(is_there)), (true, [false; 4]));
+    node.check_no_panic()
+}
+
+/// Answers one request with this status, and returns it.
+async fn provider(listener: &TcpListener, status: u16) -> Result<String> {
+    let (mut stream, mut heard) = (listener.accept().await?.0, vec![]);
+    while !heard.ends_with(b"}}}") && stream.read_buf(&mut heard).await? > 0 {}
+    stream.write_all(format!("HTTP/1.1 {status} So\r\nContent-Length: 0\r\n\r\n").as_bytes()).await?;
+    Ok(String::from_utf8(heard)?)
+}
+
+#[tokio::test]
+async fn mail_goes_to_the_provider_once_and_without_one_the_flag_is_named() -> Result<()> {
+    const SEND: &str = "/v1/user/SendVerificationEmail";
+    let bare = Setup::new(Verb::Start)?.start().await?;
+    let refused = bare.caller().call(SEND, &mail()).await?;
+    assert!(refused.code == 503 && refused.text().contains("--mail"), "{}", refused.text());
+
+    let (listener, key) = (TcpListener::bind("127.0.0.1:0").await?, bare.path("key"));
+    std::fs::write(&key, "SG.key\n")?;
+    let setup = Setup::new(Verb::Start)?.arg("--outbound=private").arg("--mail=sendgrid").arg("--mail-from=us@x.org");
+    let node = setup
+        .arg("--mail-key-file")
+        .arg(key)
+        .arg(format!("--mail-url=http://{}/", listener.local_addr()?))
+        .start()
+        .await?;
+    let (http, mail) = (node.caller(), mail());
+    http.call("/v1/user/Create", &joe()).await?.done()?;
+    for (id, status, code) in [("a", 202, 200), ("b", 500, 502)] {
+        let asked = tokio::time::timeout(std::time::Duration::from_secs(30), provider(&listener, status));
+        let (reply, heard) = tokio::join!(http.call_once(SEND, &mail, id), asked);
+        assert_eq!(reply?.code, code);
+        assert!(heard??.contains("Bearer SG.key\r\n"));
+        // Nobody would answer a second mail.
+        let again = http.call_once(SEND, &mail, id).await?;
+        assert!(again.code == code && !again.text().contains("provider"), "{}", again.text());
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn the_largest_list_reaches_its_feed_and_the_largest_import_happens_once() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let http = node.caller();
+    let mut events = http.follow("/v1/lists/Events", &json!({})).await?;
+    let made = http.call("/v1/lists/Create", &json!({"items": vec!["a".repeat(8192); 127]})).await?.done()?;
+    assert!(events.next().await?.context("an event")?["list"] == made["list"]);
+
+    let file = json!({"format": "csv", "content": format!("name{}", "\nAnn".repeat(services::contact::BATCH_MAX))});
+    for _ in 0..2 {
+        http.call_once("/v1/contact/Import", &file, "import").await?.done()?;
+    }
+    let listed = http.call("/v1/contact/List", &json!({"limit": 1000})).await?.done()?;
+    assert_eq!(listed["contacts"].as_array().map(Vec::len), Some(services::contact::BATCH_MAX));
+    node.check_no_panic()
+}
