@@ -108,12 +108,12 @@ impl Router {
     fn shown(&self, (service, endpoint, entity, decided): Decided) -> Result<CallOutcome, Error> {
         let known = self.inner.services.get(service.as_str()).and_then(|seat| seat.service.run(&endpoint));
         let (reply, error) = match (decided, known) {
-            (Ok(bytes), Some((known, _))) => {
+            (Ok(bytes), Some((known, _))) if !(known.internal && known.sensitive) => {
                 let strict = (known.response_to_json)(&bytes)?;
                 (Fit::of(&(known.response)()).show(strict), serde_json::Value::Null)
             }
-            // A service this program no longer has.
-            (Ok(_), None) => (serde_json::Value::Null, serde_json::Value::Null),
+            // A service this program no longer has; or a secret that only its handler was told, such as a password's hash.
+            (Ok(_), _) => (serde_json::Value::Null, serde_json::Value::Null),
             (Err(error), _) => (serde_json::Value::Null, serde_json::to_value(error).unwrap_or_default()),
         };
         Ok(CallOutcome { service, endpoint, entity, reply: Json(reply), error: Json(error) })
