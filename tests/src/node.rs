@@ -99,6 +99,14 @@ impl Node {
         self.child.as_ref().expect("the node runs").id()
     }
 
+    /// A line of the process's status, in bytes.
+    pub fn memory(&self, line: &str) -> Result<u64> {
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid()))?;
+        let found = status.lines().find_map(|said| said.strip_prefix(line)).context("a line of the status")?;
+        let kib: u64 = found.trim_matches([':', ' ', '\t']).trim_end_matches(" kB").trim().parse()?;
+        Ok(kib << 10)
+    }
+
     /// kill -9, and nothing of it is left when this returns.
     pub fn kill(&mut self) -> Result<()> {
         if let Some(mut child) = self.child.take() {

@@ -67,8 +67,10 @@ pub struct Account {
     pub description: String,
     /// its tokens and public links are refused; its data stays
     pub suspended: bool,
-    /// its data is erased, or being erased; the name is never given again
+    /// it is closed for good; the name is never given again
     pub deleted: bool,
+    /// and its data is gone; until then it is listed, and `Delete` goes on
+    pub erased: bool,
     /// its limits
     pub quotas: Vec<Quota>,
     /// as last measured; only while it has a quota of bytes
@@ -202,7 +204,7 @@ pub struct ListRequest {
 /// Accounts by name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// those that are not deleted
+    /// those that are not erased
     pub accounts: Vec<Account>,
     /// for the next page; empty = there is none
     pub cursor: String,

@@ -58,10 +58,11 @@ async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call
     let request_id = apart(&by, &call.request_id);
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
     if name == "Delete" {
-        storage::erase(inside, &account, deadline).await.map_err(|error| {
+        let erased = storage::erase(inside, &account, deadline).await.map_err(|error| {
             let detail = format!("the account is closed, but not all of it is erased ({}): ask again", error.detail);
             Error { detail, outcome: Outcome::Unknown, ..error }
         })?;
+        return Ok(Answer::Reply(wire::endpoint::encode(&erased)?.into()));
     }
     Ok(answer)
 }

@@ -10,6 +10,7 @@ endpoints! { account:
     Query Snapshot(SnapshotRequest) -> SnapshotResponse, key account;
     frees Command Lease(LeaseRequest) -> LeaseResponse, key account;
     frees Command Measured(MeasuredRequest) -> Done, key account;
+    frees Command Erased(ErasedRequest) -> Account, key account;
     Command Report(ReportRequest) -> Done, key account;
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
 }
@@ -63,6 +64,13 @@ pub struct LeaseResponse {
 pub struct MeasuredRequest {
     pub account: String,
     pub stored: Vec<Stored>,
+}
+
+/// Note that a deleted account's data is gone.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ErasedRequest {
+    pub account: String,
 }
 
 /// Add what a node has counted.

@@ -22,7 +22,7 @@ const SECRET_KEPT: Duration = Duration::from_secs(600);
 /// The registry, for the router. Doors know only [`super::api::endpoints`] of it.
 pub fn service() -> Service {
     let listed = |name: &str, account: Account, _: &ListRequest| {
-        (!account.deleted).then(|| Account { account: name.into(), ..account })
+        (!account.erased).then(|| Account { account: name.into(), ..account })
     };
     let service = Service::new(SERVICE, "Accounts, tokens, quotas and usage")
         .row(&ACCOUNT)
@@ -33,6 +33,7 @@ pub fn service() -> Service {
         .query(|view, _: ReadRequest| live(view))
         .gather(Listing::of(&ACCOUNT, listed).implicit(LOCAL))
         .command(delete)
+        .command(erased)
         .command(create_token)
         .query(list_tokens)
         .command(revoke_token)
@@ -117,6 +118,12 @@ fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
         tx.put(&REVISION, &(revision + 1))?;
         audit::<DeleteRequest>(tx, &req.by.unwrap_or_default(), "")?;
     }
+    Ok(tombstone)
+}
+
+fn erased(tx: &mut Tx, req: ErasedRequest) -> Result<Account> {
+    let tombstone = Account { account: req.account, deleted: true, erased: true, ..Account::default() };
+    tx.put(&ACCOUNT, &tombstone)?;
     Ok(tombstone)
 }
 

@@ -4,7 +4,7 @@
 
 use super::api::{Account, Quota, Stored};
 use super::ask;
-use super::private::MeasuredRequest;
+use super::private::{ErasedRequest, MeasuredRequest};
 use super::tenant::{TRUSTED, Tenant};
 use crate::door::DEADLINE_MAX;
 use actors::call::Dispatch;
@@ -51,8 +51,9 @@ async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> 
 }
 
 /// Of an account that the registry has just closed.
-pub async fn erase(inside: &dyn Dispatch, account: &str, deadline: Instant) -> Result<(), Error> {
+pub async fn erase(inside: &dyn Dispatch, account: &str, deadline: Instant) -> Result<Account, Error> {
     // tidy: sleep because only time says that no door trusts a copy from before; as long again for what they had let in
     tokio::time::sleep(2 * TRUSTED).await;
-    ask(inside, &EraseRequest { account: account.into() }, deadline).await.map(drop)
+    ask(inside, &EraseRequest { account: account.into() }, deadline).await?;
+    ask(inside, &ErasedRequest { account: account.into() }, deadline).await
 }

@@ -4,6 +4,7 @@ mod accounts;
 mod browser;
 mod clocks;
 mod cron;
+mod effects;
 mod failures;
 mod feeds;
 mod flipped_bits;

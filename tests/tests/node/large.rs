@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, ensure};
 use services::{cache, event, mq, stream};
 use std::time::{Duration, Instant};
-use tests::{Node, Setup, Verb, http::Http, wait};
+use tests::{Setup, Verb, http::Http, wait};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -16,20 +16,12 @@ fn by_hand(name: &str, usual: u64) -> u64 {
     std::env::var(name).ok().and_then(|said| said.parse().ok()).unwrap_or(usual)
 }
 
-/// A line of the process's status, in bytes.
-fn memory(node: &Node, line: &str) -> Result<u64> {
-    let status = std::fs::read_to_string(format!("/proc/{}/status", node.pid()))?;
-    let found = status.lines().find_map(|said| said.strip_prefix(line)).context("a line of the status")?;
-    let kib: u64 = found.trim_matches([':', ' ', '\t']).trim_end_matches(" kB").trim().parse()?;
-    Ok(kib << 10)
-}
-
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn streams_that_wait_cost_little() -> Result<()> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
     let streams = by_hand("IDLE_STREAMS", 1000);
     let (mut topics, mut feeds, mut clients) = (vec![], vec![], vec![]);
-    let before = memory(&node, "VmRSS")?;
+    let before = node.memory("VmRSS")?;
     for n in 0..streams / 2 {
         if n % 1000 == 0 {
             clients.push(node.client().await?);
@@ -39,7 +31,7 @@ async fn streams_that_wait_cost_little() -> Result<()> {
         let follow = event::ConsumeRequest { topic: format!("t{n}"), ..Default::default() };
         feeds.push(client.stream(follow).await?);
     }
-    let after = memory(&node, "VmRSS")?;
+    let after = node.memory("VmRSS")?;
     println!("{streams} idle streams: {} MiB, {} before", after / MIB, before / MIB);
     ensure!(after < before + streams * (40 << 10), "{} bytes a stream", (after - before) / streams);
     // They live.
@@ -178,14 +170,14 @@ async fn a_large_file_goes_up_and_down_past_a_kill_and_is_never_held_whole() -> 
         Err(lost) => anyhow::bail!("{lost}"),
     };
     ensure!(at > size / 3 && at <= size / 2, "{at} of {size} bytes have arrived");
-    let (before, began) = (memory(&node, "VmRSS")?, Instant::now());
+    let (before, began) = (node.memory("VmRSS")?, Instant::now());
     let told = put(&http, size, at, None).await?;
     ensure!(told.starts_with("HTTP/1.1 200"), "{told}");
     let up = began.elapsed();
     get(&http, 0, size / 2).await?;
     let down = began.elapsed() - up;
     get(&http, size / 2 - 5, size).await?;
-    let most = memory(&node, "VmHWM")?;
+    let most = node.memory("VmHWM")?;
     println!(
         "{} MiB up within {up:?}, as many down within {down:?}; {} MiB at most, {} before",
         (size - at) / MIB,

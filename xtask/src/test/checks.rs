@@ -92,6 +92,9 @@ pub fn tests(_: Round) -> Result<Done> {
     needs::install(&[needs::CURL, needs::STRACE, needs::NODE, needs::NPM, needs::CHROMIUM])?;
     let mut command = cargo::building(&["test", "--release", "--workspace", "--no-fail-fast"])?;
     command.env("COMMONS_BIN", crate::house::target().join("release/commons"));
+    if std::env::var_os("RUSTC_WRAPPER").is_none() {
+        command.env("RUSTC_WRAPPER", crate::house::root().join("xtask/quick-tests"));
+    }
     // Drawn anew at every run by hand; a round of everything is the same each time.
     command.env("PROPTEST_RNG_SEED", "1");
     // On a machine that has compiled none of it yet most of this is compiling.

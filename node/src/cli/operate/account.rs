@@ -112,7 +112,8 @@ async fn list(client: &Client, format: Format) -> Result<(), Failure> {
 fn accounts(accounts: &[Account]) -> String {
     let row = |account: &Account| {
         let state = match account {
-            Account { deleted: true, .. } => "erased",
+            Account { erased: true, .. } => "erased",
+            Account { deleted: true, .. } => "not all erased: delete it again",
             Account { suspended: true, .. } => "suspended",
             _ => "active",
         };

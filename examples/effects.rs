@@ -1,0 +1,80 @@
+//! A node with a durable job and timers of its own. `tests/tests/cluster/effects.rs` kills it in the midst of both.
+
+use sdk::prelude::*;
+use sdk::{Fetch, Retry};
+use std::time::Duration;
+
+endpoints! { effects:
+    Command Release(ReleaseRequest) -> Done, key id;
+    Command Remind(RemindRequest)   -> Done, key id;
+    Query   Count(CountRequest)     -> Counts, key id;
+    internal Handler Roll(RollRequest) -> Done;
+    internal Command Ring(RingRequest) -> Done, key id;
+}
+
+macro_rules! types {
+    ($(#[$doc:meta] $name:ident { $($field:ident: $type:ty),* })*) => {$(
+        #[$doc]
+        #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
+        #[serde(default)]
+        struct $name { $($field: $type),* }
+    )*};
+}
+
+types! {
+    /// Deploy to one stage after the other by `POST SERVER/deploy/STAGE`, each once, asking `GET SERVER/health/STAGE` behind it.
+    ReleaseRequest { id: String, server: String, stages: Vec<String> }
+    /// The job of a release.
+    RollRequest { server: String, stages: Vec<String> }
+    /// Set so many timers, a millisecond apart.
+    RemindRequest { id: String, first: Time, timers: u16 }
+    /// One of them.
+    RingRequest { id: String, number: u16, due: Time }
+    /// Tell how they have rung.
+    CountRequest { id: String }
+    /// How many rang, how many of those early, and the sum of their numbers.
+    Counts { rang: u32, early: u32, sum: u32 }
+    /// It is on disk.
+    Done { }
+}
+
+static COUNTS: Row<Counts> = Row::new("counts");
+
+fn release(tx: &mut Tx, ReleaseRequest { server, stages, .. }: ReleaseRequest) -> Result<Done> {
+    tx.start("roll", RollRequest { server, stages }, Retry::after(&[Duration::from_secs(1); 5]))?;
+    Ok(Done {})
+}
+
+/// When its node dies another one runs it from the top, and finds the steps that were made in the journal.
+async fn roll(job: Job, RollRequest { server, stages }: RollRequest) -> Result<Done> {
+    for stage in stages {
+        job.run(&stage, async { job.fetch(Fetch::post(format!("{server}/deploy/{stage}"), "")).await.map(drop) })
+            .await?;
+        // Harmless to repeat, so no step.
+        job.fetch(Fetch::get(format!("{server}/health/{stage}"))).await?;
+    }
+    Ok(Done {})
+}
+
+fn remind(tx: &mut Tx, req: RemindRequest) -> Result<Done> {
+    for number in 0..req.timers {
+        let due = req.first.plus(Duration::from_millis(number.into()));
+        tx.set_timer(&number.to_string(), due, RingRequest { id: req.id.clone(), number, due })?;
+    }
+    Ok(Done {})
+}
+
+fn ring(tx: &mut Tx, req: RingRequest) -> Result<Done> {
+    let mut counts = tx.get_or_default(&COUNTS)?;
+    counts.rang += 1;
+    counts.early += u32::from(tx.now() < req.due);
+    counts.sum += u32::from(req.number);
+    tx.put(&COUNTS, &counts)?;
+    Ok(Done {})
+}
+
+fn main() -> std::process::ExitCode {
+    let service = Service::new("effects", "A durable job, and timers").row(&COUNTS);
+    let service = service.command(release).job(roll).command(remind).command(ring);
+    node::cli::main_with(vec![service.query(|view, _: CountRequest| view.get_or_default(&COUNTS))])
+}

@@ -1,0 +1,97 @@
+//! Jobs and timers of `examples/effects.rs` across `kill -9`.
+
+use anyhow::{Context, Result};
+use serde_json::json;
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use tests::cluster::{Cluster, Size};
+use tests::wait;
+use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
+use tokio::net::TcpListener;
+
+const SOON: Duration = Duration::from_secs(90);
+/// Timers of one entity, all due within a second.
+const EACH: u64 = 1000;
+
+async fn start(nodes: usize) -> Result<Cluster> {
+    let program = tests::binary::commons()?.with_file_name("effects");
+    let setup = |_, setup: tests::Setup| Ok(setup.program(Some(program.clone())).arg("--outbound").arg("private"));
+    let cluster = Cluster::start_with(Size { nodes, groups: 8 }, None, setup).await?;
+    cluster.settled(SOON).await?;
+    Ok(cluster)
+}
+
+/// More by hand.
+fn entities(variable: &str) -> u64 {
+    std::env::var(variable).ok().and_then(|said| said.parse().ok()).unwrap_or(10_000) / EACH
+}
+
+async fn remind(cluster: &Cluster, entities: u64, ahead: Duration) -> Result<()> {
+    let first = wire::Rfc3339(0).plus(SystemTime::now().duration_since(UNIX_EPOCH)? + ahead);
+    let client = cluster.client(0).await?;
+    for id in 0..entities {
+        client.call_json("effects", "Remind", &json!({"id": id.to_string(), "first": first, "timers": EACH})).await?;
+    }
+    Ok(())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_that_is_killed_after_each_step_makes_each_once() -> Result<()> {
+    let (mut cluster, server) = (start(1).await?, TcpListener::bind("127.0.0.1:0").await?);
+    let release = json!({"id": "r", "server": format!("http://{}", server.local_addr()?), "stages": ["a", "b", "c"]});
+    cluster.http(0).call("/v1/effects/Release", &release).await?.done()?;
+    let mut heard: Vec<String> = Vec::new();
+    while heard.iter().filter(|path| *path == "/health/c").count() < 2 {
+        let mut lines = BufReader::new(tokio::time::timeout(SOON, server.accept()).await??.0).lines();
+        let path = lines.next_line().await?.context("a request")?.split(' ').nth(1).context("a path")?.to_string();
+        while lines.next_line().await?.is_some_and(|line| !line.is_empty()) {}
+        if path.starts_with("/health") && !heard.contains(&path) {
+            cluster.nodes[0].kill()?;
+            cluster.nodes[0].restart().await?;
+        } else {
+            lines.get_mut().write_all(b"HTTP/1.1 204 No Content\r\nConnection: close\r\n\r\n").await?;
+        }
+        heard.push(path);
+    }
+    heard.retain(|path| path.starts_with("/deploy"));
+    assert_eq!(heard, ["/deploy/a", "/deploy/b", "/deploy/c"]);
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn timers_of_one_second_ring_once_while_a_leader_is_killed() -> Result<()> {
+    let (mut cluster, entities) = (start(3).await?, entities("TIMERS"));
+    remind(&cluster, entities, Duration::from_millis(1000 + 80 * entities)).await?;
+    let client = cluster.client(1).await?;
+    let rung = async |id: u64, least: u64| {
+        let counts = client.call_json("effects", "Count", &json!({"id": id.to_string()})).await?;
+        Ok((counts["rang"].as_u64() >= Some(least)).then_some(counts))
+    };
+    wait::until("the first timer", SOON, || rung(0, 1)).await?;
+    let killed = Instant::now();
+    cluster.nodes[0].kill()?;
+    for id in 0..entities {
+        wait::until("all timers", SOON, || rung(id, EACH)).await?;
+    }
+    println!("{} timers had rung {:?} after the kill", entities * EACH, killed.elapsed());
+    cluster.nodes[0].restart().await?;
+    cluster.settled(SOON).await?;
+    for id in 0..entities {
+        assert_eq!(rung(id, 0).await?, Some(json!({"rang": EACH, "early": 0, "sum": EACH * (EACH - 1) / 2})));
+    }
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pending_timers_cost_only_disk() -> Result<()> {
+    let (mut cluster, entities) = (start(1).await?, entities("PENDING_TIMERS"));
+    remind(&cluster, entities, Duration::from_secs(86_400)).await?;
+    let node = &mut cluster.nodes[0];
+    node.kill()?;
+    let killed = Instant::now();
+    node.restart().await?;
+    let (took, mib) = (killed.elapsed(), node.memory("VmRSS")? >> 20);
+    println!("{} timers pending: ready {took:?} after kill -9, with {mib} MiB", entities * EACH);
+    assert!(mib < 300, "{mib} MiB");
+    assert_ne!(node.caller().call("/v1/_/Timers", &json!({})).await?.done()?["timers"], json!([]));
+    node.check_no_panic()
+}
