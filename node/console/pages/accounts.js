@@ -7,7 +7,10 @@ import { live, paged } from "../lib/live.js";
 import { badge, button, card, dialog, field, heading, input, select, table } from "../lib/widgets.js";
 import { tokenCard } from "./tokens.js";
 
-const state = (row) => (row.suspended ? badge("suspended", "warn") : badge("active", "good"));
+const state = (row) => {
+  if (row.deleted) return badge("not all erased: delete it again", "warn");
+  return row.suspended ? badge("suspended", "warn") : badge("active", "good");
+};
 
 export function accounts(context) {
   if (context.path[0]) return accountPage(context, context.path[0]);

@@ -47,7 +47,7 @@ pub struct Hashed {
 #[serde(default)]
 pub struct LeaseRequest {
     pub account: String,
-    pub service: String,
+    pub bucket: String,
     pub calls_per_second: i64,
 }
 

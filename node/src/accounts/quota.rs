@@ -24,14 +24,16 @@ const IN_FLIGHT: i64 = 2048;
 
 /// One account's, on this node.
 pub struct Quotas {
+    /// Names its buckets in the registry.
+    lane: &'static str,
     window: Arc<Semaphore>,
     /// By service; the empty name is all together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
 }
 
-impl Default for Quotas {
-    fn default() -> Quotas {
-        Quotas { window: Arc::new(Semaphore::new(WINDOW)), budgets: Mutex::default() }
+impl Quotas {
+    pub fn new(lane: &'static str) -> Quotas {
+        Quotas { lane, window: Arc::new(Semaphore::new(WINDOW)), budgets: Mutex::default() }
     }
 }
 
@@ -62,6 +64,7 @@ impl Share {
     /// Waits for the call's turn, or says which limit it is over.
     pub async fn take(
         tenant: &Arc<Tenant>,
+        quotas: &Quotas,
         account: &Account,
         endpoint: &Endpoint,
         deadline: Instant,
@@ -73,7 +76,11 @@ impl Share {
         let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
         for &name in names {
             let unsaid = if is_own || name.is_empty() { IN_FLIGHT } else { i64::MAX };
-            share.count(name, quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid))?;
+            share.count(
+                quotas,
+                name,
+                quota(name).map(|quota| quota.in_flight).filter(|&most| most > 0).unwrap_or(unsaid),
+            )?;
         }
         for (name, budget) in names.iter().zip(&share.budgets) {
             let Some(quota) = quota(name) else { continue };
@@ -83,17 +90,17 @@ impl Share {
                 return Err(STORAGE_QUOTA.refuse(detail).at("v1.blocked"));
             }
             if quota.calls_per_second > 0 {
-                budget.spend(tenant, quota, deadline).await?;
+                budget.spend(tenant, quotas.lane, quota, deadline).await?;
             }
         }
-        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), tenant.quotas.window.clone().acquire_owned());
+        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), quotas.window.clone().acquire_owned());
         share.window =
             turn.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
         Ok(share)
     }
 
-    fn count(&mut self, name: &'static str, most: i64) -> Result<(), Error> {
-        let budget = lock(&self.tenant.quotas.budgets).entry(name).or_default().clone();
+    fn count(&mut self, quotas: &Quotas, name: &'static str, most: i64) -> Result<(), Error> {
+        let budget = lock(&quotas.budgets).entry(name).or_default().clone();
         let before = budget.in_flight.fetch_add(1, Ordering::Relaxed);
         self.budgets.push(budget);
         if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls under way"), 100)) }
@@ -115,13 +122,13 @@ impl Drop for Share {
 }
 
 impl Budget {
-    async fn spend(&self, tenant: &Tenant, quota: &Quota, deadline: Instant) -> Result<(), Error> {
+    async fn spend(&self, tenant: &Tenant, lane: &str, quota: &Quota, deadline: Instant) -> Result<(), Error> {
         let rate = quota.calls_per_second;
         let mut leased = timeout_at(deadline.into(), self.leased.lock()).await.map_err(|_| unverified())?;
         if leased.rate != rate || (leased.calls == 0 && leased.next <= Some(Instant::now())) {
             let request = LeaseRequest {
                 account: tenant.name.to_string(),
-                service: quota.service.clone(),
+                bucket: format!("{lane}/{}", quota.service),
                 calls_per_second: rate,
             };
             let told = ask(&*tenant.inside, &request, deadline).await.map_err(|_| unverified())?;

@@ -8,6 +8,8 @@ use crate::door::Catalogue;
 use wire::{Endpoint, Error};
 
 pub const ADMIN: &str = "admin";
+/// For a scraper: `/metrics` and nothing else.
+const METRICS: &str = "metrics";
 const ANY: &str = "*";
 const OPERATORS: &str = actors::outcome::SERVICE;
 
@@ -18,7 +20,7 @@ fn parts(scope: &str) -> (&str, &str) {
 fn grants(held: &[String], service: &str, verb: &str) -> bool {
     held.iter().any(|scope| {
         let (of, may) = parts(scope);
-        let is_meant = of == service || (of == ANY && ![SERVICE, OPERATORS, ADMIN].contains(&service));
+        let is_meant = of == service || (of == ANY && ![SERVICE, OPERATORS, ADMIN, METRICS].contains(&service));
         scope == ADMIN || (is_meant && (may == ANY || may == verb))
     })
 }
@@ -34,6 +36,7 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
     let verb = if endpoint.reads { "read" } else { "write" };
     match (endpoint.service, endpoint.name) {
         (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
+        (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),
         (SERVICE, name) if !["Read", "CreateToken", "ListTokens", "RevokeToken", "Usage"].contains(&name) => {
             need(held, ADMIN)
@@ -50,7 +53,7 @@ fn lacks(scope: &str) -> Error {
 /// Refuses a scope that would allow nothing: it is a typo.
 pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
     let (service, verb) = parts(scope);
-    if scope != ADMIN && service != ANY {
+    if ![ADMIN, METRICS].contains(&scope) && service != ANY {
         check_service("scopes", service, catalogue)?;
     }
     let is_endpoint = || catalogue.find(service, verb).is_ok_and(|known| known.endpoint.name == verb);

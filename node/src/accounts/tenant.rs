@@ -61,7 +61,9 @@ impl Snapshot {
 pub struct Tenant {
     pub name: Arc<str>,
     pub(super) inside: Arc<dyn Dispatch>,
-    pub(super) quotas: Quotas,
+    /// Its limits hold once for its tokens and once for its public links: strangers cannot use up what is its own.
+    pub own: Quotas,
+    pub visitors: Quotas,
     /// It may store more or less than was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
@@ -142,7 +144,8 @@ impl Tenants {
         let tenant = Arc::new(Tenant {
             name: first.account.account.as_str().into(),
             inside: self.inside.clone(),
-            quotas: Quotas::default(),
+            own: Quotas::new("own"),
+            visitors: Quotas::new("visitors"),
             wrote: AtomicBool::new(true),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),

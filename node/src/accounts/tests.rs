@@ -33,7 +33,7 @@ fn mint(sandbox: &Sandbox, by: Option<Actor>, scopes: &str, ttl: i64) -> Result<
 fn which_scope_covers_which() {
     for (held, covered, beyond) in [
         ("admin", "admin * account:* wallet:Debit", ""),
-        ("*", "*:read wallet wallet:write", "admin account:read _"),
+        ("*", "*:read wallet wallet:write", "admin metrics account:read _"),
         ("*:read", "wallet:read", "* wallet wallet:write account:read"),
         ("wallet", "wallet:* wallet:read wallet:Debit", "cache:read *:read"),
         ("wallet:Debit", "wallet:Debit", "wallet:write wallet:Credit"),
@@ -118,7 +118,7 @@ fn leases_add_up_to_the_rate_and_a_seconds_burst() {
         let sandbox = acme();
         let mut granted = 0;
         for _ in 0..=1000 {
-            let lease = LeaseRequest { account: "acme".into(), service: String::new(), calls_per_second: rate };
+            let lease = LeaseRequest { account: "acme".into(), bucket: String::new(), calls_per_second: rate };
             granted += sandbox.call(lease).unwrap().calls;
             sandbox.advance(Duration::from_millis(10));
         }

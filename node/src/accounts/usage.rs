@@ -10,7 +10,7 @@ use sdk::prelude::*;
 static USAGE: Table<(i64, String), (i64, i64)> = Table::new("usage").expiring();
 /// The number of each reporter's last report.
 static REPORTED: Table<u64, u64> = Table::new("reported").expiring();
-/// By service: until when its calls are spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
+/// By bucket: until when its calls are spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
 static SPENT: Table<String, Time> = Table::new("spent");
 static AUDIT: Table<u64, AuditEntry> = Table::new("audit").expiring();
 
@@ -66,12 +66,12 @@ fn usage(view: &View, req: UsageRequest) -> Result<UsageResponse> {
 fn lease(tx: &mut Tx, req: LeaseRequest) -> Result<LeaseResponse> {
     live(tx)?;
     let (now, calls) = (tx.now(), (req.calls_per_second / BATCHES).max(1));
-    let spent = tx.get_at(&SPENT, &req.service)?.unwrap_or_default().max(now).0 + calls * SECOND / req.calls_per_second;
+    let spent = tx.get_at(&SPENT, &req.bucket)?.unwrap_or_default().max(now).0 + calls * SECOND / req.calls_per_second;
     let early = spent - now.0 - SECOND;
     if early > 0 {
         return Ok(LeaseResponse { calls: 0, wait_ms: (early / 1_000_000 + 1) as u32 });
     }
-    tx.put_at(&SPENT, &req.service, &wire::Rfc3339(spent))?;
+    tx.put_at(&SPENT, &req.bucket, &wire::Rfc3339(spent))?;
     Ok(LeaseResponse { calls, wait_ms: 0 })
 }
 

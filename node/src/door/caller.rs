@@ -88,10 +88,12 @@ impl Caller {
     /// Lets a call in, once it is its turn. The cluster's own token has no limits but the node's.
     pub(super) async fn admit(&self, call: &Call) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
-        let stale_ok = call.stale_ok && matches!(call.endpoint.kind, Kind::Query | Kind::Gather);
+        let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::outcome::SERVICE, "Metrics");
+        let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;
-        let share = Share::take(tenant, &snapshot.account, &call.endpoint, call.deadline).await?;
+        let quotas = if self.token_id().is_some() { &tenant.own } else { &tenant.visitors };
+        let share = Share::take(tenant, quotas, &snapshot.account, &call.endpoint, call.deadline).await?;
         // Its turn may have been long in coming.
         self.check(&tenant.latest()).map(|()| Some(share))
     }

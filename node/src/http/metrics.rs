@@ -3,7 +3,7 @@
 use super::body::Given;
 use super::call::{self, Admitted};
 use super::reply;
-use crate::door::{Answered, Doors};
+use crate::door::{Answered, Doors, Entering};
 use crate::observe::api::{MetricsRequest, MetricsResponse};
 use axum::extract::State;
 use axum::http::{header, request::Parts};
@@ -32,7 +32,9 @@ async fn scrape(doors: &Doors, parts: &Parts) -> Result<MetricsResponse, Error> 
     let found = doors.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
     let admitted = Admitted::check(doors, parts, found).await?;
     let known = admitted.known.clone();
-    match call::run(doors, &known, admitted.entering(Given::Nothing, Instant::now())?).await? {
+    // Metrics are wanted most when the quorum has just gone.
+    let entering = Entering { stale_ok: true, ..admitted.entering(Given::Nothing, Instant::now())? };
+    match call::run(doors, &known, entering).await? {
         Answered::Reply(reply) | Answered::Stale(reply) => wire::endpoint::decode(&reply),
         Answered::Items(_) => Err(reasons::PANICKED.refuse("metrics came as a stream")),
     }

@@ -92,6 +92,9 @@ async fn a_tenant_reaches_neither_others_nor_the_cluster() -> Result<()> {
         Some(403)
     );
 
+    let scraper = root.new_token("", &["metrics"]).await?;
+    assert_eq!((scraper.get("/metrics").await?.code, scraper.get("/status").await?.code), (200, 403));
+
     // Kept replies and plain files are no way round a scope.
     let narrow = acme.new_token("", &["cache"]).await?;
     for (path, code) in [
