@@ -10,7 +10,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use wire::Endpoint;
 
-const REPORT_EVERY: Duration = Duration::from_secs(10);
+/// Unless `COMMONS_USAGE_SECS` says otherwise.
+const REPORT_EVERY_SECS: u64 = 10;
 const REPORT_WITHIN: Duration = Duration::from_secs(1);
 const AT_ONCE: usize = 64;
 
@@ -62,7 +63,9 @@ impl Meter {
 
     /// Reports from time to time, until `stop`.
     pub async fn run(&self, inside: &dyn Dispatch, mut stop: Stop) {
-        while tokio::time::timeout(REPORT_EVERY, stop.wait()).await.is_err() {
+        let said = std::env::var("COMMONS_USAGE_SECS").ok().and_then(|said| said.parse().ok());
+        let every = Duration::from_secs(said.unwrap_or(REPORT_EVERY_SECS).max(1));
+        while tokio::time::timeout(every, stop.wait()).await.is_err() {
             self.report(inside, None).await;
         }
     }

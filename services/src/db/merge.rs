@@ -1,8 +1,8 @@
 //! A whole query: steps in all parts that it concerns, merged to one page.
 
 use super::api::{inner::*, *};
-use super::calls::{call, own};
 use super::step::add;
+use crate::inner::{as_own, call};
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -41,9 +41,9 @@ pub async fn run(cx: &Cx, first: StepRequest, limit: i32) -> Result<Merged> {
             cx.sleep(Duration::from_micros(1)).await;
         }
         for (answer, request) in cx.call_all(&asked).await.into_iter().zip(asked) {
-            let mut answer = answer.map_err(own)?;
+            let mut answer = answer.map_err(as_own)?;
             while answer.behind {
-                answer = cx.follow(request.clone(), &answer).await.map_err(own)?;
+                answer = cx.follow(request.clone(), &answer).await.map_err(as_own)?;
             }
             waiting.extend(merged.take(request, answer, limit));
         }

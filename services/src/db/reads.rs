@@ -1,9 +1,10 @@
 //! The handlers that read. A request is checked whether its table is there or not.
 
 use super::api::{inner::*, *};
-use super::calls::{call, if_there, own};
+use super::calls::if_there;
 use super::merge::{self, Merged};
 use super::{part, query};
+use crate::inner::{as_own, call};
 use crate::sort_key::{Direction, SortKey};
 use sdk::prelude::*;
 use std::collections::BTreeSet;
@@ -101,7 +102,7 @@ pub async fn describe_table(cx: Cx, req: DescribeTableRequest) -> Result<Describ
     let Looked { mut table, others } = look(&cx, req.table).await?;
     let looks: Vec<_> = others.into_iter().map(|other| LookRequest { part: other.part }).collect();
     for other in cx.call_all(&looks).await {
-        let theirs = other.map_err(own)?.table.indexes;
+        let theirs = other.map_err(as_own)?.table.indexes;
         table.indexes.iter_mut().for_each(|index| index.ready &= theirs.contains(index));
     }
     Ok(table)
@@ -124,7 +125,7 @@ pub async fn watch(cx: Cx, req: WatchRequest, mut out: Sink<Change>) -> Result<(
         }
         let next = cx.follow(ChangesRequest { table: table.clone(), after }, &nothing);
         let Ok(next) = out.unless_closed(next).await else { return Ok(()) };
-        news = if_there(next).map_err(own)?;
+        news = if_there(next).map_err(as_own)?;
     }
     Ok(())
 }

@@ -4,9 +4,10 @@
 //! table has been renamed, or dropped and made again, since.
 
 use super::api::{inner::*, *};
-use super::calls::{call, if_there};
+use super::calls::if_there;
 use super::commit::{not_found, of_write};
 use super::query::check_field;
+use crate::inner::call;
 use crate::versions;
 use sdk::prelude::*;
 use serde_json::Value;

@@ -1,5 +1,6 @@
 //! House rules of every service and endpoint: a loop over the catalogue that names whoever breaks one.
 
+mod added;
 mod bad_input;
 mod codecs;
 mod derived;
