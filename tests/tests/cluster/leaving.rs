@@ -9,7 +9,7 @@ use tests::cluster::{Cluster, Size};
 use tests::http::Http;
 use tests::load::steady::{self, Steady, Up};
 use tests::place::Place;
-use tests::{Node, wait};
+use tests::{Node, Setup, Verb, wait};
 
 const SOON: Duration = Duration::from_secs(90);
 const FILM: &str = "/v1/file/site/film";
@@ -219,4 +219,32 @@ async fn an_export_begun_amid_transfers_holds_all_the_money() -> Result<()> {
     let balances = wallets["accounts"].as_array().context("wallets")?.iter();
     assert_eq!(balances.filter_map(|wallet| wallet["balance"].as_str()?.parse::<i64>().ok()).sum::<i64>(), 8000);
     cluster.check_no_panic()
+}
+
+/// Made from the catalogue, so that a new service is covered without being named.
+#[tokio::test]
+async fn what_the_examples_of_every_service_write_comes_back() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--groups=2").arg("--outbound=off").start().await?;
+    for service in services::all() {
+        let keeps = |name| service.endpoints().any(|it| it.name == name && !it.frees && it.kind != wire::Kind::Stream);
+        for example in service.examples().iter().filter(|example| keeps(example.endpoint)) {
+            // Those that name the Sandbox's ids are refused.
+            node.caller().call(&format!("/v1/{}/{}", service.name(), example.endpoint), &example.request).await?;
+        }
+    }
+    let [first, second] = ["first", "second"].map(|name| node.setup.folder().join(name));
+    let told = cli(&node, "--output json export --account local", &first)?.json()?;
+    cli(&node, "import --account local --replace", &first)?;
+    cli(&node, "export --account local", &second)?;
+    let services = told["services"].as_array().context("services")?;
+    assert!(services.len() >= 10, "{told}");
+    for service in services.iter().filter_map(|of| of["service"].as_str()) {
+        let rows = |dir: &Path| std::fs::read_to_string(dir.join(service).join("rows.jsonl"));
+        let (before, after) = (rows(&first)?, rows(&second).unwrap_or_default());
+        // Time goes on meanwhile: rows expire, and timers change others.
+        let lasts = |line: &&str| !line.contains("\"due_ns\"");
+        let is_same = before.lines().filter(lasts).eq(after.lines().filter(lasts));
+        assert!(is_same || before.contains("~timers"), "{service}:\n{before}\n{after}");
+    }
+    node.check_no_panic()
 }

@@ -20,5 +20,6 @@ mod rolling;
 mod scaling;
 mod search;
 mod secret;
+mod shop;
 mod transfers;
 mod versions;
