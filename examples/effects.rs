@@ -46,14 +46,14 @@ fn release(tx: &mut Tx, ReleaseRequest { server, stages, .. }: ReleaseRequest) -
 }
 
 /// When its node dies another one runs it from the top, and finds the steps that were made in the journal.
-async fn roll(job: Job, RollRequest { server, stages }: RollRequest) -> Result<Done> {
+async fn roll(job: Job, RollRequest { server, stages }: RollRequest) -> Result<()> {
     for stage in stages {
         job.run(&stage, async { job.fetch(Fetch::post(format!("{server}/deploy/{stage}"), "")).await.map(drop) })
             .await?;
         // Harmless to repeat, so no step.
         job.fetch(Fetch::get(format!("{server}/health/{stage}"))).await?;
     }
-    Ok(Done {})
+    Ok(())
 }
 
 fn remind(tx: &mut Tx, req: RemindRequest) -> Result<Done> {

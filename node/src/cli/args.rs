@@ -24,7 +24,7 @@ pub struct Cli {
 #[derive(Subcommand)]
 pub enum Command {
     /// Run a node; alone it is a whole cluster
-    Start(Start),
+    Start(Box<Start>),
     /// Run nodes on this machine, restarted when they die, gone with this command
     Dev(Dev),
     /// Call an endpoint: commons call wallet Credit --amount 5 --reference tip

@@ -50,7 +50,7 @@ pub fn main() -> ExitCode {
     let Cli { finding, output, command } = Cli::parse();
     let format = output.unwrap_or(command.format());
     let done = match command {
-        Command::Start(start) => serve::start(start),
+        Command::Start(start) => serve::start(*start),
         Command::Dev(dev) => serve::dev(dev),
         Command::Call(call) => return call::run(call, finding, output),
         Command::Services => on_runtime(describe::services(&finding, format)),
