@@ -33,9 +33,9 @@ pub fn fits(password: &str, hash: &str) -> bool {
     Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
 }
 
-/// It is what [`make`] makes today.
-pub fn is_current(hash: &str) -> bool {
-    hash.starts_with(&format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1$"))
+/// It is not what [`make`] makes today. Nobody's is never: a stranger's login would take two hashes where a user's takes one.
+pub fn is_outdated(hash: &str) -> bool {
+    !hash.is_empty() && !hash.starts_with(&format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1$"))
 }
 
 /// Refuses a hash from elsewhere that could not be checked, or only at too high a cost.

@@ -37,7 +37,7 @@ pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
     let check = move || {
         // Right or wrong: of a guess that the limit refuses, the time must not tell which it was.
-        let rehash = if hashes::is_current(&hash) { String::new() } else { hashes::make(&password, &salt) };
+        let rehash = if hashes::is_outdated(&hash) { hashes::make(&password, &salt) } else { String::new() };
         hashes::fits(&password, &hash).then_some((stamp, rehash))
     };
     let (stamp, rehash) = cx.compute(check).await?.unwrap_or_default();

@@ -45,6 +45,15 @@ fn a_stranger_and_a_wrong_password_are_answered_and_limited_alike() {
 }
 
 #[test]
+fn a_strangers_login_costs_no_second_hash() {
+    let on = with_joe(service());
+    for key in [keys::of_id("1"), keys::of_username("nobody")] {
+        let hash = on.call(ChallengeRequest { key, ..Default::default() }).unwrap().hash;
+        assert!(!hashes::is_outdated(&hash));
+    }
+}
+
+#[test]
 fn a_new_password_ends_sessions_links_and_logins_under_way() {
     let on = with_joe(service());
     let (session, token, under_way) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on), checked(&on));
