@@ -18,9 +18,10 @@ pub fn by_words() -> Listing<SearchRequest, Dated<ContactInfo>> {
 
 fn fits(contact: &ContactInfo, query: &str) -> bool {
     let name = contact.name.to_lowercase();
+    let emails: Vec<String> = contact.emails.iter().map(|email| email.address.to_lowercase()).collect();
     let begins = |word: &str| {
         name.split_whitespace().chain(name.split('-')).any(|part| part.starts_with(word))
-            || contact.emails.iter().any(|email| email.address.to_lowercase().starts_with(word))
+            || emails.iter().any(|email| email.starts_with(word))
     };
     let number = digits(query);
     let is_number = !number.is_empty() && !query.contains(char::is_alphabetic);
