@@ -11,7 +11,8 @@ use actors::outcome::OutcomeRequest;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Instant;
-use wire::rpc::RequestId;
+use wire::error::reasons::BAD_REQUEST_ID;
+use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Endpoint, Error, Outcome};
 
 /// Endpoints of `_` that go into the audit log.
@@ -83,6 +84,10 @@ async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result
         // It tells replies, and can fence calls, of every endpoint of the service.
         let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
         scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
+        // A fence writes it once for each service in each group.
+        if asked.id.len() > REQUEST_ID_BYTES_MAX {
+            return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
+        }
     }
     if let Some(act) = audited(&call)? {
         let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();

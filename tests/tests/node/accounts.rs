@@ -148,3 +148,14 @@ async fn quotas_of_bytes_and_of_calls_under_way() -> Result<()> {
     until("its place is free", SOON, || async { Ok(acme.call("/v1/mq/Publish", &topic).await?.done().ok()) }).await?;
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn no_fence_is_laid_for_an_id_longer_than_any_call_has() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let acme = node.caller().new_account("acme").await?;
+    for (bytes, code) in [(255, 200), (256, 400)] {
+        let fence = json!({"id": "x".repeat(bytes), "fence": true, "service": "cache"});
+        assert_eq!(acme.call("/v1/_/Outcome", &fence).await?.code, code);
+    }
+    node.check_no_panic()
+}
