@@ -27,13 +27,16 @@ pub struct Quotas {
     /// Names its buckets in the registry.
     lane: &'static str,
     window: Arc<Semaphore>,
+    /// For calls of `account`, which slow calls of services must not hold up.
+    registry_window: Arc<Semaphore>,
     /// By service; the empty name is all together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
 }
 
 impl Quotas {
     pub fn new(lane: &'static str) -> Quotas {
-        Quotas { lane, window: Arc::new(Semaphore::new(WINDOW)), budgets: Mutex::default() }
+        let window = || Arc::new(Semaphore::new(WINDOW));
+        Quotas { lane, window: window(), registry_window: window(), budgets: Mutex::default() }
     }
 }
 
@@ -93,7 +96,8 @@ impl Share {
                 budget.spend(tenant, quotas.lane, quota, deadline).await?;
             }
         }
-        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), quotas.window.clone().acquire_owned());
+        let window = if endpoint.service == SERVICE { &quotas.registry_window } else { &quotas.window };
+        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.clone().acquire_owned());
         share.window =
             turn.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
         Ok(share)
@@ -149,4 +153,33 @@ impl Budget {
 
 fn too_many(rule: String, wait_ms: u32) -> Error {
     RATE_LIMITED.refuse(format!("Too Many Requests: {rule}")).retry_after_ms(wait_ms).at("v1.blocked")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::accounts::api::RevokeTokenRequest;
+    use crate::accounts::private::SnapshotResponse;
+    use crate::accounts::tenant::Tenants;
+    use actors::call::{Answer, Call, Dispatch, Pending};
+
+    struct Registry;
+
+    impl Dispatch for Registry {
+        fn call(&self, _: Call) -> Pending {
+            let told = wire::endpoint::encode(&SnapshotResponse::default());
+            Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
+        }
+    }
+
+    #[tokio::test]
+    async fn a_token_can_be_revoked_while_its_calls_fill_the_window() {
+        let tenant = Tenants::new(Arc::new(Registry)).find("acme").await.unwrap().unwrap();
+        let (get, revoke) = (Endpoint::of::<services::cache::GetRequest>(), Endpoint::of::<RevokeTokenRequest>());
+        let (account, mut held) = (Account::default(), Vec::new());
+        for endpoint in std::iter::repeat_n(&get, WINDOW).chain([&revoke]) {
+            held.push(Share::take(&tenant, &tenant.own, &account, endpoint, Instant::now() + WAIT).await.unwrap());
+        }
+        assert_eq!((held.len(), tenant.own.window.available_permits()), (WINDOW + 1, 0));
+    }
 }
