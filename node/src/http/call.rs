@@ -93,8 +93,7 @@ pub(super) async fn answer(
         Answered::Items(items) => stream::reply(known.clone(), items, parts.extensions.get::<Lifeline>().cloned()),
     };
     if known.endpoint.sensitive {
-        // Nor is it compressed: its length would tell of the secret in it (BREACH).
-        response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"));
+        response = reply::sensitive(response);
     }
     if has_id {
         headers::tell_how_long_the_id_is_kept(response.headers_mut());

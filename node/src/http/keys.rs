@@ -37,7 +37,7 @@ async fn translate(doors: &Arc<Doors>, request: Request) -> Result<Response, Err
     let ours = axum::body::to_bytes(response.into_body(), TEXT_BYTES_MAX).await.ok();
     let theirs = ours.and_then(|ours| rename(&ours).ok());
     let unreadable = || reasons::PANICKED.refuse("the reply cannot be read").with_outcome(Outcome::Ran).at("v1");
-    Ok(reply::json(StatusCode::OK, &theirs.ok_or_else(unreadable)?))
+    Ok(reply::sensitive(reply::json(StatusCode::OK, &theirs.ok_or_else(unreadable)?)))
 }
 
 fn generated(ours: &[u8]) -> serde_json::Result<Value> {

@@ -17,6 +17,12 @@ pub fn json(status: StatusCode, value: &Value) -> Response {
     response
 }
 
+/// For a reply that may hold a secret: no cache keeps it, nor is it compressed, since its length would tell of it (BREACH).
+pub fn sensitive(mut response: Response) -> Response {
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"));
+    response
+}
+
 /// The error object; headers tell outcome and source to those who do not read it.
 pub fn error(error: &Error) -> Response {
     // A code that is no HTTP status is a mistake of its service, not of the caller.

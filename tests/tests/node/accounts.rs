@@ -159,3 +159,14 @@ async fn no_fence_is_laid_for_an_id_longer_than_any_call_has() -> Result<()> {
     }
     node.check_no_panic()
 }
+
+#[tokio::test]
+async fn secrets_are_not_cached_or_compressed_by_other_routes_either() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--mcp=password").start().await?;
+    let tool = json!({"jsonrpc": "2.0", "id": 1, "method": "tools/call", "params": {"name": "password_Generate"}});
+    for (path, body) in [("/v1/api/keys/generate", json!({"scopes": ["cache"]})), ("/mcp", tool)] {
+        let reply = node.caller().call(path, &body).await?;
+        assert_eq!(reply.header("cache-control"), Some("no-store, no-transform"), "{path}");
+    }
+    node.check_no_panic()
+}

@@ -77,7 +77,9 @@ async fn serve(doors: &Doors, request: Request) -> Result<Response, Error> {
         Ok(message) => (message["id"].clone(), result(doors, &caller, parts, message).await),
     };
     Ok(match result {
-        Ok(result) => reply::json(StatusCode::OK, &json!({"jsonrpc": "2.0", "id": id, "result": result})),
+        Ok(result) => {
+            reply::sensitive(reply::json(StatusCode::OK, &json!({"jsonrpc": "2.0", "id": id, "result": result})))
+        }
         Err(Fault { status, code, message }) => {
             let mut error = json!({"code": code, "message": message});
             if code == UNSUPPORTED_REVISION {
