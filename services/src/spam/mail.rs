@@ -13,6 +13,8 @@ use sdk::{Result, Time};
 
 const SCANNED_BYTES_MAX: usize = 512 << 10;
 const DEPTH_MAX: usize = 10;
+/// Of one part. The parser takes the square of a header's continued parameters (`name*1=`).
+const HEAD_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Default)]
 pub struct Mail {
@@ -28,6 +30,8 @@ pub struct Mail {
     pub is_disguised: bool,
     /// It has parts that were not looked at.
     pub is_too_deep: bool,
+    /// It has headers that were not looked at.
+    pub is_cut: bool,
 }
 
 impl Mail {
@@ -77,7 +81,8 @@ impl Mail {
         if name.is_empty() || !name.bytes().all(|sign| sign.is_ascii_graphic()) {
             return Err(INVALID_MESSAGE.because("email_body must begin with a header; plain text goes into text_body"));
         }
-        let (mut mail, (head, body)) = (Mail::default(), split(raw));
+        let (head, body, is_cut) = split(raw);
+        let mut mail = Mail { is_cut, ..Mail::default() };
         mail.take(&head, body, 0);
         Ok(Mail { head, ..mail })
     }
@@ -97,7 +102,8 @@ impl Mail {
             self.is_too_deep = true;
             return;
         }
-        for (head, body) in inner.into_iter().map(split) {
+        for (head, body, is_cut) in inner.into_iter().map(split) {
+            self.is_cut |= is_cut;
             self.take(&head, body, depth + 1);
         }
     }
@@ -117,12 +123,17 @@ impl Mail {
     }
 }
 
-/// Headers, which may be none, and body.
-fn split(part: &str) -> (Message<'static>, &str) {
+/// Headers, which may be none; the body; and whether headers were left out.
+fn split(part: &str) -> (Message<'static>, &str, bool) {
     let (head, body) =
         part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n")).unwrap_or((part, ""));
+    let (head, unread) = head.split_at(head.floor_char_boundary(HEAD_BYTES_MAX));
     let head = MessageParser::default().parse_headers(&format!("{head}\n\n")).map(Message::into_owned);
-    (head.unwrap_or_else(|| Message { parts: vec![Default::default()], ..Default::default() }), body)
+    (
+        head.unwrap_or_else(|| Message { parts: vec![Default::default()], ..Default::default() }),
+        body,
+        !unread.is_empty(),
+    )
 }
 
 /// What lies between the lines that are the boundary; the last of those may be missing.

@@ -115,6 +115,7 @@ fn content(mail: &Mail) -> Vec<Rule> {
         (mail.is_disguised, "BASE64_TEXT", 1.0, "Plain text is disguised as base64"),
         (phrases > 0, "MONEY_URGENCY", (phrases * 8).min(30) as f64 / 10.0, "Phrases of money and urgency"),
         (mail.files.iter().any(runs), "EXECUTABLE", 3.0, "An attachment is a program"),
+        (mail.is_cut, "HEADERS_TOO_LONG", 5.0, "Headers are too long to be read"),
         (mail.is_too_deep, "MIME_TOO_DEEP", 5.0, "Parts are nested too deep to be read"),
         (mail.texts().iter().any(|text| text.contains(GTUBE)), "GTUBE", 1000.0, "The test string for spam filters"),
     ]

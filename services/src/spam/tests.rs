@@ -134,6 +134,13 @@ fn lists_go_by_address_and_domain() {
 }
 
 #[test]
+fn endless_headers_are_not_read_to_their_end() {
+    let parameters: Vec<String> = (0..70_000).map(|n| format!("p{n}*1=x")).collect();
+    let message = with(&format!("Content-Type: text/plain;{}", parameters.join(";")), "Noon?");
+    assert_eq!(hits(&Sandbox::new(service()), raw(&message)), "HEADERS_TOO_LONG 5");
+}
+
+#[test]
 fn refusals() {
     let (sandbox, half) = (Sandbox::new(service()), "a".repeat(524_289));
     assert!(sandbox.call(raw("")).unwrap_err().is(&MISSING_BODY));
