@@ -75,6 +75,18 @@ pub fn check_field(text: &str) -> Result<()> {
     path.parse(text).map_err(refusal)
 }
 
+/// Without those that others show anyway: each would be copied again, of every record.
+pub fn outermost(fields: Vec<String>) -> Vec<String> {
+    let mut kept: Vec<String> = vec![];
+    for field in &fields {
+        let holds_it = |outer: &String| field.strip_prefix(outer.as_str()).is_some_and(|rest| rest.starts_with('.'));
+        if !kept.contains(field) && !fields.iter().any(holds_it) {
+            kept.push(field.clone());
+        }
+    }
+    kept
+}
+
 fn path(input: &mut &str) -> Parsed<()> {
     let name = (one_of(('a'..='z', 'A'..='Z', '_')), take_while(0.., ('a'..='z', 'A'..='Z', '0'..='9', '_')));
     separated(1.., name, '.').parse_next(input)

@@ -51,6 +51,7 @@ async fn page(cx: &Cx, req: ReadRequest) -> Result<Merged> {
         return Err(BAD_ORDER.because(format!("invalid ordering: {order_by}")));
     }
     fields.iter().try_for_each(|field| query::check_field(field))?;
+    let fields = query::outermost(fields);
     let after = Bytes(SortKey::behind(&cursor, &order_by, Direction::named(&order)?)?.0);
     let part = find(cx, table).await?;
     let mut first = StepRequest { part, id, query, order_by, order, fields, after, ..Default::default() };

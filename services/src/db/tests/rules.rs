@@ -136,3 +136,9 @@ fn a_watcher_hears_every_change_or_that_it_is_too_late() {
     s.meanwhile(|s| assert!(s.call(DropTableRequest::default()).is_ok()));
     assert!(after(4).unwrap().iter().map(|change| change.version).eq(5..5 + head::CHANGES_KEPT));
 }
+
+#[test]
+fn no_field_is_copied_twice() {
+    let fields = ["a.b", "a", "ab", "a", "c.d", "c.d.e"].map(String::from).to_vec();
+    assert_eq!(crate::db::query::outermost(fields), ["a", "ab", "c.d"]);
+}
