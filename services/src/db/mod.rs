@@ -4,6 +4,7 @@
 //! records; later ones lie in 16 more entities (`part`). A query is planned (`plan`) and run (`step`) in each part, and merged.
 //!
 //! A read sees every write that was answered before it began. Up to 10,000 rows or 4 MiB of one part are read as of one moment.
+//! (With several `contains` in the query, bytes count once for each.)
 //! A longer read, or one with an `offset`, may see some of the writes made while it runs, and miss a record (or count it twice)
 //! that they move within the index it follows.
 //!

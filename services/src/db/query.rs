@@ -143,6 +143,15 @@ fn string(input: &mut &str) -> Parsed<Option<String>> {
     }
 }
 
+/// How many of its comparisons may go through all of a record.
+pub fn searches(query: &Query) -> usize {
+    match query {
+        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(searches).sum(),
+        Expr::Not(inner) => searches(inner),
+        Expr::Is(comparison) => usize::from(matches!(comparison.test, Test::Contains(_))),
+    }
+}
+
 /// SQL's three values: `None` is "unknown", which does not match, and stays unknown under `not`.
 pub fn holds(query: &Query, document: &Document) -> Option<bool> {
     match query {

@@ -96,7 +96,7 @@ impl Step<'_> {
 
     fn examine(&mut self, record: Record) -> Result<()> {
         // A long list of values is as much work as a long record.
-        self.bytes += record.json.len().max(self.req.query.len());
+        self.bytes += (record.json.len() * query::searches(self.query).max(1)).max(self.req.query.len());
         let document = record.document()?;
         if query::holds(self.query, &document) != Some(true) {
             return Ok(());

@@ -142,3 +142,13 @@ fn no_field_is_copied_twice() {
     let fields = ["a.b", "a", "ab", "a", "c.d", "c.d.e"].map(String::from).to_vec();
     assert_eq!(crate::db::query::outermost(fields), ["a", "ab", "c.d"]);
 }
+
+#[test]
+fn a_step_pays_for_each_search_through_a_record() {
+    let filling = "x".repeat(100_000);
+    let s = holding(0, json!([{"s": filling}, {"s": filling}]));
+    let part = s.call(inner::PinRequest::default()).unwrap().table;
+    let query = ["s contains 'y'"; 64].join(" or ");
+    let stepped = s.call(inner::StepRequest { part, query, ..Default::default() }).unwrap();
+    assert_eq!((stepped.plan.examined, stepped.resume.0.is_empty()), (1, false));
+}
