@@ -66,18 +66,22 @@ impl FieldId {
 
 /// The strings, numbers, booleans and objects of a record, each with its field. An array's items are all of its field.
 pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
-    let mut waiting: Vec<_> = data.0.iter().rev().map(|(name, value)| (FieldId::of(name), value, 1)).collect();
+    // Each name between dots is a level, and a digest whenever the record is looked at.
+    let levels = |name: &str| name.split('.').count();
+    let mut waiting: Vec<_> =
+        data.0.iter().rev().map(|(name, value)| (FieldId::of(name), value, levels(name))).collect();
     let (mut all, mut leaves) = (vec![], 0);
     while let Some((field, value, depth)) = waiting.pop() {
         match value {
-            Value::Array(_) | Value::Object(_) if depth == DEPTH_MAX => {
+            _ if depth + usize::from(value.is_array() || value.is_object()) > DEPTH_MAX => {
                 return Err(BAD_DATA.because(format!("data: nested deeper than {DEPTH_MAX}")));
             }
             Value::Array(items) if !items.is_empty() => {
                 waiting.extend(items.iter().rev().map(|item| (field, item, depth + 1)))
             }
             Value::Object(inner) if !inner.is_empty() => {
-                waiting.extend(inner.iter().rev().map(|(name, value)| (field.child(name), value, depth + 1)));
+                waiting
+                    .extend(inner.iter().rev().map(|(name, value)| (field.child(name), value, depth + levels(name))));
             }
             _ if leaves == LEAVES_MAX => return Err(BAD_DATA.because(format!("data: more than {LEAVES_MAX} values"))),
             _ => leaves += 1,

@@ -176,3 +176,11 @@ fn work_and_size_are_bounded() {
     s.ask::<DeleteIndexRequest>(json!({"index": "i"})).unwrap();
     assert_eq!(s.row_count(), 0);
 }
+
+#[test]
+fn dots_in_a_name_count_as_depth() {
+    let (sandbox, name) = (Sandbox::new(service()), ["a"; 20].join("."));
+    let data = json!({name: 1});
+    sandbox.ask::<IndexRequest>(json!({"index": "i", "data": data})).unwrap();
+    sandbox.refuses::<IndexRequest>(json!({"index": "i", "data": {"a": data}}), BAD_DATA, "deeper than 20");
+}
