@@ -136,18 +136,31 @@ fn tiff(file: &[u8], number: fn(&[u8], usize, usize) -> Option<u32>) -> Option<H
 
 fn webp(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, mut at, end) = (Header::of("webp"), 12, 8 + little(file, 4, 4)? as usize);
+    let lossy = |body: &[u8]| Some((little(body, 6, 2)? & 0x3fff, little(body, 8, 2)? & 0x3fff));
+    let (mut frame_end, mut frame_size, mut behind_alpha) = (0, (0, 0), false);
     while at < end {
         let length = little(file, at + 4, 4)? as usize;
         let (kind, body) = (&file[at..at + 4], file.get(at + 8..at + 8 + length)?);
+        let (next, in_frame) = (at + 8 + length.next_multiple_of(2), at < frame_end);
+        // The decoder goes on where a frame ends: a chunk that reaches beyond would hide from us what it finds there.
+        if in_frame && (next > frame_end || kind == b"ANMF") {
+            return None;
+        }
+        // Whatever follows a frame's alpha it takes for lossy pixels of the frame's size, and panics if they are more.
+        if behind_alpha && (kind != b"VP8 " || lossy(body)? != frame_size) {
+            return None;
+        }
+        behind_alpha = in_frame && kind == b"ALPH";
         match kind {
+            b"ANMF" => (frame_end, frame_size) = (next, (little(body, 6, 3)? + 1, little(body, 9, 3)? + 1)),
             b"VP8X" => header.claim(little(body, 4, 3)? + 1, little(body, 7, 3)? + 1),
-            b"VP8 " => header.claim(little(body, 6, 2)? & 0x3fff, little(body, 8, 2)? & 0x3fff),
+            b"VP8 " => header.claim(lossy(body)?.0, lossy(body)?.1),
             b"VP8L" => header.claim((little(body, 1, 4)? & 0x3fff) + 1, (little(body, 1, 4)? >> 14 & 0x3fff) + 1),
             b"EXIF" => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(body),
             _ => {}
         }
         // A frame of an animation has chunks inside.
-        at += 8 + if kind == b"ANMF" { 16 } else { length.next_multiple_of(2) };
+        at = if kind == b"ANMF" { at + 8 + 16 } else { next };
     }
     Some(Header { stripped: Some(file.get(..end)?.to_vec()), ..header })
 }

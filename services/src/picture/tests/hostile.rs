@@ -48,6 +48,27 @@ fn what_cannot_be_bounded_reaches_no_decoder() {
 }
 
 #[test]
+fn a_frame_of_a_webp_hides_nothing() {
+    // Only the first frame, whose length is at 48 and whose pixels are at 68..160, with raw alpha in front of those.
+    let with_alpha = |whole: Vec<u8>| {
+        let mut file = [&whole[..68], &b"ALPH\x02\x02\0\0"[..], &[0; 0x202][..], &whole[68..160]].concat();
+        for at in [4, 48] {
+            let rest = (file.len() - at - 4) as u32;
+            file[at..at + 4].copy_from_slice(&rest.to_le_bytes());
+        }
+        file
+    };
+    assert_eq!(Picture::decode(&with_alpha(file("animated.webp"))).unwrap().0.width, 32);
+    for (what, file) in [
+        ("more pixels than the frame", with_alpha(forged("animated.webp", b"ANMF", 14, &[0]))),
+        ("pixels by another name", with_alpha(forged("animated.webp", b"VP8 ", 0, b"JUNK"))),
+        ("a chunk that covers the next frame", forged("animated.webp", b"VP8 ", 4, &[190])),
+    ] {
+        assert!(header::read(&file).is_none(), "{what}");
+    }
+}
+
+#[test]
 fn work_is_bounded_before_it_begins() {
     let wide = Picture::from_fn(60_000, 8, &|_, _| [0; 4]);
     assert!(wide.encode(Format::Webp, QUALITY).unwrap_err().is(&TOO_LARGE));
