@@ -3,6 +3,7 @@ use crate::picture::{BYTES_MAX, Format, Picture, from_base64};
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 use sdk::blob::PIECE_BYTES;
 use sdk::fetch::{ANSWER_TOO_LARGE, FORBIDDEN_ADDRESS, Fetched, UNREACHABLE};
+use sdk::public::Served;
 use sdk::{Bytes, Result, Sandbox};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -151,6 +152,19 @@ fn variants_are_for_pictures_that_ask_for_them() {
     let (picture, format) = Picture::decode(&visit("w=4&h=4&fit=contain&format=webp").unwrap().content.0).unwrap();
     assert_eq!((picture.width, picture.height, format), (4, 2, "webp"));
     assert!(["w=x", "w=2049", "h=-1", "fit=x", "format=svg"].iter().all(|query| visit(query).unwrap_err().code == 400));
+}
+
+#[test]
+fn no_variant_is_made_of_pieces_of_two_pictures() {
+    /// As if an upload came between any two reads.
+    fn restless(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
+        let served = Served { size: 2, ..Served::content("image/png", vec![req.at as u8]) };
+        Ok(Piece { served, details: Details { variants: true, ..Default::default() } })
+    }
+    let rows = Sandbox::new(Service::new("image", "For tests").query(restless));
+    let variant = ServeRequest { name: "a".into(), w: 4, ..Default::default() };
+    let error = Sandbox::new(service()).beside(&rows).call(variant).unwrap_err();
+    assert!(error.is(&REPLACED) && error.code == 503, "{error}");
 }
 
 #[test]
