@@ -1,11 +1,11 @@
-//! What `analytics`, `location`, `qr` and `image` promise, each in worlds of its own.
+//! What `analytics`, `location`, `qr`, `image` and `space` promise, each in worlds of its own.
 
 use super::{broken, sure};
 use crate::Simulation;
 use crate::cluster::Plan;
 use crate::run::Run;
-use futures::future::try_join_all;
-use services::{analytics, avatar, event, image, location, qr};
+use futures::future::{join, join_all, try_join_all};
+use services::{analytics, avatar, event, image, location, qr, space};
 use std::collections::BTreeSet;
 use std::fmt::Debug;
 
@@ -124,6 +124,46 @@ async fn pieces(run: Run) -> Result<(), String> {
         run.pause(6000).await;
     }
     Ok(())
+}
+
+#[test]
+fn an_object_is_whole_and_the_last_acknowledged_and_racing_creates_have_one_winner() {
+    Simulation::of(|| vec![space::service()]).clients(1, objects).seeds(SEEDS).check();
+}
+
+async fn objects(run: Run) -> Result<(), String> {
+    let (client, mut told) = (run.client(run.account()), vec![]);
+    // Small: a whole piece does not fit into a segment of these worlds' logs.
+    let content = |mark: u8| wire::Bytes(vec![mark; 500 + usize::from(mark)]);
+    let seen = |read: space::ReadResponse| (read.object.etag, read.object.data);
+    while run.goes_on() {
+        let name = format!("{:04}", told.len());
+        let create = |mark| space::CreateRequest { name: name.clone(), object: content(mark), ..Default::default() };
+        let answers = join_all([0, 1, 2].map(|mark| client.call(create(mark)))).await;
+        let mut winners = vec![];
+        for (mark, answer) in (0..).zip(answers) {
+            if !answer.as_ref().is_err_and(|error| error.is(&space::ALREADY_EXISTS)) {
+                winners.push((sure("a create", answer)?.etag, content(mark)));
+            }
+        }
+        let read = space::ReadRequest { name: name.clone() };
+        let old = seen(sure("a read", client.call(read.clone()).await)?);
+        same("creates that won", winners, vec![old.clone()])?;
+
+        let update = space::UpdateRequest { name, object: content(3), if_match: old.0.clone(), ..Default::default() };
+        let (updated, meanwhile) = join(client.call(update), client.call(read.clone())).await;
+        let new = (sure("an update", updated)?.etag, content(3));
+        // A clock that leaps ends the time for which what was replaced can be read.
+        if meanwhile.is_ok() || !run.leapt() {
+            let found = seen(sure("a read during an update", meanwhile)?);
+            same("it is the old or the new one", found == old || found == new, true)?;
+        }
+        told.push(new.0.clone());
+        same("the object", seen(sure("a read", client.call(read).await)?), new)?;
+        run.pause(600).await;
+    }
+    let kept = sure("a list", client.call(space::ListRequest { limit: 1000, ..Default::default() }).await)?.objects;
+    same("what is kept", kept.into_iter().map(|object| object.etag).collect(), told)
 }
 
 /// These worlds have no doors, and so no public routes.
