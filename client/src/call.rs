@@ -233,7 +233,9 @@ impl Client {
                 continue;
             }
             let at = Instant::now() + budget::wait(tries, asked);
-            if at >= deadline || !self.inner.budget.spend() {
+            // A node that dies takes all calls on their way with it, which may be more than any budget holds.
+            let is_free = tries == 0 && matches!(error, Error::Lost { .. });
+            if at >= deadline || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));
             }
             sleep_until(at).await;

@@ -172,3 +172,15 @@ async fn strangers_and_copies_are_refused_by_name() -> Result<()> {
     count(&cluster, 2).await?;
     cluster.check_no_panic()
 }
+
+/// On one thread, so that the client has not heard of the kill when it sends them.
+#[tokio::test]
+async fn more_calls_than_the_retry_budget_holds_outlive_their_node() -> Result<()> {
+    let mut cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
+    cluster.settled(Duration::from_secs(60)).await?;
+    let client = cluster.client(0).await?;
+    cluster.nodes[0].kill()?;
+    let set = |n| services::cache::SetRequest { key: format!("k{n}"), value: "v".into(), ..Default::default() };
+    futures::future::try_join_all((0..500).map(|n| client.call(set(n)))).await?;
+    cluster.check_no_panic()
+}
