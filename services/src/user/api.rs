@@ -43,7 +43,8 @@ endpoints! { user:
     sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
     Handler SendMagicLink(SendMagicLinkRequest) -> Done;
     sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
-    sensitive Query Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
+    // No query: its mails hold reset codes, which a token that may only read must not get.
+    sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");

@@ -1,7 +1,7 @@
 //! The three mails: a token is issued, filled into the caller's text, and sent.
 //!
 //! A call that is repeated under its request id hears what became of its mail and sends no other. Only when a node dies between
-//! sending and noting that, the same mail goes out twice.
+//! sending and noting that, or the repetition overlaps the first call, the same mail goes out twice.
 
 use super::api::{internal::*, *};
 use super::limits::Rate;

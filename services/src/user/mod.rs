@@ -66,7 +66,7 @@ fn mailing_by(provider: &'static MailProvider) -> Service {
         .handler(passwords::reset_password)
         .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
         .command(tokens::verify_token)
-        .query(provider::outbox);
+        .command(provider::outbox);
     examples::add(refusals(internal(service)))
 }
 

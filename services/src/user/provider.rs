@@ -76,10 +76,10 @@ pub fn keep(tx: &mut Tx, req: KeepRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-pub fn outbox(view: &View, req: OutboxRequest) -> Result<OutboxResponse> {
-    let kept = view.scan(&OUTBOX).backwards().take(OUTBOX_MAILS as usize)?;
+pub fn outbox(tx: &mut Tx, req: OutboxRequest) -> Result<OutboxResponse> {
+    let kept = tx.scan(&OUTBOX).backwards().take(OUTBOX_MAILS as usize)?;
     let mut mails: Vec<Mail> =
-        kept.iter().map(|(_, sealed)| decode(&view.open("mail", sealed)?)).collect::<Result<_>>()?;
+        kept.iter().map(|(_, sealed)| decode(&tx.open("mail", sealed)?)).collect::<Result<_>>()?;
     let to = keys::normal(&req.to);
     mails.retain(|mail| to.is_empty() || mail.to == to);
     Ok(OutboxResponse { mails })
