@@ -10,6 +10,7 @@ use crate::{Bench, compare};
 use anyhow::{Context, Result};
 use futures::future::{join_all, try_join_all};
 use serde_json::json;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// What may be asked for.
@@ -90,15 +91,21 @@ async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
     Ok(figures)
 }
 
-/// One account has ten times the calls under way that saturate the node; another writes a hundred times a second. Both run on
-/// this program's one thread, so the second one's latency includes its wait there.
+/// One account has ten times the calls under way that saturate the node; another writes a hundred times a second. The flood's
+/// clients take their share of the same cores.
 async fn flood(bench: &Bench) -> Result<Vec<Figure>> {
-    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let ours = Arc::new(Commons::start(bench, &binary()?, 1).await?);
     let (greedy, modest) = (account(&ours, "greedy").await?, account(&ours, "modest").await?);
-    let (length, pids) = (2 * bench.wanted.round, ours.pids());
+    let length = 2 * bench.wanted.round;
+    // On a thread of its own, or it would measure its wait for the flood's clients.
     let round = async |token: &str, workers, rate| {
-        load::round(ours.rpc(workers, token).await?, Load { work: SET, workers, length, rate }, &pids, &bench.device)
-            .await
+        let (ours, token, device) = (ours.clone(), token.to_string(), bench.device.clone());
+        let load = Load { work: SET, workers, length, rate };
+        let run = move || {
+            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+            runtime.block_on(async { load::round(ours.rpc(workers, &token).await?, load, &ours.pids(), &device).await })
+        };
+        tokio::task::spawn_blocking(run).await?
     };
     let (peak, quiet) = (round(&greedy, 256, None).await?, round(&modest, 4, Some(100.0)).await?);
     let flooders = try_join_all((0..10).map(|_| ours.rpc(256, &greedy))).await?;

@@ -1,5 +1,5 @@
 //! `cargo xtask dist`: Commons for those who compile nothing. A tarball with a Dockerfile, a Debian package, and their checksums,
-//! of the files in `ops/package`. The program in them is byte for byte the one that is tested.
+//! of the files in `ops/package`. The program in them is the one that is tested, without its symbols.
 
 mod notice;
 
@@ -12,6 +12,7 @@ use std::process::{Command, Stdio};
 
 const VERSION: &str = env!("CARGO_PKG_VERSION");
 const USAGE: &str = "cargo xtask dist [--out DIR] [--binary FILE] [--revision N] [--uncompressed]";
+const PROGRAM_MIB_MAX: u64 = 60;
 const DOCS: [&str; 4] = ["README.md", "CHANGELOG.md", "SECURITY.md", "LICENSE"];
 
 struct Dist {
@@ -55,10 +56,23 @@ impl Dist {
         Ok(Dist { out: std::path::absolute(out)?, binary, revision, compressed, notice: notice::whole()? })
     }
 
+    /// Puts it there, and tells its size.
+    fn program(&self, to: &Path) -> Result<u64> {
+        copy(&self.binary, to, 0o755)?;
+        said(Command::new("strip").arg(to))?;
+        let bytes = fs::metadata(to)?.len();
+        ensure!(
+            bytes >> 20 < PROGRAM_MIB_MAX,
+            "the program has {} MiB, and must stay below {PROGRAM_MIB_MAX}",
+            bytes >> 20
+        );
+        Ok(bytes)
+    }
+
     fn tarball(&self, stage: &Path) -> Result<String> {
         let name = format!("commons-{VERSION}-{}-{}", std::env::consts::ARCH, std::env::consts::OS);
         let top = stage.join(&name);
-        copy(&self.binary, &top.join("commons"), 0o755)?;
+        self.program(&top.join("commons"))?;
         for file in ["Dockerfile", "commons.service"] {
             copy(&packaged(file), &top.join(file), 0o644)?;
         }
@@ -73,7 +87,7 @@ impl Dist {
 
     fn deb(&self, stage: &Path) -> Result<String> {
         let top = stage.join("debian/commons");
-        copy(&self.binary, &top.join("usr/bin/commons"), 0o755)?;
+        let bytes = self.program(&top.join("usr/bin/commons"))?;
         copy(&packaged("commons.service"), &top.join("usr/lib/systemd/system/commons.service"), 0o644)?;
         copy(&packaged("default"), &top.join("etc/default/commons"), 0o644)?;
         self.docs(&top.join("usr/share/doc/commons"))?;
@@ -87,7 +101,7 @@ impl Dist {
             format!("Version: {version}"),
             format!("Architecture: {architecture}"),
             format!("Depends: passwd, {}", libraries(stage)?),
-            format!("Installed-Size: {}", (fs::metadata(&self.binary)?.len() + self.notice.len() as u64) / 1024),
+            format!("Installed-Size: {}", (bytes + self.notice.len() as u64) / 1024),
             "Section: net\nPriority: optional\nMaintainer: The Commons authors".into(),
             "Description: real-world micro services on a cluster that forms itself\n".into(),
         ];

@@ -50,6 +50,9 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_paranoid_checks(true);
     options.set_write_buffer_size(settings.write_buffer_bytes);
     options.set_max_write_buffer_number(4);
+    // Most gets are for rows that are not in the memtable: searching its skip list for them took 6 % of a writing node.
+    options.set_memtable_prefix_bloom_ratio(0.02);
+    options.set_memtable_whole_key_filtering(true);
     options.set_max_open_files(512);
     options.set_max_background_jobs(2);
     options.set_compression_type(DBCompressionType::Lz4);
