@@ -3,6 +3,70 @@
 
 use super::*;
 
+example!(analytics_track_1, "analytics", "Track", r#"{"name":"click","value":0,"timestamp":"1970-01-01T00:00:00Z","properties":{},"id":""}"#, |client| {
+    let reply = client.call(analytics::TrackRequest {
+        name: "click".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(analytics_track_2, "analytics", "Track", r#"{"name":"click","value":2,"timestamp":"1970-01-01T00:00:00Z","properties":{"browser":"firefox"},"id":"ada"}"#, |client| {
+    let reply = client.call(analytics::TrackRequest {
+        name: "click".into(),
+        value: 2,
+        properties: [("browser".into(), "firefox".into())].into(),
+        id: "ada".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(analytics_read_1, "analytics", "Read", r#"{"name":"click"}"#, |client| {
+    let reply = client.call(analytics::ReadRequest {
+        name: "click".into(),
+    }).await?;
+});
+
+example!(analytics_delete_1, "analytics", "Delete", r#"{"name":"click"}"#, |client| {
+    let reply = client.call(analytics::DeleteRequest {
+        name: "click".into(),
+    }).await?;
+});
+
+example!(analytics_list_1, "analytics", "List", r#"{"prefix":"","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(analytics::ListRequest::default()).await?;
+});
+
+example!(analytics_query_1, "analytics", "Query", r#"{"name":"click","from":"1970-01-01T00:00:00Z","to":"1970-01-01T00:00:00Z","step":"hour","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(analytics::QueryRequest {
+        name: "click".into(),
+        step: analytics::Step::Hour,
+        ..Default::default()
+    }).await?;
+});
+
+example!(analytics_top_1, "analytics", "Top", r#"{"name":"click","property":"browser"}"#, |client| {
+    let reply = client.call(analytics::TopRequest {
+        name: "click".into(),
+        property: "browser".into(),
+    }).await?;
+});
+
+example!(analytics_uniques_1, "analytics", "Uniques", r#"{"name":"click"}"#, |client| {
+    let reply = client.call(analytics::UniquesRequest {
+        name: "click".into(),
+    }).await?;
+});
+
+example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"lovelace","format":"svg","upload":false,"size":0,"style":"initials","background":"#264653"}"##, |client| {
+    let reply = client.call(avatar::GenerateRequest {
+        username: "lovelace".into(),
+        format: "svg".into(),
+        style: avatar::Style::Initials,
+        background: "#264653".into(),
+        ..Default::default()
+    }).await?;
+});
+
 example!(cache_get_1, "cache", "Get", r#"{"key":"name"}"#, |client| {
     let reply = client.call(cache::GetRequest { key: "name".into() }).await?;
 });
@@ -167,6 +231,140 @@ example!(chat_deletemessage_1, "chat", "DeleteMessage", r#"{"group_id":"12056e59
     }).await?;
 });
 
+example!(comments_create_1, "comments", "Create", r#"{"subject":"","text":"Nice","topic":"/blog/hello","parent":"","author":"","metadata":{},"status":"visible"}"#, |client| {
+    let reply = client.call(comments::CreateRequest {
+        text: "Nice".into(),
+        topic: "/blog/hello".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(comments_read_1, "comments", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(comments::ReadRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(comments_update_1, "comments", "Update", r#"{"comment":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","subject":"","text":"Very nice","topic":"","parent":"","author":"","metadata":{},"status":"visible","score":0,"version":0},"version":1}"#, |client| {
+    let reply = client.call(comments::UpdateRequest {
+        comment: comments::Comment {
+            id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+            created: wire::Rfc3339(0),
+            updated: wire::Rfc3339(0),
+            text: "Very nice".into(),
+            status: comments::Status::Visible,
+            ..Default::default()
+        },
+        version: 1,
+    }).await?;
+});
+
+example!(comments_delete_1, "comments", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(comments::DeleteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(comments_list_1, "comments", "List", r#"{"topic":"/blog/hello","parent":"","status":"visible","order":"newest","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(comments::ListRequest {
+        topic: "/blog/hello".into(),
+        order: comments::Order::Newest,
+        ..Default::default()
+    }).await?;
+});
+
+example!(comments_events_1, "comments", "Events", r#"{"id":"","after":"1"}"#, |client| {
+    let mut items = client.stream(comments::EventsRequest {
+        after: "1".into(),
+        ..Default::default()
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(comments_vote_1, "comments", "Vote", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","user":"user-1","value":1}"#, |client| {
+    let reply = client.call(comments::VoteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        user: "user-1".into(),
+        value: 1,
+    }).await?;
+});
+
+example!(comments_moderate_1, "comments", "Moderate", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","status":"hidden","version":0}"#, |client| {
+    let reply = client.call(comments::ModerateRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        status: comments::Status::Hidden,
+        ..Default::default()
+    }).await?;
+});
+
+example!(comments_count_1, "comments", "Count", r#"{"topic":"/blog/hello"}"#, |client| {
+    let reply = client.call(comments::CountRequest {
+        topic: "/blog/hello".into(),
+    }).await?;
+});
+
+example!(contact_create_1, "contact", "Create", r#"{"name":"Joe Bloggs","phones":[{"label":"home","number":"010-12345678"}],"emails":[],"links":[],"birthday":"","addresses":[],"social_medias":[],"note":"","tags":[]}"#, |client| {
+    let reply = client.call(contact::CreateRequest {
+        name: "Joe Bloggs".into(),
+        phones: vec![
+            contact::Phone {
+                label: "home".into(),
+                number: "010-12345678".into(),
+            },
+        ],
+        ..Default::default()
+    }).await?;
+});
+
+example!(contact_read_1, "contact", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(contact::ReadRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(contact_update_1, "contact", "Update", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","name":"","phones":[],"emails":[],"links":[],"birthday":"1995-01-03","addresses":[],"social_medias":[],"note":"","tags":[],"fields":["birthday"],"version":0}"#, |client| {
+    let reply = client.call(contact::UpdateRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        birthday: "1995-01-03".into(),
+        fields: vec!["birthday".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(contact_delete_1, "contact", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(contact::DeleteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(contact_list_1, "contact", "List", r#"{"offset":0,"limit":0,"cursor":"","tag":""}"#, |client| {
+    let reply = client.call(contact::ListRequest::default()).await?;
+});
+
+example!(contact_search_1, "contact", "Search", r#"{"query":"blo","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(contact::SearchRequest {
+        query: "blo".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(contact_birthdays_1, "contact", "Birthdays", r#"{"days":7}"#, |client| {
+    let reply = client.call(contact::BirthdaysRequest { days: 7 }).await?;
+});
+
+example!(contact_export_1, "contact", "Export", r#"{"format":"vcard","cursor":""}"#, |client| {
+    let reply = client.call(contact::ExportRequest::default()).await?;
+});
+
+example!(contact_import_1, "contact", "Import", r#"{"format":"csv","content":"name,emails\nAnn,work: ann@example.com"}"#, |client| {
+    let reply = client.call(contact::ImportRequest {
+        format: contact::Format::Csv,
+        content: "name,emails\nAnn,work: ann@example.com".into(),
+    }).await?;
+});
+
 example!(cron_schedule_1, "cron", "Schedule", r#"{"id":"report","name":"Daily report","description":"Mails the numbers of yesterday","interval":"CRON_TZ=Europe/Berlin 30 7 * * MON-FRI","callback":"https://example.com/report"}"#, |client| {
     let reply = client.call(cron::ScheduleRequest {
         id: "report".into(),
@@ -199,6 +397,205 @@ example!(cron_pause_1, "cron", "Pause", r#"{"id":"report"}"#, |client| {
 
 example!(cron_resume_1, "cron", "Resume", r#"{"id":"report"}"#, |client| {
     let reply = client.call(cron::ResumeRequest { id: "report".into() }).await?;
+});
+
+example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","name":"Jane","age":42},"id":""}"#, |client| {
+    let reply = client.call(db::CreateRequest {
+        table: "users".into(),
+        record: [
+            ("id".into(), wire::Json(serde_json::json!("1"))),
+            ("name".into(), wire::Json(serde_json::json!("Jane"))),
+            ("age".into(), wire::Json(serde_json::json!(42))),
+        ].into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_read_1, "db", "Read", r#"{"table":"users","id":"","query":"age >= 18","offset":0,"limit":0,"orderBy":"name","order":"","cursor":"","fields":[]}"#, |client| {
+    let reply = client.call(db::ReadRequest {
+        table: "users".into(),
+        query: "age >= 18".into(),
+        order_by: "name".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"age":43},"unset":[],"upsert":false,"if_version":0}"#, |client| {
+    let reply = client.call(db::UpdateRequest {
+        table: "users".into(),
+        id: "1".into(),
+        record: [("age".into(), wire::Json(serde_json::json!(43)))].into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_delete_1, "db", "Delete", r#"{"table":"users","id":"2","if_version":0}"#, |client| {
+    let reply = client.call(db::DeleteRequest {
+        table: "users".into(),
+        id: "2".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_truncate_1, "db", "Truncate", r#"{"table":"users"}"#, |client| {
+    let reply = client.call(db::TruncateRequest { table: "users".into() }).await?;
+});
+
+example!(db_count_1, "db", "Count", r#"{"table":"users","query":""}"#, |client| {
+    let reply = client.call(db::CountRequest {
+        table: "users".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_renametable_1, "db", "RenameTable", r#"{"from":"users","to":"people"}"#, |client| {
+    let reply = client.call(db::RenameTableRequest {
+        from: "users".into(),
+        to: "people".into(),
+    }).await?;
+});
+
+example!(db_listtables_1, "db", "ListTables", r#"{}"#, |client| {
+    let reply = client.call(db::ListTablesRequest {}).await?;
+});
+
+example!(db_droptable_1, "db", "DropTable", r#"{"table":"people"}"#, |client| {
+    let reply = client.call(db::DropTableRequest {
+        table: "people".into(),
+    }).await?;
+});
+
+example!(db_batch_1, "db", "Batch", r#"{"table":"users","writes":[{"op":"create","id":"","record":{"id":"2","name":"Joe","age":17},"unset":[],"if_version":0},{"op":"create","id":"","record":{"id":"3","name":"Ann","age":30},"unset":[],"if_version":0}]}"#, |client| {
+    let reply = client.call(db::BatchRequest {
+        table: "users".into(),
+        writes: vec![
+            db::Write {
+                op: db::Op::Create,
+                record: [
+                    ("id".into(), wire::Json(serde_json::json!("2"))),
+                    ("name".into(), wire::Json(serde_json::json!("Joe"))),
+                    ("age".into(), wire::Json(serde_json::json!(17))),
+                ].into(),
+                ..Default::default()
+            },
+            db::Write {
+                op: db::Op::Create,
+                record: [
+                    ("id".into(), wire::Json(serde_json::json!("3"))),
+                    ("name".into(), wire::Json(serde_json::json!("Ann"))),
+                    ("age".into(), wire::Json(serde_json::json!(30))),
+                ].into(),
+                ..Default::default()
+            },
+        ],
+    }).await?;
+});
+
+example!(db_aggregate_1, "db", "Aggregate", r#"{"table":"users","query":"","field":"age"}"#, |client| {
+    let reply = client.call(db::AggregateRequest {
+        table: "users".into(),
+        field: "age".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_explain_1, "db", "Explain", r#"{"table":"users","query":"age == 43","limit":0,"orderBy":"","order":""}"#, |client| {
+    let reply = client.call(db::ExplainRequest {
+        table: "users".into(),
+        query: "age == 43".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_createindex_1, "db", "CreateIndex", r#"{"table":"users","field":"age","unique":false}"#, |client| {
+    let reply = client.call(db::CreateIndexRequest {
+        table: "users".into(),
+        field: "age".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_dropindex_1, "db", "DropIndex", r#"{"table":"users","field":"age"}"#, |client| {
+    let reply = client.call(db::DropIndexRequest {
+        table: "users".into(),
+        field: "age".into(),
+    }).await?;
+});
+
+example!(db_configuretable_1, "db", "ConfigureTable", r#"{"table":"users","split_rows":0,"max_rows":0,"scan_rows":50000}"#, |client| {
+    let reply = client.call(db::ConfigureTableRequest {
+        table: "users".into(),
+        scan_rows: 50000,
+        ..Default::default()
+    }).await?;
+});
+
+example!(db_describetable_1, "db", "DescribeTable", r#"{"table":"users"}"#, |client| {
+    let reply = client.call(db::DescribeTableRequest {
+        table: "users".into(),
+    }).await?;
+});
+
+example!(db_watch_1, "db", "Watch", r#"{"table":"users","after":4}"#, |client| {
+    let mut items = client.stream(db::WatchRequest {
+        table: "users".into(),
+        after: 4,
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(emoji_find_1, "emoji", "Find", r#"{"alias":":beer:","tone":0}"#, |client| {
+    let reply = client.call(emoji::FindRequest {
+        alias: ":beer:".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(emoji_flag_1, "emoji", "Flag", r#"{"code":"GB"}"#, |client| {
+    let reply = client.call(emoji::FlagRequest { code: "GB".into() }).await?;
+});
+
+example!(emoji_print_1, "emoji", "Print", r#"{"text":"grab a :beer:"}"#, |client| {
+    let reply = client.call(emoji::PrintRequest {
+        text: "grab a :beer:".into(),
+    }).await?;
+});
+
+example!(emoji_demojize_1, "emoji", "Demojize", r#"{"text":"grab a 🍺"}"#, |client| {
+    let reply = client.call(emoji::DemojizeRequest {
+        text: "grab a 🍺".into(),
+    }).await?;
+});
+
+example!(emoji_strip_1, "emoji", "Strip", r#"{"text":"cheers🍺"}"#, |client| {
+    let reply = client.call(emoji::StripRequest {
+        text: "cheers🍺".into(),
+    }).await?;
+});
+
+example!(emoji_describe_1, "emoji", "Describe", r#"{"emoji":"🍕"}"#, |client| {
+    let reply = client.call(emoji::DescribeRequest { emoji: "🍕".into() }).await?;
+});
+
+example!(emoji_search_1, "emoji", "Search", r#"{"query":"pepperoni","limit":1}"#, |client| {
+    let reply = client.call(emoji::SearchRequest {
+        query: "pepperoni".into(),
+        limit: 1,
+    }).await?;
+});
+
+example!(emoji_random_1, "emoji", "Random", r#"{"group":"food"}"#, |client| {
+    let reply = client.call(emoji::RandomRequest { group: "food".into() }).await?;
+});
+
+example!(emoji_list_1, "emoji", "List", r#"{"group":"food","limit":1,"cursor":""}"#, |client| {
+    let reply = client.call(emoji::ListRequest {
+        group: "food".into(),
+        limit: 1,
+        ..Default::default()
+    }).await?;
 });
 
 example!(event_publish_1, "event", "Publish", r#"{"topic":"user","message":{"type":"signup"},"key":""}"#, |client| {
@@ -364,6 +761,73 @@ example!(helloworld_stream_1, "helloworld", "Stream", r#"{"name":"John","message
     }
 });
 
+example!(holidays_countries_1, "holidays", "Countries", r#"{"country_code":"GB"}"#, |client| {
+    let reply = client.call(holidays::CountriesRequest {
+        country_code: "GB".into(),
+    }).await?;
+});
+
+example!(holidays_list_1, "holidays", "List", r#"{"year":2027,"country_code":"DE","regions":[],"types":[],"from":"2027-10-01","to":"2027-10-15"}"#, |client| {
+    let reply = client.call(holidays::ListRequest {
+        year: 2027,
+        country_code: "DE".into(),
+        from: "2027-10-01".into(),
+        to: "2027-10-15".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(holidays_next_1, "holidays", "Next", r#"{"country_code":"DE","region":"","from":"2027-09-01","count":0}"#, |client| {
+    let reply = client.call(holidays::NextRequest {
+        country_code: "DE".into(),
+        from: "2027-09-01".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(holidays_isholiday_1, "holidays", "IsHoliday", r#"{"country_code":"DE","region":"DE-BE","date":"2027-10-03"}"#, |client| {
+    let reply = client.call(holidays::IsHolidayRequest {
+        country_code: "DE".into(),
+        region: "DE-BE".into(),
+        date: "2027-10-03".into(),
+    }).await?;
+});
+
+example!(holidays_workingdays_1, "holidays", "WorkingDays", r#"{"country_code":"DE","region":"DE-BY","from":"2027-05-01","to":"2027-05-31"}"#, |client| {
+    let reply = client.call(holidays::WorkingDaysRequest {
+        country_code: "DE".into(),
+        region: "DE-BY".into(),
+        from: "2027-05-01".into(),
+        to: "2027-05-31".into(),
+    }).await?;
+});
+
+example!(holidays_addworkingdays_1, "holidays", "AddWorkingDays", r#"{"country_code":"DE","region":"","date":"2027-03-25","days":1}"#, |client| {
+    let reply = client.call(holidays::AddWorkingDaysRequest {
+        country_code: "DE".into(),
+        date: "2027-03-25".into(),
+        days: 1,
+        ..Default::default()
+    }).await?;
+});
+
+example!(holidays_longweekends_1, "holidays", "LongWeekends", r#"{"year":2027,"country_code":"DE","region":""}"#, |client| {
+    let reply = client.call(holidays::LongWeekendsRequest {
+        year: 2027,
+        country_code: "DE".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(holidays_export_1, "holidays", "Export", r#"{"year":2027,"country_code":"IN","region":"","from":"2027-12-25"}"#, |client| {
+    let reply = client.call(holidays::ExportRequest {
+        year: 2027,
+        country_code: "IN".into(),
+        from: "2027-12-25".into(),
+        ..Default::default()
+    }).await?;
+});
+
 example!(id_generate_1, "id", "Generate", r#"{"type":"nanoid","count":0,"prefix":"","length":0,"alphabet":""}"#, |client| {
     let reply = client.call(id::GenerateRequest {
         r#type: "nanoid".into(),
@@ -403,6 +867,288 @@ example!(id_sequence_2, "id", "Sequence", r#"{"name":"invoices"}"#, |client| {
     }).await?;
 });
 
+example!(image_upload_1, "image", "Upload", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.gif","private":false,"variants":false,"ttl":0}"#, |client| {
+    let reply = client.call(image::UploadRequest {
+        base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
+        name: "dot.gif".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(image_resize_1, "image", "Resize", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"big.png","outputURL":true,"quality":0,"width":100,"height":0,"fit":"fill","cropOptions":{"width":0,"height":0,"anchor":""},"rotate":0,"flip":"none","blur":0,"grayscale":false}"#, |client| {
+    let reply = client.call(image::ResizeRequest {
+        base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
+        name: "big.png".into(),
+        output_url: true,
+        width: 100,
+        ..Default::default()
+    }).await?;
+});
+
+example!(image_convert_1, "image", "Convert", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.jpg","outputURL":true,"quality":0}"#, |client| {
+    let reply = client.call(image::ConvertRequest {
+        base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
+        name: "dot.jpg".into(),
+        output_url: true,
+        ..Default::default()
+    }).await?;
+});
+
+example!(image_delete_1, "image", "Delete", r#"{"url":"http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/dot.gif"}"#, |client| {
+    let reply = client.call(image::DeleteRequest {
+        url: "http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/dot.gif".into(),
+    }).await?;
+});
+
+example!(image_detect_1, "image", "Detect", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":""}"#, |client| {
+    let reply = client.call(image::DetectRequest {
+        base64: "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(image_list_1, "image", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(image::ListRequest::default()).await?;
+});
+
+example!(image_link_1, "image", "Link", r#"{"name":"dot.gif","ttl":60}"#, |client| {
+    let reply = client.call(image::LinkRequest {
+        name: "dot.gif".into(),
+        ttl: 60,
+    }).await?;
+});
+
+example!(joke_random_1, "joke", "Random", r#"{"count":0,"category":"animals","lang":"","exclude":[]}"#, |client| {
+    let reply = client.call(joke::RandomRequest {
+        category: "animals".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(joke_get_1, "joke", "Get", r#"{"id":"1"}"#, |client| {
+    let reply = client.call(joke::GetRequest { id: "1".into() }).await?;
+});
+
+example!(joke_daily_1, "joke", "Daily", r#"{"date":"","lang":""}"#, |client| {
+    let reply = client.call(joke::DailyRequest::default()).await?;
+});
+
+example!(joke_search_1, "joke", "Search", r#"{"query":"bear teeth","lang":"","limit":0}"#, |client| {
+    let reply = client.call(joke::SearchRequest {
+        query: "bear teeth".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(joke_categories_1, "joke", "Categories", r#"{"lang":""}"#, |client| {
+    let reply = client.call(joke::CategoriesRequest::default()).await?;
+});
+
+example!(lists_create_1, "lists", "Create", r#"{"name":"Shop","items":["milk"]}"#, |client| {
+    let reply = client.call(lists::CreateRequest {
+        name: "Shop".into(),
+        items: vec!["milk".into()],
+    }).await?;
+});
+
+example!(lists_read_1, "lists", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(lists::ReadRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(lists_update_1, "lists", "Update", r#"{"list":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","name":"Shop","items":["rice"],"tasks":[],"archived":false,"version":0},"version":7}"#, |client| {
+    let reply = client.call(lists::UpdateRequest {
+        list: lists::List {
+            id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+            created: wire::Rfc3339(0),
+            updated: wire::Rfc3339(0),
+            name: "Shop".into(),
+            items: vec!["rice".into()],
+            ..Default::default()
+        },
+        version: 7,
+    }).await?;
+});
+
+example!(lists_delete_1, "lists", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(lists::DeleteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(lists_list_1, "lists", "List", r#"{"limit":0,"cursor":"","name_prefix":"","archived":false}"#, |client| {
+    let reply = client.call(lists::ListRequest::default()).await?;
+});
+
+example!(lists_events_1, "lists", "Events", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","after":"1"}"#, |client| {
+    let mut items = client.stream(lists::EventsRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        after: "1".into(),
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(lists_range_1, "lists", "Range", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","offset":1,"limit":2}"#, |client| {
+    let reply = client.call(lists::RangeRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        offset: 1,
+        limit: 2,
+    }).await?;
+});
+
+example!(lists_push_1, "lists", "Push", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","items":["eggs"],"front":false}"#, |client| {
+    let reply = client.call(lists::PushRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        items: vec!["eggs".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(lists_pop_1, "lists", "Pop", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","count":1,"front":true}"#, |client| {
+    let reply = client.call(lists::PopRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        count: 1,
+        front: true,
+    }).await?;
+});
+
+example!(lists_insert_1, "lists", "Insert", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":1,"item":"tea","version":0}"#, |client| {
+    let reply = client.call(lists::InsertRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        index: 1,
+        item: "tea".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(lists_remove_1, "lists", "Remove", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":null,"item":"tea","version":0}"#, |client| {
+    let reply = client.call(lists::RemoveRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        item: Some("tea".into()),
+        ..Default::default()
+    }).await?;
+});
+
+example!(lists_move_1, "lists", "Move", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","from":2,"to":0,"version":3}"#, |client| {
+    let reply = client.call(lists::MoveRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        from: 2,
+        version: 3,
+        ..Default::default()
+    }).await?;
+});
+
+example!(lists_mark_1, "lists", "Mark", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","index":0,"task":{"done":true,"due":0,"assignee":""},"version":0}"#, |client| {
+    let reply = client.call(lists::MarkRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        task: lists::Task { done: true, ..Default::default() },
+        ..Default::default()
+    }).await?;
+});
+
+example!(lists_archive_1, "lists", "Archive", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","restore":false}"#, |client| {
+    let reply = client.call(lists::ArchiveRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(location_save_1, "location", "Save", r#"{"entity":{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761},"speed":0.0,"heading":0.0,"metadata":{},"distance":0.0},"ttl":0}"#, |client| {
+    let reply = client.call(location::SaveRequest {
+        entity: location::Entity {
+            id: "1".into(),
+            r#type: "bike".into(),
+            location: Some(
+                location::Point {
+                    latitude: 51.511061,
+                    longitude: -0.120022,
+                    timestamp: 1622802761,
+                },
+            ),
+            ..Default::default()
+        },
+        ..Default::default()
+    }).await?;
+});
+
+example!(location_read_1, "location", "Read", r#"{"id":"1"}"#, |client| {
+    let reply = client.call(location::ReadRequest { id: "1".into() }).await?;
+});
+
+example!(location_search_1, "location", "Search", r#"{"center":{"latitude":51.512061,"longitude":-0.120022,"timestamp":0},"radius":500.0,"type":"bike","bounds":null,"polygon":[],"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(location::SearchRequest {
+        center: Some(
+            location::Point {
+                latitude: 51.512061,
+                longitude: -0.120022,
+                ..Default::default()
+            },
+        ),
+        radius: 500.0,
+        r#type: "bike".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(location_savebatch_1, "location", "SaveBatch", r#"{"entities":[{"id":"1","type":"bike","location":{"latitude":51.511061,"longitude":-0.120022,"timestamp":1622802761},"speed":0.0,"heading":0.0,"metadata":{},"distance":0.0}],"ttl":60}"#, |client| {
+    let reply = client.call(location::SaveBatchRequest {
+        entities: vec![
+            location::Entity {
+                id: "1".into(),
+                r#type: "bike".into(),
+                location: Some(
+                    location::Point {
+                        latitude: 51.511061,
+                        longitude: -0.120022,
+                        timestamp: 1622802761,
+                    },
+                ),
+                ..Default::default()
+            },
+        ],
+        ttl: 60,
+    }).await?;
+});
+
+example!(location_track_1, "location", "Track", r#"{"id":"1","from":0,"to":0,"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(location::TrackRequest {
+        id: "1".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(location_fence_1, "location", "Fence", r#"{"id":"1","name":"town","center":{"latitude":51.512061,"longitude":-0.120022,"timestamp":0},"radius":9000.0,"topic":"","remove":false}"#, |client| {
+    let reply = client.call(location::FenceRequest {
+        id: "1".into(),
+        name: "town".into(),
+        center: Some(
+            location::Point {
+                latitude: 51.512061,
+                longitude: -0.120022,
+                ..Default::default()
+            },
+        ),
+        radius: 9000.0,
+        ..Default::default()
+    }).await?;
+});
+
+example!(location_follow_1, "location", "Follow", r#"{"id":"1"}"#, |client| {
+    let mut items = client.stream(location::FollowRequest {
+        id: "1".into(),
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(location_delete_1, "location", "Delete", r#"{"id":"1"}"#, |client| {
+    let reply = client.call(location::DeleteRequest { id: "1".into() }).await?;
+});
+
 example!(mq_publish_1, "mq", "Publish", r#"{"topic":"orders","message":{"id":1}}"#, |client| {
     let reply = client.call(mq::PublishRequest {
         topic: "orders".into(),
@@ -417,6 +1163,70 @@ example!(mq_subscribe_1, "mq", "Subscribe", r#"{"topic":"orders"}"#, |client| {
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
+});
+
+example!(notes_create_1, "notes", "Create", r#"{"title":"Ideas","text":"Grow basil","tags":[]}"#, |client| {
+    let reply = client.call(notes::CreateRequest {
+        title: "Ideas".into(),
+        text: "Grow basil".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(notes_read_1, "notes", "Read", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(notes::ReadRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(notes_update_1, "notes", "Update", r#"{"note":{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","created":"1970-01-01T00:00:00Z","updated":"1970-01-01T00:00:00Z","title":"","text":"","tags":[],"pinned":true,"archived":false,"version":0},"fields":["pinned"],"version":1}"#, |client| {
+    let reply = client.call(notes::UpdateRequest {
+        note: notes::Note {
+            id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+            created: wire::Rfc3339(0),
+            updated: wire::Rfc3339(0),
+            pinned: true,
+            ..Default::default()
+        },
+        fields: vec!["pinned".into()],
+        version: 1,
+    }).await?;
+});
+
+example!(notes_delete_1, "notes", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(notes::DeleteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(notes_list_1, "notes", "List", r#"{"limit":0,"cursor":"","query":"basil","tag":"","pinned":false,"archived":false}"#, |client| {
+    let reply = client.call(notes::ListRequest {
+        query: "basil".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(notes_events_1, "notes", "Events", r#"{"id":"","after":"1"}"#, |client| {
+    let mut items = client.stream(notes::EventsRequest {
+        after: "1".into(),
+        ..Default::default()
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(notes_history_1, "notes", "History", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(notes::HistoryRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(notes_share_1, "notes", "Share", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209","revoke":true}"#, |client| {
+    let reply = client.call(notes::ShareRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+        revoke: true,
+    }).await?;
 });
 
 example!(otp_generate_1, "otp", "Generate", r#"{"id":"asim@example.com","size":6,"expiry":120,"purpose":"","alphabet":""}"#, |client| {
@@ -452,10 +1262,10 @@ example!(otp_enroll_1, "otp", "Enroll", r#"{"id":"asim@example.com","issuer":"Ex
     }).await?;
 });
 
-example!(otp_verify_1, "otp", "Verify", r#"{"id":"asim@example.com","code":"798719"}"#, |client| {
+example!(otp_verify_1, "otp", "Verify", r#"{"id":"asim@example.com","code":"392928"}"#, |client| {
     let reply = client.call(otp::VerifyRequest {
         id: "asim@example.com".into(),
-        code: "798719".into(),
+        code: "392928".into(),
     }).await?;
 });
 
@@ -486,6 +1296,87 @@ example!(password_strength_1, "password", "Strength", r#"{"password":"P@ssw0rd20
     let reply = client.call(password::StrengthRequest {
         password: "P@ssw0rd2024".into(),
     }).await?;
+});
+
+example!(qr_generate_1, "qr", "Generate", r#"{"text":"https://example.com","size":300,"format":"png","inline":false,"level":"M","color":"","background":"","margin":0,"logo":"","dynamic":false,"wifi":null,"contact":null,"event":null,"payment":null}"#, |client| {
+    let reply = client.call(qr::GenerateRequest {
+        text: "https://example.com".into(),
+        size: 300,
+        ..Default::default()
+    }).await?;
+});
+
+example!(qr_codes_1, "qr", "Codes", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(qr::CodesRequest::default()).await?;
+});
+
+example!(qr_delete_1, "qr", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(qr::DeleteRequest {
+        id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+    }).await?;
+});
+
+example!(search_index_1, "search", "Index", r#"{"index":"customers","data":{"name":"John Doe"},"id":"1","replace":false}"#, |client| {
+    let reply = client.call(search::IndexRequest {
+        index: "customers".into(),
+        data: [("name".into(), wire::Json(serde_json::json!("John Doe")))].into(),
+        id: "1".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(search_delete_1, "search", "Delete", r#"{"id":"1","index":"customers"}"#, |client| {
+    let reply = client.call(search::DeleteRequest {
+        id: "1".into(),
+        index: "customers".into(),
+    }).await?;
+});
+
+example!(search_search_1, "search", "Search", r#"{"index":"customers","query":"name == 'john'","limit":0,"cursor":"","sort":"","order":"","facets":[],"highlight":["name"]}"#, |client| {
+    let reply = client.call(search::SearchRequest {
+        index: "customers".into(),
+        query: "name == 'john'".into(),
+        highlight: vec!["name".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(search_createindex_1, "search", "CreateIndex", r#"{"index":"customers","fields":[]}"#, |client| {
+    let reply = client.call(search::CreateIndexRequest {
+        index: "customers".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(search_deleteindex_1, "search", "DeleteIndex", r#"{"index":"customers"}"#, |client| {
+    let reply = client.call(search::DeleteIndexRequest {
+        index: "customers".into(),
+    }).await?;
+});
+
+example!(search_indexmany_1, "search", "IndexMany", r#"{"index":"customers","records":[{"id":"2","data":{"name":"Jane Doe"}},{"id":"3","data":{"name":"Mary Roe"}}],"replace":false}"#, |client| {
+    let reply = client.call(search::IndexManyRequest {
+        index: "customers".into(),
+        records: vec![
+            search::Record {
+                id: "2".into(),
+                data: [
+                    ("name".into(), wire::Json(serde_json::json!("Jane Doe"))),
+                ].into(),
+            },
+            search::Record {
+                id: "3".into(),
+                data: [
+                    ("name".into(), wire::Json(serde_json::json!("Mary Roe"))),
+                ].into(),
+            },
+        ],
+        ..Default::default()
+    }).await?;
+});
+
+example!(search_listindexes_1, "search", "ListIndexes", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(search::ListIndexesRequest::default()).await?;
 });
 
 example!(secret_get_1, "secret", "Get", r#"{"key":"smtp","path":"login/password"}"#, |client| {
@@ -545,6 +1436,138 @@ example!(secret_delete_2, "secret", "Delete", r#"{"key":"smtp","path":""}"#, |cl
 
 example!(secret_list_1, "secret", "List", r#"{"prefix":"","limit":0,"cursor":""}"#, |client| {
     let reply = client.call(secret::ListRequest::default()).await?;
+});
+
+example!(sentiment_analyze_1, "sentiment", "Analyze", r#"{"text":"this is amazing","lang":"","explain":false}"#, |client| {
+    let reply = client.call(sentiment::AnalyzeRequest {
+        text: "this is amazing".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(sentiment_batch_1, "sentiment", "Batch", r#"{"texts":["this is amazing","this is a table"],"lang":""}"#, |client| {
+    let reply = client.call(sentiment::BatchRequest {
+        texts: vec!["this is amazing".into(), "this is a table".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_create_1, "space", "Create", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"public","content_type":"","metadata":{},"ttl":0}"#, |client| {
+    let reply = client.call(space::CreateRequest {
+        object: wire::Bytes(b"Hello".to_vec()),
+        name: "docs/hello.txt".into(),
+        visibility: "public".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_update_1, "space", "Update", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"","content_type":"","metadata":{},"ttl":0,"if_match":""}"#, |client| {
+    let reply = client.call(space::UpdateRequest {
+        object: wire::Bytes(b"Hello".to_vec()),
+        name: "docs/hello.txt".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_delete_1, "space", "Delete", r#"{"name":"docs/hello.txt","if_match":""}"#, |client| {
+    let reply = client.call(space::DeleteRequest {
+        name: "docs/hello.txt".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_list_1, "space", "List", r#"{"prefix":"","delimiter":"/","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(space::ListRequest {
+        delimiter: "/".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_head_1, "space", "Head", r#"{"name":"docs/hello.txt"}"#, |client| {
+    let reply = client.call(space::HeadRequest {
+        name: "docs/hello.txt".into(),
+    }).await?;
+});
+
+example!(space_read_1, "space", "Read", r#"{"name":"docs/hello.txt"}"#, |client| {
+    let reply = client.call(space::ReadRequest {
+        name: "docs/hello.txt".into(),
+    }).await?;
+});
+
+example!(space_download_1, "space", "Download", r#"{"name":"docs/hello.txt","expires_in":0}"#, |client| {
+    let reply = client.call(space::DownloadRequest {
+        name: "docs/hello.txt".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_upload_1, "space", "Upload", r#"{"name":"film.mp4","visibility":"","content_type":"","metadata":{},"ttl":0,"expires_in":0,"max_bytes":0}"#, |client| {
+    let reply = client.call(space::UploadRequest {
+        name: "film.mp4".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_copy_1, "space", "Copy", r#"{"name":"docs/hello.txt","to":"a.txt","visibility":""}"#, |client| {
+    let reply = client.call(space::CopyRequest {
+        name: "docs/hello.txt".into(),
+        to: "a.txt".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_move_1, "space", "Move", r#"{"name":"a.txt","to":"b.txt","visibility":""}"#, |client| {
+    let reply = client.call(space::MoveRequest {
+        name: "a.txt".into(),
+        to: "b.txt".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(space_deletemany_1, "space", "DeleteMany", r#"{"names":["b.txt","film.mp4"]}"#, |client| {
+    let reply = client.call(space::DeleteManyRequest {
+        names: vec!["b.txt".into(), "film.mp4".into()],
+    }).await?;
+});
+
+example!(spam_classify_1, "spam", "Classify", r#"{"email_body":"","to":"","from":"ada@example.com","subject":"Welcome","text_body":"Hi there","html_body":"","threshold":0.0}"#, |client| {
+    let reply = client.call(spam::ClassifyRequest {
+        from: "ada@example.com".into(),
+        subject: "Welcome".into(),
+        text_body: "Hi there".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(spam_batch_1, "spam", "Batch", r#"{"email_bodies":["From: bob@ads.example\nSubject: Hi\n\nBuy!"],"threshold":0.0}"#, |client| {
+    let reply = client.call(spam::BatchRequest {
+        email_bodies: vec!["From: bob@ads.example\nSubject: Hi\n\nBuy!".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(spam_train_1, "spam", "Train", r#"{"is_spam":true,"email_body":"","subject":"","text_body":"Cheap watches","html_body":""}"#, |client| {
+    let reply = client.call(spam::TrainRequest {
+        is_spam: true,
+        text_body: "Cheap watches".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(spam_forget_1, "spam", "Forget", r#"{}"#, |client| {
+    let reply = client.call(spam::ForgetRequest {}).await?;
+});
+
+example!(spam_setlists_1, "spam", "SetLists", r#"{"allow":[],"block":["ads.example"]}"#, |client| {
+    let reply = client.call(spam::SetListsRequest {
+        block: vec!["ads.example".into()],
+        ..Default::default()
+    }).await?;
+});
+
+example!(spam_read_1, "spam", "Read", r#"{}"#, |client| {
+    let reply = client.call(spam::ReadRequest {}).await?;
 });
 
 example!(stream_createchannel_1, "stream", "CreateChannel", r#"{"name":"general","description":"The channel for all things"}"#, |client| {
@@ -672,6 +1695,182 @@ example!(url_list_1, "url", "List", r#"{"shortURL":"","limit":0,"cursor":""}"#, 
     let reply = client.call(url::ListRequest::default()).await?;
 });
 
+example!(user_create_1, "user", "Create", r#"{"id":"user-1","username":"joe","email":"joe@example.com","password":"Password1","profile":{},"password_hash":""}"#, |client| {
+    let reply = client.call(user::CreateRequest {
+        id: "user-1".into(),
+        username: "joe".into(),
+        email: "joe@example.com".into(),
+        password: "Password1".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_read_1, "user", "Read", r#"{"id":"","username":"","email":"joe@example.com"}"#, |client| {
+    let reply = client.call(user::ReadRequest {
+        email: "joe@example.com".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_update_1, "user", "Update", r#"{"id":"user-1","username":"","email":"joe+2@example.com","profile":{}}"#, |client| {
+    let reply = client.call(user::UpdateRequest {
+        id: "user-1".into(),
+        email: "joe+2@example.com".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_delete_1, "user", "Delete", r#"{"id":"user-1"}"#, |client| {
+    let reply = client.call(user::DeleteRequest { id: "user-1".into() }).await?;
+});
+
+example!(user_list_1, "user", "List", r#"{"offset":0,"limit":0,"cursor":"","email_prefix":"","profile_key":""}"#, |client| {
+    let reply = client.call(user::ListRequest::default()).await?;
+});
+
+example!(user_suspend_1, "user", "Suspend", r#"{"user_id":"user-1","lift":false}"#, |client| {
+    let reply = client.call(user::SuspendRequest {
+        user_id: "user-1".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_events_1, "user", "Events", r#"{"id":"","after":"0"}"#, |client| {
+    let mut items = client.stream(user::EventsRequest {
+        after: "0".into(),
+        ..Default::default()
+    }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(user_updatepassword_1, "user", "UpdatePassword", r#"{"userId":"user-1","old_password":"Password1","new_password":"Password2","confirm_password":"Password2"}"#, |client| {
+    let reply = client.call(user::UpdatePasswordRequest {
+        user_id: "user-1".into(),
+        old_password: "Password1".into(),
+        new_password: "Password2".into(),
+        confirm_password: "Password2".into(),
+    }).await?;
+});
+
+example!(user_login_1, "user", "Login", r#"{"username":"","email":"joe@example.com","password":"Password1","code":"","device":"","ip":""}"#, |client| {
+    let reply = client.call(user::LoginRequest {
+        email: "joe@example.com".into(),
+        password: "Password1".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_logout_1, "user", "Logout", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT"}"#, |client| {
+    let reply = client.call(user::LogoutRequest {
+        session_id: "633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT".into(),
+    }).await?;
+});
+
+example!(user_logoutall_1, "user", "LogoutAll", r#"{"user_id":"user-1"}"#, |client| {
+    let reply = client.call(user::LogoutAllRequest {
+        user_id: "user-1".into(),
+    }).await?;
+});
+
+example!(user_readsession_1, "user", "ReadSession", r#"{"session_id":"633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT"}"#, |client| {
+    let reply = client.call(user::ReadSessionRequest {
+        session_id: "633NsWcNS3IVoWGCdsDUPJgTGdfkwPi6ZF3CpstgzzSvtZ45X0AdLp7gRtQSGuccoHMQSoOImXkZRfWyqGS5FhMtpLqzj6Edh1Uem3wB8LxDZYtfcBQ3fZFto6jpZFzT".into(),
+    }).await?;
+});
+
+example!(user_listsessions_1, "user", "ListSessions", r#"{"user_id":"user-1"}"#, |client| {
+    let reply = client.call(user::ListSessionsRequest {
+        user_id: "user-1".into(),
+    }).await?;
+});
+
+example!(user_revokesession_1, "user", "RevokeSession", r#"{"user_id":"user-1","handle":"3fb2cfb8fe21d7663d62fd9e7f7ab6628454c1676077efbc3be1c629c0cba890"}"#, |client| {
+    let reply = client.call(user::RevokeSessionRequest {
+        user_id: "user-1".into(),
+        handle: "3fb2cfb8fe21d7663d62fd9e7f7ab6628454c1676077efbc3be1c629c0cba890".into(),
+    }).await?;
+});
+
+example!(user_enrolltotp_1, "user", "EnrollTotp", r#"{"user_id":"user-1","issuer":"Awesome"}"#, |client| {
+    let reply = client.call(user::EnrollTotpRequest {
+        user_id: "user-1".into(),
+        issuer: "Awesome".into(),
+    }).await?;
+});
+
+example!(user_verifytotp_1, "user", "VerifyTotp", r#"{"user_id":"user-1","code":"387690"}"#, |client| {
+    let reply = client.call(user::VerifyTotpRequest {
+        user_id: "user-1".into(),
+        code: "387690".into(),
+    }).await?;
+});
+
+example!(user_disabletotp_1, "user", "DisableTotp", r#"{"user_id":"user-1"}"#, |client| {
+    let reply = client.call(user::DisableTotpRequest {
+        user_id: "user-1".into(),
+    }).await?;
+});
+
+example!(user_sendverificationemail_1, "user", "SendVerificationEmail", r#"{"email":"joe@example.com","subject":"Email verification","text_content":"Please verify your email: $micro_verification_link","redirect_url":"https://example.com/welcome","failure_redirect_url":"https://example.com/sorry","from_name":"Awesome Dot Com"}"#, |client| {
+    let reply = client.call(user::SendVerificationEmailRequest {
+        email: "joe@example.com".into(),
+        subject: "Email verification".into(),
+        text_content: "Please verify your email: $micro_verification_link".into(),
+        redirect_url: "https://example.com/welcome".into(),
+        failure_redirect_url: "https://example.com/sorry".into(),
+        from_name: "Awesome Dot Com".into(),
+    }).await?;
+});
+
+example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJnX38XoPgQK37Hie38DKsebskK4QzOZ7mlPWHuDJYw5gjsueihsmUajrTvkwH04ugaNEgEh0HNPK3sgBJ2bCsqzVNvWP59R50QKL0XyStvDaFoaGmpLFOk50TTjxrQDlsBTZB6r7JM2avMLv5rXzGaVCnSrn4wFYQ0dz64Bb2VpwkFYKJELAS8Bp6yqxrFp8wD7f0rM0kUAAbxwju7LtErnf2VoXMSWvvvYyqvsn9Hp"}"#, |client| {
+    let reply = client.call(user::VerifyEmailRequest {
+        token: "633NsWcNS3IVoWGCdsDUPJnX38XoPgQK37Hie38DKsebskK4QzOZ7mlPWHuDJYw5gjsueihsmUajrTvkwH04ugaNEgEh0HNPK3sgBJ2bCsqzVNvWP59R50QKL0XyStvDaFoaGmpLFOk50TTjxrQDlsBTZB6r7JM2avMLv5rXzGaVCnSrn4wFYQ0dz64Bb2VpwkFYKJELAS8Bp6yqxrFp8wD7f0rM0kUAAbxwju7LtErnf2VoXMSWvvvYyqvsn9Hp".into(),
+    }).await?;
+});
+
+example!(user_sendpasswordresetemail_1, "user", "SendPasswordResetEmail", r#"{"email":"joe@example.com","subject":"Password reset","text_content":"Your code: $code","from_name":"Awesome Dot Com","expiration":0}"#, |client| {
+    let reply = client.call(user::SendPasswordResetEmailRequest {
+        email: "joe@example.com".into(),
+        subject: "Password reset".into(),
+        text_content: "Your code: $code".into(),
+        from_name: "Awesome Dot Com".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"Jy1Fg7UQ","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
+    let reply = client.call(user::ResetPasswordRequest {
+        email: "joe@example.com".into(),
+        code: "Jy1Fg7UQ".into(),
+        new_password: "Password3".into(),
+        confirm_password: "Password3".into(),
+    }).await?;
+});
+
+example!(user_sendmagiclink_1, "user", "SendMagicLink", r#"{"email":"joe@example.com","subject":"Your way in","text_content":"Log in here: $micro_verification_link","from_name":"Awesome Dot Com","address":"www.example.com","endpoint":"login"}"#, |client| {
+    let reply = client.call(user::SendMagicLinkRequest {
+        email: "joe@example.com".into(),
+        subject: "Your way in".into(),
+        text_content: "Log in here: $micro_verification_link".into(),
+        from_name: "Awesome Dot Com".into(),
+        address: "www.example.com".into(),
+        endpoint: "login".into(),
+    }).await?;
+});
+
+example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWGCdsDUPJlIO54Q8glDRRkBybRp40AlFBtwmvfeKGakLM72SVyQULkJYGizzdFwvKZ5XujTr0p5oskgeOlkf5yPxWBhidWCJCs4nZi4JFyIafDSAGii","code":""}"#, |client| {
+    let reply = client.call(user::VerifyTokenRequest {
+        token: "633NsWcNS3IVoWGCdsDUPJlIO54Q8glDRRkBybRp40AlFBtwmvfeKGakLM72SVyQULkJYGizzdFwvKZ5XujTr0p5oskgeOlkf5yPxWBhidWCJCs4nZi4JFyIafDSAGii".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
+    let reply = client.call(user::OutboxRequest::default()).await?;
+});
+
 example!(wallet_create_1, "wallet", "Create", r#"{"id":"holiday","name":"Holiday","description":"For the beach","currency":"EUR","overdraft_limit":0}"#, |client| {
     let reply = client.call(wallet::CreateRequest {
         id: "holiday".into(),
@@ -779,5 +1978,52 @@ example!(wallet_statement_1, "wallet", "Statement", r#"{"id":"holiday","from":"1
     let reply = client.call(wallet::StatementRequest {
         id: "holiday".into(),
         ..Default::default()
+    }).await?;
+});
+
+example!(wordle_guess_1, "wordle", "Guess", r#"{"player":"ada","word":"noise","hard":false,"date":"","challenge":""}"#, |client| {
+    let reply = client.call(wordle::GuessRequest {
+        player: "ada".into(),
+        word: "noise".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(wordle_guess_2, "wordle", "Guess", r#"{"player":"ada","word":"plead","hard":false,"date":"","challenge":""}"#, |client| {
+    let reply = client.call(wordle::GuessRequest {
+        player: "ada".into(),
+        word: "plead".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(wordle_next_1, "wordle", "Next", r#"{}"#, |client| {
+    let reply = client.call(wordle::NextRequest {}).await?;
+});
+
+example!(wordle_state_1, "wordle", "State", r#"{"player":"ada","date":"","challenge":""}"#, |client| {
+    let reply = client.call(wordle::StateRequest {
+        player: "ada".into(),
+        ..Default::default()
+    }).await?;
+});
+
+example!(wordle_stats_1, "wordle", "Stats", r#"{"player":"ada"}"#, |client| {
+    let reply = client.call(wordle::StatsRequest { player: "ada".into() }).await?;
+});
+
+example!(wordle_leaderboard_1, "wordle", "Leaderboard", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(wordle::LeaderboardRequest::default()).await?;
+});
+
+example!(wordle_challenge_1, "wordle", "Challenge", r#"{"word":"tipsy"}"#, |client| {
+    let reply = client.call(wordle::ChallengeRequest {
+        word: "tipsy".into(),
+    }).await?;
+});
+
+example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
+    let reply = client.call(wordle::DeleteRequest {
+        player: "ada".into(),
     }).await?;
 });
