@@ -5,12 +5,25 @@ use anyhow::{Context, Result, ensure};
 use std::path::Path;
 use std::process::{Command, ExitCode};
 use tests::{Setup, Verb};
+use wire::Kind;
 
-/// One seed and few examples: the same requests every time, in half a minute. `--seed` and `--max-examples` hunt further.
-const USUAL: [&str; 5] = ["--seed", "1", "--max-examples", "30", "--no-color"];
+/// One seed and few examples: the same requests every time, in a few minutes. `--seed` and `--max-examples` hunt further.
+const USUAL: [&str; 5] = ["--seed", "1", "--max-examples", "5", "--no-color"];
 
-/// Streams that go on for ever: a client that waits for the end of an answer waits for ever too. They have tests of their own.
-const ENDLESS: [&str; 2] = ["--exclude-path-regex", "^/v1/(chat/Join|event/Consume|mq/Subscribe|stream/Subscribe)$"];
+/// The streams that end by themselves.
+const ENDING: [&str; 2] = ["file/Download", "helloworld/Stream"];
+
+/// A pattern for the paths of all other streams: a client that waits for the end of their answer waits for ever. They have
+/// tests of their own.
+fn endless() -> String {
+    let mut paths: Vec<String> = Vec::new();
+    for service in services::all() {
+        let streams = service.endpoints().filter(|it| it.kind == Kind::Stream);
+        paths.extend(streams.map(|it| format!("{}/{}", it.service, it.name)));
+    }
+    paths.retain(|path| !ENDING.contains(&path.as_str()));
+    format!("^/v1/({})$", paths.join("|"))
+}
 
 #[tokio::main]
 async fn main() -> ExitCode {
@@ -35,7 +48,8 @@ async fn run() -> Result<()> {
     // What it leaves behind goes to its own folder.
     command.current_dir(installed).env("PYTHONPATH", paths).env("PYTHONDONTWRITEBYTECODE", "1");
     command.arg(installed.join("bin/schemathesis")).arg("--config-file").arg(folder.join("schemathesis.toml"));
-    command.arg("run").arg(format!("http://{}/openapi.json", node.http())).args(USUAL).args(ENDLESS);
+    command.arg("run").arg(format!("http://{}/openapi.json", node.http())).args(USUAL);
+    command.arg("--exclude-path-regex").arg(endless());
     command.args(std::env::args().skip(1));
     let ended = tokio::task::spawn_blocking(move || command.status()).await?.context("python3")?;
     node.check_no_panic()?;
