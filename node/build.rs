@@ -1,0 +1,26 @@
+//! Links the program smaller, where this machine's linker and C library can.
+
+use std::path::PathBuf;
+use std::process::Command;
+
+/// Folds functions with equal code, of which generics make many (lld); packs relocations (glibc 2.36).
+const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
+
+fn main() -> Result<(), Box<dyn std::error::Error>> {
+    println!("cargo::rerun-if-changed=build.rs");
+    // What is tried here says nothing of another machine, or of a linker chosen by flags.
+    if std::env::var("HOST")? != std::env::var("TARGET")? || !std::env::var("CARGO_ENCODED_RUSTFLAGS")?.is_empty() {
+        return Ok(());
+    }
+    let (rustc, out) = (std::env::var("RUSTC")?, PathBuf::from(std::env::var("OUT_DIR")?));
+    std::fs::write(out.join("probe.rs"), "fn main() {}")?;
+    let works = |command: &mut Command| command.current_dir(&out).output().is_ok_and(|ended| ended.status.success());
+    for flag in FLAGS {
+        if works(Command::new(&rustc).args(["probe.rs", &format!("-Clink-arg={flag}")]))
+            && works(&mut Command::new(out.join("probe")))
+        {
+            println!("cargo::rustc-link-arg-bins={flag}");
+        }
+    }
+    Ok(())
+}
