@@ -2,6 +2,7 @@
 
 use crate::door::catalogue::did_you_mean;
 use serde_json::{Map, Value};
+use std::ffi::OsString;
 use wire::fit::{FieldInfo, Fit, Origin, merge};
 
 /// What stood behind the endpoint's name.
@@ -17,6 +18,25 @@ pub struct Given {
 const OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca", "output", "request-id", "timeout"];
 /// And those that take no value.
 const SWITCHES: &[&str] = &["stale-ok", "trace"];
+
+/// The command line, with `--` in front of a first field that has the name of an option: clap would take the `--token` of
+/// `call user VerifyEmail --token …` for its own.
+pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsString> {
+    let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
+    let clashes = |three: &[OsString]| {
+        let name = three[2].to_str()?.strip_prefix("--")?.split('=').next()?;
+        let services = (OPTIONS.contains(&name) || SWITCHES.contains(&name)).then(crate::linked::services)?;
+        let service = services.iter().find(|service| three[0].eq_ignore_ascii_case(service.name()))?;
+        let endpoint = service.endpoints().find(|endpoint| three[1].eq_ignore_ascii_case(endpoint.name))?;
+        find(&Fit::of(&(endpoint.request)()).fields(), name).map(|_| ())
+    };
+    if let Some(call) = words.iter().position(|word| word == "call")
+        && let Some(at) = words[call..].windows(3).position(|three| clashes(three).is_some())
+    {
+        words.insert(call + at + 2, "--".into());
+    }
+    words
+}
 
 /// `stdin` is read only when `-` asks for it.
 pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result<String>) -> Result<Given, String> {

@@ -47,7 +47,7 @@ pub fn main_with(own: Vec<sdk::Service>) -> ExitCode {
 pub fn main() -> ExitCode {
     complete::answer_shell();
     // clap prints help and wrong usage itself, and ends with 0 or 2.
-    let Cli { finding, output, command } = Cli::parse();
+    let Cli { finding, output, command } = Cli::parse_from(fields::shielded(std::env::args_os()));
     let format = output.unwrap_or(command.format());
     let done = match command {
         Command::Start(start) => serve::start(*start),

@@ -110,11 +110,21 @@ fn example(example: &DescribedExample) -> String {
         true => serde_json::to_string_pretty(&example.response).unwrap_or(reply),
         false => reply,
     };
+    let reply = reply.lines().map(folded).collect::<Vec<_>>().join("\n");
     let (rust, reply) = (format!("// Rust\n{}", example.rust), format!("→ {reply}"));
     let parts = [&example.cli, &example.curl, &rust, &reply];
     let lines = parts.into_iter().filter(|part| !part.is_empty()).flat_map(|part| part.lines());
     let lines: Vec<String> = lines.map(|line| format!("  {}", one_line(line)).trim_end().to_string()).collect();
     format!("\n{}\n{}", bold(&format!("example: {}", one_line(&example.title))), lines.join("\n"))
+}
+
+/// A line of a reply, which nobody pastes: a long text goes on below.
+fn folded(line: &str) -> String {
+    if line.chars().count() <= WIDTH - 2 {
+        return line.into();
+    }
+    let indent = &line[..line.len() - line.trim_start().len()];
+    format!("{indent}{}", broken(line, WIDTH.saturating_sub(indent.len() + 4)).join(&format!("\n{indent}  ")))
 }
 
 /// Lines as they are broken in the source stand for spaces; an empty one ends a paragraph.

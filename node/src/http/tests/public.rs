@@ -111,7 +111,10 @@ async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
         names(&explore("Search", r#"{"search_term":"wallet","categories":["storage"]}"#).await),
         Vec::<&str>::new()
     );
-    assert_eq!(names(&explore("Search", r#"{"categories":["Storage"]}"#).await), ["cache", "file", "secret"]);
+    assert_eq!(
+        names(&explore("Search", r#"{"categories":["Storage"]}"#).await),
+        ["cache", "db", "file", "lists", "notes", "search", "secret", "space"]
+    );
     let shelves = explore("ListCategories", "").await;
     assert!(shelves["categories"].as_array().unwrap().contains(&json!("finance")), "{shelves}");
     let prices = explore("Pricing", "{}").await;
