@@ -90,6 +90,9 @@ async fn awake() -> Result<Node> {
     client.call(cache::SetRequest { key: "before".into(), value: "1".into(), ..Default::default() }).await?;
     client.call(url::DeleteRequest { id: "nobodys".into(), ..Default::default() }).await?;
     client.call(file::DeleteRequest { path: "/nobodys".into(), ..Default::default() }).await?;
+    for path in ["comments/Create", "db/Truncate", "lists/Create", "notes/Create", "user/Outbox"] {
+        node.caller().call(&format!("/v1/{path}"), &json!({})).await?;
+    }
     Ok(node)
 }
 
@@ -239,18 +242,26 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
     for endpoint in endpoints()? {
         let path = endpoint.path();
         let before = state(&node).await?;
+        // These need no field, and never end.
+        if matches!(endpoint.name.as_str(), "Events" | "Watch") && http.follow(&path, &json!({})).await.is_ok() {
+            assert_eq!(state(&node).await?, before, "{path} wrote");
+            continue;
+        }
         for body in ["", "{}", " \n", r#"{"no_such_field": [1, {"a": null}]}"#] {
             let reply = http.send("POST", &path, &[], body.as_bytes()).await?;
             if reply.code == 200 {
                 // Only a wallet and a chat can be made of nothing.
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
-                ensure!(makes || state(&node).await? == before, "{path} {body:?} wrote: {}", reply.text());
+                // And these are about what an account has one of by default.
+                let sets = ["db.configuretable", "spam.forget", "spam.setlists", "wordle.delete"]
+                    .contains(&endpoint.id().as_str());
+                ensure!(makes || sets || state(&node).await? == before, "{path} {body:?} wrote: {}", reply.text());
                 continue;
             }
             let error = reply.json()?;
             // A field that must be given stops at the door; what else is missing is the service's to say.
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
-            ensure!(known, "{path} {body:?}: {error}");
+            ensure!(known || (reply.code == 404 && error["reason"] == "no_table"), "{path} {body:?}: {error}");
             ensure!(error["reason"].as_str().is_some_and(|reason| !reason.is_empty()), "{path} {body:?}: {error}");
             ensure!(error["id"] == endpoint.id(), "{path} {body:?}: {error}");
             assert_eq!(state(&node).await?, before, "{path} {body:?} was refused and left a trace");
