@@ -186,6 +186,8 @@ impl Setup {
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
+        // Tests of one node count what is written: no report of usage comes in between, unless they say so.
+        command.env("COMMONS_USAGE_SECS", "3600");
         command.envs(self.env.iter().map(|(name, value)| (name, value)));
         Ok(command)
     }

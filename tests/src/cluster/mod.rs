@@ -77,6 +77,7 @@ impl Cluster {
     fn next(&mut self) -> Result<Setup> {
         let number = self.nodes.len();
         let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
+        setup = setup.env("COMMONS_USAGE_SECS", "10");
         if let Some(network) = &mut self.network {
             network.reach(number)?;
             setup = setup.on(network.ip(number)).under(network.enter(number));

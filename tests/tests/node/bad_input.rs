@@ -75,14 +75,16 @@ async fn state(node: &Node) -> Result<Value> {
         .as_array()
         .context("groups")?
         .iter()
+        // Not meta, where no service writes and the node renews its lease.
+        .skip(1)
         .map(|group| group["applied"].clone())
         .collect();
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
 }
 
-/// A node whose shards are awake and that reports no usage, so that anything written from now on is somebody's call.
+/// A node whose shards are awake, so that anything written from now on is somebody's call.
 async fn awake() -> Result<Node> {
-    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").env("COMMONS_USAGE_SECS", "3600").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await?;
     let client = node.client().await?;
     client
         .call(wallet::CreditRequest { amount: 7, reference: "before".into(), visible: true, ..Default::default() })

@@ -62,17 +62,17 @@ async fn node() -> Result<Node> {
     Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await
 }
 
-/// It serves, and nobody's garbage was written.
+/// It serves, and nobody's garbage was written to the one group of services. (In meta the node renews its lease.)
 async fn serves(node: &Node, before: &serde_json::Value) -> Result<()> {
     node.client().await?.call(services::wallet::BalanceRequest::default()).await?;
-    assert_eq!(node.status().await?["groups"], *before, "something was written");
+    assert_eq!(node.status().await?["groups"][1], *before, "something was written");
     node.check_no_panic()
 }
 
 #[tokio::test]
 async fn noise_instead_of_a_greeting() -> Result<()> {
     let node = node().await?;
-    let before = node.status().await?["groups"].clone();
+    let before = node.status().await?["groups"][1].clone();
     let mut random = StdRng::seed_from_u64(1);
     for n in 0..200 {
         let mut raw = Raw::connect(&node).await?;
@@ -94,7 +94,7 @@ async fn noise_instead_of_a_greeting() -> Result<()> {
 #[tokio::test]
 async fn a_call_before_the_greeting_is_not_made() -> Result<()> {
     let node = node().await?;
-    let before = node.status().await?["groups"].clone();
+    let before = node.status().await?["groups"][1].clone();
     let mut raw = Raw::connect(&node).await?;
     let body = Body::Json(wire::Bytes(br#"{"amount": 5, "reference": "x"}"#.to_vec()));
     let call = Call {
@@ -114,7 +114,7 @@ async fn a_call_before_the_greeting_is_not_made() -> Result<()> {
 #[tokio::test]
 async fn lengths_that_lie() -> Result<()> {
     let node = node().await?;
-    let before = node.status().await?["groups"].clone();
+    let before = node.status().await?["groups"][1].clone();
     for length in [0, 1, HEADER_BYTES as u32 - 1, FRAME_BYTES_MAX as u32 + 1, u32::MAX] {
         let mut raw = Raw::welcome(&node).await?;
         raw.stream.write_all(&length.to_le_bytes()).await?;
@@ -129,8 +129,9 @@ async fn lengths_that_lie() -> Result<()> {
 #[tokio::test]
 async fn bodies_that_do_not_decode() -> Result<()> {
     let node = node().await?;
-    let before = node.status().await?["groups"].clone();
+    let before = node.status().await?["groups"][1].clone();
     let mut raw = Raw::welcome(&node).await?;
+    raw.stream.set_nodelay(true)?;
     let mut stream = 0;
     for service in services::all() {
         for endpoint in service.endpoints() {
@@ -188,7 +189,7 @@ async fn frames_with_a_flipped_bit() -> Result<()> {
         stale_ok: false,
     };
     let payload = wire::codec::encode(&call)?;
-    let before = node.status().await?["groups"].clone();
+    let before = node.status().await?["groups"][1].clone();
     for _ in 0..300 {
         let mut raw = Raw::welcome(&node).await?;
         let mut bytes = BytesMut::new();
