@@ -1,6 +1,7 @@
 //! Money between wallets while nodes die: each transfer once or refused, none lost, and all of it adds up at any moment (P9, P10).
 
 use anyhow::{Context, Result, ensure};
+use futures::{StreamExt, TryStreamExt};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use serde_json::{Value, json};
@@ -87,11 +88,10 @@ async fn transfer(
     Ok(done)
 }
 
-/// Every transaction of every wallet, one wallet after the other.
+/// Every transaction of every wallet, each of another moment. Many at once, or faults would be minutes apart.
 async fn read(cluster: &Cluster, first: usize, wallets: usize) -> Result<BTreeMap<String, Vec<Transaction>>> {
     let client = cluster.client(first).await?;
-    let mut all = BTreeMap::new();
-    for number in 0..wallets {
+    let one = async |number| {
         let mut request =
             TransactionsRequest { id: wallet(number), limit: 1000, include_hidden: true, ..Default::default() };
         let mut transactions = vec![];
@@ -103,9 +103,9 @@ async fn read(cluster: &Cluster, first: usize, wallets: usize) -> Result<BTreeMa
             }
             request.cursor = page.cursor;
         }
-        all.insert(wallet(number), transactions);
-    }
-    Ok(all)
+        Ok((wallet(number), transactions))
+    };
+    futures::stream::iter(0..wallets).map(one).buffer_unordered(wallets.div_ceil(16)).try_collect().await
 }
 
 fn sums(of: &BTreeMap<String, Vec<Transaction>>) -> Result<Sums> {
