@@ -1,11 +1,12 @@
 //! `cargo xtask simulate`: seeds through a deterministic world.
 //!
-//! `--seeds N [--from S]` runs many and stops at the first that fails; `--hours N` runs seeds nobody has seen before for so
+//! `--seeds N [--from S]` runs many and says what they covered; `--hours N` runs seeds nobody has seen before for so
 //! long; `--slice [--from S]` runs a minute's worth in each world; `--seed S [--trace]` runs one and ends with
-//! `trace-hash HEX`. A failure prints the seed, its whole configuration and the command that replays it, and exits 1.
+//! `trace-hash HEX`. A failure prints the seed, its whole configuration and the command that replays it at once;
+//! the run goes on, up to 20 failures, and exits 1.
 //! `--scale` measures how large a cluster may get.
 
-use simulations::worlds::{Ran, WORLDS, World};
+use simulations::worlds::{Covered, Ran, WORLDS, World};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -26,7 +27,7 @@ enum What {
     Scale,
 }
 
-const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services] \
+const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services|storm] \
                      (--seeds N [--from S] | --hours N | --seed S [--trace]) [--threads N] \
                      | --slice [--from S] [--threads N] | --scale";
 
@@ -77,16 +78,20 @@ fn main() -> ExitCode {
     std::panic::set_hook(Box::new(|_| {}));
     match asked.what {
         What::One { seed, trace } => match (asked.world.run)(seed, trace) {
-            Ok(Ran { summary, trace_hash, .. }) => {
-                println!("seed {seed}: {summary}");
+            Ok(Ran { covered, trace_hash, virtual_ms }) => {
+                println!("seed {seed}: {covered} in {virtual_ms} ms");
                 println!("trace-hash {trace_hash:016x}");
                 ExitCode::SUCCESS
             }
-            Err(why) => fail(asked.world, seed, &why),
+            Err(why) => {
+                tell_failure(asked.world, seed, &why);
+                ExitCode::FAILURE
+            }
         },
         What::Many { from, count } => many(asked.world, asked.threads, from, count, None),
         What::Slice { from } => {
-            let ended = WORLDS.iter().map(|world| many(world, asked.threads, from, world.slice, None));
+            let worlds = WORLDS.iter().filter(|world| world.slice > 0);
+            let ended = worlds.map(|world| many(world, asked.threads, from, world.slice, None));
             // All of them run, whichever fails.
             ended.fold(ExitCode::SUCCESS, |all, one| if one == ExitCode::SUCCESS { all } else { one })
         }
@@ -105,17 +110,40 @@ fn main() -> ExitCode {
     }
 }
 
+/// After so many no further seed begins.
+const FAILURES_MAX: usize = 20;
+
 /// What seeds came to so far.
 #[derive(Default)]
 struct Sum {
     ran: u64,
     virtual_ms: u64,
     hash: u64,
-    /// The lowest that failed.
-    failed: Option<(u64, String)>,
+    covered: Covered,
+    failed: Vec<u64>,
+    /// The minute in which progress was last told.
+    minute: u64,
 }
 
-/// Side by side, until all have run, one failed, or time is over.
+impl Sum {
+    fn count(&mut self, seed: u64, ran: Ran) {
+        self.ran += 1;
+        self.virtual_ms += ran.virtual_ms;
+        // In whatever order they end.
+        self.hash ^= ran.trace_hash.rotate_left((seed % 64) as u32);
+        self.covered.merge(ran.covered);
+    }
+
+    fn progress(&self, from: u64, took: Duration) -> String {
+        let (ran, failed, virtual_s, took) = (self.ran, self.failed.len(), self.virtual_ms / 1000, took.as_secs_f64());
+        let rate = virtual_s as f64 / took.max(0.001);
+        format!(
+            "{ran} seeds from {from} clean, {failed} failed, {virtual_s} virtual seconds in {took:.1} s ({rate:.0} a second)"
+        )
+    }
+}
+
+/// Side by side, until all have run, too many failed, or time is over.
 fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Duration>) -> ExitCode {
     let (next, sum, began) = (AtomicU64::new(from), Mutex::new(Sum::default()), Instant::now());
     let (next, sum) = (&next, &sum);
@@ -123,46 +151,41 @@ fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Durat
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             let over = time.is_some_and(|time| began.elapsed() >= time);
-            if over || seed - from >= count || sum.lock().expect("no seed panics here").failed.is_some() {
+            if over || seed - from >= count || sum.lock().expect("no seed panics here").failed.len() >= FAILURES_MAX {
                 return;
             }
             let ran = (world.run)(seed, false);
             let mut sum = sum.lock().expect("no seed panics here");
             match ran {
-                Ok(ran) => {
-                    sum.ran += 1;
-                    sum.virtual_ms += ran.virtual_ms;
-                    // In whatever order they end.
-                    sum.hash ^= ran.trace_hash.rotate_left((seed % 64) as u32);
+                Ok(ran) => sum.count(seed, ran),
+                Err(why) => {
+                    tell_failure(world, seed, &why);
+                    sum.failed.push(seed);
                 }
-                Err(why) if sum.failed.as_ref().is_none_or(|(other, _)| seed < *other) => {
-                    sum.failed = Some((seed, why))
-                }
-                Err(_) => {}
+            }
+            let minute = began.elapsed().as_secs() / 60;
+            if minute > sum.minute {
+                sum.minute = minute;
+                println!("{} so far: {}", world.name, sum.progress(from, began.elapsed()));
             }
         }
     };
     std::thread::scope(|scope| {
         (0..threads).for_each(|_| drop(scope.spawn(work)));
     });
-    let sum = std::mem::take(&mut *sum.lock().expect("no seed panics here"));
-    if let Some((seed, why)) = sum.failed {
-        return fail(world, seed, &why);
+    let mut sum = std::mem::take(&mut *sum.lock().expect("no seed panics here"));
+    println!("{}: {}, hash of all traces {:016x}", world.name, sum.progress(from, began.elapsed()), sum.hash);
+    println!("{} covered: {}", world.name, sum.covered);
+    if sum.failed.is_empty() {
+        return ExitCode::SUCCESS;
     }
-    let (virtual_s, took) = (sum.virtual_ms / 1000, began.elapsed().as_secs_f64());
-    println!(
-        "{}: {} seeds from {from} clean, {virtual_s} virtual seconds in {took:.1} s ({:.0} a second), hash of all traces {:016x}",
-        world.name,
-        sum.ran,
-        virtual_s as f64 / took.max(0.001),
-        sum.hash
-    );
-    ExitCode::SUCCESS
+    sum.failed.sort_unstable();
+    println!("{} FAILED at seeds {:?}", world.name, sum.failed);
+    ExitCode::FAILURE
 }
 
-fn fail(world: &World, seed: u64, why: &str) -> ExitCode {
+fn tell_failure(world: &World, seed: u64, why: &str) {
     println!("seed {seed} FAILED: {why}");
     println!("{}", (world.explain)(seed));
     println!("replay: cargo xtask simulate --world {} --seed {seed} --trace", world.name);
-    ExitCode::FAILURE
 }

@@ -1,6 +1,9 @@
 //! The worlds a seed can be run in. A new one is a line in [`WORLDS`].
 
 use crate::{cluster, consensus, node, workloads};
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::fmt;
 
 /// A deterministic world: one seed decides everything in it.
 pub struct World {
@@ -9,17 +12,37 @@ pub struct World {
     pub run: fn(seed: u64, trace: bool) -> Result<Ran, String>,
     /// The whole configuration a seed stands for.
     pub explain: fn(seed: u64) -> String,
-    /// So many seeds take about a minute of one slow core.
+    /// So many seeds take about a minute of one slow core; 0 leaves the world out of the slice.
     pub slice: u64,
 }
 
 /// A clean run.
 pub struct Ran {
-    /// One line on what happened in it.
-    pub summary: String,
+    /// What happened in it.
+    pub covered: Covered,
     pub trace_hash: u64,
     /// How much time went by in it.
     pub virtual_ms: u64,
+}
+
+/// How often each thing happened, by the names of a world's counts. Zeros are shown: they are what was not covered.
+#[derive(Default)]
+pub struct Covered(BTreeMap<String, u64>);
+
+impl Covered {
+    /// Counts another run in.
+    pub fn merge(&mut self, other: Covered) {
+        for (name, times) in other.0 {
+            *self.0.entry(name).or_default() += times;
+        }
+    }
+}
+
+impl fmt::Display for Covered {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let each: Vec<String> = self.0.iter().map(|(name, times)| format!("{name} {times}")).collect();
+        f.write_str(&each.join(", "))
+    }
 }
 
 /// All of them; the first is the default.
@@ -28,13 +51,24 @@ pub static WORLDS: &[World] = &[
     World { name: "node", run: run_node, explain: explain_node, slice: 120 },
     World { name: "cluster", run: run_cluster, explain: explain_cluster, slice: 200 },
     World { name: "services", run: run_services, explain: explain_cluster, slice: 30 },
+    World { name: "storm", run: run_storm, explain: explain_storm, slice: 0 },
 ];
 
+impl Ran {
+    fn new(counts: &impl Serialize, trace_hash: u64, virtual_ms: u64) -> Result<Ran, String> {
+        let counts = serde_json::to_value(counts).and_then(serde_json::from_value);
+        let covered = Covered(counts.map_err(|error| format!("counts are not numbers by name: {error}"))?);
+        Ok(Ran { covered, trace_hash, virtual_ms })
+    }
+}
+
+fn told(trace: bool) -> consensus::Trace {
+    if trace { consensus::Trace::echoed() } else { consensus::Trace::default() }
+}
+
 fn run_consensus(seed: u64, trace: bool) -> Result<Ran, String> {
-    let trace = if trace { consensus::Trace::echoed() } else { consensus::Trace::default() };
-    let report = consensus::run(consensus::Plan::of(seed), trace)?;
-    let (trace_hash, virtual_ms) = (report.trace_hash, report.virtual_ms);
-    Ok(Ran { summary: format!("{report:?}"), trace_hash, virtual_ms })
+    let report = consensus::run(consensus::Plan::of(seed), told(trace))?;
+    Ran::new(&report, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_consensus(seed: u64) -> String {
@@ -42,10 +76,8 @@ fn explain_consensus(seed: u64) -> String {
 }
 
 fn run_node(seed: u64, trace: bool) -> Result<Ran, String> {
-    let trace = if trace { consensus::Trace::echoed() } else { consensus::Trace::default() };
-    let report = node::run(node::Plan::of(seed), trace)?;
-    let (trace_hash, virtual_ms) = (report.trace_hash, report.virtual_ms);
-    Ok(Ran { summary: format!("{:?} in {virtual_ms} ms", report.counts), trace_hash, virtual_ms })
+    let report = node::run(node::Plan::of(seed), told(trace))?;
+    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_node(seed: u64) -> String {
@@ -53,19 +85,25 @@ fn explain_node(seed: u64) -> String {
 }
 
 fn run_cluster(seed: u64, trace: bool) -> Result<Ran, String> {
-    let trace = if trace { consensus::Trace::echoed() } else { consensus::Trace::default() };
-    let report = cluster::run(cluster::Plan::of(seed), trace)?;
-    let (trace_hash, virtual_ms) = (report.trace_hash, report.virtual_ms);
-    Ok(Ran { summary: format!("{:?} in {virtual_ms} ms", report.counts), trace_hash, virtual_ms })
-}
-
-fn run_services(seed: u64, trace: bool) -> Result<Ran, String> {
-    let trace = if trace { consensus::Trace::echoed() } else { consensus::Trace::default() };
-    let report = cluster::run_with(cluster::Plan::of(seed), trace, &workloads::services(), &workloads::all())?;
-    let (trace_hash, virtual_ms) = (report.trace_hash, report.virtual_ms);
-    Ok(Ran { summary: format!("{:?} in {virtual_ms} ms", report.counts), trace_hash, virtual_ms })
+    let report = cluster::run(cluster::Plan::of(seed), told(trace))?;
+    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_cluster(seed: u64) -> String {
     format!("{:?}", cluster::Plan::of(seed))
+}
+
+fn run_services(seed: u64, trace: bool) -> Result<Ran, String> {
+    let report = cluster::run_with(cluster::Plan::of(seed), told(trace), &workloads::services(), &workloads::all())?;
+    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn run_storm(seed: u64, trace: bool) -> Result<Ran, String> {
+    let (plan, work) = workloads::storm(seed);
+    let report = cluster::run_with(plan, told(trace), &workloads::services(), &work)?;
+    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn explain_storm(seed: u64) -> String {
+    format!("{:?}", workloads::storm(seed))
 }

@@ -149,6 +149,7 @@ impl World {
     /// Something comes back to a client.
     pub(super) fn back(&mut self, visit: u64, what: Back) -> Result<(), String> {
         self.trace.line(self.now, format_args!("call {visit}: {}", show(&what)));
+        self.counts.streams += u64::from(matches!(what, Back::Live));
         let Some(crowd) = &mut self.crowd else { return Ok(()) };
         let over = matches!(what, Back::Reply(_) | Back::End | Back::Item(Err(_)));
         let left = crowd.visitors.get(&visit).map(|visitor| visitor.back.send(what).is_err());

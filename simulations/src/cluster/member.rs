@@ -22,6 +22,8 @@ const BEAT_MS: u64 = 100;
 const SWEEP_BEATS: u64 = 10;
 const REPORT_MS: u64 = 500;
 const REGISTER_MS: u64 = 300;
+/// Who was silent for longer is not searched for a newer meta.
+const HEARD_MS: u64 = 1000;
 
 /// What a life knows as a member; gone with it.
 #[derive(Default)]
@@ -143,9 +145,20 @@ impl World {
         let holders = meta.topology.of(GroupId::META).map(|placed| placed.node);
         let others: Vec<NodeId> =
             holders.chain(meta.nodes.iter().map(|row| row.node)).filter(|n| Some(*n) != me).collect();
-        if let Some(node) = self.rng.pick(&others).copied() {
+        let any = self.rng.pick(&others).copied();
+        if let Some(node) = self.stranger(machine, &meta).or(any) {
             self.ask(machine, node, Ask::Get { newer_than: meta.version() });
         }
+    }
+
+    /// Where a search among all who are heard ends, if no node of `meta` can help: at one that joined since. Every node greets
+    /// all of its registry, here by asking the time. The questions in vain before it are left out.
+    fn stranger(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
+        let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
+        let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
+        let ahead = heard.filter(|there| there.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));
+        let ahead: Vec<NodeId> = ahead.filter_map(|there| there.node).collect();
+        ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
     }
 
     fn ask(&mut self, machine: usize, node: NodeId, ask: Ask) {

@@ -80,7 +80,7 @@ impl World {
         Report {
             trace_hash: self.trace.hash(),
             trace: self.trace.text().map(str::to_owned),
-            counts: self.counts.clone(),
+            counts: Counts { failovers: self.checkers.leaders.failovers(), ..self.counts.clone() },
             virtual_ms: self.now / MS,
         }
     }

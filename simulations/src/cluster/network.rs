@@ -88,9 +88,11 @@ impl World {
             return;
         }
         if self.wires.is_cut(from, to, self.now) || self.rng.chance(self.plan.drop_pm) {
+            self.counts.drops += 1;
             return;
         }
         if self.rng.chance(self.plan.duplicate_pm) {
+            self.counts.duplicates += 1;
             let late = self.rng.below(self.plan.late_us_max);
             self.at(usual + late, Event::Arrive(to, arrival.clone()));
         }

@@ -66,7 +66,7 @@ pub enum Step {
 }
 
 /// What a run met.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub lives: u64,
     pub crashes: u64,
@@ -118,6 +118,14 @@ pub struct Counts {
     pub purges: u64,
     /// Of clients to services, tries included.
     pub calls: u64,
+    /// Streams of clients that went live, those that were resumed included.
+    pub streams: u64,
+    /// Terms led by another replica than the one before, hand-overs included. Known at the end of a run.
+    pub failovers: u64,
+    /// Messages between nodes that were lost, by chance or in a cut.
+    pub drops: u64,
+    /// That came twice.
+    pub duplicates: u64,
 }
 
 /// The services of every node's program.

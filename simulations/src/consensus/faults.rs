@@ -84,6 +84,7 @@ impl World {
     }
 
     pub fn pause_for_ms(&mut self, node: usize, ms: u64) {
+        self.pauses += 1;
         self.trace.line(self.now, format_args!("n{node} pause {ms} ms"));
         self.nodes[node].paused_until = self.now + ms * MS;
     }
@@ -91,6 +92,7 @@ impl World {
     fn cut_something(&mut self, node: usize) {
         let until = self.now + self.rng.between(50, self.plan.cut_ms_max) * MS;
         let how = self.rng.below(5);
+        self.cuts += 1;
         self.trace.line(self.now, format_args!("n{node} cut {how}"));
         let others: Vec<usize> = (0..self.nodes.len()).filter(|other| *other != node).collect();
         match how {

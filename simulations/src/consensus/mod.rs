@@ -23,13 +23,18 @@ pub use world::World;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// What a clean run amounted to.
-#[derive(Clone, Debug)]
+/// What a clean run amounted to. Serialized, it is its counts.
+#[derive(Clone, Debug, serde::Serialize)]
 pub struct Report {
+    #[serde(skip)]
     pub trace_hash: u64,
+    #[serde(skip)]
     pub trace: Option<String>,
     pub turns: u64,
     pub crashes: u64,
+    pub pauses: u64,
+    pub cuts: u64,
+    pub failovers: u64,
     pub installs: u64,
     pub changes: u64,
     pub elections: u64,
@@ -38,6 +43,7 @@ pub struct Report {
     pub unknown: u64,
     pub reads: u64,
     pub lease_reads: u64,
+    #[serde(skip)]
     pub virtual_ms: u64,
 }
 
@@ -70,6 +76,9 @@ impl World {
             trace: self.trace.text().map(str::to_owned),
             turns: self.turns,
             crashes: self.crashes,
+            pauses: self.pauses,
+            cuts: self.cuts,
+            failovers: leaders.failovers(),
             installs: self.installs,
             changes: self.changes,
             elections: leaders.elections() as u64,

@@ -4,7 +4,7 @@ use super::world::{MS, World};
 use std::ops::AddAssign;
 
 /// What happened, counted.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub lives: u64,
     pub crashes: u64,

@@ -8,22 +8,39 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const PATH: &str = "/a.txt";
 const PROJECT: &str = "p";
-/// More than one piece has.
+/// Far less than a piece, which only a roomy world has room for.
 const BYTES: u64 = 6_000;
 
 pub async fn run(run: Run) -> Result<(), String> {
     // The newest that was saved for certain.
     let saved = AtomicU64::new(0);
-    save(&run, 0).await?;
+    put(&run, content(0)).await?;
     try_join(write(&run, &saved), read(&run, &saved)).await?;
     let last = look(&run, saved.load(Ordering::Relaxed)).await?;
     if last == saved.load(Ordering::Relaxed) { Ok(()) } else { broken(format!("file {last} was never saved")) }
 }
 
+/// A few files of two pieces, each read while it replaces the one before, and afterwards.
+pub async fn pieces(run: Run) -> Result<(), String> {
+    let large = |n: u64| n.to_string().repeat(sdk::blob::PIECE_BYTES + 100);
+    put(&run, large(0)).await?;
+    for n in (1..4).take_while(|_| run.goes_on()) {
+        let ((), meanwhile) = try_join(put(&run, large(n)), get(&run)).await?;
+        if meanwhile != large(n - 1) && meanwhile != large(n) {
+            return broken(format!("while file {n} is saved, neither it nor the one before is there whole"));
+        }
+        run.pause(4000).await;
+        if get(&run).await? != large(n) {
+            return broken(format!("file {n} was saved, and is not there whole"));
+        }
+    }
+    Ok(())
+}
+
 async fn write(run: &Run, saved: &AtomicU64) -> Result<(), String> {
     while run.goes_on() {
         let next = saved.load(Ordering::Relaxed) + 1;
-        save(run, next).await?;
+        put(run, content(next)).await?;
         saved.store(next, Ordering::Relaxed);
         run.pause(600).await;
     }
@@ -43,16 +60,20 @@ fn content(n: u64) -> String {
     format!("{n} ").repeat((BYTES / 4 + n * 37 % BYTES) as usize / 2)
 }
 
-async fn save(run: &Run, n: u64) -> Result<(), String> {
-    let file = Record { project: PROJECT.into(), path: PATH.into(), content: content(n), ..Default::default() };
+async fn put(run: &Run, content: String) -> Result<(), String> {
+    let file = Record { project: PROJECT.into(), path: PATH.into(), content, ..Default::default() };
     sure("a file", run.client(run.account()).call(SaveRequest { file, ..Default::default() }).await).map(drop)
+}
+
+async fn get(run: &Run) -> Result<String, String> {
+    let client = run.client(run.account());
+    let read = client.call(ReadRequest { project: PROJECT.into(), path: PATH.into() }).await;
+    Ok(sure("a read", read)?.file.content)
 }
 
 /// Which one is there: whole, and no older than `floor`.
 async fn look(run: &Run, floor: u64) -> Result<u64, String> {
-    let client = run.client(run.account());
-    let read = client.call(ReadRequest { project: PROJECT.into(), path: PATH.into() }).await;
-    let found = sure("a read", read)?.file.content;
+    let found = get(run).await?;
     let n = found.split(' ').next().and_then(|word| word.parse().ok()).unwrap_or(u64::MAX);
     if n == u64::MAX || found != content(n) {
         return broken(format!("a file of {} bytes is not whole: it begins with {:.20}", found.len(), found));

@@ -83,9 +83,7 @@ async fn moves(run: Run) -> Result<(), String> {
 #[test]
 fn a_call_that_is_tried_again_keeps_one_picture_and_all_of_it() {
     let services = || vec![avatar::service(), image::service(), qr::service(), visitor::service()];
-    // Logs and snapshots of other worlds are too small for a piece.
-    let roomy = |plan| Plan { segment_bytes: 8 << 20, window_bytes_max: 1 << 20, chunk_bytes: 256 << 10, ..plan };
-    Simulation::of(services).plan(roomy).clients(1, names).clients(1, pieces).seeds(SEEDS).check();
+    Simulation::of(services).plan(Plan::roomy).clients(1, names).clients(1, pieces).seeds(SEEDS).check();
 }
 
 async fn names(run: Run) -> Result<(), String> {

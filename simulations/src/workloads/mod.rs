@@ -1,5 +1,6 @@
 //! What is done to the services of the catalogue while nodes fail, one promise a file.
 
+mod accounts;
 mod bank;
 mod counters;
 mod edits;
@@ -19,11 +20,11 @@ mod tables;
 mod tests;
 mod timers;
 
-use crate::cluster::Services;
+use crate::cluster::{Plan, Services};
 use crate::workload::Workload;
 use std::sync::Arc;
 
-/// All of them; each has an account of its own.
+/// Those of the world `services`; each has an account of its own.
 pub fn all() -> Vec<Workload> {
     vec![
         Workload::new("bank", bank::run),
@@ -40,6 +41,17 @@ pub fn all() -> Vec<Workload> {
         Workload::new("tables", tables::run),
         Workload::new("timers", timers::run),
     ]
+}
+
+/// A seed of the world `storm`: also accounts side by side and, in one of ten, files of several pieces.
+pub fn storm(seed: u64) -> (Plan, Vec<Workload>) {
+    let (mut plan, mut workloads) = (Plan::storm(seed), all());
+    workloads.push(Workload::new("accounts", accounts::run));
+    if seed % 10 == 9 {
+        plan = plan.roomy();
+        workloads.push(Workload::new("pieces", files::pieces));
+    }
+    (plan, workloads)
 }
 
 /// What they need: some of the catalogue, and a service that tells what became of it.

@@ -28,3 +28,8 @@ fn random_seeds_hold() {
         }
     }
 }
+
+#[test]
+fn no_row_is_seen_by_another_account() {
+    crate::Simulation::of(|| vec![::services::cache::service()]).clients(1, super::accounts::run).seeds(5).check();
+}

@@ -138,11 +138,13 @@ pub fn first_service(round: Round) -> Result<Done> {
 /// One thread, which computes. What it says is said at the end, since other steps go on meanwhile.
 pub fn simulate(_: Round) -> Result<Done> {
     let mut command = Command::new(built("simulations")?);
-    command.current_dir(crate::house::root()).args(["--slice", "--threads", "1"]);
+    // Fresh seeds, which it prints: the tests run the same ones each time.
+    let from = (std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1000).to_string();
+    command.current_dir(crate::house::root()).args(["--slice", "--threads", "1", "--from", from.as_str()]);
     let ended = within(20 * MINUTE, &command)?.output().context("cannot start the simulations")?;
     eprint!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr));
     judge(20 * MINUTE, &command, ended.status)?;
-    Ok(Done::But("a minute of each world; `cargo xtask simulate --hours N` runs seeds nobody has seen".into()))
+    Ok(Done::But("a minute of each world; `cargo xtask simulate --hours N` runs more".into()))
 }
 
 pub fn chaos(round: Round) -> Result<Done> {

@@ -19,6 +19,12 @@ impl OneLeaderATerm {
         Err(format!("election safety: {group} in {term} is led by {first} and by {replica}"))
     }
 
+    /// How often a group's next leader was another replica.
+    pub fn failovers(&self) -> u64 {
+        let pairs = self.leaders.iter().zip(self.leaders.iter().skip(1));
+        pairs.filter(|(((group, _), old), ((next, _), new))| group == next && old != new).count() as u64
+    }
+
     /// How many elections were won.
     pub fn elections(&self) -> usize {
         self.leaders.len()

@@ -1,0 +1,31 @@
+//! Accounts that use the same key at the same time: none reads, overwrites or lists a row of another.
+
+use super::{broken, sure};
+use crate::run::Run;
+use futures::future::try_join_all;
+use services::cache::{GetRequest, ListKeysRequest, SetRequest};
+
+/// One name begins with the other, as the keys of their rows might.
+const ACCOUNTS: [&str; 2] = ["acme", "acme2"];
+const KEY: &str = "same";
+
+pub async fn run(run: Run) -> Result<(), String> {
+    try_join_all(ACCOUNTS.map(|account| work(&run, account))).await.map(drop)
+}
+
+async fn work(run: &Run, account: &str) -> Result<(), String> {
+    let client = run.client(account);
+    let set = |key: &str, value: &str| SetRequest { key: key.into(), value: value.into(), ..Default::default() };
+    sure("a write", client.call(set(account, "mine")).await)?;
+    for n in (0..u64::MAX).take_while(|n| *n == 0 || run.goes_on()) {
+        let value = format!("{account}/{n}");
+        sure("a write", client.call(set(KEY, &value)).await)?;
+        run.pause(600).await;
+        let found = sure("a read", client.call(GetRequest { key: KEY.into() }).await)?.value;
+        let keys = sure("a list", client.call(ListKeysRequest::default()).await)?.keys;
+        if found != value || keys != [account, KEY] {
+            return broken(format!("{account} wrote {value:?}, reads {found:?} and lists {keys:?}"));
+        }
+    }
+    Ok(())
+}
