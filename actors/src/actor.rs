@@ -84,7 +84,7 @@ impl Actor for ShardActor {
     }
 
     async fn handle(&self, myself: ActorRef<Msg>, message: Msg, state: &mut State) -> Result<(), ActorProcessingErr> {
-        let now = Now { time: state.seat.clock.now(), instant: steady() };
+        let now = Now { time: state.seat.clock.now_after(state.host.latest()), instant: steady() };
         match message {
             Msg::Wake => {
                 // What comes in from here on sends a wake-up of its own.

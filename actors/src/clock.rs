@@ -35,6 +35,12 @@ impl Hand {
         self.ceiling_ns = self.ceiling_ns.max(self.time_ns);
     }
 
+    /// A group has `seen` that time: as far as the wall clock agrees, going there is no leap. Without this a node that started a
+    /// day behind and was set right would keep the clocks of the groups it leads standing for most of a day.
+    pub fn catch_up(&mut self, seen: Time, wall_ns: i64) {
+        self.not_before(wire::Rfc3339(seen.0.min(wall_ns)));
+    }
+
     /// Now, by a wall clock and a monotonic one (since any fixed moment).
     pub fn move_to(&mut self, wall_ns: i64, at: Duration) -> Time {
         let passed = at.saturating_sub(self.at);
@@ -80,6 +86,16 @@ impl Clock {
         self.hand.lock().unwrap_or_else(|broken| broken.into_inner()).not_before(time);
     }
 
+    /// Now, after [`Hand::catch_up`] with what a group has `seen`.
+    pub fn now_after(&self, seen: Time) -> Time {
+        let mut hand = self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
+        let (wall_ns, at) = (self.surroundings.wall_ns(), steady() - self.started);
+        // First, so that the time since it last moved is not added to what it catches up.
+        hand.move_to(wall_ns, at);
+        hand.catch_up(seen, wall_ns);
+        wire::Rfc3339(hand.time_ns)
+    }
+
     pub fn now(&self) -> Time {
         let mut hand = self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
         hand.move_to(self.surroundings.wall_ns(), steady() - self.started)
@@ -100,6 +116,16 @@ mod tests {
         assert_eq!(after(SECOND), SECOND);
         assert_eq!(after(-5 * SECOND), 0);
         assert_eq!(after(86_400 * SECOND), SECOND + SECOND / 20 + SECOND / 2);
+    }
+
+    #[test]
+    fn it_catches_up_at_once_as_far_as_both_a_group_and_the_wall_have_come() {
+        let tomorrow = START + 86_400 * SECOND;
+        for (seen, wall) in [(START, tomorrow), (tomorrow, START)] {
+            let mut hand = Hand::new(START - 86_400 * SECOND, Duration::ZERO);
+            hand.catch_up(wire::Rfc3339(seen), wall);
+            assert_eq!(hand.move_to(wall, Duration::ZERO).0, START);
+        }
     }
 
     #[test]

@@ -219,6 +219,11 @@ impl Host {
         self.place.inbox.is_empty() && self.shard.is_idle(now.time)
     }
 
+    /// The latest time its shard has seen.
+    pub fn latest(&self) -> sdk::Time {
+        self.shard.latest()
+    }
+
     /// Entities that are left alone for a while.
     pub fn resting(&self, now: Instant) -> Vec<Resting> {
         self.shard.resting(now)

@@ -222,6 +222,11 @@ impl Shard {
         self.latest = self.latest.max(time);
     }
 
+    /// The latest time it has seen, on this node or in its mark.
+    pub fn latest(&self) -> Time {
+        self.latest
+    }
+
     /// Leadership is gone: what was staged and not proposed never was; what was proposed settles on its own.
     pub fn close(&mut self) {
         self.view = View::Closed;

@@ -33,3 +33,8 @@ fn random_seeds_hold() {
 fn no_row_is_seen_by_another_account() {
     crate::Simulation::of(|| vec![::services::cache::service()]).clients(1, super::accounts::run).seeds(5).check();
 }
+
+#[test]
+fn timers_ring_under_a_leader_that_started_a_day_behind_and_was_set_right() {
+    run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
+}
