@@ -114,7 +114,10 @@ impl Inner {
         let holders = meta.topology.of(GroupId::META).map(|placed| placed.node);
         let heard = |node: &NodeId| self.network.heard(*node).is_some_and(|silent| silent < FETCH * 2);
         let mut asked = BTreeSet::from([self.me()]);
-        let nodes: Vec<NodeId> = holders.chain(self.others(&meta)).filter(|node| asked.insert(*node)).collect();
+        // All nodes known here may have been removed. Those that joined since dial this one, and gossip has their addresses.
+        let connected = self.network.states().into_iter().map(|state| state.node);
+        let nodes: Vec<NodeId> =
+            holders.chain(self.others(&meta)).chain(connected).filter(|node| asked.insert(*node)).collect();
         for node in nodes.into_iter().filter(heard).take(most) {
             if let Ok(Answer::Meta(Some(newer))) = self.call(node, &body).await {
                 return self.learn(&newer);
