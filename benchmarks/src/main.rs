@@ -16,7 +16,8 @@
 //!   request id whose row is written along. Over HTTP no id is sent here, and Redis has none.
 //! - *Redis's rewriting of its file* is off: it would fall into some rounds and not into others. Our own flushes and
 //!   compactions are on, and may reach into the rounds of others; each round begins when the machine is quiet.
-//! - *Long runs and big data.* The keys (4,096 for reads) fit into every cache there is, and values compress well.
+//! - *Long runs and big data.* The keys (4,096 for reads) fit into every cache there is. Compactions that a round causes and
+//!   that run after it are not counted.
 //! - *More than one connection to Redis a writer, or pipelining*: `redis-benchmark -P` shows other, higher numbers.
 
 mod args;

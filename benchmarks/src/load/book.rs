@@ -1,10 +1,15 @@
 //! What one writer wrote last under each of its keys, so that it can be held against what the store holds.
 
 use crate::stores::Writer;
-use rand::Rng;
+use rand::distr::{Alphanumeric, SampleString};
 use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
 use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::sync::LazyLock;
+
+/// What values are cut from: one letter again and again would cost a store that compresses next to nothing.
+static NOISE: LazyLock<String> = LazyLock::new(|| Alphanumeric.sample_string(&mut SmallRng::seed_from_u64(0), 1 << 20));
 
 /// Every key has one writer, so what it must hold in the end is certain. Together the writers choose from all keys evenly.
 pub struct Book {
@@ -98,14 +103,14 @@ fn put_key(out: &mut String, key: u64) {
 fn put_value(out: &mut String, bytes: usize, tag: u64, key: u64, written: u64) {
     out.clear();
     let _ = write!(out, "{tag}/{key}/{written}/");
-    out.push_str(&"v".repeat(bytes - out.len()));
+    let from = SmallRng::seed_from_u64((written << 32) ^ key).random_range(0..NOISE.len() - bytes);
+    out.push_str(&NOISE[from..from + bytes - out.len()]);
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::load::{KEYS, VALUE_BYTES};
-    use rand::SeedableRng;
     use std::collections::BTreeSet;
 
     #[test]
