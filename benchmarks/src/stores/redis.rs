@@ -28,7 +28,7 @@ impl Redis {
 
     /// That it does what it was told.
     async fn checked(&self) -> Result<()> {
-        let mut writer = RedisWriter { exchange: Exchange::connect(self.at).await? };
+        let mut writer = RedisWriter::connect(self.at).await?;
         for (name, wanted) in [("appendonly", "yes"), ("appendfsync", "always"), ("save", "")] {
             writer.ask(&["CONFIG", "GET", name])?;
             let reply = writer.exchange.run(|input| Ok(Some(input.len()))).await?;
@@ -45,7 +45,7 @@ impl Redis {
     pub async fn writers(&self, writers: usize) -> Result<Vec<RedisWriter>> {
         let mut all = Vec::new();
         for _ in 0..writers {
-            all.push(RedisWriter { exchange: Exchange::connect(self.at).await? });
+            all.push(RedisWriter::connect(self.at).await?);
         }
         Ok(all)
     }
@@ -53,9 +53,16 @@ impl Redis {
 
 pub struct RedisWriter {
     exchange: Exchange,
+    at: SocketAddr,
+    /// It waits on a connection of its own, as ours does on a stream.
+    consumer: Option<Box<RedisWriter>>,
 }
 
 impl RedisWriter {
+    async fn connect(at: SocketAddr) -> Result<RedisWriter> {
+        Ok(RedisWriter { exchange: Exchange::connect(at).await?, at, consumer: None })
+    }
+
     /// The last of a reply of so many lines.
     async fn lines(&mut self, lines: usize) -> Result<String> {
         let whole = |input: &[u8]| {
@@ -85,15 +92,18 @@ impl Writer for RedisWriter {
     }
 
     async fn subscribe(&mut self, topic: &str) -> Result<()> {
+        self.consumer = Some(Box::new(RedisWriter::connect(self.at).await?));
         self.ask(&["XGROUP", "CREATE", topic, "g", "$", "MKSTREAM"])?;
         self.lines(1).await.map(drop)
     }
 
     async fn relay(&mut self, topic: &str, message: &str) -> Result<()> {
         self.ask(&["XADD", topic, "*", "m", message])?;
-        let id = self.lines(2).await?;
-        self.ask(&["XREADGROUP", "GROUP", "g", "c", "STREAMS", topic, ">"])?;
-        ensure!(self.lines(13).await? == message, "another message came");
+        let mut consumer = self.consumer.take().context("no subscription")?;
+        consumer.ask(&["XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", topic, ">"])?;
+        let (got, id) = futures::future::try_join(consumer.lines(13), self.lines(2)).await?;
+        self.consumer = Some(consumer);
+        ensure!(got == message, "another message came");
         self.ask(&["XACK", topic, "g", &id])?;
         ensure!(self.lines(1).await? == ":1", "it was not acknowledged");
         Ok(())
