@@ -62,8 +62,11 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     local.run_until(wait(load.length)).await;
     let after = Moment::now(pids, device)?;
     let mut done = local.run_until(running).await?.into_iter().collect::<Result<Vec<_>>>()?;
-    let gained: i64 = try_join_all(done.iter_mut().map(|(worker, _)| worker.check())).await?.iter().sum();
-    ensure!(gained == 0, "LOST: the wallets together have gained {gained}");
+    let owed = try_join_all(done.iter_mut().map(|(worker, _)| worker.check())).await?;
+    for wallet in 0..work::WALLETS {
+        let missing: i64 = owed.iter().map(|owed| owed[wallet]).sum();
+        ensure!(missing == 0, "LOST: wallet {wallet} lacks {missing} of what was acknowledged");
+    }
     summary(done.into_iter().flat_map(|(_, seen)| seen).collect(), load.length, before, after)
 }
 

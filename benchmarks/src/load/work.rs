@@ -11,7 +11,7 @@ use rand::{Rng, SeedableRng};
 const READ_BACK: usize = 200;
 /// Keys that readers choose from; they are written before each round.
 const READ_KEYS: u64 = 4096;
-const WALLETS: usize = 1024;
+pub const WALLETS: usize = 1024;
 const FUNDS: i64 = 1_000_000;
 
 #[derive(Clone, Copy, Debug)]
@@ -39,7 +39,9 @@ pub struct Worker<W> {
     /// Tells the rounds' wallets and topics apart.
     tag: u64,
     /// Those that it opens and counts.
-    wallets: Vec<String>,
+    wallets: Vec<usize>,
+    /// What each wallet was told to gain by this worker, less what it was found to have gained.
+    owed: Vec<i64>,
     topic: String,
 }
 
@@ -53,14 +55,15 @@ impl<W: Writer> Worker<W> {
         let (mut wallets, topic) = (Vec::new(), format!("t{tag}-{n}"));
         match work {
             Work::Get { .. } => book.fill(&mut writer).await?,
-            Work::Transfer => wallets.extend((n..WALLETS).step_by(all).map(|number| wallet(tag, number))),
+            Work::Transfer => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
             Work::Set { .. } | Work::Hot => {}
         }
-        for wallet in &wallets {
-            writer.open(wallet, FUNDS).await?;
+        for &number in &wallets {
+            writer.open(&wallet(tag, number), FUNDS).await?;
         }
-        Ok(Worker { writer, work, random: SmallRng::seed_from_u64(book.seed()), book, tag, wallets, topic })
+        let owed = vec![0; WALLETS];
+        Ok(Worker { writer, work, random: SmallRng::seed_from_u64(book.seed()), book, tag, wallets, owed, topic })
     }
 
     pub async fn step(&mut self) -> Result<()> {
@@ -78,24 +81,25 @@ impl<W: Writer> Worker<W> {
             Work::Transfer => {
                 let from = chance as usize % WALLETS;
                 let to = (from + self.random.random_range(1..WALLETS)) % WALLETS;
+                self.owed[from] -= 1;
+                self.owed[to] += 1;
                 self.writer.transfer(&wallet(self.tag, from), &wallet(self.tag, to)).await
             }
             Work::Relay => self.writer.relay(&self.topic, self.book.next(0).1).await,
         }
     }
 
-    /// Once all have stopped: reads back a sample of what it wrote, and tells what its wallets have gained.
-    pub async fn check(&mut self) -> Result<i64> {
+    /// Once all have stopped: reads back a sample of what it wrote, and tells what it owes each wallet. Over all workers that is 0.
+    pub async fn check(&mut self) -> Result<Vec<i64>> {
         if let Work::Set { .. } = self.work {
             for (key, value) in self.book.sample(READ_BACK.div_ceil(self.book.writers()), &mut self.random) {
                 read(&mut self.writer, &key, &value).await?;
             }
         }
-        let mut gained = 0;
-        for wallet in &self.wallets {
-            gained += self.writer.balance(wallet).await? - FUNDS;
+        for &number in &self.wallets {
+            self.owed[number] -= self.writer.balance(&wallet(self.tag, number)).await? - FUNDS;
         }
-        Ok(gained)
+        Ok(self.owed.clone())
     }
 }
 
