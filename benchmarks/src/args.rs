@@ -10,10 +10,10 @@ use std::time::Duration;
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Wanted {
-    /// What to measure; by default all
-    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied())))]
-    ids: Vec<String>,
-    /// Three rounds of one second, and a million keys for `flat`
+    /// What to measure; by default all but `curves`
+    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied()).chain(["curves"])))]
+    pub ids: Vec<String>,
+    /// Three rounds of one second, and a million keys for `flat` and `curves`
     #[arg(long)]
     quick: bool,
     /// A round's length, without its beginning
@@ -22,7 +22,7 @@ pub struct Wanted {
     /// Of each side
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
-    /// Of the large node of `flat`
+    /// Of the large node of `flat` and `curves`; `size` takes half as many, a million at most
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
     /// Numbers of workers, in place of each case's own: 1,16,64
@@ -49,11 +49,18 @@ pub struct Wanted {
     /// Others work on this machine: neither wait until they stop nor run a round again because of them
     #[arg(long)]
     pub busy: bool,
+    /// Compare nothing: profile our side of the cases named (w1), and draw their flame graphs there
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["before", "rate", "json", "svg"])]
+    pub profile: Option<PathBuf>,
 }
 
 impl Wanted {
     pub fn has(&self, id: &str) -> bool {
-        self.ids.is_empty() || self.ids.iter().any(|wanted| wanted == id)
+        self.ids.is_empty() || self.names(id)
+    }
+
+    pub fn names(&self, id: &str) -> bool {
+        self.ids.iter().any(|wanted| wanted == id)
     }
 }
 

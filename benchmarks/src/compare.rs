@@ -61,7 +61,7 @@ pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
 }
 
 /// Waits until the machine has nothing to do: no one else's work, and none that a round before left.
-async fn quiet() -> Result<()> {
+pub async fn quiet() -> Result<()> {
     let begun = Instant::now();
     while begun.elapsed() < QUIET_WITHIN {
         let before = machine::user_time()?;

@@ -33,6 +33,12 @@ impl Device {
         let text = fs::read_to_string("/proc/diskstats").ok()?;
         text.lines().find_map(|line| flushes_in(line, self.numbers))
     }
+
+    /// Bytes that reached the device since the machine started, whoever's.
+    pub fn written(&self) -> Option<u64> {
+        let stat = fs::read_to_string(format!("/sys/dev/block/{}:{}/stat", self.numbers.0, self.numbers.1)).ok()?;
+        Some(512 * stat.split_whitespace().nth(6)?.parse::<u64>().ok()?)
+    }
 }
 
 /// In a line of /proc/diskstats: major, minor, name, then 17 counters, the 16th of which are flushes.

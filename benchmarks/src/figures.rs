@@ -2,11 +2,11 @@
 //! a killed node's peers hear at once that its connections are closed, which after a power cut they would not.
 
 use crate::cases::SET;
-use crate::load::{self, Book, Load, VALUE_BYTES, Work};
+use crate::load::{self, Load, VALUE_BYTES, Work};
 use crate::machine::Used;
 use crate::report::{Figure, median};
 use crate::stores::{Commons, Store, Writer, binary};
-use crate::{Bench, compare};
+use crate::{Bench, compare, sizes, timers};
 use anyhow::{Context, Result};
 use futures::future::{join_all, try_join_all};
 use serde_json::json;
@@ -14,18 +14,22 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// What may be asked for.
-pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood"];
+pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood", "timers", "gather", "streams", "size"];
 
 pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
     match name {
         "idle" => idle(bench).await,
         "fail" => fail(bench).await,
         "flat" => flat(bench).await,
+        "timers" => timers::run(bench).await,
+        "gather" => sizes::gather(bench).await,
+        "streams" => sizes::streams(bench).await,
+        "size" => sizes::keys(bench).await,
         _ => flood(bench).await,
     }
 }
 
-fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
+pub fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
     Figure { id, what: what.into(), value, target: None }
 }
 
@@ -68,15 +72,10 @@ async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
 }
 
 async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
-    const FILLERS: usize = 250;
     let (mut costs, mut figures, keys) = (Vec::new(), Vec::new(), bench.wanted.keys);
     for keys in [1000, keys] {
         let ours = Commons::start(bench, &binary()?, 1).await?;
-        let fillers = ours.rpc(FILLERS, &ours.token).await?.into_iter().enumerate();
-        try_join_all(
-            fillers.map(async |(n, mut writer)| Book::new(n, FILLERS, 0, keys, VALUE_BYTES).fill(&mut writer).await),
-        )
-        .await?;
+        ours.fill(0..keys).await?;
         figures.push(figure("memory", format!("MiB resident with {keys} keys"), ours.nodes[0].process.resident_mib()?));
         let load =
             Load { work: Work::Set { keys, bytes: VALUE_BYTES }, workers: 64, length: bench.wanted.round, rate: None };

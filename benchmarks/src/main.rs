@@ -23,13 +23,17 @@
 mod args;
 mod cases;
 mod compare;
+mod curves;
 mod disk;
 mod figures;
 mod load;
 mod machine;
 mod processes;
+mod profile;
 mod report;
+mod sizes;
 mod stores;
+mod timers;
 
 use anyhow::{Context, Result};
 use clap::Parser;
@@ -51,14 +55,22 @@ async fn main() -> Result<()> {
     let bench = Bench { device: disk::Device::of(place.path())?, place, wanted };
     let fsync = disk::probe(bench.place.path()).context("cannot measure the disk")?;
     let machine = machine::described(&bench.wanted.data, &bench.device.filesystem, fsync);
-    println!("{machine}\n\n{}", Compared::HEAD);
+    println!("{machine}");
+    if let Some(folder) = &bench.wanted.profile {
+        return profile::run(&bench, folder).await;
+    }
+    if cases::CASES.iter().any(|case| bench.wanted.has(case.id)) {
+        println!("\n{}", Compared::HEAD);
+    }
     let mut compared = Vec::new();
     for case in cases::CASES.iter().filter(|case| bench.wanted.has(case.id)) {
         compared.extend(
             compare::run(&bench, case).await.context(case.id)?.into_iter().inspect(|of| println!("{}", of.line())),
         );
     }
-    println!("\n{}", Figure::HEAD);
+    if figures::NAMES.iter().any(|name| bench.wanted.has(name)) {
+        println!("\n{}", Figure::HEAD);
+    }
     let mut results: Vec<_> = compared.iter().map(Compared::json).collect();
     for &name in figures::NAMES.iter().filter(|name| bench.wanted.has(name)) {
         results.extend(
@@ -70,7 +82,8 @@ async fn main() -> Result<()> {
                 .map(Figure::json),
         );
     }
-    let json = format!("{:#}\n", json!({"machine": machine, "results": results}));
+    let curves = if bench.wanted.names("curves") { curves::run(&bench).await? } else { Vec::new() };
+    let json = format!("{:#}\n", json!({"machine": machine, "results": results, "curves": curves}));
     for (path, text) in [(&bench.wanted.json, json), (&bench.wanted.svg, report::svg(&compared))] {
         if let Some(path) = path {
             std::fs::write(path, text).with_context(|| path.display().to_string())?;

@@ -123,7 +123,7 @@ pub fn svg(all: &[Compared]) -> String {
     svg + "</svg>\n"
 }
 
-fn rounded(value: f64) -> f64 {
+pub fn rounded(value: f64) -> f64 {
     (value * 1e3).round() / 1e3
 }
 

@@ -5,6 +5,17 @@ use anyhow::Result;
 
 pub fn run(args: &[String]) -> Result<()> {
     needs::install(&needs::PEERS)?;
+    measure(args)
+}
+
+/// `cargo xtask profile`: the same load on our nodes alone, under `perf`.
+pub fn profile(args: &[String]) -> Result<()> {
+    needs::install(&[needs::PERF])?;
+    let folder = ["--profile".to_string(), house::target().join("profile").display().to_string()];
+    measure(&[args, folder.as_slice()].concat())
+}
+
+fn measure(args: &[String]) -> Result<()> {
     let node = passing::build()?;
     let mut command = passing::black_box("benchmarks", &node)?;
     command.args(args);

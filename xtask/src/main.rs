@@ -58,8 +58,13 @@ const COMMANDS: &[Command] = &[
     ("drill", "nodes of an earlier commit rolled forward under load: upgrade [--from COMMIT] [--seed S]", drill::run),
     (
         "bench",
-        "measure beside Redis, etcd, PostgreSQL and NATS on this machine: [ID…] [--quick] [--json FILE]",
+        "measure beside Redis, etcd, PostgreSQL and NATS on this machine: [ID…|curves] [--quick] [--json FILE]",
         bench::run,
+    ),
+    (
+        "profile",
+        "flame graph, allocations, syscalls and fsyncs of a case of bench: [CASE] [--writers N]",
+        bench::profile,
     ),
     ("data", "make the data we check in anew from what registries serve [SET…] (needs pip, npm and apt)", data::run),
     ("setup", "install what is missing and make the RocksDB archive (once a machine)", setup),

@@ -22,6 +22,9 @@ pub const DPKG_DEV: Need =
 pub const STRACE: Need =
     Need { package: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
 
+pub const PERF: Need =
+    Need { package: "linux-perf", why: "samples and counts what a node does", present: || on_path("perf") };
+
 pub const NODE: Need =
     Need { package: "nodejs", why: "runs JavaScript clients and browser tests", present: || on_path("node") };
 pub const NPM: Need = Need { package: "npm", why: "gets those clients", present: || on_path("npm") };

@@ -3,8 +3,8 @@
 mod book;
 mod work;
 
-pub use book::Book;
-pub use work::Work;
+pub use book::fill;
+pub use work::{Work, Worker};
 
 use crate::disk::Device;
 use crate::machine::{self, Used};
@@ -13,7 +13,6 @@ use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 use tokio::task::LocalSet;
-use work::Worker;
 
 /// Different keys all writers of a round choose from, together.
 pub const KEYS: u64 = 100_000;

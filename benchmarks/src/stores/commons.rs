@@ -15,6 +15,8 @@ pub struct Commons {
     /// The cluster's own.
     pub token: String,
     binary: PathBuf,
+    flags: &'static str,
+    groups: Option<u16>,
 }
 
 pub struct Node {
@@ -26,7 +28,19 @@ pub struct Node {
 
 impl Commons {
     pub async fn start(bench: &Bench, binary: &Path, nodes: usize) -> Result<Commons> {
-        let mut ours = Commons { nodes: Vec::new(), token: String::new(), binary: binary.canonicalize()? };
+        Commons::start_with(bench, binary, nodes, bench.wanted.groups, "").await
+    }
+
+    /// `flags`: more words for each node's `commons start`.
+    pub async fn start_with(
+        bench: &Bench,
+        binary: &Path,
+        nodes: usize,
+        groups: Option<u16>,
+        flags: &'static str,
+    ) -> Result<Commons> {
+        let mut ours =
+            Commons { nodes: Vec::new(), token: String::new(), binary: binary.canonicalize()?, flags, groups };
         ours.grow(bench, 1).await?;
         ours.grow(bench, nodes - 1).await?;
         Ok(ours)
@@ -36,13 +50,13 @@ impl Commons {
     pub async fn grow(&mut self, bench: &Bench, more: usize) -> Result<()> {
         for _ in 0..more {
             let (folder, http, listen) = (bench.place.folder("commons")?, free_address()?, free_address()?);
-            let mut words = format!("start --data data --http {http} --listen {listen}");
-            words.extend(bench.wanted.groups.map(|groups| format!(" --groups {groups}")));
+            let mut words = format!("start --data data --http {http} --listen {listen} {}", self.flags);
+            words.extend(self.groups.map(|groups| format!(" --groups {groups}")));
             if let Some(first) = self.nodes.first() {
                 std::fs::copy(first.data.join("secret"), folder.join("secret"))?;
                 words += &format!(" --join {} --secret-file secret", first.listen);
             }
-            let mut process = Process::start(&folder, &self.binary, words.split(' '))?;
+            let mut process = Process::start(&folder, &self.binary, words.split_whitespace())?;
             process.listens(http).await.context("the node")?;
             self.nodes.push(Node { process, data: folder.join("data"), http, listen });
         }
@@ -85,6 +99,11 @@ impl Commons {
     pub async fn rpc(&self, writers: usize, token: &str) -> Result<Vec<Rpc>> {
         let client = self.client(token).await?;
         Ok((0..writers).map(|_| Rpc { client: client.clone(), events: None }).collect())
+    }
+
+    /// Writes each of these keys once.
+    pub async fn fill(&self, keys: std::ops::Range<u64>) -> Result<()> {
+        crate::load::fill(self.rpc(256, &self.token).await?, keys).await
     }
 
     /// A writer over HTTP/1.1, with a connection that is kept.

@@ -1,0 +1,68 @@
+//! How durable writes change as one thing grows; all else is as in `w1` with 64 writers.
+//!
+//! What the numbers leave out: points follow each other and do not take turns, so a machine that changes its mind bends a curve.
+//! All nodes share the same cores and disk: that curve shows what replication costs, not what more machines give.
+
+use crate::cases::SET;
+use crate::load::{Load, Round, VALUE_BYTES, Work};
+use crate::report::{median, rounded};
+use crate::stores::{Commons, Store, binary};
+use crate::{Bench, compare};
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+
+/// Prints a table, and returns its rows.
+pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
+    println!("\n| against | | writes /s | p99 ms | CPU µs a write |\n|---|--:|--:|--:|--:|");
+    let (wanted, mut points) = (&bench.wanted, Vec::new());
+    let usual = Load { work: SET, workers: 64, length: wanted.round, rate: wanted.rate };
+    for &workers in wanted.writers.as_deref().unwrap_or(&[1, 4, 16, 64, 256, 1024]) {
+        let store = start(bench, 1, wanted.groups).await?;
+        points.push(point(bench, "writers", workers as u64, &store, Load { workers, ..usual }).await?);
+    }
+    points.extend(against_keys(bench, usual).await?);
+    for bytes in [128, 1 << 10, 16 << 10] {
+        let (store, work) = (start(bench, 1, wanted.groups).await?, Work::Set { keys: 10_000, bytes });
+        points.push(point(bench, "value bytes", bytes as u64, &store, Load { work, ..usual }).await?);
+    }
+    for groups in [1_u16, 16, 64, 256] {
+        points.push(point(bench, "groups", groups.into(), &start(bench, 1, Some(groups)).await?, usual).await?);
+    }
+    for nodes in [1_usize, 3, 5] {
+        points.push(point(bench, "nodes", nodes as u64, &start(bench, nodes, wanted.groups).await?, usual).await?);
+    }
+    Ok(points)
+}
+
+async fn start(bench: &Bench, nodes: usize, groups: Option<u16>) -> Result<Store> {
+    Commons::start_with(bench, &binary()?, nodes, groups, "").await.map(Store::Rpc)
+}
+
+/// One node, filled further for each point.
+async fn against_keys(bench: &Bench, usual: Load) -> Result<Vec<Value>> {
+    let (store, mut filled, mut points) = (start(bench, 1, bench.wanted.groups).await?, 0_u64, Vec::new());
+    while filled < bench.wanted.keys {
+        let keys = filled.saturating_mul(10).clamp(1000, bench.wanted.keys);
+        if let Store::Rpc(ours) = &store {
+            ours.fill(filled..keys).await?;
+        }
+        filled = keys;
+        let work = Work::Set { keys, bytes: VALUE_BYTES };
+        points.push(point(bench, "keys", keys, &store, Load { work, ..usual }).await?);
+    }
+    Ok(points)
+}
+
+async fn point(bench: &Bench, against: &str, at: u64, store: &Store, load: Load) -> Result<Value> {
+    let mut rounds = Vec::new();
+    // Half the rounds of a comparison: there are many points, and its neighbours show an outlier.
+    for _ in 0..bench.wanted.rounds.div_ceil(2) {
+        rounds.push(compare::round(bench, store, load).await.with_context(|| format!("{at} {against}"))?);
+    }
+    let middle = |of: fn(&Round) -> f64| rounded(median(rounds.iter().map(of).collect()));
+    let rate = middle(|round| round.commands_per_second);
+    let p99 = middle(|round| round.p99.as_secs_f64() * 1e3);
+    let cpu = middle(|round| round.store.as_secs_f64() * 1e6);
+    println!("| {against} | {at} | {rate:.0} | {p99:.1} | {cpu:.1} |");
+    Ok(json!({"against": against, "at": at, "ours": rate, "p99_ms": p99, "store_cpu_us_a_command": cpu}))
+}

@@ -1,0 +1,136 @@
+//! `cargo xtask profile`: where our nodes' time goes in a case. The shipped binary is watched from outside, in a pass for each
+//! question, since watching costs. A command is one step of the case (of `e1`: publish, consume and ack); all nodes are summed.
+//!
+//! What the numbers leave out: time spent waiting; inlined functions, which count for their callers; compactions after a pass.
+//! What a node does anyway is counted in, most of all among allocations, whose probes slow it and change its batches.
+
+mod flame;
+mod perf;
+
+use crate::Bench;
+use crate::cases::{CASES, Case};
+use crate::load::{Work, Worker};
+use crate::stores::{Commons, Kind, Writer, binary};
+use anyhow::{Context, Result};
+use futures::future::try_join_all;
+use perf::{Perf, Probes};
+use std::path::Path;
+use std::time::Instant;
+
+pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
+    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    let ids = &bench.wanted.ids;
+    for id in ids.iter().map(String::as_str).chain(ids.is_empty().then_some("w1")) {
+        let case = CASES.iter().find(|case| case.id == id);
+        let case = case.with_context(|| format!("{id} cannot be profiled: name a comparison, such as w1"))?;
+        for &workers in bench.wanted.writers.as_deref().unwrap_or(&case.workers[..1]) {
+            println!("\n## {id}: {}, {workers} at once\n", case.what);
+            let nodes = if let Kind::Rpc(nodes) = case.ours.0 { nodes } else { 1 };
+            let ours = Commons::start(bench, &binary()?, nodes).await?;
+            let svg = folder.join(format!("{id}-{workers}.svg"));
+            if case.ours.0 == Kind::Http {
+                passes(bench, case, &ours, try_join_all((0..workers).map(|_| ours.http())).await?, &svg).await?;
+            } else {
+                passes(bench, case, &ours, ours.rpc(workers, &ours.token).await?, &svg).await?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn passes(bench: &Bench, case: &Case, ours: &Commons, writers: Vec<impl Writer>, svg: &Path) -> Result<()> {
+    let (work, all) = (case.ours.1, writers.len());
+    let workers = writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, work, n, all, 1));
+    let mut watched = Watched { bench, pids: ours.pids(), workers: try_join_all(workers).await? };
+    // To warm up.
+    watched.work().await?;
+    watched.disk(work).await?;
+    for (what, events) in [
+        ("syscalls", "raw_syscalls:sys_enter"),
+        ("fsyncs", "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync"),
+        ("context switches", "context-switches"),
+    ] {
+        tell(&format!("{what} a thousand commands"), watched.count(events).await?.map(|each| each * 1e3));
+    }
+    for (whose, probes) in [("Rust", Probes::mimalloc(&binary()?)), ("RocksDB and libc", Probes::malloc())] {
+        let each = match probes {
+            Ok(probes) => watched.count(&probes.events).await?,
+            Err(why) => Err(why),
+        };
+        tell(&format!("allocations a command, {whose}"), each);
+    }
+    watched.sample(svg).await
+}
+
+fn tell(what: &str, value: Result<f64>) {
+    match value {
+        Ok(value) => println!("- {what}: {value:.1}"),
+        Err(why) => println!("- {what}: not available ({why:#})"),
+    }
+}
+
+/// Nodes, and workers that are ready for them.
+struct Watched<'a, W> {
+    bench: &'a Bench,
+    pids: Vec<u32>,
+    workers: Vec<Worker<W>>,
+}
+
+impl<W: Writer> Watched<'_, W> {
+    /// One pass; the number of its commands.
+    async fn work(&mut self) -> Result<f64> {
+        let end = Instant::now() + 2 * self.bench.wanted.round;
+        let each = try_join_all(self.workers.iter_mut().map(|worker| steps(worker, end))).await?;
+        Ok(each.into_iter().sum::<u64>() as f64)
+    }
+
+    /// The device is asked: `/proc/PID/io` counts whole folios of the page cache, and no journal.
+    async fn disk(&mut self, work: Work) -> Result<()> {
+        const KEY_BYTES: usize = 16;
+        // What a build has left to write is not the node's doing.
+        std::process::Command::new("sync").arg("-f").arg(self.bench.place.path()).status()?;
+        let (before, commands) = (self.bench.device.written(), self.work().await?);
+        let each = before.zip(self.bench.device.written()).map(|(before, after)| (after - before) as f64 / commands);
+        tell("bytes written to the whole device a command", each.context("the kernel does not count them"));
+        if let (Some(each), Work::Set { bytes, .. }) = (each, work) {
+            tell("bytes written per byte of keys and values", Ok(each / (KEY_BYTES + bytes) as f64));
+        }
+        Ok(())
+    }
+
+    /// These events a command. The outer error is the load's, the inner one is perf's.
+    async fn count(&mut self, events: &str) -> Result<Result<f64>> {
+        let perf = match Perf::attach(&format!("stat -x, -e {events}"), &self.pids, self.bench.place.path()) {
+            Ok(perf) => perf,
+            Err(why) => return Ok(Err(why)),
+        };
+        let commands = self.work().await?;
+        Ok(perf.count().map(|count| count / commands))
+    }
+
+    async fn sample(&mut self, svg: &Path) -> Result<()> {
+        // The node has no frame pointers, so stacks are copied and unwound afterwards.
+        let words = "record -N -B -e cpu-clock -F 499 --call-graph dwarf,32768";
+        match Perf::attach(words, &self.pids, self.bench.place.path()) {
+            Ok(perf) => {
+                self.work().await?;
+                let script = perf.script()?;
+                let stacks = flame::stacks(&script);
+                anyhow::ensure!(!stacks.is_empty(), "perf took no samples");
+                std::fs::write(svg, flame::svg(&stacks))?;
+                println!("- flame graph of {} samples: {}\n\n{}", stacks.len(), svg.display(), flame::top(&stacks));
+            }
+            Err(why) => tell("flame graph", Err(why)),
+        }
+        Ok(())
+    }
+}
+
+async fn steps(worker: &mut Worker<impl Writer>, end: Instant) -> Result<u64> {
+    let mut done = 0;
+    while Instant::now() < end {
+        worker.step().await?;
+        done += 1;
+    }
+    Ok(done)
+}

@@ -1,0 +1,103 @@
+//! Linux's `perf`, attached to running processes.
+
+use anyhow::{Context, Result, bail, ensure};
+use std::io::{Read, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Output, Stdio};
+
+/// It watches for as long as a `cat` of its own lives: an echo says that it has begun, and it ends with its input, so also
+/// with this program.
+pub struct Perf {
+    child: Child,
+    file: PathBuf,
+}
+
+impl Perf {
+    pub fn attach(words: &str, pids: &[u32], folder: &Path) -> Result<Perf> {
+        let (file, pids) = (folder.join("perf.out"), pids.iter().map(u32::to_string).collect::<Vec<_>>().join(","));
+        let mut command = perf(words);
+        command.arg("-o").arg(&file).args(["-p", &pids, "--", "cat"]);
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let (input, output) = child.stdin.as_mut().zip(child.stdout.as_mut()).context("no pipes to perf")?;
+        if input.write_all(b"\n").and_then(|()| output.read_exact(&mut [0])).is_err() {
+            said(child.wait_with_output()?)?;
+            bail!("perf ended at once");
+        }
+        Ok(Perf { child, file })
+    }
+
+    /// Ends `perf stat`: the sum of its events.
+    pub fn count(self) -> Result<f64> {
+        said(self.child.wait_with_output()?)?;
+        sum(&std::fs::read_to_string(self.file)?)
+    }
+
+    /// Ends `perf record`: its samples as text.
+    pub fn script(self) -> Result<String> {
+        said(self.child.wait_with_output()?)?;
+        said(perf("script --no-inline -F comm,ip,sym -i").arg(self.file).output()?)
+    }
+}
+
+/// Uprobes on an allocator's entries. They cost only a process that is being counted, and go when this is dropped.
+pub struct Probes {
+    pub events: String,
+}
+
+impl Probes {
+    pub fn mimalloc(node: &Path) -> Result<Probes> {
+        Probes::add("rust", node, &["mi_malloc_aligned", "mi_zalloc_aligned", "mi_realloc_aligned"])
+    }
+
+    /// The node's libc is the one that this program has.
+    pub fn malloc() -> Result<Probes> {
+        let maps = std::fs::read_to_string("/proc/self/maps")?;
+        let libc = maps.split_whitespace().find(|word| word.contains("/libc.so")).context("no shared libc")?;
+        Probes::add("libc", Path::new(libc), &["malloc", "calloc", "realloc"])
+    }
+
+    fn add(name: &str, file: &Path, functions: &[&str]) -> Result<Probes> {
+        let group = format!("commons_{name}_{}", std::process::id());
+        let probes = Probes { events: format!("{group}:*") };
+        let added = functions.iter().map(|function| format!("--add={group}:{function}={function}"));
+        said(perf("probe --no-demangle -f -x").arg(file).args(added).output()?)?;
+        Ok(probes)
+    }
+}
+
+impl Drop for Probes {
+    fn drop(&mut self) {
+        let _ = perf("probe -d").arg(&self.events).output();
+    }
+}
+
+fn perf(words: &str) -> Command {
+    let mut command = Command::new("perf");
+    command.args(words.split(' ')).env("LC_ALL", "C");
+    command
+}
+
+/// What it printed, or the beginning of its complaint.
+fn said(output: Output) -> Result<String> {
+    let why = String::from_utf8_lossy(&output.stderr);
+    ensure!(output.status.success(), "perf: {}", why.split_whitespace().take(40).collect::<Vec<_>>().join(" "));
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+fn sum(csv: &str) -> Result<f64> {
+    // Without the right to see the kernel perf counts outside of it, where nothing is switched.
+    ensure!(!csv.contains("context-switches:u"), "kernel.perf_event_paranoid hides the kernel");
+    let counts = csv.lines().filter(|line| !line.starts_with('#')).filter_map(|line| line.split_once(','));
+    counts.map(|(count, _)| count.parse::<f64>().with_context(|| format!("perf: {count}"))).sum()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_was_not_counted_is_not_zero() {
+        assert_eq!(sum("# started\n\n26,,a,483,100.00,,\n4,,b,483,100.00,,\n").unwrap(), 30.0);
+        assert!(sum("<not supported>,,a,0,100.00,,\n").is_err() && sum("0,,context-switches:u,1,100.00,,\n").is_err());
+    }
+}

@@ -1,0 +1,100 @@
+//! What many rows and many streams cost one node.
+
+use crate::figures::figure;
+use crate::load::{KEYS, VALUE_BYTES};
+use crate::report::{Figure, median};
+use crate::stores::{Commons, binary};
+use crate::{Bench, compare};
+use anyhow::{Context, Result, ensure};
+use services::{cache, mq};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// One reader pages through the keys of all groups. They were just written: none comes from a disk.
+pub async fn gather(bench: &Bench) -> Result<Vec<Figure>> {
+    let ours = Commons::start(bench, &binary()?, 1).await?;
+    ours.fill(0..KEYS).await?;
+    let (client, mut pages, mut walks) = (ours.client(&ours.token).await?, Vec::new(), Vec::new());
+    for _ in 0..bench.wanted.rounds {
+        let (began, mut keys, mut cursor) = (Instant::now(), Vec::new(), String::new());
+        loop {
+            let asked = Instant::now();
+            let page = client.call(cache::ListKeysRequest { limit: 1000, cursor, ..Default::default() }).await?;
+            pages.push(asked.elapsed().as_secs_f64() * 1e3);
+            keys.extend(page.keys);
+            cursor = page.cursor;
+            if cursor.is_empty() {
+                break;
+            }
+        }
+        walks.push(began.elapsed().as_secs_f64());
+        ensure!(keys.len() as u64 == KEYS, "LOST: {} of {KEYS} keys were listed", keys.len());
+        ensure!(keys.is_sorted_by(|a, b| a < b), "keys were listed twice or out of order");
+    }
+    Ok(vec![
+        figure("gather", format!("ms for a page of 1000 out of {KEYS} rows"), median(pages)),
+        figure("gather", "s for all pages", median(walks)),
+    ])
+}
+
+/// Subscribers of one `mq` topic: no disk is involved. One thread reads them all, and its time counts; sockets' buffers do not.
+pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
+    const CONNECTIONS: usize = 50;
+    const STREAMS: usize = 5000;
+    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let (publisher, node) = (ours.client(&ours.token).await?, &ours.nodes[0].process);
+    let (empty, mut streams, mut times) = (node.resident_mib()?, Vec::new(), Vec::new());
+    for _ in 0..CONNECTIONS {
+        let client = ours.client(&ours.token).await?;
+        for _ in 0..STREAMS / CONNECTIONS {
+            streams.push(client.stream(mq::SubscribeRequest { topic: "all".into() }).await?);
+        }
+    }
+    let kib = (node.resident_mib()? - empty) * 1024.0 / STREAMS as f64;
+    for n in 0..10 * bench.wanted.rounds {
+        let mut publish = mq::PublishRequest { topic: "all".into(), ..Default::default() };
+        publish.message.0.insert("m".into(), format!("{n:VALUE_BYTES$}").into());
+        let began = Instant::now();
+        publisher.call(publish.clone()).await?;
+        for stream in &mut streams {
+            let heard =
+                tokio::time::timeout(Duration::from_secs(30), stream.next()).await.context("LOST: a message")?;
+            ensure!(heard.context("a stream has ended")??.message == publish.message, "another message came");
+        }
+        times.push(began.elapsed().as_secs_f64() * 1e3);
+    }
+    Ok(vec![
+        figure("streams", format!("KiB resident for each of {STREAMS} streams on {CONNECTIONS} connections"), kib),
+        figure("streams", "ms until a message has reached them all", median(times)),
+    ])
+}
+
+/// Memory is mostly caches of a fixed size, so its figure falls with more keys (see `flat`). The newest rows are only in
+/// memory and in the log, so that of the state rises. The ballast is left out.
+pub async fn keys(bench: &Bench) -> Result<Vec<Figure>> {
+    let keys = (bench.wanted.keys / 2).min(1_000_000);
+    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let node = &ours.nodes[0];
+    let state = || disk_mib(&node.data.join("state"));
+    let (memory, disk) = (node.process.resident_mib()?, state()?);
+    ours.fill(0..keys).await?;
+    if !bench.wanted.busy {
+        compare::quiet().await?;
+    }
+    let scaled = |what: &str, mib: f64| {
+        let what = format!("MiB {what} a million keys of {VALUE_BYTES} bytes, measured with {keys}");
+        figure("size", what, mib * 1e6 / keys as f64)
+    };
+    Ok(vec![
+        scaled("more resident", node.process.resident_mib()? - memory),
+        scaled("of flushed state on disk", state()? - disk),
+        figure("size", "MiB of log beside it, not scaled", disk_mib(&node.data.join("log"))?),
+    ])
+}
+
+/// Of the files in a folder; one that goes meanwhile takes no room.
+fn disk_mib(folder: &Path) -> Result<f64> {
+    let blocks = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.metadata().ok()?.blocks()));
+    Ok(blocks.sum::<u64>() as f64 / 2048.0)
+}
