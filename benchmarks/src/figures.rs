@@ -1,16 +1,13 @@
 //! What is measured of our nodes alone. All nodes share one machine and its page cache: a restart reads nothing from a disk, and
 //! a killed node's peers hear at once that its connections are closed, which after a power cut they would not.
 
-use crate::cases::SET;
 use crate::load::{self, Load, VALUE_BYTES, Work};
 use crate::machine::Used;
 use crate::report::{Figure, median};
 use crate::stores::{Commons, Store, Writer, binary};
-use crate::{Bench, compare, sizes, timers};
-use anyhow::{Context, Result};
-use futures::future::{join_all, try_join_all};
-use serde_json::json;
-use std::sync::Arc;
+use crate::{Bench, compare, flood, sizes, timers};
+use anyhow::Result;
+use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 
 /// What may be asked for.
@@ -25,7 +22,7 @@ pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
         "gather" => sizes::gather(bench).await,
         "streams" => sizes::streams(bench).await,
         "size" => sizes::keys(bench).await,
-        _ => flood(bench).await,
+        _ => flood::run(bench).await,
     }
 }
 
@@ -88,61 +85,4 @@ async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
     let flat = figure("flat", format!("× the CPU time of a write with {keys} keys against 1000"), costs[1] / costs[0]);
     figures.push(Figure { target: (keys >= 10_000_000).then_some((2.0, 1.5)), ..flat });
     Ok(figures)
-}
-
-/// One account has ten times the calls under way that saturate the node; another writes a hundred times a second. The flood's
-/// clients take their share of the same cores.
-async fn flood(bench: &Bench) -> Result<Vec<Figure>> {
-    let ours = Arc::new(Commons::start(bench, &binary()?, 1).await?);
-    let (greedy, modest) = (account(&ours, "greedy").await?, account(&ours, "modest").await?);
-    let length = 2 * bench.wanted.round;
-    // On a thread of its own, or it would measure its wait for the flood's clients.
-    let round = async |token: &str, workers, rate| {
-        let (ours, token, device) = (ours.clone(), token.to_string(), bench.device.clone());
-        let load = Load { work: SET, workers, length, rate };
-        let run = move || {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async { load::round(ours.rpc(workers, &token).await?, load, &ours.pids(), &device).await })
-        };
-        tokio::task::spawn_blocking(run).await?
-    };
-    let (peak, quiet) = (round(&greedy, 256, None).await?, round(&modest, 4, Some(100.0)).await?);
-    let flooders = try_join_all((0..10).map(|_| ours.rpc(256, &greedy))).await?;
-    let (began, value) = (Instant::now(), "v".repeat(VALUE_BYTES));
-    let flooding = join_all(flooders.into_iter().flatten().map(async |mut writer| {
-        let mut done = 0;
-        while began.elapsed() < length + load::BEGINNING {
-            match writer.set(&format!("key:{:012}", rand::random_range(0..load::KEYS)), &value).await {
-                Ok(()) => done += 1,
-                // As `Retry-After` asks.
-                Err(_) => load::wait(Duration::from_millis(100)).await,
-            }
-        }
-        done
-    }));
-    let (done, beside) = tokio::join!(flooding, round(&modest, 4, Some(100.0)));
-    let goodput = f64::from(done.iter().sum::<u32>()) / began.elapsed().as_secs_f64();
-    let after = round(&modest, 4, Some(100.0)).await?;
-    let p99 = |when: &str, round: load::Round| {
-        figure("flood", format!("ms p99 of an account {when} another's flood"), round.p99.as_secs_f64() * 1e3)
-    };
-    Ok(vec![
-        p99("before", quiet),
-        p99("during", beside?),
-        p99("right after", after),
-        figure(
-            "flood",
-            "% of its peak that the flooding account gets done",
-            100.0 * goodput / peak.commands_per_second,
-        ),
-        figure("flood", "MiB resident after it", ours.nodes[0].process.resident_mib()?),
-    ])
-}
-
-/// Its token.
-async fn account(ours: &Commons, name: &str) -> Result<String> {
-    let root = ours.client(&ours.token).await?;
-    root.call_json("account", "Create", &json!({"account": name})).await?;
-    let made = root.call_json("account", "CreateToken", &json!({"account": name, "scopes": ["cache"]})).await?;
-    Ok(made["secret"].as_str().context("a token")?.into())
 }

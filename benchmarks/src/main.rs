@@ -26,6 +26,7 @@ mod compare;
 mod curves;
 mod disk;
 mod figures;
+mod flood;
 mod load;
 mod machine;
 mod processes;
