@@ -22,6 +22,9 @@ const MEMBERS_MAX: u32 = 1000;
 pub static GROUPS: Table<String, Sharing> = Table::new("groups");
 /// By group and consumer, then in order; free ones under no consumer.
 pub static OPEN: Table<((String, String), u64), Open> = Table::new("open").index(&OPEN_BY_ID);
+/// The numbers of a consumer's open events, in order, while it has a lease: a scan of `OPEN` steps over all that it ever was
+/// done with, until the engine has compacted those away.
+pub static HELD: Table<(String, String), Vec<u64>> = Table::new("held");
 /// Those that somebody may say a word of.
 pub static OPEN_BY_ID: Index<Open, (String, u128)> =
     Index::new("open_by_id", |open: &Open| (open.ack_wait > 0).then(|| (open.group.clone(), open.id)));
@@ -94,8 +97,20 @@ impl<'t, 'a> Work<'t, 'a> {
 
     /// The open events of a consumer, the oldest first.
     pub fn of(&self, member: &str, limit: usize) -> Result<Vec<Open>> {
-        let open = self.tx.scan(&OPEN).only(&(self.group.clone(), member.to_string())).take(limit)?;
-        Ok(open.into_iter().map(|(_, open)| open).collect())
+        let whose = (self.group.clone(), member.to_string());
+        if let Some(held) = self.tx.get_at(&HELD, &whose)? {
+            let open = |seq| self.tx.get_at(&OPEN, &self.place(member, seq)).transpose();
+            return held.into_iter().filter_map(open).take(limit).collect();
+        }
+        Ok(self.tx.scan(&OPEN).only(&whose).take(limit)?.into_iter().map(|(_, open)| open).collect())
+    }
+
+    fn change_held(&mut self, member: &str, change: impl FnOnce(&mut Vec<u64>)) -> Result<()> {
+        let whose = (self.group.clone(), member.to_string());
+        let Some(mut held) = self.tx.get_at(&HELD, &whose)? else { return Ok(()) };
+        change(&mut held);
+        held.sort_unstable();
+        self.tx.put_at(&HELD, &whose, &held)
     }
 
     /// Keeps a consumer's lease; it begins with the first.
@@ -110,6 +125,8 @@ impl<'t, 'a> Work<'t, 'a> {
                 return Err(GROUP_FULL.because(format!("{MEMBERS_MAX} consumers are in this group")));
             }
             self.sharing.members += 1;
+            let held = self.of(member, usize::MAX)?.iter().map(|open| open.seq).collect();
+            self.tx.put_at(&HELD, &(self.group.clone(), member.to_string()), &held)?;
         }
         let (topic, group, member) = (self.topic.clone(), self.group.clone(), member.to_string());
         self.tx.set_timer(&name, now.plus(LEASE), LeaveRequest { topic, group, member, done: vec![] })
@@ -135,6 +152,7 @@ impl<'t, 'a> Work<'t, 'a> {
             self.sharing.freed += u64::from(had.len() == GIVEN_MAX);
         }
         self.tx.delete_at(&OPEN, &self.place(member, open.seq))?;
+        self.change_held(member, |held| held.retain(|seq| *seq != open.seq))?;
         if open.key.is_empty() || member.is_empty() {
             return Ok(());
         }
@@ -192,6 +210,7 @@ impl<'t, 'a> Work<'t, 'a> {
         if ack_wait > 0 && self.of(member, 1)?.first().is_none_or(|oldest| oldest.seq > open.seq) {
             self.restart(member, Some(&open))?;
         }
+        self.change_held(member, |held| held.push(open.seq))?;
         let place = self.place(member, open.seq);
         self.tx.put_at(&OPEN, &place, &open)
     }

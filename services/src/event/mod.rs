@@ -13,7 +13,7 @@ mod tests;
 
 pub use api::*;
 
-use groups::{GROUPS, KEYS, OPEN};
+use groups::{GROUPS, HELD, KEYS, OPEN};
 use log::{EVENTS, TOPIC};
 use sdk::{JsonObject, Service, Time};
 
@@ -28,6 +28,7 @@ pub fn service() -> Service {
             .table(&GROUPS)
             .table(&OPEN)
             .table(&KEYS)
+            .table(&HELD)
             .command(log::publish)
             .stream(consume::consume)
             .query(log::read)

@@ -1,7 +1,7 @@
 //! What the consumers of a group say, and what becomes of it.
 
 use super::api::*;
-use super::groups::{GIVEN_MAX, GROUPS, OPEN, OPEN_BY_ID, Open, Work, lease};
+use super::groups::{GIVEN_MAX, GROUPS, HELD, OPEN, OPEN_BY_ID, Open, Work, lease};
 use super::log::{ANSWER_BYTES, EVENTS, Event, TOPIC, id_of, shown, start};
 use sdk::prelude::*;
 
@@ -151,6 +151,7 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     let name = lease(&req.group, &req.member);
     let is_member = tx.fired().is_some() || tx.timer(&name)?.is_some();
     tx.cancel_timer(&name)?;
+    tx.delete_at(&HELD, &(req.group.clone(), req.member.clone()))?;
     let Some(mut work) = Work::on(tx, &req.topic, &req.group)? else { return Ok(LeaveResponse {}) };
     work.sharing.members = work.sharing.members.saturating_sub(is_member.into());
     work.done_late(&req.done)?;
