@@ -91,7 +91,7 @@ impl Manifest {
         page.extend_from_slice(&pending.segment.to_le_bytes());
         page.extend_from_slice(&pending.page.to_le_bytes());
         page.extend_from_slice(&(self.marks.len() as u32).to_le_bytes());
-        debug_assert_eq!(page.len(), FIXED);
+        assert_eq!(page.len(), FIXED);
         for mark in &self.marks {
             page.push(match mark.why {
                 Why::Torn => 1,

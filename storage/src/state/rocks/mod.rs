@@ -98,7 +98,7 @@ impl Engine for Rocks {
         self.alive()?;
         let mut ops = WriteBatch::default();
         let mut stored = Vec::new();
-        for op in batch.ops {
+        for op in last_of_each(batch.ops) {
             match op {
                 Op::Put { key, value } => {
                     checksum::seal_into(&key, &value, &mut stored);
@@ -179,6 +179,24 @@ impl Engine for Rocks {
             self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
         }
     }
+}
+
+/// The last write of each key, in key order: a round rewrites marks, lanes and busy rows many times, and the memtable finds a
+/// neighbour's place sooner. A batch with a range stays as it is.
+fn last_of_each(mut ops: Vec<Op>) -> Vec<Op> {
+    fn key(op: &Op) -> Option<&[u8]> {
+        match op {
+            Op::Put { key, .. } | Op::Delete { key } => Some(key),
+            Op::DeleteRange { .. } => None,
+        }
+    }
+    if ops.iter().all(|op| key(op).is_some()) {
+        // The sort is stable, and the first of equals stays.
+        ops.reverse();
+        ops.sort_by(|a, b| key(a).cmp(&key(b)));
+        ops.dedup_by(|a, b| key(a) == key(b));
+    }
+    ops
 }
 
 /// Stored rows at one moment.

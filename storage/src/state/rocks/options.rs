@@ -57,13 +57,20 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_max_background_jobs(2);
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_compaction_dynamic_level_bytes(true);
-    options.set_target_file_size_base(16 << 20);
+    // As large as the four flushes that are merged into it, however small: by default each time rewrites up to 256 MiB.
+    options.set_max_bytes_for_level_base(32 << 20);
+    // Small files in the upper levels make short compactions.
+    options.set_target_file_size_base(2 << 20);
+    options.set_target_file_size_multiplier(2);
     // Spreads a flush's and a compaction's writes out, so that the log's fsync beside them waits less.
-    options.set_bytes_per_sync(1 << 20);
+    options.set_bytes_per_sync(128 << 10);
+    options.set_writable_file_max_buffer_size(128 << 10);
     // RocksDB's own diary: four files of 4 MiB at most, warnings only.
     options.set_log_level(LogLevel::Warn);
     options.set_keep_log_file_num(4);
     options.set_max_log_file_size(4 << 20);
     options.set_stats_dump_period_sec(0);
-    options
+    // Waits for each of those writes before the next, which paces them by the disk; a rate limiter stalled bursts of large
+    // values for 400 ms. The crate has no setter for it.
+    options.get_options_from_string("strict_bytes_per_sync=true").expect("an option of the pinned RocksDB")
 }
