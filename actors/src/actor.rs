@@ -84,7 +84,12 @@ impl Actor for ShardActor {
     }
 
     async fn handle(&self, myself: ActorRef<Msg>, message: Msg, state: &mut State) -> Result<(), ActorProcessingErr> {
-        let now = Now { time: state.seat.clock.now_after(state.host.latest()), instant: steady() };
+        let Some(time) = state.seat.clock.now_after(state.host.latest()) else {
+            // Nothing can be under way yet, and a later tick finds what waits.
+            state.seat.mailbox.heard();
+            return Ok(());
+        };
+        let now = Now { time, instant: steady() };
         match message {
             Msg::Wake => {
                 // What comes in from here on sends a wake-up of its own.

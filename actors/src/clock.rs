@@ -1,5 +1,6 @@
 //! The clock commands, queries and expiry live by (P13).
 
+use crate::peers::Peers;
 use crate::surroundings::Surroundings;
 use sdk::Time;
 use std::sync::{Arc, Mutex};
@@ -68,37 +69,41 @@ pub(crate) fn steady() -> Instant {
     tokio::time::Instant::now().into_std()
 }
 
-/// A node's clock: a [`Hand`] over the machine's clocks.
+/// A node's clock: a [`Hand`] over the machine's clocks, which is set once the node's peers agree with its wall clock.
 pub struct Clock {
     started: Instant,
-    hand: Mutex<Hand>,
+    /// And whether it is set.
+    hand: Mutex<(Hand, bool)>,
     surroundings: Arc<dyn Surroundings>,
+    peers: Arc<dyn Peers>,
 }
 
 impl Clock {
-    pub fn new(surroundings: Arc<dyn Surroundings>) -> Clock {
-        let hand = Mutex::new(Hand::new(surroundings.wall_ns(), Duration::ZERO));
-        Clock { started: steady(), hand, surroundings }
+    pub fn new(surroundings: Arc<dyn Surroundings>, peers: Arc<dyn Peers>) -> Clock {
+        Clock { started: steady(), hand: Mutex::new((Hand::new(0, Duration::ZERO), false)), surroundings, peers }
     }
 
     /// As [`Hand::not_before`].
     pub fn not_before(&self, time: Time) {
-        self.hand.lock().unwrap_or_else(|broken| broken.into_inner()).not_before(time);
+        self.hand.lock().unwrap_or_else(|broken| broken.into_inner()).0.not_before(time);
     }
 
-    /// Now, after [`Hand::catch_up`] with what a group has `seen`.
-    pub fn now_after(&self, seen: Time) -> Time {
-        let mut hand = self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
+    /// Now, for what is written to a group that has `seen` some time ([`Hand::catch_up`]); `None` until the clock is set.
+    pub fn now_after(&self, seen: Time) -> Option<Time> {
+        let (hand, is_set) = &mut *self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
         let (wall_ns, at) = (self.surroundings.wall_ns(), steady() - self.started);
+        if !*is_set {
+            (*hand, *is_set) = (Hand::new(self.peers.clock_agreed(wall_ns)?.max(hand.time_ns), at), true);
+        }
         // First, so that the time since it last moved is not added to what it catches up.
         hand.move_to(wall_ns, at);
         hand.catch_up(seen, wall_ns);
-        wire::Rfc3339(hand.time_ns)
+        Some(wire::Rfc3339(hand.time_ns))
     }
 
+    /// Until it is set this is the wall clock, of which nothing is remembered.
     pub fn now(&self) -> Time {
-        let mut hand = self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
-        hand.move_to(self.surroundings.wall_ns(), steady() - self.started)
+        self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.surroundings.wall_ns()))
     }
 }
 

@@ -3,8 +3,8 @@
 //! No task, no clock, no thread: the actor around it ([`crate::actor`]) runs it in production, the simulation by hand.
 
 use crate::parcel::{Arrived, Carrier, End, Hinders, Receipt};
-use crate::rows::engine_error;
-use crate::shard::timers_wait;
+use crate::rows::{Recent, engine_error};
+use crate::shard::{AHEAD_NS, next_timer};
 #[cfg(test)]
 mod tests;
 
@@ -22,9 +22,19 @@ use std::time::Instant;
 use storage::replica::ReplicaStore;
 use wire::error::reasons;
 
+/// Behind so many proposals under way commands gather for the next: the slower commits are, the larger batches get.
+const PIPELINE: u64 = 2;
+/// Behind so many nothing is taken in. A proposal is under way until the slowest follower that the quorum needs has it and the
+/// engine has taken it, so either one's backlog fills the inbox, which refuses callers while their commands have not run.
+const PIPELINE_MAX: u64 = 32;
+
 /// Where commands wait for their shard. Bounded there: nothing is taken out before it can run.
 pub trait Inbox: Send + Sync + 'static {
     fn is_empty(&self) -> bool;
+    /// Whether what waits is worth a proposal of its own, while others are under way.
+    fn is_batch(&self) -> bool {
+        true
+    }
     /// Every command that waits, in order.
     fn drain(&self) -> VecDeque<Command>;
     /// Every parcel that waits.
@@ -101,6 +111,10 @@ impl Host {
             return;
         }
         self.close_if_over();
+        let under_way = self.shard.under_way();
+        if under_way >= PIPELINE_MAX || (under_way >= PIPELINE && !self.place.inbox.is_batch()) {
+            return;
+        }
         if self.shard.is_open() {
             self.run(now);
         } else if self.shard.is_closed() {
@@ -195,6 +209,8 @@ impl Host {
 
     /// Due rows go, and sessions that ended.
     pub fn tick(&mut self, now: Now) {
+        // A leader that was cut off never hears of the proposals that these wait behind.
+        self.advance(now);
         let Some(store) = self.place.rows.get() else { return };
         self.close_if_over();
         if self.shard.is_closed() {
@@ -252,7 +268,7 @@ impl Host {
         let (shard, random) = (&mut self.shard, &mut self.random);
         let steps = store.view(|rows| {
             let (commands, parcels) = waiting.take().unwrap_or_default();
-            Ok(shard.run(commands, parcels, &Committed(rows), now, &mut || random.random()))
+            Ok(shard.run(commands, parcels, &Recent::of(Committed(rows)), now, &mut || random.random()))
         });
         match steps {
             Ok(steps) => steps.into_iter().for_each(|step| self.perform(step)),
@@ -315,15 +331,14 @@ fn fail(commands: VecDeque<Command>, parcels: Vec<Arrived>, error: &wire::Error)
 /// Is there anything a shard of `service` would do unasked: rows and timers that are due, sessions that may have ended, messages that
 /// wait to be sent or forgotten?
 pub fn has_work(store: &ReplicaStore, service: &str, now: Time) -> bool {
-    let found = store.view(|rows| {
-        let rows = Committed(rows);
-        let due = expiry::next_due(&rows, service).map(|next| next.is_some_and(|due| due <= now.0));
-        Ok(due.and_then(|due| {
-            Ok(due
-                || timers_wait(&rows, service, now)?
-                || sessions_wait(&rows, service)?
-                || mail_waits(&rows, service)?)
-        }))
-    });
-    matches!(found, Ok(Ok(true)))
+    matches!(store.view(|rows| Ok(next_work(&Committed(rows), service))), Ok(Ok(from_ns)) if from_ns <= now.0)
+}
+
+/// From when on [`has_work`] says yes of these rows, ns.
+pub(crate) fn next_work(rows: &Committed<'_>, service: &str) -> Result<i64, wire::Error> {
+    if sessions_wait(rows, service)? || mail_waits(rows, service)? {
+        return Ok(i64::MIN);
+    }
+    let timer = next_timer(rows, service)?.map(|due| due.saturating_sub(AHEAD_NS));
+    Ok(expiry::next_due(rows, service)?.into_iter().chain(timer).min().unwrap_or(i64::MAX))
 }

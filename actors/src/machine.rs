@@ -109,7 +109,11 @@ impl Machine for NodeMachine {
     }
 
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
-        self.stamps.next(counter, unit, per_unit, self.clock.now(), || lock(&self.random).random())
+        // Stamps only rise: one by a clock that is a day ahead would be the last for a day.
+        let unset =
+            || reasons::CLOCK_OFF.refuse("no other node has agreed with this one's clock yet").retry_after_ms(100);
+        let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;
+        self.stamps.next(counter, unit, per_unit, now, || lock(&self.random).random())
     }
 
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {

@@ -17,6 +17,8 @@ pub const COMMANDS_MAX: usize = 4096;
 pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
 /// And their bytes.
 pub const BYTES_MAX: usize = 16 << 20;
+/// So many bytes gain nothing by waiting for more.
+const BATCH_BYTES: usize = 64 << 10;
 
 /// One shard's queue of user work. Control messages (settled proposals, ticks) go to the actor itself and never queue
 /// behind it.
@@ -136,6 +138,10 @@ impl Mailbox {
 impl Inbox for Mailbox {
     fn is_empty(&self) -> bool {
         self.lock().is_empty()
+    }
+
+    fn is_batch(&self) -> bool {
+        self.lock().bytes >= BATCH_BYTES
     }
 
     fn drain(&self) -> VecDeque<Command> {

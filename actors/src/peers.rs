@@ -21,6 +21,11 @@ pub trait Peers: Send + Sync + 'static {
         None
     }
 
+    /// Now, in nanoseconds, by the first wall clock of this life that the others agreed with; `None` until they have (P13).
+    fn clock_agreed(&self, wall_ns: i64) -> Option<i64> {
+        Some(wall_ns)
+    }
+
     /// Why commands of a group that is led here may not make anything grow just now: a disk is full.
     fn no_room(&self, _: GroupId) -> Option<Error> {
         None

@@ -3,6 +3,7 @@
 use bytes::Bytes;
 use sdk::runtime::{Order, Rows};
 use sdk::{Error, Time};
+use std::cell::RefCell;
 use storage::replica;
 use storage::state::{self, View};
 use wire::error::reasons;
@@ -21,6 +22,38 @@ impl Rows for Committed<'_> {
             Order::Descending => state::Order::Descending,
         };
         self.0.scan(from..to, order, limit).map_err(engine_error)
+    }
+}
+
+/// The same, remembering the last few that were asked for: a command that writes a row has mostly just read it, and the kit
+/// reads it again for its indexes and its end.
+pub(crate) struct Recent<'a> {
+    rows: Committed<'a>,
+    last: RefCell<[(Vec<u8>, Option<Bytes>); 4]>,
+}
+
+impl Recent<'_> {
+    pub(crate) fn of(rows: Committed<'_>) -> Recent<'_> {
+        // No row has the empty key.
+        Recent { rows, last: RefCell::default() }
+    }
+}
+
+impl Rows for Recent<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        let mut last = self.last.borrow_mut();
+        if let Some((_, row)) = last.iter().find(|(known, _)| known == key) {
+            return Ok(row.clone());
+        }
+        let row = self.rows.get(key)?;
+        last.rotate_right(1);
+        key.clone_into(&mut last[0].0);
+        last[0].1 = row.clone();
+        Ok(row)
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
+        self.rows.scan(from, to, order, limit)
     }
 }
 

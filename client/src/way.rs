@@ -32,7 +32,8 @@ impl Inner {
                 self.pool.adopt(link.clone());
                 Ok(link)
             }
-            None => self.pool.link(deadline).await,
+            // Boxed, or every call would carry room for a TLS handshake.
+            None => Box::pin(self.pool.link(deadline)).await,
         }
     }
 

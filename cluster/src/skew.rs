@@ -12,6 +12,8 @@ use wire::ids::NodeId;
 pub const OFF_MS: i64 = 500;
 /// And one that was is back within this.
 const BACK_MS: i64 = 250;
+/// So far ahead of half of the nodes a start does not serve: half of the time for which a session is remembered.
+const FAR_MS: i64 = 300_000;
 /// Samples kept of a peer: the one with the shortest way counts.
 const KEPT: usize = 8;
 /// Clocks drift, and are set: what was measured before is of no use.
@@ -39,6 +41,8 @@ struct Sample {
 /// How a node's clock stands among the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Standing {
+    /// It has just started, and has heard of no other clock yet.
+    Unknown,
     Fine,
     /// This node's clock is so many milliseconds ahead of the median (behind, if less than 0).
     Off(i64),
@@ -50,6 +54,8 @@ pub enum Standing {
 pub struct Skew {
     peers: BTreeMap<NodeId, VecDeque<Sample>>,
     off: bool,
+    /// The clock it started on has passed [`Skew::standing`].
+    agreed: bool,
 }
 
 impl Skew {
@@ -78,9 +84,32 @@ impl Skew {
         self.best(peer, now).map(|sample| sample.offset / 1_000_000)
     }
 
+    /// Whether any peer's clock is as ours.
+    pub fn has_match(&self, now: Duration) -> bool {
+        self.peers.keys().filter_map(|peer| self.offset_ms(*peer, now)).any(|ms| ms.abs() <= BACK_MS)
+    }
+
+    /// How ours stands among the clocks of `others`. A start has to be agreed with first: a running node follows a leap slowly, while one that began a
+    /// day ahead would end request ids and ring timers at once. `alone`: it is a group's only voter, which waits for nobody.
+    pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> Standing {
+        let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
+        let is_new = !self.agreed && !alone;
+        let waits = is_new && heard < others.len();
+        match self.judge(others, now) {
+            Standing::Off(ms) => Standing::Off(ms),
+            _ if waits && heard == 0 => Standing::Unknown,
+            // Those behind it go on.
+            Standing::Unclear(ms) if (waits && ms > 0) || (is_new && ms > FAR_MS) => Standing::Off(ms),
+            standing => {
+                self.agreed = true;
+                standing
+            }
+        }
+    }
+
     /// What the clocks of `others` make of ours. With as many on either side nobody yields: two that both stop are worse
     /// than one that is wrong.
-    pub fn judge(&mut self, others: &[NodeId], now: Duration) -> Standing {
+    fn judge(&mut self, others: &[NodeId], now: Duration) -> Standing {
         self.peers.retain(|peer, _| others.contains(peer));
         if others.is_empty() {
             self.off = false;
@@ -116,12 +145,17 @@ impl Skew {
 }
 
 impl Standing {
+    /// Whether the node may answer from its own rows.
+    pub fn serves(self) -> bool {
+        matches!(self, Standing::Fine | Standing::Unclear(_))
+    }
+
     /// What an operator reads; `None`: nothing to say.
     pub fn says(self) -> Option<String> {
         let words =
             |ms: i64| format!("{:.1} s {}", ms.abs() as f64 / 1000.0, if ms < 0 { "behind" } else { "ahead of" });
         match self {
-            Standing::Fine => None,
+            Standing::Unknown | Standing::Fine => None,
             Standing::Off(0) => Some("this node's clock was off its peers' median, and none of them is heard".into()),
             Standing::Off(ms) => {
                 Some(format!("this node's clock is {} its peers' median: set it (chrony, ntpd)", words(ms)))
@@ -235,5 +269,21 @@ mod tests {
         }
         assert!(first.is_some_and(|second| (50..=60).contains(&second)), "{first:?}");
         assert_eq!(skew.offset_ms(NodeId(1), s(200)), None);
+    }
+
+    #[test]
+    fn p13_a_start_serves_only_once_it_is_ahead_of_nobody_or_has_nobody_to_wait_for() {
+        let (others, now) = ([NodeId(2), NodeId(3)], Duration::ZERO);
+        assert_eq!(Skew::default().standing(&others, false, now), Standing::Unknown);
+        assert_eq!(Skew::default().standing(&others, true, now), Standing::Fine);
+        assert_eq!(Skew::default().standing(&[], false, now), Standing::Fine);
+        for (ahead_ms, standing) in
+            [(0, Standing::Fine), (9000, Standing::Off(9000)), (-9000, Standing::Unclear(-9000))]
+        {
+            let mut skew = Skew::default();
+            skew.heard(others[0], Exchange { asked: ahead_ms * 1_000_000, received: 0, answered: 0, away: now }, now);
+            assert_eq!(skew.standing(&others, false, now), standing);
+            assert_eq!(skew.standing(&others, false, 2 * OLD).serves(), standing.serves(), "silence changes nothing");
+        }
     }
 }

@@ -70,6 +70,8 @@ pub struct Materials {
     pub outbound: Reach,
     /// Bytes kept for deletes on a full disk, if the operator says how many.
     pub ballast: Option<u64>,
+    /// Bytes a second that it sends for joins and drains.
+    pub move_rate: u64,
     pub keyring: Keyring,
 }
 
@@ -191,7 +193,7 @@ impl Opened {
         };
         let key = open_key(&materials, &kept)?;
         let incoming = Arc::new(Incoming::default());
-        let _ = incoming.ask.set(running.ask.clone());
+        let _ = incoming.driver.set(running.driver.clone());
         let _ = incoming.receiver.set(running.receiver.clone());
         let network = materials.network(&incoming, gossip.clone()).map_err(AssemblyError::Network)?;
         let alone = kept.meta.nodes.iter().all(|row| row.node == materials.node);
@@ -300,7 +302,7 @@ impl Materials {
                 (None, row) => row.map(|row| row.listen),
             }
         });
-        Network::start(me, self.keyring.clone(), book, Arc::new(Inside(Arc::downgrade(incoming))))
+        Network::start(me, self.keyring.clone(), book, Arc::new(Inside(Arc::downgrade(incoming))), self.move_rate)
     }
 }
 

@@ -6,7 +6,7 @@ use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
 use cluster::member::{Member, kind};
-use cluster::node::{Receiver, SendAsk, messages};
+use cluster::node::{Driver, Receiver, messages};
 use cluster::skew::Standing;
 use cluster::transport::{CallError, Inbound, Network};
 use futures::future::BoxFuture;
@@ -22,7 +22,7 @@ const CUT_OFF: Duration = Duration::from_secs(1);
 /// What comes in from other nodes. Its parts are there one after the other while the node starts.
 #[derive(Default)]
 pub struct Incoming {
-    pub ask: OnceLock<SendAsk>,
+    pub driver: OnceLock<Arc<Driver>>,
     pub receiver: OnceLock<Receiver>,
     pub member: OnceLock<Member>,
     pub router: OnceLock<Router>,
@@ -42,10 +42,9 @@ impl Inside {
 impl Inbound for Inside {
     fn raft(&self, from: NodeId, frame: Bytes) {
         let Some(incoming) = self.0.upgrade() else { return };
-        let Some(ask) = incoming.ask.get() else { return };
+        let Some(driver) = incoming.driver.get() else { return };
         match messages(frame) {
-            // Given back only if the node is stopping.
-            Some(inputs) => inputs.into_iter().for_each(|input| drop(ask(cluster::node::Ask::Input(input)))),
+            Some(inputs) => driver.tell(inputs),
             None => tracing::warn!(%from, "a consensus frame does not decode"),
         }
     }
@@ -115,9 +114,20 @@ impl Peers for Others {
 
     fn clock_off(&self) -> Option<Error> {
         let standing = self.member.clock();
+        if standing == Standing::Unknown {
+            return Some(
+                reasons::NO_LEADER
+                    .refuse("this node has not compared its clock with another's yet")
+                    .retry_after_ms(100),
+            );
+        }
         let off = matches!(standing, Standing::Off(_));
         let why = off.then(|| standing.says()).flatten()?;
         Some(reasons::CLOCK_OFF.refuse(why).retry_after_ms(1000))
+    }
+
+    fn clock_agreed(&self, _: i64) -> Option<i64> {
+        self.member.clock_agreed()
     }
 
     fn no_room(&self, group: GroupId) -> Option<Error> {

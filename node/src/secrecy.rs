@@ -43,6 +43,7 @@ pub fn live(data: &Path, work: impl AsyncFnOnce(String)) {
 async fn life(data: &Path, work: impl AsyncFnOnce(String)) {
     let any = ([127, 0, 0, 1], 0).into();
     let start = Start {
+        move_rate: 5 << 20,
         data: data.into(),
         http: any,
         listen: any,

@@ -72,6 +72,8 @@ pub struct Start {
     pub secret_file: Option<PathBuf>,
     /// Bytes kept for deletes on a full disk; by the size of the disk if not said.
     pub ballast: Option<u64>,
+    /// Bytes a second that it sends for joins and drains.
+    pub move_rate: u64,
     pub access: Mode,
 }
 
@@ -300,7 +302,7 @@ async fn wait_for_cluster(
     let waiting = Waiting::new(list);
     let nobody = Me::asking(None, formats::known());
     let book = Arc::new(|_: NodeId| None);
-    let network = Network::start(nobody, keyring.clone(), book, Arc::new(waiting.clone()))
+    let network = Network::start(nobody, keyring.clone(), book, Arc::new(waiting.clone()), start.move_rate)
         .map_err(|e| StartError::File("the network between nodes", e))?;
     let trust = trust(keyring.clone(), &network);
     let formed = async {
@@ -400,6 +402,7 @@ fn open(
         services: start.services.clone(),
         outbound: start.outbound,
         ballast: start.ballast,
+        move_rate: start.move_rate,
         keyring,
     })?;
     // Founded and on disk: from now on a missing engine is a loss, never a beginning.

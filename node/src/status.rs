@@ -104,6 +104,9 @@ impl Status for NodeStatus {
         let here = |group: &&GroupId| self.slots.get(group).is_some_and(|slot| slot.get().is_some());
         match self.handles.keys().filter(here).find(|group| self.handles[group].leader().is_none()) {
             Some(group) => Err(format!("{group} has no leader yet")),
+            None if !self.member.clock().serves() => {
+                Err("this node's clock has not been compared with another's yet".into())
+            }
             None => Ok(()),
         }
     }

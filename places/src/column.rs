@@ -30,7 +30,7 @@ impl Writer {
         for byte in 0..bytes {
             self.0.extend(values.iter().map(|value| value.to_le_bytes()[byte]));
         }
-        debug_assert!(values.iter().all(|value| bytes == 4 || *value >> (8 * bytes) == 0));
+        assert!(values.iter().all(|value| bytes == 4 || *value >> (8 * bytes) == 0));
     }
 }
 

@@ -31,7 +31,7 @@ fn config() -> impl bincode::config::Config {
 
 /// Version byte and value.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CodecError> {
-    let mut out = Vec::with_capacity(64);
+    let mut out = Vec::with_capacity(256);
     encode_into(value, &mut out)?;
     Ok(out)
 }

@@ -216,3 +216,18 @@ fn a_word_of_another_shards_proposal_is_not_heard() {
     scene.end(Settled::Applied);
     assert!(answer.try_recv().unwrap().is_ok());
 }
+
+#[test]
+fn nothing_is_taken_in_while_followers_or_the_engine_are_far_behind() {
+    let mut scene = Scene::new();
+    let _first = scene.arrive(1);
+    scene.end(Settled::Applied);
+    let _more: Vec<_> = (0..2 * PIPELINE_MAX).map(|_| scene.arrive(1)).collect();
+    assert_eq!(scene.group.proposals.lock().unwrap().len() as u64, PIPELINE_MAX);
+    scene.end(Settled::Applied);
+    assert!(scene.inbox.is_empty(), "all that waited goes with the next");
+    let mut held = scene.arrive(1);
+    *scene.group.leading.lock().unwrap() = None;
+    scene.host.tick(scene.now);
+    assert_eq!(held.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun, "nobody waits behind a lost term");
+}

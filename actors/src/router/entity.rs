@@ -5,7 +5,7 @@ use super::follow::Follow;
 use super::message::{self, Asked, Of, Remote, Reply, Told};
 use super::mixed::Codec;
 use super::tries::{Miss, Tries};
-use super::{Router, RunQuery, ServiceSeat};
+use super::{Router, RunQuery, ServiceSeat, boxed};
 use crate::call::Call;
 use crate::clock::steady;
 use crate::peers::PeerError;
@@ -85,7 +85,7 @@ impl Router {
             let spot = aim.next(inner);
             let (node, missed) = match spot {
                 Spot::Here => (inner.me, self.entity_here(&asked, tries.until(READ_TRY)).await),
-                Spot::There(node) if tries.affords() => (node, self.entity_there(&asked, node, &tries).await),
+                Spot::There(node) if tries.affords() => (node, boxed(|| self.entity_there(&asked, node, &tries)).await),
                 Spot::There(_) | Spot::Nowhere => {
                     tries.check_quorum(group)?;
                     tries.pause(Some(group)).await?;
@@ -109,7 +109,7 @@ impl Router {
         self.inner.hot.note(&asked.call.endpoint, &asked.call.account, &asked.entity, steady());
         let said = match &asked.run {
             // What lies here is answered by this node's clock; another's may do (P13).
-            _ if !asked.call.stale_ok
+            _ if !(asked.call.stale_ok && asked.reads())
                 && let Some(off) = self.inner.peers.clock_off() =>
             {
                 Err(off)
@@ -119,7 +119,7 @@ impl Router {
                 self.run_in(asked.seat, asked.group, call, entity, run.clone()).await.map(|reply| (reply, false))
             }
             RunEntity::Query(run) => self.query(asked.group, &asked.entity, &asked.call, run, until).await,
-            RunEntity::Follow(follow) => self.follow_here(asked, follow).await.map(|reply| (reply, false)),
+            RunEntity::Follow(follow) => boxed(|| self.follow_here(asked, follow)).await.map(|reply| (reply, false)),
         };
         let hint = || self.inner.leader_of(asked.group).filter(|node| *node != self.inner.me);
         said.map(|(reply, stale)| Answered { reply, stale }).map_err(|error| Miss::said(error, hint(), true))

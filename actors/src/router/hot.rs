@@ -11,11 +11,12 @@ use wire::Endpoint;
 
 /// What is told is of the last whole window.
 const WINDOW: Duration = Duration::from_secs(10);
-const COUNTED: usize = 4096;
+const COUNTED: usize = 1024;
 /// How many are told.
 const TOLD: usize = 20;
 
-type Name = (Arc<str>, Arc<str>, &'static str);
+/// The entity's hash comes first, so that finding a name follows no pointers.
+type Name = (u64, Arc<str>, Arc<str>, &'static str);
 
 /// Counts the calls to entities on a node.
 pub struct Hot(Mutex<State>);
@@ -34,10 +35,13 @@ impl Hot {
 
     /// Somebody called it. Entities of sensitive endpoints, which may be people's addresses, are counted as one without a name.
     pub(super) fn note(&self, endpoint: &Endpoint, account: &Arc<str>, entity: &Arc<str>, now: Instant) {
-        let entity = if endpoint.sensitive { "…".into() } else { entity.clone() };
+        let entity: Arc<str> = if endpoint.sensitive { "…".into() } else { entity.clone() };
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.turn(now);
-        *state.counts.entry((entity, account.clone(), endpoint.service)).or_default() += 1;
+        *state
+            .counts
+            .entry((xxhash_rust::xxh3::xxh3_64(entity.as_bytes()), entity, account.clone(), endpoint.service))
+            .or_default() += 1;
         if state.counts.len() > COUNTED {
             state.counts.retain(|_, count| {
                 *count -= 1;
@@ -70,7 +74,7 @@ impl State {
         let mut all: Vec<(&Name, u64)> = self.counts.iter().map(|(name, count)| (name, *count)).collect();
         all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
         all.truncate(TOLD);
-        let told = |((entity, account, service), count): (&Name, u64)| HotEntity {
+        let told = |((_, entity, account, service), count): (&Name, u64)| HotEntity {
             service: service.to_string(),
             account: account.to_string(),
             entity: entity.to_string(),

@@ -197,7 +197,7 @@ impl Router {
     /// As [`Dispatch::call`], for services too: `Internal` endpoints are reachable.
     async fn dispatch(&self, call: Call) -> Result<Answer, Error> {
         if call.endpoint.service == crate::outcome::SERVICE {
-            return self.own(call).await.map(Answer::Reply);
+            return boxed(|| self.own(call)).await.map(Answer::Reply);
         }
         let seat = self.inner.services.get(call.endpoint.service);
         let (_, run) = seat
@@ -212,11 +212,11 @@ impl Router {
         match run {
             Run::Command(run) => self.entity(seat, call, RunEntity::Command(run.clone())).await.map(Answer::from),
             Run::Query(run) => self.entity(seat, call, RunEntity::Query(run.clone())).await.map(Answer::from),
-            Run::Gather { .. } => self.gather(seat, call).await.map(Answer::from),
+            Run::Gather { .. } => boxed(|| self.gather(seat, call)).await.map(Answer::from),
             Run::Local(_) | Run::Handler(_) | Run::Stream(_) if !self.inner.runs(call.endpoint.service) => {
-                self.elsewhere(seat, call).await
+                boxed(|| self.elsewhere(seat, call)).await
             }
-            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => self.code(seat, call).await,
+            Run::Local(_) | Run::Handler(_) | Run::Stream(_) => boxed(|| self.code(seat, call)).await,
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
         }
     }
@@ -229,8 +229,7 @@ impl Router {
             TimersRequest::ENDPOINT => self.timers(call).await,
             OutboxRequest::ENDPOINT => self.outbox(call).await,
             StoredRequest::ENDPOINT | EraseRequest::ENDPOINT | ExportRequest::ENDPOINT | ImportRequest::ENDPOINT => {
-                // Boxed, or every call would carry its size.
-                Box::pin(self.leaving(call)).await
+                self.leaving(call).await
             }
             ParkedRequest::ENDPOINT => self.parked(call).await,
             RetryParkedRequest::ENDPOINT => self.unpark(call, Unpark::Retry).await,
@@ -333,6 +332,12 @@ impl Dispatch for Router {
             router.dispatch(call).await.map_err(|error| error.at(&endpoint.id()))
         })
     }
+}
+
+/// For the rarer ways of a call: a future is as large as its largest branch, and is copied on its way.
+#[inline(never)]
+fn boxed<F: Future>(begin: impl FnOnce() -> F) -> std::pin::Pin<Box<F>> {
+    Box::pin(begin())
 }
 
 /// Runs a service's code; a panic becomes its caller's error.

@@ -50,7 +50,7 @@ impl Router {
         patience: Patience,
     ) -> Result<Router, StartError> {
         let (surroundings, founded) = (me.surroundings.clone(), meta.borrow().clone());
-        let clock = Arc::new(Clock::new(surroundings.clone()));
+        let clock = Arc::new(Clock::new(surroundings.clone(), peers.clone()));
         let (root, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(|e| StartError::actors(&e))?;
         let (mut seats, post) = (BTreeMap::new(), Arc::new(Post::default()));
         for service in services.into_iter().map(Arc::new) {

@@ -2,13 +2,18 @@
 
 use super::Inner;
 use crate::actor::Msg;
-use crate::host::has_work;
+use crate::host::{Committed, next_work};
 use crate::supervisor::Order;
+use cluster::node::{Mark, mark_in};
+use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
+use storage::replica::ReplicaStore;
+use wire::ids::{GroupId, Index};
 
 /// Runs until the router is gone.
 pub(super) fn start(inner: &Arc<Inner>, every: Duration) {
+    let mut groups: Vec<_> = inner.groups.keys().map(|group| (*group, Known::default())).collect();
     let inner = Arc::downgrade(inner);
     tokio::spawn(async move {
         let mut every = tokio::time::interval(every);
@@ -16,28 +21,54 @@ pub(super) fn start(inner: &Arc<Inner>, every: Duration) {
         loop {
             every.tick().await;
             let Some(inner) = Weak::upgrade(&inner) else { return };
-            look_round(&inner);
+            for (group, known) in &mut groups {
+                look_round(&inner, *group, known);
+                tokio::task::yield_now().await;
+            }
         }
     });
 }
 
-fn look_round(inner: &Inner) {
-    for seat in inner.services.values() {
-        for (group, mailbox) in &seat.mailboxes {
-            match mailbox.actor() {
-                // Whoever does not take it is stopping.
-                Some(actor) => drop(actor.cast(Msg::Tick)),
-                None if inner.has_work(seat.service.name(), *group) => drop(seat.supervisor.cast(Order::Start(*group))),
-                None => {}
-            }
+fn look_round(inner: &Inner, group: GroupId, known: &mut Known) {
+    let (led, now) = (inner.groups.get(&group).filter(|seat| seat.handle.leading().is_some()), inner.clock.now());
+    let store = led.and_then(|seat| seat.rows.get());
+    for (service, seat) in &inner.services {
+        let Some(mailbox) = seat.mailboxes.get(&group) else { continue };
+        // Whoever does not take it is stopping.
+        if let Some(actor) = mailbox.actor() {
+            drop(actor.cast(Msg::Tick));
+        } else if store.as_ref().and_then(|store| known.work_ns(store, service)).is_some_and(|from| from <= now.0) {
+            drop(seat.supervisor.cast(Order::Start(group)));
         }
     }
 }
 
-impl Inner {
-    fn has_work(&self, service: &str, group: wire::ids::GroupId) -> bool {
-        let seat = self.groups.get(&group).filter(|seat| seat.handle.leading().is_some());
-        let store = seat.and_then(|seat| seat.rows.get());
-        store.is_some_and(|store| has_work(&store, service, self.clock.now()))
+/// What was found of a group's services. Finding it takes four scans each, and it holds until the service's mark moves.
+#[derive(Default)]
+struct Known(BTreeMap<&'static str, Found>);
+
+#[derive(Clone, Copy)]
+struct Found {
+    applied: Index,
+    mark: Option<Mark>,
+    work_ns: i64,
+}
+
+impl Known {
+    /// `None`: the rows cannot be read just now.
+    fn work_ns(&mut self, store: &ReplicaStore, service: &'static str) -> Option<i64> {
+        let before = self.0.get(service);
+        if let Some(found) = before.filter(|found| found.applied == store.state().applied) {
+            return Some(found.work_ns);
+        }
+        let found = store.view(|rows| {
+            let (applied, mark) = (rows.state().applied, mark_in(rows, service)?);
+            let same = before.filter(|found| found.mark == mark).map(|found| found.work_ns);
+            let work_ns = same.or_else(|| next_work(&Committed(rows), service).ok());
+            Ok(work_ns.map(|work_ns| Found { applied, mark, work_ns }))
+        });
+        let found = found.ok()??;
+        self.0.insert(service, found);
+        Some(found.work_ns)
     }
 }

@@ -32,7 +32,7 @@ pub(crate) use outbox::{waiting_lanes, waits as mail_waits};
 pub(crate) use parked::{Id, Most, Unpark, Wanted, find as find_parked, read as read_parked, unpark};
 pub use post::Seat;
 pub use replies::{Replies, ReplyTo};
-pub(crate) use timers::{next as next_timer, timers_wait};
+pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
 use crate::parcel::{Arrived, End, Launch, Parcel, Receipt};
 use batch::Batch;
@@ -151,6 +151,14 @@ impl Shard {
         match self.view {
             View::Open { term, .. } => Some(term),
             _ => None,
+        }
+    }
+
+    /// Proposals of the open view that are not applied yet.
+    pub fn under_way(&self) -> u64 {
+        match self.view {
+            View::Open { proposed, applied, .. } => proposed - applied,
+            _ => 0,
         }
     }
 
@@ -376,7 +384,7 @@ impl Shard {
 
     fn propose(&mut self, term: Term, batch: Batch, now: Now) -> Step {
         if let View::Open { proposed, .. } = &mut self.view {
-            debug_assert_eq!(batch.n, *proposed + 1);
+            assert_eq!(batch.n, *proposed + 1);
             *proposed = batch.n;
         }
         let entry = self.entry(batch.epoch, batch.n, batch.ops, now.time);

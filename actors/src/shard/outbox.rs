@@ -93,24 +93,15 @@ impl Outbox {
         let mut parcels = Vec::new();
         for (to, lane) in self.lanes.iter_mut().filter(|(_, lane)| lane.is_waiting()) {
             let first = lane.acked + 1;
-            let (start, end) =
-                (message_key(&from.service, to, first), keys::successor(&lane_prefix(MESSAGE, &from.service, to)));
-            let mut messages = Vec::new();
-            let mut bytes = 0;
-            let found = rows.scan(&start, &end, Order::Ascending, MESSAGES_MAX).unwrap_or_else(|error| {
-                // This lane's own trouble: parcels of the others are on their way already.
-                tracing::error!(to = to.service, group = to.group.0, %error, "messages cannot be read");
-                vec![]
-            });
-            for (key, value) in found {
-                bytes += value.len();
-                let next = message_key(&from.service, to, first + messages.len() as u64);
-                if key != next || (bytes > PARCEL_BYTES_MAX && !messages.is_empty()) {
-                    break;
-                }
-                match decode(&value) {
-                    Ok(message) => messages.push(message),
+            let (mut messages, mut bytes) = (Vec::new(), 0);
+            // One by one: mostly there are one or two, and a scan costs as much as ten gets.
+            for n in (first..=lane.last).take(MESSAGES_MAX) {
+                let row = rows.get(&message_key(&from.service, to, n));
+                match row.and_then(|row| row.inspect(|row| bytes += row.len()).map(|row| decode(&row)).transpose()) {
+                    Ok(Some(message)) if bytes <= PARCEL_BYTES_MAX || messages.is_empty() => messages.push(message),
+                    Ok(_) => break,
                     Err(error) => {
+                        // This lane's own trouble: parcels of the others are on their way already.
                         tracing::error!(to = to.service, group = to.group.0, %error, "a message cannot be read");
                         break;
                     }
@@ -190,7 +181,8 @@ fn message_key(service: &str, to: &End, n: u64) -> Bytes {
 
 /// Of all rows of one kind of a service's.
 pub(super) fn prefix(tag: u8, service: &str) -> Vec<u8> {
-    let mut key = vec![tag];
+    let mut key = Vec::with_capacity(48);
+    key.push(tag);
     key.extend_from_slice(service.as_bytes());
     key.push(0);
     key

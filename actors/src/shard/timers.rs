@@ -61,11 +61,6 @@ impl Timers {
     }
 }
 
-/// Is any due, or about to be?
-pub(crate) fn timers_wait(rows: &dyn Rows, service: &str, now: Time) -> Result<bool, Error> {
-    Ok(next(rows, service)?.is_some_and(|next| next <= now.0.saturating_add(AHEAD_NS)))
-}
-
 /// When the first one is due.
 pub(crate) fn next(rows: &dyn Rows, service: &str) -> Result<Option<i64>, Error> {
     let (from, to) = keys::timers_until(service, i64::MAX);

@@ -118,3 +118,12 @@ impl Replica {
         }
     }
 }
+
+impl GroupView {
+    /// Of a leader: voters that answer and have nearly all of its log, itself among them.
+    pub fn copies(&self) -> usize {
+        const UNDER_WAY: u64 = 256;
+        let voters = self.peers.iter().filter(|peer| peer.replica != self.replica && self.conf.votes(peer.replica));
+        1 + voters.filter(|peer| peer.active && peer.matched.0 + UNDER_WAY >= self.commit.0).count()
+    }
+}

@@ -145,13 +145,14 @@ async fn look_after(inner: Arc<Inner>) {
         if !inner.handles.values().any(|handle| handle.leading().is_some()) {
             continue;
         }
-        let mut pressure = 0;
+        let (mut pressure, mut calm) = (0, true);
         for view in inner.look().await.into_iter().filter(|view| view.role == Role::Leader) {
             pressure = pressure.max(view.pressure);
+            calm &= view.copies() >= usize::from(meta.topology.replication);
             // As new as can be: a report that shows a newer meta shows what was done by an older one.
             inner.tend(&inner.known(), &view);
         }
-        inner.network.hurry_snapshots(pressure);
+        inner.network.hurry_snapshots(pressure, calm);
     }
 }
 
@@ -159,8 +160,14 @@ impl Inner {
     /// A replica that leaves goes only once a quorum has that on disk: no need to wait for the next regular flush.
     fn hurry(&self, meta: &Meta) {
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == Stage::Leaving);
-        let here = |group: &GroupId| self.slots.get(group).is_some_and(|slot| slot.get().is_some());
-        let groups: BTreeSet<GroupId> = leaving.map(|placed| placed.group).filter(here).collect();
+        // Not while its successor still catches up: every few flushes cost a compaction.
+        let has_left = |placed: &&Placed| {
+            let store = self.slots.get(&placed.group).and_then(|slot| slot.get());
+            store.is_some_and(|store| {
+                node::members(&store.state()).is_ok_and(|(_, conf)| !conf.contains(placed.replica))
+            })
+        };
+        let groups: BTreeSet<GroupId> = leaving.filter(has_left).map(|placed| placed.group).collect();
         // Given back only if the node is stopping. One flush serves all of them.
         groups.into_iter().for_each(|group| drop((self.ask)(node::Ask::Flush(group))));
     }

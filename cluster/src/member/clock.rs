@@ -5,7 +5,7 @@ use crate::meta::request::{Answer, Ask};
 use crate::node::Yield;
 use crate::skew::{Exchange, Skew, Standing};
 use bytes::Bytes;
-use futures::future::join_all;
+use futures::stream::{FuturesUnordered, StreamExt};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, timeout};
@@ -13,6 +13,8 @@ use wire::ids::NodeId;
 
 /// How often peers are asked.
 const ASK: Duration = Duration::from_secs(1);
+/// And until the first has answered.
+const ASK_FIRST: Duration = Duration::from_millis(25);
 /// An answer that takes longer says too little.
 const WITHIN: Duration = Duration::from_millis(900);
 /// The wall clock and the one nobody sets may go apart so far between two looks.
@@ -24,11 +26,13 @@ pub(super) struct Clock(Mutex<Known>);
 struct Known {
     skew: Skew,
     standing: Standing,
+    /// When this node started, by the first wall clock that served.
+    started_ms: Option<i64>,
 }
 
 impl Default for Clock {
     fn default() -> Clock {
-        Clock(Mutex::new(Known { skew: Skew::default(), standing: Standing::Fine }))
+        Clock(Mutex::new(Known { skew: Skew::default(), standing: Standing::Unknown, started_ms: None }))
     }
 }
 
@@ -42,6 +46,12 @@ impl Member {
     /// How this node's clock stands among its peers'.
     pub fn clock(&self) -> Standing {
         self.inner.clock.lock().standing
+    }
+
+    /// Now, in nanoseconds, by the wall clock as it went when the peers first agreed with it.
+    pub fn clock_agreed(&self) -> Option<i64> {
+        let started_ms = self.inner.clock.lock().started_ms?;
+        Some(started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64)
     }
 
     /// How far ahead of this node's clock another's is, in milliseconds.
@@ -69,8 +79,19 @@ pub(super) async fn keep(inner: Arc<Inner>) {
             inner.clock.lock().skew.jumped();
         }
         let others = inner.others(&inner.known());
-        join_all(others.iter().map(|node| inner.compare(*node, &body))).await;
-        inner.judge(&others);
+        let is_new = || inner.clock.lock().started_ms.is_none();
+        let alone = is_new() && inner.look().await.iter().any(|view| view.conf.voters == [view.replica]);
+        let mut answers: FuturesUnordered<_> = others.iter().map(|node| inner.compare(*node, &body)).collect();
+        while answers.next().await.is_some() {
+            // Callers wait meanwhile: not for a node that is down.
+            let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
+            if has_match && is_new() {
+                inner.judge(&others, false, now);
+            }
+        }
+        if inner.judge(&others, alone, now) == Standing::Unknown {
+            beat.reset_after(ASK_FIRST);
+        }
     }
 }
 
@@ -85,18 +106,21 @@ impl Inner {
         }
     }
 
-    fn judge(&self, others: &[NodeId]) {
+    fn judge(&self, others: &[NodeId], alone: bool, started_ms: i64) -> Standing {
         let mut known = self.clock.lock();
         let before = known.standing;
-        let standing = known.skew.judge(others, self.started.elapsed());
+        let standing = known.skew.standing(others, alone, self.started.elapsed());
         known.standing = standing;
+        known.started_ms = known.started_ms.or(standing.serves().then_some(started_ms));
         drop(known);
         self.yields.set(Yield::Clock, matches!(standing, Standing::Off(_)));
         if std::mem::discriminant(&before) != std::mem::discriminant(&standing) {
             match standing.says() {
                 Some(why) => tracing::warn!("{why}"),
+                None if [before, standing].contains(&Standing::Unknown) => {}
                 None => tracing::info!("this node's clock is as its peers' again"),
             }
         }
+        standing
     }
 }

@@ -98,7 +98,9 @@ fn lay_out(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
         // vote: placed there now, they would wait for each other.
         let (waits, free): (Vec<&NodeId>, Vec<&NodeId>) =
             nodes.iter().filter(comes).partition(|node| leaving.contains(node) && Some(**node) != empty);
-        free.into_iter().for_each(|node| _ = meta.topology.place(group, *node));
+        // Leavers go only once one that stays can lead: if the last of those was lost, its node stands in, wanted or not.
+        let stand_in = empty.as_ref().filter(|_| here.is_empty() && free.is_empty() && !waits.is_empty());
+        free.into_iter().chain(stand_in).for_each(|node| _ = meta.topology.place(group, *node));
         if !waits.is_empty() {
             continue;
         }

@@ -4,6 +4,7 @@
 //! of them owns a thread, a channel or a clock: [`threads`] does, and the simulation steps the same three by hand.
 
 mod applier;
+mod driver;
 mod fence;
 mod fsync;
 mod handle;
@@ -24,6 +25,7 @@ mod writer;
 mod yields;
 
 pub use applier::{Applier, ApplyJob, members};
+pub use driver::Driver;
 pub use fence::{Mark, mark, mark_in};
 pub use fsync::{Fsync, OnFsync};
 pub use handle::{Handle, SendAsk};

@@ -155,6 +155,8 @@ impl Receiver {
                 Fed::Next(next) => have(next.into()),
             }
         };
+        // The flip flushes too, and tells if that fails; but no group of this node applies anything while it does.
+        let _ = store.engine().flush();
         let generation = self.received.put(group, staged);
         let staged = StagedSnapshot { group, replica: to, generation, message: Bytes::from(head.message.0) };
         match (self.send)(Ask::Input(Input::Staged(staged))) {

@@ -3,15 +3,12 @@
 //! Inboxes are unbounded on purpose: what goes in is bounded where it is admitted (shards, doors), and a part that
 //! blocked on another's full inbox could stop the clock of every group.
 
+use super::driver::{Asker, Driver, Outlets};
 use super::open::Parts;
-use super::outbox::Outbox;
 use super::snapshots::Snapshots;
-use super::{
-    ApplyJob, Ask, Fatal, Fsync, Handle, Job, LogJob, Loop, OnFsync, Receiver as SnapshotReceiver, Room, SendAsk, Slot,
-    SnapshotJob, Way, Yields,
-};
+use super::{Fatal, Fsync, Handle, LogJob, OnFsync, Receiver as SnapshotReceiver, Room, SendAsk, Slot, Way, Yields};
 use crate::consensus::Input;
-use crossbeam_channel::{Receiver, RecvTimeoutError, Sender, unbounded};
+use crossbeam_channel::{Receiver, RecvTimeoutError, TryRecvError, unbounded};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
@@ -21,21 +18,10 @@ use storage::replica::ReplicaStore;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// Most asks taken in one turn: more would make everybody wait for the last.
-const ASKS_A_TURN: usize = 4096;
-/// No more are taken once they have so many bytes: a turn is one batch of the log, which must fit into a segment.
-const ASK_BYTES_A_TURN: usize = 4 << 20;
 /// A quiet log writes what it holds after this long, and ends its last batch with a seal.
 const LOG_QUIET: Duration = Duration::from_millis(200);
 /// State that nobody asked to flush is flushed after this long, so that a restart has little to replay.
 const FLUSH_EVERY: Duration = Duration::from_secs(30);
-
-/// What goes in the inbox of the loop.
-#[expect(clippy::large_enum_variant, reason = "nearly every mail is an ask, and a box for each would cost more")]
-enum Mail {
-    Ask(Ask),
-    Stop,
-}
 
 /// Called once, when a part cannot go on; must end the process.
 pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;
@@ -61,19 +47,13 @@ pub struct Running {
     pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
     /// Who hears of every fsync of the log.
     pub on_fsync: OnFsync,
-    inbox: Sender<Mail>,
+    /// Takes the messages of other nodes.
+    pub driver: Arc<Driver>,
     threads: Vec<JoinHandle<()>>,
 }
 
 /// Starts the threads.
 pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: OnFatal) -> Running {
-    let (inbox, mail) = unbounded::<Mail>();
-    let to_loop = inbox.clone();
-    let ask: SendAsk = Arc::new(move |ask| match to_loop.send(Mail::Ask(ask)).err()?.into_inner() {
-        Mail::Ask(ask) => Some(ask),
-        Mail::Stop => None,
-    });
-    let (handles, receiver) = (parts.handles(ask.clone()), parts.receiver(ask.clone()));
     let (way, yields, room) = (Way::default(), parts.turning.yields(), parts.turning.room());
     let (log_jobs, log_inbox) = unbounded();
     let (apply_jobs, apply_inbox) = unbounded();
@@ -82,33 +62,40 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
     let (stores, slots) = (parts.stores.clone(), parts.slots.clone());
     let log_counters = Arc::new(std::sync::Mutex::new(parts.writer.log().counters()));
     let on_fsync = OnFsync::default();
+    let (asker, inbox) = Asker::new();
+    let ask: SendAsk = {
+        let asker = asker.clone();
+        Arc::new(move |ask| asker.ask(ask))
+    };
+    let (handles, receiver) = (parts.handles(ask.clone()), parts.receiver(ask.clone()));
     let Parts { turning, mut writer, mut applier, .. } = parts;
+    let outlets = Outlets { log_jobs, apply_jobs, flushes, snapshot_jobs, way: way.clone() };
+    let driver = Arc::new(Driver::new(turning, asker, inbox, outlets, started, on_fatal.clone()));
     let threads = vec![
         spawn("consensus", &on_fatal, {
-            let way = way.clone();
+            let driver = driver.clone();
             move || {
-                let outlets = Outlets { log_jobs, apply_jobs, flushes, snapshot_jobs, way };
-                turn(turning, &mail, started, &outlets);
+                driver.run();
                 Ok(())
             }
         }),
         spawn("log", &on_fatal, {
-            let (inbox, counters, on_fsync) = (inbox.clone(), log_counters.clone(), on_fsync.clone());
-            move || write(&mut writer, &log_inbox, &inbox, &counters, &on_fsync)
+            let (driver, counters, on_fsync) = (driver.clone(), log_counters.clone(), on_fsync.clone());
+            move || write(&mut writer, &log_inbox, &driver, &counters, &on_fsync)
         }),
         spawn("apply", &on_fatal, {
-            let inbox = inbox.clone();
+            let driver = driver.clone();
             move || {
                 while let Ok(job) = apply_inbox.recv() {
                     let jobs = std::iter::once(job).chain(apply_inbox.try_iter()).collect();
-                    tell(&inbox, applier.apply(jobs)?);
+                    driver.tell(applier.apply(jobs)?);
                 }
                 Ok(())
             }
         }),
         spawn("flush", &on_fatal, {
-            let (inbox, slots) = (inbox.clone(), slots.clone());
-            move || flush(&*engine, &slots, &flush_inbox, &inbox)
+            let (driver, slots) = (driver.clone(), slots.clone());
+            move || flush(&*engine, &slots, &flush_inbox, &driver)
         }),
         spawn("snapshots", &on_fatal, {
             let snapshots = Snapshots::new(slots.clone(), ask.clone(), way.clone());
@@ -118,14 +105,13 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
             }
         }),
     ];
-    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, on_fsync, inbox, threads }
+    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, on_fsync, driver, threads }
 }
 
 impl Running {
     /// Lets every part finish what it has, and waits for it.
     pub fn stop(self) {
-        // An error means it stopped already.
-        let _ = self.inbox.send(Mail::Stop);
+        self.driver.stop();
         drop((self.handles, self.ask, self.receiver));
         for thread in self.threads {
             let _ = thread.join();
@@ -148,90 +134,26 @@ fn spawn(
     thread::Builder::new().name(name.into()).spawn(run).expect("the system has a thread to spare at start")
 }
 
-/// Where the loop's jobs go.
-struct Outlets {
-    log_jobs: Sender<LogJob>,
-    apply_jobs: Sender<ApplyJob>,
-    flushes: Sender<GroupId>,
-    snapshot_jobs: Sender<SnapshotJob>,
-    way: Way,
-}
-
-impl Outlets {
-    fn hand_on(&self, jobs: Vec<Job>) {
-        let (outward, mut outbox) = (self.way.get(), Outbox::default());
-        for job in jobs {
-            // A part that is gone has told why it went; the process is ending.
-            let _ = match job {
-                Job::Log(job) => self.log_jobs.send(job).is_ok(),
-                Job::Apply(job) => self.apply_jobs.send(job).is_ok(),
-                Job::Flush(group) => self.flushes.send(group).is_ok(),
-                Job::Snapshot(job) => self.snapshot_jobs.send(job).is_ok(),
-                Job::Send { group, to, bytes } => {
-                    outward.map(|outward| outbox.put(outward, group, to, &bytes)).is_some()
-                }
-            };
-        }
-        if let Some(outward) = outward {
-            outbox.send(outward);
-        }
-    }
-}
-
-fn turn(mut turning: Loop, mail: &Receiver<Mail>, started: Instant, outlets: &Outlets) {
-    loop {
-        let next_tick = turning.core().next_tick();
-        let mut asks = Vec::new();
-        let mut stopping = false;
-        match mail.recv_timeout(next_tick.saturating_sub(started.elapsed())) {
-            Ok(Mail::Ask(ask)) => asks.push(ask),
-            Ok(Mail::Stop) | Err(RecvTimeoutError::Disconnected) => return,
-            Err(RecvTimeoutError::Timeout) => {}
-        }
-        let mut bytes: usize = asks.iter().map(Ask::size_bytes).sum();
-        while asks.len() < ASKS_A_TURN && bytes < ASK_BYTES_A_TURN {
-            match mail.try_recv() {
-                Ok(Mail::Ask(ask)) => {
-                    bytes += ask.size_bytes();
-                    asks.push(ask);
-                }
-                Ok(Mail::Stop) => {
-                    stopping = true;
-                    break;
-                }
-                Err(_) => break,
-            }
-        }
-        let now = started.elapsed();
-        if now >= next_tick {
-            asks.push(Ask::Input(Input::Tick));
-        }
-        outlets.hand_on(turning.turn(asks, now));
-        if stopping {
-            return;
-        }
-    }
-}
-
 fn write(
     writer: &mut super::Writer,
     jobs: &Receiver<LogJob>,
-    inbox: &Sender<Mail>,
+    driver: &Driver,
     counters: &std::sync::Mutex<storage::log::Counters>,
     on_fsync: &OnFsync,
 ) -> Result<(), Fatal> {
     let mut sealed = true;
     loop {
-        let first = match jobs.recv_timeout(if sealed { FLUSH_EVERY } else { LOG_QUIET }) {
+        let rung = driver.asker.log_bell.wait(LOG_QUIET);
+        driver.tell([]);
+        let first = match jobs.try_recv() {
             Ok(job) => job,
-            Err(RecvTimeoutError::Timeout) => {
-                if !sealed {
+            Err(TryRecvError::Empty) => {
+                if !rung && !std::mem::replace(&mut sealed, true) {
                     writer.rest()?;
-                    sealed = true;
                 }
                 continue;
             }
-            Err(RecvTimeoutError::Disconnected) => return writer.rest(),
+            Err(TryRecvError::Disconnected) => return writer.rest(),
         };
         let batch: Vec<LogJob> = std::iter::once(first).chain(jobs.try_iter()).collect();
         let fsync = Fsync::begin(&batch);
@@ -239,7 +161,7 @@ fn write(
         let fsync = fsync.map(Fsync::end);
         sealed = false;
         *counters.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = writer.log().counters();
-        tell(inbox, synced.into_iter().map(Input::Synced));
+        driver.tell(synced.into_iter().map(Input::Synced));
         if let (Some(observer), Some(fsync)) = (on_fsync.get(), fsync) {
             observer(fsync);
         }
@@ -250,7 +172,7 @@ fn flush(
     engine: &dyn Engine,
     slots: &BTreeMap<GroupId, Arc<Slot>>,
     asked: &Receiver<GroupId>,
-    inbox: &Sender<Mail>,
+    driver: &Driver,
 ) -> Result<(), Fatal> {
     let applied = || -> BTreeMap<GroupId, (ReplicaId, Index)> {
         let here = slots.iter().filter_map(|(group, slot)| Some((*group, slot.get()?)));
@@ -275,7 +197,7 @@ fn flush(
                         slots.get(group).and_then(|slot| slot.get()).is_some_and(|store| store.replica() == *replica)
                     };
                     let flushed = before.iter().filter(still);
-                    tell(inbox, flushed.map(|(group, (_, index))| Input::Flushed { group: *group, index: *index }));
+                    driver.tell(flushed.map(|(group, (_, index))| Input::Flushed { group: *group, index: *index }));
                     last = before;
                 }
                 Err(error) if error.is_fatal() => return Err(error.into()),
@@ -286,12 +208,5 @@ fn flush(
         if gone {
             return Ok(());
         }
-    }
-}
-
-fn tell(inbox: &Sender<Mail>, inputs: impl IntoIterator<Item = Input>) {
-    for input in inputs {
-        // The loop is gone: the node is stopping.
-        let _ = inbox.send(Mail::Ask(Ask::Input(input)));
     }
 }

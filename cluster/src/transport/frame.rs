@@ -105,7 +105,7 @@ impl Frame {
 
     /// Appends the frame to `out`, length first. Its body is at most [`BODY_BYTES_MAX`].
     pub fn encode(&self, out: &mut BytesMut) {
-        debug_assert!(self.body.len() <= BODY_BYTES_MAX, "whoever makes a frame looks at its length");
+        assert!(self.body.len() <= BODY_BYTES_MAX, "whoever makes a frame looks at its length");
         out.reserve(4 + HEADER_BYTES + self.body.len());
         out.put_u32_le((HEADER_BYTES + self.body.len()) as u32);
         out.put_u8(LAYOUT);

@@ -54,10 +54,17 @@ pub struct State {
 
 impl Network {
     /// Call it within the runtime that calls and snapshots are to run on; lane 1 gets a thread of its own.
-    pub fn start(me: Me, keyring: Keyring, book: Book, inbound: Arc<dyn Inbound>) -> io::Result<Network> {
+    pub fn start(
+        me: Me,
+        keyring: Keyring,
+        book: Book,
+        inbound: Arc<dyn Inbound>,
+        move_bytes_per_second: u64,
+    ) -> io::Result<Network> {
         let secrets = keyring.watch();
         let dial = dial::over_tls(keyring.clone());
-        let network = Network::start_with(me, dial, secrets, book, inbound, Limits::default())?;
+        let limits = Limits { move_bytes_per_second, ..Limits::default() };
+        let network = Network::start_with(me, dial, secrets, book, inbound, limits)?;
         Ok(Network { keyring: Some(keyring), ..network })
     }
 
@@ -90,7 +97,7 @@ impl Network {
             counting: Counting::default(),
             asking: Arc::new(Semaphore::new(limits.asking)),
             incoming: Line::new(limits.snapshots),
-            throttle: Throttle::new(limits.snapshot_bytes_per_second),
+            throttle: Throttle::new(limits.snapshot_bytes_per_second, limits.move_bytes_per_second),
             limits,
         });
         Ok(Network { _stop: Arc::new(StopOnDrop(shared.clone())), keyring: None, shared })
@@ -139,9 +146,10 @@ impl Network {
         snapshots::send(&self.shared, &peer, freight, urgent).await
     }
 
-    /// How badly the snapshots sent from here have to hurry: see [`crate::consensus::GroupView::pressure`].
-    pub fn hurry_snapshots(&self, pressure: u8) {
-        self.shared.throttle.hurry(pressure);
+    /// How badly the snapshots sent from here have to hurry: see [`crate::consensus::GroupView::pressure`]. `calm`: no group
+    /// led here lacks a copy.
+    pub fn hurry_snapshots(&self, pressure: u8, calm: bool) {
+        self.shared.throttle.hurry(pressure, calm);
     }
 
     /// Time since anything came from the node on lane 1, where a living node is heard every 250 ms.

@@ -46,6 +46,8 @@ pub struct Limits {
     /// A snapshot's other side says something at least this often, or a third of it.
     pub snapshot_silence: Duration,
     pub snapshot_bytes_per_second: u64,
+    /// The same while no group led here lacks a copy.
+    pub move_bytes_per_second: u64,
 }
 
 impl Default for Limits {
@@ -62,6 +64,7 @@ impl Default for Limits {
             snapshots: 2,
             snapshot_silence: Duration::from_secs(10),
             snapshot_bytes_per_second: 64 << 20,
+            move_bytes_per_second: 64 << 20,
         }
     }
 }

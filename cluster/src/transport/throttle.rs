@@ -8,7 +8,7 @@
 
 use super::locked;
 use std::sync::Mutex;
-use std::sync::atomic::{AtomicU8, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 /// Of the time, without pressure.
@@ -22,22 +22,28 @@ const REST_MAX: Duration = Duration::from_secs(10);
 
 pub struct Throttle {
     bytes_per_second: u64,
+    /// While no group lacks a copy: such a move is worth no slower calls, and each byte of it is compacted several times.
+    calm_bytes_per_second: u64,
     /// 0 to 8.
     pressure: AtomicU8,
+    calm: AtomicBool,
     /// Until when what was sent so far has to be rested from.
     rests_until: Mutex<Option<Instant>>,
 }
 
 impl Throttle {
-    pub fn new(bytes_per_second: u64) -> Throttle {
+    pub fn new(bytes_per_second: u64, calm_bytes_per_second: u64) -> Throttle {
         Throttle {
             bytes_per_second: bytes_per_second.max(1),
+            calm_bytes_per_second: calm_bytes_per_second.max(1),
             pressure: AtomicU8::new(0),
+            calm: AtomicBool::new(false),
             rests_until: Mutex::new(None),
         }
     }
 
-    pub fn hurry(&self, pressure: u8) {
+    pub fn hurry(&self, pressure: u8, calm: bool) {
+        self.calm.store(calm, Relaxed);
         self.pressure.store(pressure, Relaxed);
     }
 
@@ -49,8 +55,11 @@ impl Throttle {
         }
         let times = f64::from(1u32 << pressure.saturating_sub(1));
         let share = (SHARE * times).min(1.0);
+        let calm = pressure <= 1 && self.calm.load(Relaxed);
+        let rate =
+            if calm { self.calm_bytes_per_second } else { self.bytes_per_second.max(self.calm_bytes_per_second) };
         let for_others = took.mul_f64(1.0 / share - 1.0);
-        let at_that_rate = Duration::from_secs_f64(bytes as f64 / (self.bytes_per_second as f64 * times));
+        let at_that_rate = Duration::from_secs_f64(bytes as f64 / (rate as f64 * times));
         let rest = for_others.max(at_that_rate.saturating_sub(took)).min(REST_MAX);
         let mut rests_until = locked(&self.rests_until);
         let floor = now.checked_sub(CREDIT).unwrap_or(now);
@@ -69,17 +78,26 @@ mod tests {
     #[test]
     fn two_thirds_of_the_time_are_for_others_however_slow_the_path_is() {
         for took in [1, 30, 2000] {
-            let (throttle, start) = (Throttle::new(u64::MAX), Instant::now());
+            let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
             let next = throttle.rest(1 << 20, took * MS, start) - start;
             assert!(next >= 2 * took * MS && next <= 2 * took * MS + MS, "{next:?} after {took} ms");
         }
-        let (throttle, start) = (Throttle::new(u64::MAX), Instant::now());
+        let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
         assert_eq!(throttle.rest(1, Duration::from_secs(3600), start) - start, REST_MAX, "no path stops it for ever");
     }
 
     #[test]
+    fn a_move_for_balance_takes_its_time_until_the_log_presses() {
+        for (pressure, rest_ms) in [(1, 790), (2, 5), (4, 0)] {
+            let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
+            throttle.hurry(pressure, true);
+            assert_eq!((throttle.rest(80, 10 * MS, start) - start).as_millis(), rest_ms);
+        }
+    }
+
+    #[test]
     fn all_senders_rest_for_one_another_and_a_pause_saves_next_to_nothing() {
-        let (throttle, start) = (Throttle::new(1000), Instant::now());
+        let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
         let ms = |ms| start + ms * MS;
         assert_eq!(
             [throttle.rest(100, Duration::ZERO, start), throttle.rest(100, Duration::ZERO, start)],
@@ -92,14 +110,14 @@ mod tests {
     #[test]
     fn the_rate_rises_with_pressure_until_nothing_is_left_to_others() {
         let rest = |pressure| {
-            let (throttle, start) = (Throttle::new(1000), Instant::now());
-            throttle.hurry(pressure);
+            let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
+            throttle.hurry(pressure, false);
             throttle.rest(80, Duration::ZERO, start) - start
         };
         assert_eq!([0, 1, 2, 3, 4, 8].map(rest), [80, 80, 40, 20, 0, 0].map(|ms| ms * MS));
         let share = |pressure| {
-            let (throttle, start) = (Throttle::new(u64::MAX), Instant::now());
-            throttle.hurry(pressure);
+            let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
+            throttle.hurry(pressure, false);
             (throttle.rest(80, 100 * MS, start) - start).as_millis()
         };
         assert_eq!([0, 1, 2, 3, 4, 8].map(share), [200, 200, 50, 0, 0, 0]);

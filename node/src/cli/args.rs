@@ -253,6 +253,9 @@ pub struct Start {
     /// Room kept for deletes on a full disk, as 256MiB; 1 % of the disk when not given, 64 to 256 MiB, less on a small disk
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub ballast: Option<u64>,
+    /// What this node sends a second for joins and drains: more ends them sooner and slows calls. Lost copies are replaced faster
+    #[arg(long, value_name = "SIZE", value_parser = size, default_value = "5MiB", env = "COMMONS_MOVE_RATE")]
+    pub move_rate: u64,
     /// How many groups a new cluster has; fixed from then on
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub groups: u16,

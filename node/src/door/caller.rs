@@ -88,6 +88,11 @@ impl Caller {
     /// Lets a call in, once it is its turn. The cluster's own token has no limits but the node's.
     pub(super) async fn admit(&self, call: &Call) -> Result<Option<Share>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
+        // Boxed: its timers would be copied with every future around it.
+        Box::pin(self.admit_of(tenant, call)).await
+    }
+
+    async fn admit_of(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Option<Share>, Error> {
         let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::outcome::SERVICE, "Metrics");
         let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;

@@ -107,7 +107,7 @@ async fn send(stream: &mut impl Socket, frame: Frame) -> io::Result<()> {
 /// For a connection too many.
 pub async fn turn_away(mut stream: impl Socket) {
     let error = reasons::OVERLOADED.refuse("too many connections: try again shortly").retry_after_ms(500).at("v1");
-    debug_assert_eq!(error.outcome, Outcome::NotRun);
+    assert_eq!(error.outcome, Outcome::NotRun);
     let _ = timeout(Duration::from_secs(1), refuse(&mut stream, &error)).await;
 }
 

@@ -31,7 +31,7 @@ pub struct RowKey(Vec<u8>);
 impl RowKey {
     /// All rows of an account in a service.
     pub fn service(account: &str, service: &str) -> RowKey {
-        let mut key = Vec::with_capacity(48 + account.len());
+        let mut key = Vec::with_capacity(96 + account.len());
         key.push(ROW);
         escape(account.as_bytes(), &mut key);
         name(service, &mut key);
@@ -59,7 +59,7 @@ impl RowKey {
 
     /// The entities of an account in the order of `index`.
     pub fn ordered(account: &str, service: &str, index: &str) -> RowKey {
-        let mut key = vec![ORDERED];
+        let mut key = begin(ORDERED);
         escape(account.as_bytes(), &mut key);
         name(service, &mut key);
         name(index, &mut key);
@@ -126,7 +126,7 @@ pub fn once(account: &str, id: &str, service: &str, endpoint: &str, entity: &str
 
 /// All that is kept under one request id.
 pub fn once_prefix(account: &str, id: &str) -> Vec<u8> {
-    let mut key = vec![ONCE];
+    let mut key = begin(ONCE);
     escape(account.as_bytes(), &mut key);
     escape(id.as_bytes(), &mut key);
     key
@@ -244,7 +244,7 @@ pub fn once_of(account: &str) -> Vec<u8> {
 }
 
 fn of_account(tag: u8, account: &str) -> Vec<u8> {
-    let mut key = vec![tag];
+    let mut key = begin(tag);
     escape(account.as_bytes(), &mut key);
     key
 }
@@ -295,13 +295,13 @@ pub fn entity_of(table: &RowKey, key: &[u8]) -> Option<String> {
 }
 
 fn tagged(tag: u8, service: &str) -> Vec<u8> {
-    let mut key = vec![tag];
+    let mut key = begin(tag);
     name(service, &mut key);
     key
 }
 
 fn name(name: &str, out: &mut Vec<u8>) {
-    debug_assert!(!name.contains('\0'));
+    assert!(!name.contains('\0'));
     out.extend_from_slice(name.as_bytes());
     out.push(0);
 }
@@ -352,6 +352,13 @@ pub fn successor(prefix: &[u8]) -> Vec<u8> {
         }
     }
     unreachable!("a key begins with its tag, which is below ff")
+}
+
+/// The beginning of a key, with room for most that follow.
+fn begin(tag: u8) -> Vec<u8> {
+    let mut key = Vec::with_capacity(96);
+    key.push(tag);
+    key
 }
 
 #[cfg(test)]

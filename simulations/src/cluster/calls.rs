@@ -46,7 +46,6 @@ impl World {
 
     /// What the node's member would tell its router.
     pub(super) fn stand(&mut self, machine: usize) {
-        let clock_off = self.is_clock_off(machine);
         let at = &self.machines[machine];
         let (Some(life), Some(meta)) = (&at.life, &at.meta) else { return };
         let Some(tasks) = &life.tasks else { return };
@@ -56,7 +55,8 @@ impl World {
         };
         let up = meta.nodes.iter().filter(|row| heard(&row.node)).count();
         tasks.standing.cut_off.store(up * 2 <= meta.nodes.len(), Ordering::Relaxed);
-        tasks.standing.clock_off.store(clock_off, Ordering::Relaxed);
+        tasks.standing.clock_off.store(!life.compared.standing.serves(), Ordering::Relaxed);
+        tasks.standing.agreed_ns.store(life.compared.agreed.map_or(0, |wall| wall.ns(self.now)), Ordering::Relaxed);
     }
 
     /// A node that knows its cluster has a router.

@@ -45,6 +45,10 @@ fn true_ns(now_us: u64) -> i64 {
 /// What a life knows of the clocks.
 pub struct Compared {
     pub standing: Standing,
+    /// The wall clock when it first served.
+    pub agreed: Option<Wall>,
+    /// And when the others were last asked.
+    wall: Wall,
     skew: Skew,
     /// Wall clock and steady clock, when last looked.
     apart_ms: Option<i64>,
@@ -54,7 +58,14 @@ pub struct Compared {
 
 impl Default for Compared {
     fn default() -> Compared {
-        Compared { standing: Standing::Fine, skew: Skew::default(), apart_ms: None, asked: BTreeMap::new() }
+        Compared {
+            standing: Standing::Unknown,
+            agreed: None,
+            wall: Wall::default(),
+            skew: Skew::default(),
+            apart_ms: None,
+            asked: BTreeMap::new(),
+        }
     }
 }
 
@@ -75,10 +86,9 @@ impl World {
         Ok(told)
     }
 
-    /// Who starts on such a clock has no other.
+    /// Worker numbers are leased by the clock a node starts on, agreed with or not.
     pub(super) fn believes(&mut self, machine: usize) {
         self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
-        self.crowd.iter().filter(|_| self.believed).for_each(|crowd| crowd.leaps());
     }
 
     /// A clock is set wrong; one that is, is set right. One at a time: of two, nobody could tell who is right.
@@ -101,6 +111,7 @@ impl World {
         let (wall, now, me) = (self.wall_ns(machine), self.now, self.row(machine).node);
         let apart_ms = (wall - now as i64 * 1_000) / MS_NS;
         let others = self.others(machine);
+        self.living(machine).compared.wall = self.machines[machine].wall;
         let compared = &mut self.living(machine).compared;
         if compared.apart_ms.replace(apart_ms).is_some_and(|before| (apart_ms - before).abs() > JUMP_MS) {
             compared.skew.jumped();
@@ -126,21 +137,44 @@ impl World {
         compared.skew.heard(node, Exchange { asked, received, answered, away }, at);
         if compared.asked.is_empty() {
             self.judge(machine);
+        } else if compared.agreed.is_none() && compared.skew.has_match(at) {
+            self.weigh_clock(machine, false);
         }
     }
 
     /// All have answered, or it took too long.
     pub(super) fn judge(&mut self, machine: usize) {
-        let (others, at) = (self.others(machine), self.clock());
-        let unheeded = self.plan.has(Mutant::ClockUnheeded);
         let life = self.living(machine);
         life.compared.asked.clear();
-        life.compared.standing = life.compared.skew.judge(&others, at);
+        let core = life.turning.core();
+        let alone = core.groups().filter_map(|group| core.view(group)).any(|view| view.conf.voters == [view.replica]);
+        self.weigh_clock(machine, alone);
+    }
+
+    fn weigh_clock(&mut self, machine: usize, alone: bool) {
+        if self.machines[machine].meta.is_none() {
+            return;
+        }
+        let (others, at) = (self.others(machine), self.clock());
+        // A sole voter has no other clock to go by, and request ids are kept by the clock: clients are promised nothing
+        // across a leap of a day, so it is one of a minute.
+        let has_none = self.crowd.is_some() && (alone || others.is_empty());
+        let compared = &mut self.living(machine).compared;
+        if has_none && compared.agreed.is_none() {
+            compared.wall.ahead_ns = compared.wall.ahead_ns.min(60_000 * MS_NS);
+        }
+        let unheeded = self.plan.has(Mutant::ClockUnheeded);
+        let life = self.living(machine);
+        life.compared.standing = life.compared.skew.standing(&others, alone, at);
+        life.compared.agreed = life.compared.agreed.or(life.compared.standing.serves().then_some(life.compared.wall));
+        let leaps = life.compared.agreed.is_some_and(|wall| wall.ahead_ns > OFF_MS * MS_NS);
         let off = matches!(life.compared.standing, Standing::Off(_));
         if life.turning.yields().set(Yield::Clock, off && !unheeded) && off {
             self.counts.clock_offs += 1;
             self.trace.line(self.now, format_args!("machine {machine} yields: its clock is off"));
         }
+        self.crowd.iter().filter(|_| leaps).for_each(|crowd| crowd.leaps());
+        self.stand(machine);
     }
 
     fn others(&self, machine: usize) -> Vec<NodeId> {

@@ -22,9 +22,10 @@ pub enum Fault {
     Slow,
     Stop,
     Clock,
+    Disk,
 }
 
-const FAULTS: [Fault; 14] = [
+const FAULTS: [Fault; 15] = [
     Fault::Crash,
     Fault::Power,
     Fault::Pause,
@@ -39,6 +40,7 @@ const FAULTS: [Fault; 14] = [
     Fault::Slow,
     Fault::Stop,
     Fault::Clock,
+    Fault::Disk,
 ];
 
 impl World {
@@ -63,6 +65,7 @@ impl World {
             Fault::Slow => plan.slow_every_ms,
             Fault::Stop => plan.stop_every_ms,
             Fault::Clock => plan.clock_every_ms,
+            Fault::Disk => plan.disk_every_ms,
         };
         if every_ms > 0 {
             let delay = self.rng.between(every_ms * MS / 4, every_ms * MS * 7 / 4);
@@ -108,6 +111,7 @@ impl World {
             Fault::Slow => self.slow_down(machine),
             Fault::Stop => self.stop(machine),
             Fault::Clock => self.set_clock(machine),
+            Fault::Disk => self.break_disk(machine, down)?,
         }
         Ok(())
     }

@@ -16,7 +16,7 @@ use cluster::group::Settled;
 use cluster::node::{
     Applier, ApplyJob, Ask, Handle, LogJob, Loop, OpenError, Origin, Parts, Receiver, SendAsk, Slot, Writer, mark,
 };
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 use storage::disk::MemoryDisk;
@@ -45,6 +45,10 @@ pub struct Life {
     pub applying: Option<Vec<ApplyJob>>,
     pub turn_planned: bool,
     pub flushing: bool,
+    /// Its disk was told to fail an fsync.
+    pub fsync_fails: bool,
+    /// For [`Mutant::MoveDropsTail`]: groups that came here and have applied no entry yet.
+    pub moved_in: BTreeSet<GroupId>,
     pub held: BTreeMap<SnapshotId, Held>,
     pub built: u64,
     pub member: Membership,
@@ -66,6 +70,11 @@ pub enum Unopened {
     Parts(#[from] OpenError),
 }
 
+pub(super) fn log_options(plan: &Plan, node: NodeId) -> Options {
+    let options = Options::new(ClusterId([7; 16]), node).create(0xC0FFEE + node.0);
+    options.segment_bytes(plan.segment_bytes).segments_max(3)
+}
+
 impl Life {
     pub fn open(
         plan: &Plan,
@@ -75,8 +84,7 @@ impl Life {
         (disk, engine): (&MemoryDisk, &Arc<Memory>),
         (now, wall_ns): (Duration, i64),
     ) -> Result<Life, Unopened> {
-        let options = Options::new(ClusterId([7; 16]), node).create(0xC0FFEE + node.0);
-        let options = options.segment_bytes(plan.segment_bytes).segments_max(3);
+        let options = log_options(plan, node);
         let (log, recovered) = Log::open(Arc::new(disk.clone()), &options)?;
         let settings = Settings {
             boot: node.0 << 32 | number,
@@ -125,6 +133,8 @@ impl Life {
             applying: None,
             turn_planned: false,
             flushing: false,
+            fsync_fails: false,
+            moved_in: BTreeSet::new(),
             held: BTreeMap::new(),
             built: 0,
             member: Membership::default(),

@@ -10,6 +10,7 @@ mod checkers;
 mod clients;
 mod clocks;
 mod crowd;
+mod disks;
 mod duties;
 mod faults;
 mod healing;

@@ -1,7 +1,10 @@
 //! Rules left out, which the checkers must notice. All but one are wrappers of this world: production knows nothing of them.
 
+use cluster::consensus::Happening;
 use cluster::meta::{Duty, Meta};
-use wire::ids::NodeId;
+use cluster::node::ApplyJob;
+use std::collections::BTreeSet;
+use wire::ids::{GroupId, NodeId};
 
 /// One rule left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -20,6 +23,10 @@ pub enum Mutant {
     ClockUnheeded,
     /// A node that was removed may register.
     LetInAgain,
+    /// Two entries that are committed together are applied in each other's place.
+    ApplyOutOfOrder,
+    /// A move drops the last entries: those that the new replica is to catch up on behind its snapshot.
+    MoveDropsTail,
     /// The log shrinks up to what is applied, not what is flushed (P18). Needs the feature `mutants`.
     PurgeToApplied,
     /// The feature's, of services only: see [`actors::shard::Mutant`].
@@ -33,6 +40,31 @@ pub(super) fn retire_at_once(meta: &mut Meta) {
         meta.nodes.retain(|row| row.node != node);
         meta.duties.remove(&node);
         meta.removed.insert(node);
+    }
+}
+
+/// The first two proposals of a job change places; indexes stay in order.
+pub(super) fn swap_entries(job: &mut ApplyJob) {
+    if let ApplyJob::Entries { entries, .. } = job
+        && let [(first, _), (second, _), ..] = entries.as_mut_slice()
+        && let (Happening::Entry(first), Happening::Entry(second)) = (&mut first.what, &mut second.what)
+    {
+        std::mem::swap(first, second);
+    }
+}
+
+/// Of the first entries that a new replica applies, only the indexes count.
+pub(super) fn drop_tail(job: &mut ApplyJob, moved_in: &mut BTreeSet<GroupId>) {
+    if let ApplyJob::Open { group, .. } = job {
+        moved_in.insert(*group);
+    } else if let ApplyJob::Entries { group, entries } = job
+        && moved_in.remove(group)
+    {
+        for (committed, _) in entries {
+            if matches!(committed.what, Happening::Entry(_)) {
+                committed.what = Happening::Nothing;
+            }
+        }
     }
 }
 

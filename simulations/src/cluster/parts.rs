@@ -1,7 +1,7 @@
 //! The parts of a node, stepped: what `cluster::node::threads` does with channels, this does with events.
 
 use super::life::Life;
-use super::mutants::Mutant;
+use super::mutants::{self, Mutant};
 use super::network::Arrival;
 use super::world::{MS, Step, World};
 use cluster::consensus::Input;
@@ -118,7 +118,10 @@ impl World {
         let hasty = self.plan.has(Mutant::AckBeforeSync);
         let life = self.living(machine);
         let jobs = life.writing.take().unwrap_or_default();
-        let synced = life.writer.write(jobs).map_err(|fatal| format!("machine {machine} stops: {fatal}"))?;
+        let synced = match life.writer.write(jobs) {
+            Ok(synced) => synced,
+            Err(fatal) => return self.log_failed(machine, &fatal),
+        };
         for id in synced.into_iter().filter(|_| !hasty) {
             life.asks.put(Ask::Input(Input::Synced(id)));
         }
@@ -133,12 +136,12 @@ impl World {
         if life.writing.is_some() || !life.log_queue.is_empty() {
             return Ok(());
         }
-        life.writer.rest().map_err(|fatal| format!("machine {machine} stops: {fatal}"))
+        life.writer.rest().or_else(|fatal| self.log_failed(machine, &fatal))
     }
 
     pub(super) fn applied(&mut self, machine: usize) -> Result<(), String> {
         let life = self.machines[machine].life.as_mut().expect("steps of a life come while it lasts");
-        let jobs = life.applying.take().unwrap_or_default();
+        let mut jobs = life.applying.take().unwrap_or_default();
         for job in &jobs {
             match job {
                 ApplyJob::Entries { group, entries } => {
@@ -152,6 +155,12 @@ impl World {
                 ApplyJob::Destroy { .. } => self.counts.destroyed += 1,
                 ApplyJob::Discard { .. } | ApplyJob::Open { .. } => {}
             }
+        }
+        // Behind the history's back: it is the rows that must give these away.
+        match self.plan.mutant {
+            Some(Mutant::ApplyOutOfOrder) => jobs.iter_mut().for_each(mutants::swap_entries),
+            Some(Mutant::MoveDropsTail) => jobs.iter_mut().for_each(|job| mutants::drop_tail(job, &mut life.moved_in)),
+            _ => {}
         }
         let inputs = life.applier.apply(jobs).map_err(|fatal| format!("machine {machine} stops: {fatal}"))?;
         for input in &inputs {

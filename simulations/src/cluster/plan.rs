@@ -3,6 +3,9 @@
 use super::mutants::Mutant;
 use crate::consensus::Rng;
 
+/// Tests pin what lower seeds stand for, so their disks neither lie nor fail, except in a storm.
+const BAD_DISKS_FROM: u64 = 1_000_000;
+
 /// The configuration of one run. Times end in their unit; `_pm` is in a thousand; `every` 0 = never.
 #[derive(Clone, Debug)]
 pub struct Plan {
@@ -67,6 +70,8 @@ pub struct Plan {
     /// How far clocks are from the true time when nothing is wrong with them.
     pub clock_ms_max: u64,
     pub drift_ppm_max: u64,
+    /// A bit flips, a read is misdirected, or an fsync fails.
+    pub disk_every_ms: u64,
     pub mutant: Option<Mutant>,
 }
 
@@ -130,6 +135,7 @@ impl Plan {
             clock_every_ms: every(&mut rng, calm, 350, 3000, 9000),
             clock_ms_max: rng.between(0, 100),
             drift_ppm_max: rng.between(0, 300),
+            disk_every_ms: every(&mut rng, calm || seed < BAD_DISKS_FROM, 500, 1000, 3000),
             mutant: None,
         }
     }
@@ -160,6 +166,7 @@ impl Plan {
             slow_every_ms: on(plan.slow_every_ms, 9_000),
             stop_every_ms: on(plan.stop_every_ms, 8_000),
             clock_every_ms: on(plan.clock_every_ms, 9_000),
+            disk_every_ms: on(plan.disk_every_ms, 3_000),
             ..plan
         }
     }
@@ -205,6 +212,7 @@ impl Plan {
             slow_every_ms: 0,
             stop_every_ms: 0,
             clock_every_ms: 0,
+            disk_every_ms: 0,
             ..Plan::of(seed)
         }
     }

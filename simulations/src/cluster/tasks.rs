@@ -91,6 +91,8 @@ pub struct Tasks {
 pub struct Standing {
     pub cut_off: AtomicBool,
     pub clock_off: AtomicBool,
+    /// 0 until its clock is agreed with.
+    pub agreed_ns: AtomicI64,
 }
 
 /// A machine's wall clock and chance.
@@ -285,6 +287,10 @@ impl Peers for Others {
     fn clock_off(&self) -> Option<Error> {
         let off = self.standing.clock_off.load(Ordering::Relaxed);
         off.then(|| reasons::CLOCK_OFF.refuse("the clock of this node is off").retry_after_ms(1000))
+    }
+
+    fn clock_agreed(&self, _: i64) -> Option<i64> {
+        Some(self.standing.agreed_ns.load(Ordering::Relaxed)).filter(|ns| *ns != 0)
     }
 
     fn no_room(&self, group: GroupId) -> Option<Error> {

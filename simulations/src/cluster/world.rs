@@ -74,6 +74,12 @@ pub struct Counts {
     pub pauses: u64,
     pub cuts: u64,
     pub wipes: u64,
+    pub flipped_bits: u64,
+    pub misdirected_reads: u64,
+    /// Logs that did not open after either; each is among the wipes too.
+    pub damaged_logs: u64,
+    /// That ended a process.
+    pub failed_fsyncs: u64,
     pub moves: u64,
     pub resizes: u64,
     /// Nodes that were to hold nothing.

@@ -38,3 +38,18 @@ fn no_row_is_seen_by_another_account() {
 fn timers_ring_under_a_leader_that_started_a_day_behind_and_was_set_right() {
     run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
 }
+
+fn storm(seed: u64) {
+    let (plan, workloads) = super::storm(seed);
+    run_with(plan, Trace::default(), &services(), &workloads).expect("a clean seed");
+}
+
+#[test]
+fn a_group_whose_only_staying_replica_is_lost_does_not_wait_for_ever() {
+    storm(38);
+}
+
+#[test]
+fn one_of_two_that_starts_a_day_ahead_makes_no_call_run_twice() {
+    storm(74);
+}

@@ -78,6 +78,8 @@ impl Cluster {
         let number = self.nodes.len();
         let mut setup = Setup::new(Verb::Start)?.token(&self.token)?.arg("--groups").arg(self.size.groups.to_string());
         setup = setup.env("COMMONS_USAGE_SECS", "10");
+        // Chaos moves all it has written, round after round.
+        setup = setup.env("COMMONS_MOVE_RATE", "64MiB");
         if let Some(network) = &mut self.network {
             network.reach(number)?;
             setup = setup.on(network.ip(number)).under(network.enter(number));

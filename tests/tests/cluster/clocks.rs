@@ -11,8 +11,7 @@ const SOON: Duration = Duration::from_secs(60);
 /// What the product promises.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back() -> Result<()> {
+async fn with_a_third_clock() -> Result<(Cluster, Clock)> {
     let mut cluster = Cluster::start(Size { nodes: 2, groups: 4 }, None).await?;
     let setup = Setup::new(Verb::Start)?
         .token(&cluster.nodes[0].token().context("its token")?)?
@@ -22,6 +21,12 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
     let (setup, clock) = Clock::on(setup, 0)?;
     cluster.nodes.push(setup.start().await?);
     cluster.settled(SOON).await?;
+    Ok((cluster, clock))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back() -> Result<()> {
+    let (mut cluster, clock) = with_a_third_clock().await?;
     clock.set(10_000)?;
     let third = cluster.http(2);
     let named = wait::until("the refusal", NAMED_WITHIN, || async {
@@ -60,5 +65,32 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
         Ok(reply.ok().filter(|reply| reply.text().contains("behind its peers' median")))
     });
     named.await?;
+    cluster.check_no_panic()
+}
+
+/// Found by the simulation (`storm`, seeds 80 and 132): its groups went on a day later, and calls ran twice.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_start_two_days_ahead_ends_nothing_that_is_kept_for_an_hour() -> Result<()> {
+    let (mut cluster, clock) = with_a_third_clock().await?;
+    for key in 0..20 {
+        cluster
+            .http(0)
+            .call("/v1/cache/Set", &json!({"key": format!("k{key}"), "value": "v", "ttl": 3600}))
+            .await?
+            .done()?;
+    }
+    cluster.nodes[2].kill()?;
+    clock.set(2 * 86_400_000)?;
+    cluster.nodes[2].spawn()?;
+    let third = cluster.http(2);
+    let named =
+        || async { Ok(third.get("/readyz").await.ok().filter(|reply| reply.text().contains("ahead of its peers"))) };
+    wait::until("the refusal", SOON, named).await?;
+    clock.set(0)?;
+    wait::until("it is back", SOON, || async { Ok((third.get("/readyz").await?.code == 200).then_some(())) }).await?;
+    for key in 0..20 {
+        let reply = third.call("/v1/cache/Get", &json!({"key": format!("k{key}")})).await?.done()?;
+        ensure!(reply["value"] == "v", "{reply}");
+    }
     cluster.check_no_panic()
 }

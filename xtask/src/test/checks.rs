@@ -87,14 +87,19 @@ fn black_box(name: &str) -> Result<Command> {
     Ok(command)
 }
 
-/// Tests over real processes find the binary by COMMONS_BIN.
-pub fn tests(_: Round) -> Result<Done> {
-    needs::install(&[needs::CURL, needs::STRACE, needs::NODE, needs::NPM, needs::CHROMIUM])?;
-    let mut command = cargo::building(&["test", "--release", "--workspace", "--no-fail-fast"])?;
-    command.env("COMMONS_BIN", crate::house::target().join("release/commons"));
+fn testing(args: &[&str]) -> Result<Command> {
+    let mut command = cargo::building(args)?;
     if std::env::var_os("RUSTC_WRAPPER").is_none() {
         command.env("RUSTC_WRAPPER", crate::house::root().join("xtask/quick-tests"));
     }
+    Ok(command)
+}
+
+/// Tests over real processes find the binary by COMMONS_BIN.
+pub fn tests(_: Round) -> Result<Done> {
+    needs::install(&[needs::CURL, needs::STRACE, needs::NODE, needs::NPM, needs::CHROMIUM])?;
+    let mut command = testing(&["test", "--release", "--workspace", "--no-fail-fast"])?;
+    command.env("COMMONS_BIN", crate::house::target().join("release/commons"));
     // Drawn anew at every run by hand; a round of everything is the same each time.
     command.env("PROPTEST_RNG_SEED", "1");
     // On a machine that has compiled none of it yet most of this is compiling.
@@ -123,7 +128,7 @@ pub fn mutants(round: Round) -> Result<Done> {
     // Beside `node`, whose features are those of the whole workspace: alone it would compile all crates anew.
     let packages = ["test", "--release", "-p", "simulations", "-p", "node", "--lib"];
     let args = [&packages[..], &["--features", "simulations/mutants", "mutants::"]].concat();
-    run_if_in_time(20 * MINUTE, &mut cargo::building(&args)?)
+    run_if_in_time(20 * MINUTE, &mut testing(&args)?)
 }
 
 /// It compiles the services a second time, in a copy of the clone.
@@ -138,9 +143,8 @@ pub fn first_service(round: Round) -> Result<Done> {
 /// One thread, which computes. What it says is said at the end, since other steps go on meanwhile.
 pub fn simulate(_: Round) -> Result<Done> {
     let mut command = Command::new(built("simulations")?);
-    // Fresh seeds, which it prints: the tests run the same ones each time.
-    let from = (std::time::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs() * 1000).to_string();
-    command.current_dir(crate::house::root()).args(["--slice", "--threads", "1", "--from", from.as_str()]);
+    // Always the same seeds, until fresh ones have stopped finding faults of the worlds themselves (simulations/README.md).
+    command.current_dir(crate::house::root()).args(["--slice", "--threads", "1"]);
     let ended = within(20 * MINUTE, &command)?.output().context("cannot start the simulations")?;
     eprint!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr));
     judge(20 * MINUTE, &command, ended.status)?;

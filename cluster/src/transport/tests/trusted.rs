@@ -11,7 +11,7 @@ async fn node(town: &Town, me: Me, keyring: &Keyring) -> (Network, mpsc::Unbound
     town.set(me.node.0, listener.local_addr().unwrap());
     let (tell, events) = mpsc::unbounded_channel();
     let told = Arc::new(Told { events: tell, gate: Semaphore::new(0) });
-    let network = Network::start(me, keyring.clone(), town.book(), told).unwrap();
+    let network = Network::start(me, keyring.clone(), town.book(), told, u64::MAX).unwrap();
     let (mut door, serving, keyring) = (JoinSet::new(), network.clone(), keyring.clone());
     door.spawn(async move {
         let mut connections = JoinSet::new();

@@ -4,6 +4,7 @@ mod clocks;
 mod counts;
 mod determinism;
 mod directed;
+mod disks;
 mod duties;
 mod mutants;
 mod seeds;

@@ -49,6 +49,16 @@ fn a_removed_node_that_is_let_in_again() {
     found(Mutant::LetInAgain, 200);
 }
 
+#[test]
+fn entries_applied_out_of_order() {
+    found(Mutant::ApplyOutOfOrder, 40);
+}
+
+#[test]
+fn a_move_that_drops_the_last_entries() {
+    found(Mutant::MoveDropsTail, 40);
+}
+
 #[cfg(feature = "mutants")]
 #[test]
 fn a_log_purged_up_to_what_is_applied() {

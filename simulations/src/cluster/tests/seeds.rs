@@ -16,5 +16,5 @@ fn random_seeds_hold() {
 
 #[test]
 fn a_node_that_knows_only_removed_nodes_learns_meta_from_one_that_greets_it() {
-    run(Plan::of(17_770_574), Trace::default()).expect("it registers again");
+    run(Plan { disk_every_ms: 0, ..Plan::of(17_770_574) }, Trace::default()).expect("it registers again");
 }

@@ -1,4 +1,4 @@
-//! `spread [--mib N] [--rate N] [--groups N] [--nodes N]`: how a cluster with data takes one more node in.
+//! `spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]`: how a cluster with data takes one more node in.
 //!
 //! Nodes are filled with rows of `cache`, then somebody writes small values at a steady rate, each at its moment whether or
 //! not those before are answered; after a while another node joins. Says how long it took until all is spread evenly, and how
@@ -32,6 +32,8 @@ const SPREAD_WITHIN: Duration = Duration::from_secs(900);
 struct Wanted {
     mib: u64,
     rate: u64,
+    /// The nodes' `--move-rate`; by default theirs.
+    move_mib: u64,
     groups: u16,
     nodes: usize,
 }
@@ -53,23 +55,27 @@ fn main() -> ExitCode {
 }
 
 fn parse(args: &[String]) -> Result<Wanted> {
-    let mut wanted = Wanted { mib: 1024, rate: 200, groups: 16, nodes: 3 };
+    let mut wanted = Wanted { mib: 1024, rate: 200, move_mib: 5, groups: 16, nodes: 3 };
     for pair in args.chunks(2) {
         let [name, value] = pair else { bail!("{} needs a number", pair[0]) };
         let number: u64 = value.parse().with_context(|| format!("{name} {value}"))?;
         match name.as_str() {
             "--mib" => wanted.mib = number,
             "--rate" => wanted.rate = number.max(1),
+            "--move-mib" => wanted.move_mib = number,
             "--groups" => wanted.groups = u16::try_from(number)?,
             "--nodes" => wanted.nodes = usize::try_from(number)?,
-            other => bail!("no flag {other}; usage: spread [--mib N] [--rate N] [--groups N] [--nodes N]"),
+            other => {
+                bail!("no flag {other}; usage: spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]")
+            }
         }
     }
     Ok(wanted)
 }
 
 async fn run(wanted: Wanted) -> Result<()> {
-    let mut cluster = Cluster::start(Size { nodes: wanted.nodes, groups: wanted.groups }, None).await?;
+    let (size, rate) = (Size { nodes: wanted.nodes, groups: wanted.groups }, format!("{}MiB", wanted.move_mib));
+    let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--move-rate").arg(&rate))).await?;
     cluster.settled(Duration::from_secs(60)).await?;
     let client = cluster.client(0).await?;
     let began = Instant::now();

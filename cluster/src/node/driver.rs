@@ -1,0 +1,195 @@
+//! Who turns the loop: the thread that has news for it, under a lock. Waking another thread costs more than a turn.
+//!
+//! The log's thread turns after an fsync, the applier's after a round, the network's after a frame. Async tasks never do: they
+//! leave their asks in the inbox and ring. A turn does no I/O, so a disk that hangs holds up no tick.
+
+use super::outbox::Outbox;
+use super::threads::OnFatal;
+use super::{ApplyJob, Ask, Fatal, Job, LogJob, Loop, SnapshotJob, Way};
+use crate::consensus::{BatchId, Input, Sync};
+use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+use wire::ids::GroupId;
+
+/// Most asks taken in one turn: more would make everybody wait for the last.
+const ASKS_A_TURN: usize = 4096;
+/// No more are taken once they have so many bytes: a turn is one batch of the log, which must fit into a segment.
+const ASK_BYTES_A_TURN: usize = 4 << 20;
+
+/// The loop of a running node.
+pub struct Driver {
+    pub(super) asker: Asker,
+    /// `None` once it has stopped, or panicked.
+    turning: Mutex<Option<Turning>>,
+    started: Instant,
+    on_fatal: OnFatal,
+}
+
+struct Turning {
+    looper: Loop,
+    inbox: Receiver<Ask>,
+    outlets: Outlets,
+    /// The newest batch that needs an fsync, until it is reported.
+    unsynced: Option<BatchId>,
+}
+
+/// Where the loop's jobs go.
+pub(super) struct Outlets {
+    pub log_jobs: Sender<LogJob>,
+    pub apply_jobs: Sender<ApplyJob>,
+    pub flushes: Sender<GroupId>,
+    pub snapshot_jobs: Sender<SnapshotJob>,
+    pub way: Way,
+}
+
+impl Driver {
+    pub(super) fn new(
+        looper: Loop,
+        asker: Asker,
+        inbox: Receiver<Ask>,
+        outlets: Outlets,
+        started: Instant,
+        on_fatal: OnFatal,
+    ) -> Driver {
+        let turning = Mutex::new(Some(Turning { looper, inbox, outlets, unsynced: None }));
+        Driver { asker, turning, started, on_fatal }
+    }
+
+    /// Turns the loop on this thread, with `inputs` behind whatever waits. Not from inside a turn.
+    pub fn tell(&self, inputs: impl IntoIterator<Item = Input>) {
+        // Refused only if the node is stopping.
+        inputs.into_iter().for_each(|input| drop(self.asker.inbox.send(Ask::Input(input))));
+        if !self.asker.inbox.is_empty() {
+            self.turn();
+        }
+    }
+
+    /// Ticks, and takes what nobody else does, until the loop is stopped.
+    pub(super) fn run(&self) {
+        while let Some(next_tick) = self.turn() {
+            self.asker.bell.wait(next_tick.saturating_sub(self.started.elapsed()));
+        }
+    }
+
+    /// The other parts end once they have done the jobs that they have.
+    pub(super) fn stop(&self) {
+        self.turn();
+        let turning = self.turning.lock().unwrap_or_else(PoisonError::into_inner).take();
+        drop(turning);
+        self.asker.bell.ring();
+        self.asker.log_bell.ring();
+    }
+
+    /// When the next tick is due; `None`: never.
+    fn turn(&self) -> Option<Duration> {
+        let mut held = self.turning.lock().ok()?;
+        let turning = held.as_mut()?;
+        let Ok(()) = catch_unwind(AssertUnwindSafe(|| turning.turn(self))) else {
+            *held = None;
+            (self.on_fatal)(Fatal::Panicked("consensus"));
+            return None;
+        };
+        Some(turning.looper.core().next_tick())
+    }
+}
+
+impl Turning {
+    fn turn(&mut self, driver: &Driver) {
+        let (mut asks, mut bytes) = (Vec::new(), 0);
+        for ask in self.inbox.try_iter() {
+            if let Ask::Input(Input::Synced(id)) = ask {
+                self.unsynced.take_if(|newest| *newest <= id);
+            }
+            bytes += ask.size_bytes();
+            asks.push(ask);
+            if asks.len() >= ASKS_A_TURN || bytes >= ASK_BYTES_A_TURN {
+                driver.asker.bell.ring();
+                break;
+            }
+        }
+        if driver.started.elapsed() >= self.looper.core().next_tick() {
+            asks.push(Ask::Input(Input::Tick));
+        }
+        while !asks.is_empty() {
+            let jobs = self.looper.turn(std::mem::take(&mut asks), driver.started.elapsed());
+            asks.extend(self.hand_on(jobs, &driver.asker.log_bell).map(|id| Ask::Input(Input::Synced(id))));
+        }
+    }
+
+    /// Returns a batch that needs no fsync and has none before it that does: the writer would only hold it and report it.
+    fn hand_on(&mut self, jobs: Vec<Job>, log_bell: &Bell) -> Option<BatchId> {
+        let Outlets { log_jobs, apply_jobs, flushes, snapshot_jobs, way } = &self.outlets;
+        let (outward, mut outbox, mut batch) = (way.get(), Outbox::default(), None);
+        for job in jobs {
+            // A part that is gone has told why it went; the process is ending.
+            let _ = match job {
+                Job::Log(job) => {
+                    batch = Some(job.id);
+                    if job.sync == Sync::Disk {
+                        self.unsynced = batch;
+                    }
+                    log_jobs.send(job).is_ok()
+                }
+                Job::Apply(job) => apply_jobs.send(job).is_ok(),
+                Job::Flush(group) => flushes.send(group).is_ok(),
+                Job::Snapshot(job) => snapshot_jobs.send(job).is_ok(),
+                Job::Send { group, to, bytes } => {
+                    outward.map(|outward| outbox.put(outward, group, to, &bytes)).is_some()
+                }
+            };
+        }
+        if let Some(outward) = outward {
+            outbox.send(outward);
+        }
+        if batch.take_if(|_| self.unsynced.is_some()).is_some() {
+            log_bell.ring();
+        }
+        batch
+    }
+}
+
+/// The way into the inbox.
+#[derive(Clone)]
+pub(super) struct Asker {
+    inbox: Sender<Ask>,
+    pub log_bell: Bell,
+    bell: Bell,
+}
+
+impl Asker {
+    pub(super) fn new() -> (Asker, Receiver<Ask>) {
+        let (inbox, asks) = unbounded();
+        (Asker { inbox, log_bell: Bell::new(), bell: Bell::new() }, asks)
+    }
+
+    /// Never waits, and may be called from inside a turn. Gives the ask back if the node is stopping.
+    pub(super) fn ask(&self, ask: Ask) -> Option<Ask> {
+        // A proposal is for the next fsync in any case: all that come during this one make one turn.
+        let bell = if matches!(ask, Ask::Propose { .. }) { &self.log_bell } else { &self.bell };
+        let refused = self.inbox.send(ask).err();
+        bell.ring();
+        refused.map(|refused| refused.into_inner())
+    }
+}
+
+/// Wakes one thread; rings that come while it is busy count as one.
+#[derive(Clone)]
+pub(super) struct Bell(Sender<()>, Receiver<()>);
+
+impl Bell {
+    fn new() -> Bell {
+        let (ring, rung) = bounded(1);
+        Bell(ring, rung)
+    }
+
+    fn ring(&self) {
+        let _ = self.0.try_send(());
+    }
+
+    /// Whether it rang in that time.
+    pub(super) fn wait(&self, at_most: Duration) -> bool {
+        self.1.recv_timeout(at_most).is_ok()
+    }
+}

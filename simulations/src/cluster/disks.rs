@@ -1,0 +1,103 @@
+//! Disks that lie or fail under the log. Whether that is damage, or the end of the process, production's log decides.
+
+use super::life::log_options;
+use super::world::{MS, World};
+use cluster::node::Fatal;
+use std::sync::Arc;
+use storage::disk::{Disk, Fault, MemoryDisk, Op, Rule};
+use storage::log::Log;
+
+const PAGE: usize = 4096;
+/// Of a page of the log; bytes 6 and 7 say how much follows it.
+const HEADER: u64 = 40;
+/// Segments are named by their numbers, padded with zeros.
+const SEGMENT: &str = "0";
+const RESTART_MS: u64 = 50;
+
+impl World {
+    /// One of three faults. Those that cost the disk come only if every group can do without it.
+    pub(super) fn break_disk(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
+        if self.machines[machine].life.is_none() {
+            return Ok(());
+        }
+        match self.rng.below(3) {
+            0 if self.may_lose(machine) => self.flip_bit(machine, down_us)?,
+            1 if self.may_lose(machine) => self.misdirect_read(machine, down_us)?,
+            2 => self.fail_fsync(machine),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The machine stops, and a bit of a record on its disk is wrong.
+    pub(super) fn flip_bit(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
+        self.crash(machine, down_us);
+        let records = records(&self.machines[machine].disk)?;
+        let Some((file, from, bytes)) = self.rng.pick(&records) else { return Ok(()) };
+        let bit = from * 8 + self.rng.below(bytes * 8);
+        self.machines[machine].disk.flip_bit(file, bit);
+        self.counts.flipped_bits += 1;
+        self.trace.line(self.now, format_args!("machine {machine}: bit {bit} of {file} flips"));
+        self.examine(machine, down_us)
+    }
+
+    /// The machine stops, and reads the second page of its log for the first.
+    pub(super) fn misdirect_read(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
+        self.crash(machine, down_us);
+        // Twice: the read of a whole segment runs off its end and fails, and then the log reads page by page.
+        for _ in 0..2 {
+            let fault = Fault::Misdirect { pages: 1 };
+            self.machines[machine].disk.plan(Rule { on: Op::Read, file: SEGMENT, skip: 0, fault });
+        }
+        self.counts.misdirected_reads += 1;
+        self.trace.line(self.now, format_args!("machine {machine}: a read is misdirected"));
+        self.examine(machine, down_us)
+    }
+
+    /// As `node::start` has it: a damaged log is set aside with the rows, and one that opens is believed. It is opened at
+    /// once, so that other faults know of the loss and leave a quorum.
+    fn examine(&mut self, machine: usize, down_us: u64) -> Result<(), String> {
+        let options = log_options(&self.plan, self.row(machine).node);
+        let Err(error) = Log::open(Arc::new(self.machines[machine].disk.clone()), &options) else { return Ok(()) };
+        let damage = error.damage().ok_or_else(|| format!("machine {machine} does not start again: {error}"))?;
+        self.counts.damaged_logs += 1;
+        self.trace.line(self.now, format_args!("machine {machine} finds damage: {}", damage.found));
+        self.wipe(machine, down_us);
+        Ok(())
+    }
+
+    /// The next fsync of the log in this life fails, and forgets any part of what it was to write.
+    pub(super) fn fail_fsync(&mut self, machine: usize) {
+        let at = &mut self.machines[machine];
+        let Some(life) = &mut at.life else { return };
+        life.fsync_fails = true;
+        at.disk.plan(Rule { on: Op::Sync, file: "", skip: 0, fault: Fault::Eio });
+    }
+
+    /// The process ends and is started again (P18). Unless its disk was told to fail, that is a bug.
+    pub(super) fn log_failed(&mut self, machine: usize, fatal: &Fatal) -> Result<(), String> {
+        let life = self.living(machine);
+        if !(life.fsync_fails && life.writer.log().is_dead()) {
+            return Err(format!("machine {machine} stops: {fatal}"));
+        }
+        self.counts.failed_fsyncs += 1;
+        self.trace.line(self.now, format_args!("machine {machine}: an fsync fails"));
+        self.crash(machine, RESTART_MS * MS);
+        Ok(())
+    }
+}
+
+/// File, offset and length of what each written page holds.
+fn records(disk: &MemoryDisk) -> Result<Vec<(String, u64, u64)>, String> {
+    let files = disk.list().map_err(|error| error.to_string())?;
+    let mut records = Vec::new();
+    for file in files.iter().filter(|file| file.starts_with(SEGMENT)) {
+        for (number, page) in disk.bytes(file).chunks(PAGE).enumerate() {
+            let bytes = u64::from(u16::from_le_bytes([page[6], page[7]]));
+            if bytes > 0 {
+                records.push((file.clone(), (number * PAGE) as u64, HEADER + bytes));
+            }
+        }
+    }
+    Ok(records)
+}

@@ -1,0 +1,54 @@
+//! Disks that lie or fail, and what production makes of each.
+
+use super::directed::{settled, until};
+use crate::cluster::world::MS;
+use crate::cluster::{Plan, World};
+use cluster::meta::{NodeRow, steward};
+
+fn is_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
+    for seed in 0..3 {
+        let (mut world, machine) = (settled(Plan::calm(seed, 3)), seed as usize);
+        assert!(world.may_lose(machine));
+        fault(&mut world, machine, 50 * MS).expect("damage, and no other error");
+        assert_eq!(world.counts.damaged_logs, 1, "seed {seed}: the log refuses");
+        world.heal().expect("it heals");
+        let (node, floor) = (world.row(machine).node, world.machines[machine].floor.expect("meta heard of it"));
+        let placed = &world.newest().expect("founded").topology.placed;
+        assert!(floor.0 > 0 && placed.iter().all(|placed| placed.node != node || placed.replica >= floor));
+    }
+}
+
+#[test]
+fn a_flipped_bit_in_a_synced_record_is_damage_and_the_replicas_are_replaced() {
+    is_replaced(World::flip_bit);
+}
+
+#[test]
+fn a_misdirected_read_is_damage_and_the_replicas_are_replaced() {
+    is_replaced(World::misdirect_read);
+}
+
+#[test]
+fn a_failed_fsync_ends_the_process_and_loses_nothing_acknowledged() {
+    for seed in 0..5 {
+        let mut world = settled(Plan::calm(seed, 3));
+        (0..3).for_each(|machine| world.fail_fsync(machine));
+        until(&mut world, |world| world.counts.failed_fsyncs == 3);
+        world.heal().expect("it heals");
+    }
+}
+
+/// Only the count of starts gives an old folder away: see "What still escapes" in the README.
+#[test]
+fn meta_refuses_a_folder_that_missed_two_starts() {
+    let mut world = settled(Plan::calm(0, 3));
+    let mut put_back: NodeRow = world.row(1);
+    put_back.incarnation.0 += 1;
+    for _ in 0..2 {
+        world.crash(1, MS);
+        until(&mut world, |world| world.machines[1].life.as_ref().is_some_and(|life| life.member.registered));
+    }
+    let mut meta = world.newest().expect("founded").clone();
+    let why = steward::register(&mut meta, put_back).expect_err("refused");
+    assert!(why.contains("old backup"), "{why}");
+}
