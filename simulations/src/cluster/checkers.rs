@@ -30,6 +30,10 @@ pub struct History {
     landed: BTreeMap<EntryId, Index>,
     /// Entries of which somebody was told that they never will.
     never: BTreeSet<EntryId>,
+    /// Where each group's membership last changed.
+    changed: BTreeMap<GroupId, Index>,
+    /// How far each replica's rows are on its disk.
+    flushed: BTreeMap<ReplicaId, Index>,
 }
 
 /// What a group's rows must be, by the entries alone.
@@ -67,6 +71,9 @@ impl History {
         }
         model.applied = *index;
         self.entries.insert((group, *index), (*term, what.clone()));
+        if matches!(what, Happening::Members(_)) {
+            self.changed.insert(group, *index);
+        }
         let Happening::Entry(bytes) = what else { return Ok(()) };
         let entry = Entry::decode(bytes.clone()).map_err(|error| error.to_string())?;
         let (writer, epoch, n) = (entry.fence.writer, entry.fence.epoch, entry.fence.n);
@@ -104,6 +111,17 @@ impl History {
             (Settled::Unknown, _) => {}
         }
         Ok(())
+    }
+
+    pub fn flushed(&mut self, replica: ReplicaId, index: Index) {
+        self.flushed.insert(replica, index);
+    }
+
+    /// It would start again under the newest membership that was applied, and that has these voters.
+    pub fn keeps_voters(&self, group: GroupId, replica: ReplicaId, voters: &[ReplicaId]) -> bool {
+        let Some(index) = self.changed.get(&group) else { return false };
+        let Some((_, Happening::Members(conf))) = self.entries.get(&(group, *index)) else { return false };
+        conf.voters == voters && conf.voters_outgoing.is_empty() && self.flushed.get(&replica) >= Some(index)
     }
 
     pub fn shown(&self, group: GroupId) -> u64 {

@@ -16,6 +16,7 @@ use wire::ids::NodeId;
 const ASK_MS: u64 = 1_000;
 const WITHIN_MS: u64 = 900;
 const JUMP_MS: i64 = 100;
+const FAR_MS: i64 = 300_000;
 /// Some moment of 2023.
 const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 const DAY_MS: u64 = 86_400_000;
@@ -199,7 +200,7 @@ impl World {
             if off && alive.len() > 2 && !self.is_clock_off(machine) {
                 return Some(format!("machine {machine} does not know that its clock is off"));
             }
-            if !off && self.is_clock_off(machine) {
+            if !off && self.is_clock_off(machine) && !self.starts_far_ahead(machine, &alive) {
                 return Some(format!("machine {machine} takes its clock for wrong"));
             }
             let Some(life) = self.machines[machine].life.as_ref().filter(|_| off && alive.len() > 2) else { continue };
@@ -212,6 +213,13 @@ impl World {
             }
         }
         None
+    }
+
+    /// One of two that has not served yet and is far ahead of the other cannot tell who is right, and waits.
+    fn starts_far_ahead(&self, machine: usize, alive: &[usize]) -> bool {
+        let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
+        let is_behind = |other: &usize| self.wall_ns(machine) - self.wall_ns(*other) > FAR_MS * MS_NS;
+        is_new && alive.len() == 2 && alive.iter().any(is_behind)
     }
 
     pub fn set_clocks_right(&mut self) {

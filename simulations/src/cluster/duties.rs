@@ -6,6 +6,7 @@ use cluster::consensus::GroupView;
 use cluster::meta::{Duty, Meta, duty, steward};
 use cluster::topology::Placed;
 use std::sync::Arc;
+use storage::disk::Fate;
 use wire::ids::{NodeId, ReplicaId};
 
 /// The longest that a node is down that is to be removed.
@@ -68,7 +69,10 @@ impl World {
     /// A node that was removed ends by itself. Some are started again as they are, some are put up anew.
     pub(super) fn end(&mut self, machine: usize) {
         let at = &mut self.machines[machine];
-        at.life = None;
+        if at.life.take().is_some_and(|life| life.fsync_fails) {
+            // The fault was meant for this life.
+            at.disk = at.disk.crash(Fate::Kept);
+        }
         at.paused = false;
         at.backlog.clear();
         at.removed = true;

@@ -161,9 +161,16 @@ impl World {
             let settled = placed.iter().all(|placed| placed.stage == Stage::Here) && view.conf.learners.is_empty();
             settled && view.conf.voters_outgoing.is_empty() && view.conf.voters == here
         };
+        // Until the others have on disk that a third one votes, a group is still of two. Older plans keep their traces.
+        let known = |group: GroupId| {
+            let Some((_, view)) = self.leader(group) else { return false };
+            let keeps = |replica: ReplicaId| self.checkers.history.keeps_voters(group, replica, &view.conf.voters);
+            self.plan.disk_every_ms == 0
+                || meta.topology.of(group).all(|placed| placed.node == node || keeps(placed.replica))
+        };
         let safe = |group: GroupId| {
             let mut placed = meta.topology.of(group);
-            !placed.any(|placed| placed.node == node) || meta.topology.of(group).count() >= 3
+            !placed.any(|placed| placed.node == node) || (meta.topology.of(group).count() >= 3 && known(group))
         };
         nobody_else_goes(meta) && self.has_all_disks() && meta.topology.all().all(|group| whole(group) && safe(group))
     }

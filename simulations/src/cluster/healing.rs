@@ -71,6 +71,21 @@ impl World {
 
     /// Nobody writes any more, and within a while nothing moves and everything is equal.
     pub fn settle(&mut self) -> Result<(), String> {
+        self.ask_for_three()?;
+        self.stop_clients();
+        self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
+        if self.unrest().is_some() && self.newest().is_some_and(|meta| meta.topology.replication != 3) {
+            // The operator's last resize was still under way when we looked.
+            self.ask_for_three()?;
+            self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
+        }
+        match self.unrest() {
+            None => self.all_is_equal(),
+            Some(why) => Err(format!("{} ms after the last fault {why}", 2 * HEALING_MS)),
+        }
+    }
+
+    fn ask_for_three(&mut self) -> Result<(), String> {
         // A change of meta that was under way when its leader changed may come to nothing: it is asked for until it is true.
         let deadline = self.now + HEALING_MS * MS;
         while self.now < deadline && self.newest().is_none_or(|meta| meta.topology.replication != 3) {
@@ -78,12 +93,7 @@ impl World {
             let before = self.now;
             self.run_until(before + 300 * MS, |_| false)?;
         }
-        self.stop_clients();
-        self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
-        match self.unrest() {
-            None => self.all_is_equal(),
-            Some(why) => Err(format!("{} ms after the last fault {why}", 2 * HEALING_MS)),
-        }
+        Ok(())
     }
 
     /// Meta, as whoever knows it best does.

@@ -197,6 +197,9 @@ impl World {
         applied: BTreeMap<GroupId, (ReplicaId, Index)>,
     ) -> Result<(), String> {
         self.machines[machine].engine.flush().map_err(|error| format!("machine {machine}: {error}"))?;
+        for (replica, index) in applied.values() {
+            self.checkers.history.flushed(*replica, *index);
+        }
         let life = self.living(machine);
         life.flushing = false;
         for (group, (replica, index)) in applied {
