@@ -32,6 +32,14 @@ async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) ->
     Ok(Heard { done: reply.code == 200, body: reply.json()? })
 }
 
+/// A feed hears of a change after its command is answered: whoever goes on behind the first one has read that before.
+async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
+    if endpoint.name == "Events" && request["after"] == "1" {
+        http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("the first change")?;
+    }
+    send(http, endpoint, request, step).await
+}
+
 /// Every value as text, by its place; but for countdowns.
 fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
     match value {
@@ -105,13 +113,13 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         for (step, (endpoint, example)) in steps.iter().enumerate() {
             let request = real.put_in(&example.request);
             intrude(&nodes, endpoint, &request, step).await?;
-            let heard = send(&owner, endpoint, &request, step).await?;
+            let heard = send_as_owner(&owner, endpoint, &request, step).await?;
             intrude(&nodes, endpoint, &request, step).await?;
             fared.push((real.learn(&example.response, &heard.body), heard));
         }
         let mut real = Real::default();
         for (step, ((endpoint, example), (as_documented, heard))) in steps.iter().zip(fared).enumerate() {
-            let alone = send(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
+            let alone = send_as_owner(&undisturbed, endpoint, &real.put_in(&example.request), step).await?;
             // Each cluster has its own word of the day: one of the two may be as documented by luck.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
