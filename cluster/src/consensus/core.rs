@@ -166,7 +166,10 @@ impl Core {
                 None => refuse(ticket, out),
             },
             Input::Change { group, ticket, change } => match self.touch(group) {
-                Some(replica) => replica.change(ticket, &change, &settings, out),
+                Some(replica) => {
+                    let refused = replica.change(ticket, change, now, &settings).err();
+                    out.extend(refused.map(|outcome| Effect::Answer { ticket, outcome }));
+                }
                 None => refuse(ticket, out),
             },
             Input::Synced(id) => self.synced(id, now, out),

@@ -94,6 +94,8 @@ pub enum Refusal {
     Leader,
     /// The learner is too far behind to vote.
     Behind,
+    /// Too few of the voters that would stay have answered.
+    NoQuorum,
     /// It makes no sense in this membership (no such replica, already there, nobody left to vote).
     Impossible,
 }

@@ -1,7 +1,7 @@
 //! Changes of membership: what may be proposed, and what follows when one is committed (§4).
 
 use super::convert::conf_from_raft;
-use super::effect::{Effect, Outcome, Refusal};
+use super::effect::{Outcome, Refusal};
 use super::input::{Change, Ticket};
 use super::mutants::Mutant;
 use super::replica::Replica;
@@ -10,6 +10,7 @@ use super::settings::Settings;
 use protobuf::Message as _;
 use raft::eraftpb as pb;
 use raft::{Changer, ProgressState, StateRole};
+use std::time::Duration;
 use wire::ids::ReplicaId;
 
 fn single(replica: ReplicaId, kind: pb::ConfChangeType) -> pb::ConfChangeSingle {
@@ -41,28 +42,36 @@ impl Replica {
         self.node.raft.promotable() || settings.mutants.has(Mutant::NonVoterLeads)
     }
 
-    pub(super) fn change(&mut self, ticket: Ticket, change: &Change, settings: &Settings, out: &mut Vec<Effect>) {
-        let outcome = match self.check(change, settings) {
-            Err(outcome) => outcome,
-            Ok(()) => match self.node.propose_conf_change(Vec::new(), to_raft(change)) {
-                Err(_) => Outcome::NotRun,
-                Ok(()) => {
-                    self.remember_last(ticket);
-                    return;
-                }
-            },
-        };
-        out.push(Effect::Answer { ticket, outcome });
+    /// `Err`: it is in no log.
+    pub(super) fn change(
+        &mut self,
+        ticket: Ticket,
+        change: Change,
+        now: Duration,
+        settings: &Settings,
+    ) -> Result<(), Outcome> {
+        self.check(&change, settings)?;
+        match self.shrinks_by(&change) {
+            Some(leaver) => self.begin_shrink(ticket, change, leaver, now + settings.election_max()),
+            None => self.propose_change(ticket, &change),
+        }
+    }
+
+    pub(super) fn propose_change(&mut self, ticket: Ticket, change: &Change) -> Result<(), Outcome> {
+        self.node.propose_conf_change(Vec::new(), to_raft(change)).map_err(|_| Outcome::NotRun)?;
+        self.remember_last(ticket);
+        Ok(())
     }
 
     /// §4: the library says `Ok` and silently turns a change it refuses into an empty entry, so all is checked before.
-    fn check(&self, change: &Change, settings: &Settings) -> Result<(), Outcome> {
+    pub(super) fn check(&self, change: &Change, settings: &Settings) -> Result<(), Outcome> {
         let raft = &self.node.raft;
         if raft.state != StateRole::Leader {
             return Err(Outcome::NotLeader(self.leader()));
         }
         let conf = &self.conf;
-        if raft.has_pending_conf() || !raft.apply_to_current_term() || !conf.voters_outgoing.is_empty() {
+        let changing = raft.has_pending_conf() || self.shrink.is_some();
+        if changing || !raft.apply_to_current_term() || !conf.voters_outgoing.is_empty() {
             return Err(Outcome::Refused(Refusal::ChangePending));
         }
         let sensible = match *change {

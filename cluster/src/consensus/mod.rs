@@ -30,6 +30,7 @@ mod replica;
 mod restart;
 mod seed;
 mod settings;
+mod shrink;
 mod snapshot;
 mod step;
 #[cfg(test)]

@@ -11,6 +11,7 @@ use super::reads::{Lease, Reads};
 use super::restart::{nothing_for, recover};
 use super::seed::{Conf, Damage, ReplicaSeed};
 use super::settings::Settings;
+use super::shrink::Shrink;
 use super::snapshot::Outgoing;
 use super::unsynced::Unsynced;
 use super::view::{Role, role_of};
@@ -33,6 +34,7 @@ pub(super) struct Replica {
     pub(super) lease: Lease,
     /// The membership in force.
     pub(super) conf: Conf,
+    pub(super) shrink: Option<Shrink>,
     pub(super) outgoing: Outgoing,
     /// A snapshot being made live: no tick, no time-out-now, no second one (§3).
     pub(super) install: Option<Install>,
@@ -102,6 +104,7 @@ impl Replica {
             reads: Reads::default(),
             lease: Lease::default(),
             conf: seed.state.conf.clone(),
+            shrink: None,
             outgoing: Outgoing::default(),
             install: None,
             staged_generation: None,
@@ -203,7 +206,7 @@ impl Replica {
 
     /// Everything anyone waits for here is answered: the replica is gone.
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
-        for (ticket, ..) in self.asked.drain(..) {
+        for ticket in self.asked.drain(..).map(|asked| asked.0).chain(self.shrink.take().map(|shrink| shrink.ticket)) {
             out.push(Effect::Answer { ticket, outcome: Outcome::NotRun });
         }
         self.proposals.abandon(out);

@@ -95,9 +95,7 @@ impl Replica {
                     ProgressState::Replicate => PeerState::Replicate,
                     ProgressState::Snapshot => PeerState::Snapshot,
                 },
-                // Who has acknowledged nothing in this term was heard in an earlier one, however long ago.
-                active: progress.recent_active
-                    || counts_on_before && progress.matched > 0 && self.active_before.contains(id),
+                active: progress.recent_active || counts_on_before && self.active_before.contains(id),
             }));
             peers.sort_unstable_by_key(|peer| peer.replica);
         }

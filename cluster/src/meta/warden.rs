@@ -38,9 +38,7 @@ pub fn next(view: &GroupView, placed: &[Placed], wanted: Option<ReplicaId>) -> O
     }
     // The silent first: were one that answers let go before, it could be the one that the rest needs for a quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !here(replica) && *replica != view.replica);
-    // Then who is furthest behind: one that has just died still counts as heard.
-    let matched = |replica: ReplicaId| view.peers.iter().find(|peer| peer.replica == replica).map(|peer| peer.matched);
-    let leaver = leavers.min_by_key(|replica| (is_heard(view, *replica), matched(*replica)));
+    let leaver = leavers.min_by_key(|replica| is_heard(view, *replica));
     if let Some(ready) = view.conf.learners.iter().copied().find(|replica| near(view, *replica)) {
         let change = match leaver {
             Some(out) => Change::Swap { into: ready, out },
@@ -66,7 +64,7 @@ fn is_heard(view: &GroupView, replica: ReplicaId) -> bool {
     replica == view.replica || view.peers.iter().any(|peer| peer.replica == replica && peer.active)
 }
 
-/// Those who would be left have a quorum among them that answers.
+/// Those who would be left have a quorum among them that seems to answer. Consensus makes sure, at the price of an entry.
 fn goes_on_without(view: &GroupView, out: ReplicaId) -> bool {
     let rest: Vec<ReplicaId> = view.conf.voters.iter().copied().filter(|replica| *replica != out).collect();
     rest.iter().filter(|replica| is_heard(view, **replica)).count() > rest.len() / 2
@@ -167,13 +165,6 @@ mod tests {
         assert_eq!(next(&two, &rows, None), change(Change::Remove(ReplicaId(3))), "who was never heard of is silent");
         three.peers[0].active = false;
         assert_eq!(next(&three, &rows, None), None, "nobody goes while the rest has no quorum");
-    }
-
-    /// Found by seed 5000901 of the cluster world.
-    #[test]
-    fn of_two_that_leave_and_count_as_heard_the_one_behind_goes_first() {
-        let three = view(2, &[1, 2, 3], &[], &[1]);
-        assert_eq!(next(&three, &placed(&[2], &[1, 3]), None), change(Change::Remove(ReplicaId(3))));
     }
 
     #[test]

@@ -104,6 +104,21 @@ fn a_learner_far_behind_is_not_promoted() {
     assert_eq!(bench.answer(early).cloned(), refused(Refusal::Behind));
 }
 
+/// Found by seeds 535 and 670 of `storm`.
+#[test]
+fn a_group_does_not_shrink_onto_a_replica_that_has_just_died() {
+    let mut bench = Bench::of(3);
+    bench.elect(1);
+    bench.cut.insert(3);
+    let living = bench.change(1, Change::Remove(ReplicaId(2)));
+    bench.run();
+    bench.ticks(25);
+    assert_eq!(bench.answer(living).cloned(), refused(Refusal::NoQuorum));
+    bench.change(1, Change::Remove(ReplicaId(3)));
+    bench.run();
+    assert_eq!(bench.view(1).conf.voters, [ReplicaId(1), ReplicaId(2)]);
+}
+
 #[test]
 fn the_last_voter_stays() {
     let mut bench = Bench::with(1, Settings { leader_may_leave: true, ..Settings::default() });
