@@ -9,6 +9,7 @@ use actors::call::{Answer, Call, Dispatch};
 use actors::leaving::{ExportRequest, ImportRequest};
 use actors::outcome::OutcomeRequest;
 use serde_json::json;
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons::BAD_REQUEST_ID;
@@ -29,6 +30,18 @@ pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> R
     list("scopes").filter_map(|scope| scope.as_str()).try_for_each(|wanted| scope::check(wanted, catalogue))?;
     let mut services = list("quotas").filter_map(|quota| quota["service"].as_str()).filter(|name| !name.is_empty());
     services.try_for_each(|service| scope::check_service("quotas", service, catalogue))
+}
+
+/// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts
+/// as a call of one more service, and with a fence as one that stores.
+pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
+    if (call.endpoint.service, call.endpoint.name) != (actors::outcome::SERVICE, "Outcome") {
+        return Ok(Cow::Borrowed(&call.endpoint));
+    }
+    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+    let mut endpoint = call.endpoint.clone();
+    (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
+    Ok(Cow::Owned(endpoint))
 }
 
 /// Hands a call inside whose endpoint the caller may call.

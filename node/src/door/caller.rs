@@ -2,8 +2,8 @@
 
 use crate::accounts::api::{Actor, SUSPENDED, Token};
 use crate::accounts::quota::Share;
-use crate::accounts::scope;
 use crate::accounts::tenant::{PATIENCE, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
+use crate::accounts::{front, scope};
 use actors::call::Call;
 use std::sync::Arc;
 use std::time::Instant;
@@ -98,7 +98,8 @@ impl Caller {
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;
         let quotas = if self.token_id().is_some() { &tenant.own } else { &tenant.visitors };
-        let share = Share::take(tenant, quotas, &snapshot.account, &call.endpoint, call.deadline).await?;
+        let endpoint = front::charged_as(call)?;
+        let share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
         // Its turn may have been long in coming.
         self.check(&tenant.latest()).map(|()| Some(share))
     }

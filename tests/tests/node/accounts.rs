@@ -150,6 +150,20 @@ async fn quotas_of_bytes_and_of_calls_under_way() -> Result<()> {
 }
 
 #[tokio::test]
+async fn fences_count_against_the_accounts_quotas() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let root = node.caller();
+    let acme = root.new_account("acme").await?;
+    let ask = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
+    root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 1000}]})).await?;
+    until("the quota is full", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
+    assert_eq!([ask(true).await?, ask(false).await?], ["storage_quota", ""]);
+    root.registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
+    until("a fence too many", SOON, || async { Ok((ask(true).await? == "rate_limited").then_some(())) }).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn no_fence_is_laid_for_an_id_longer_than_any_call_has() -> Result<()> {
     let node = Setup::new(Verb::Start)?.start().await?;
     let acme = node.caller().new_account("acme").await?;
