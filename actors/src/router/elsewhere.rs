@@ -79,9 +79,10 @@ impl Drop for There<'_> {
 }
 
 impl Inner {
-    /// Does this node run the code of a service? So says what all nodes know of it.
+    /// Does this node run the code of a service? So says what all nodes know of it. All run the registry of accounts.
     pub(super) fn runs(&self, service: &str) -> bool {
-        self.meta.borrow().node(self.me).is_none_or(|row| row.services.runs(service))
+        service == crate::leaving::STAYS
+            || self.meta.borrow().node(self.me).is_none_or(|row| row.services.runs(service))
     }
 
     fn runners(&self, service: &str) -> Vec<NodeId> {

@@ -13,6 +13,7 @@ mod registry;
 pub(crate) mod scope;
 pub(crate) mod secret;
 mod storage;
+mod sweep;
 pub(crate) mod tenant;
 #[cfg(test)]
 mod tests;

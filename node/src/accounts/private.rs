@@ -11,6 +11,8 @@ endpoints! { account:
     frees Command Lease(LeaseRequest) -> LeaseResponse, key account;
     frees Command Measured(MeasuredRequest) -> Done, key account;
     frees Command Erased(ErasedRequest) -> Account, key account;
+    internal frees Command Quiet(QuietRequest) -> Done, key account;
+    internal Handler Sweep(SweepRequest) -> Done;
     Command Report(ReportRequest) -> Done, key account;
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
 }
@@ -70,6 +72,20 @@ pub struct MeasuredRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ErasedRequest {
+    pub account: String,
+}
+
+/// A timer: the last call of a deleted account is over.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct QuietRequest {
+    pub account: String,
+}
+
+/// A job: erase what is left of a deleted account.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct SweepRequest {
     pub account: String,
 }
 

@@ -2,7 +2,7 @@
 
 use super::api::*;
 use super::private::*;
-use super::{LOCAL, SERVICE, scope, secret, usage};
+use super::{LOCAL, SERVICE, scope, secret, sweep, usage};
 use sdk::prelude::*;
 use sdk::public::ANYBODY;
 use std::time::Duration;
@@ -39,7 +39,7 @@ pub fn service() -> Service {
         .command(revoke_token)
         .query(snapshot)
         .command(measured);
-    usage::declare(service)
+    sweep::declare(usage::declare(service))
 }
 
 fn find(rows: &impl Read) -> Result<Option<Account>> {
@@ -105,7 +105,7 @@ fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
     changes
 }
 
-/// Leaves the name alone behind. The account's data is erased by whoever took the call.
+/// Leaves the name alone behind. The account's data is erased by whoever took the call, and once more by [`sweep`].
 fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
     if BUILT_IN.contains(&tx.key()) {
         return Err(BAD_NAME.because(format!("account: {} is the cluster's own, and stays", req.account)));
@@ -116,6 +116,7 @@ fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
         tx.delete_all()?;
         tx.put(&ACCOUNT, &tombstone)?;
         tx.put(&REVISION, &(revision + 1))?;
+        sweep::schedule(tx)?;
         audit::<DeleteRequest>(tx, &req.by.unwrap_or_default(), "")?;
     }
     Ok(tombstone)
