@@ -221,6 +221,26 @@ async fn an_export_begun_amid_transfers_holds_all_the_money() -> Result<()> {
     cluster.check_no_panic()
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_account_that_keeps_writing_leaves_with_all_that_was_answered() -> Result<()> {
+    let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
+    let (node, dir) = (&cluster.nodes[0], &place.path().join("export"));
+    let (acme, copy) = (node.caller().new_account("acme").await?, node.caller().new_account("copy").await?);
+    let one = json!({"key": "n", "value": 1});
+    let mut last = call(&acme, "cache/Increment", one.clone()).await?;
+    let writing = tokio::spawn(async move {
+        while let Ok(counted) = call(&acme, "cache/Increment", one.clone()).await {
+            last = counted;
+        }
+        last
+    });
+    assert!(cli(node, "export --account acme --suspend", dir)?.err.contains("account resume acme"));
+    let last = tokio::time::timeout(SOON, writing).await??;
+    cli(node, "import --account copy", dir)?;
+    assert_eq!(call(&copy, "cache/Get", json!({"key": "n"})).await?["value"], last["value"]);
+    cluster.check_no_panic()
+}
+
 /// Made from the catalogue, so that a new service is covered without being named.
 #[tokio::test]
 async fn what_the_examples_of_every_service_write_comes_back() -> Result<()> {

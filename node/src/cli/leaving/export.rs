@@ -2,9 +2,11 @@
 //! with no message under way between them. Then that is how all its rows were at one moment.
 
 use super::folder::{self, Exported, Manifest, Writer, at};
+use crate::accounts::api::{UpdateRequest, WhoamiRequest};
+use crate::accounts::tenant::TRUSTED;
 use crate::cli::failure::Failure;
 use crate::cli::find::Finding;
-use crate::cli::output::Format;
+use crate::cli::output::{self, Format};
 use actors::leaving::{ExportRequest, Portable, STAYS};
 use actors::parked::ParkedRequest;
 use client::Client;
@@ -24,6 +26,9 @@ pub struct Export {
     /// Whose data
     #[arg(long, value_name = "ACCOUNT")]
     account: String,
+    /// Suspend the account first, so that it holds still; it stays so until `commons account resume`
+    #[arg(long)]
+    suspend: bool,
     /// How long to wait for a service's rows to hold still
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     wait: u32,
@@ -46,6 +51,9 @@ pub async fn export(finding: &Finding, asked: &Export, format: Format) -> Result
 
 async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<Manifest, Failure> {
     let account = &asked.account;
+    if asked.suspend {
+        suspend(client, account).await?;
+    }
     let mut manifest = Manifest { version: folder::VERSION, account: account.clone(), services: vec![] };
     for name in services {
         manifest.services.extend(service(client, asked, name).await?);
@@ -61,6 +69,19 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     }
     manifest.write(&asked.dir).map_err(at(&asked.dir))?;
     Ok(manifest)
+}
+
+/// Not taken back afterwards: what an account wrote behind its export would be missing where it goes.
+async fn suspend(client: &Client, account: &str) -> Result<(), Failure> {
+    let me = client.call(WhoamiRequest {}).await?;
+    if me.account == account && me.token != "root" {
+        return Err(Failure::Usage(format!("--suspend: this token is one of {account}, and would lock itself out")));
+    }
+    client.call(UpdateRequest { account: account.into(), suspended: Some(true), ..Default::default() }).await?;
+    output::remark(&format!("{account} is suspended, until `commons account resume {account}`"));
+    // tidy: sleep because only time says that no door trusts a copy from before; as long again for what they had let in
+    tokio::time::sleep(2 * TRUSTED).await;
+    Ok(())
 }
 
 /// `None`: it holds nothing of the account.
@@ -82,7 +103,8 @@ async fn service(client: &Client, asked: &Export, service: String) -> Result<Opt
             return Ok(Some(Exported { service, rows, sha256, consistent, key, key_sha256 }));
         }
         if is_late {
-            let advice = format!("suspend the account, --wait longer, or say --allow-changes {service}");
+            let first = if asked.suspend { "pause its schedules" } else { "say --suspend" };
+            let advice = format!("{first}, --wait longer, or say --allow-changes {service}");
             return Err(Failure::Run(format!("the account's rows in {service} keep changing: {advice}")));
         }
         std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
