@@ -45,7 +45,7 @@ function accountPage({ signal, catalogue }, account) {
     const action = row.suspended ? "Resume" : "Suspend";
     const toggle = () => dialog({
       title: `${action} ${account}?`, action,
-      content: h("p", "While an account is suspended, its tokens and public links are refused. Its data stays."),
+      content: h("p", "While an account is suspended, its tokens and links to its files are refused. Its data stays; short links and schedules go on."),
       submit: () => update({ suspended: !row.suspended }),
     });
     return [

@@ -65,7 +65,7 @@ pub struct Account {
     pub account: String,
     /// for people
     pub description: String,
-    /// its tokens and public links are refused; its data stays
+    /// its tokens and links to its files are refused; its data stays
     pub suspended: bool,
     /// it is closed for good; the name is never given again
     pub deleted: bool,
@@ -172,7 +172,7 @@ pub struct UpdateRequest {
     /// for people
     #[schemars(transform = TEXT.on())]
     pub description: Option<String>,
-    /// refuse its tokens and public links, or no longer
+    /// refuse its tokens and links to its files, or no longer
     pub suspended: Option<bool>,
     /// each replaces that of its service; all 0 takes it away
     #[schemars(transform = QUOTAS.on())]

@@ -38,7 +38,7 @@ pub enum AccountVerb {
         #[arg(long, value_name = "N", default_value_t = 0)]
         stored_mib: u32,
     },
-    /// Refuse an account's tokens and public links; its data stays
+    /// Refuse an account's tokens and links to its files; its data stays, its short links and schedules go on
     Suspend { name: String },
     /// Let a suspended account in again
     Resume { name: String },
