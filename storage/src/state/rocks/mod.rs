@@ -13,6 +13,7 @@ mod opening;
 mod options;
 #[cfg(test)]
 pub(in crate::state) mod rig;
+mod row_cache;
 #[cfg(test)]
 mod tests;
 
@@ -27,6 +28,7 @@ use bytes::Bytes;
 use error::classified;
 use rocksdb::properties;
 use rocksdb::{DB, FlushOptions, ReadOptions, Snapshot, WriteBatch, WriteOptions};
+use row_cache::RowCache;
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -48,6 +50,7 @@ pub struct Rocks {
     db: DB,
     unlogged: WriteOptions,
     bulk: Bulk,
+    rows: RowCache,
     /// The failure after which nothing is believed any more.
     dead: OnceLock<Error>,
     /// Who hears of damage that reads meet.
@@ -68,6 +71,7 @@ impl Rocks {
             db,
             unlogged,
             bulk: Bulk::default(),
+            rows: RowCache::new(),
             dead: OnceLock::new(),
             damage: OnceLock::new(),
             full: Mutex::default(),
@@ -96,24 +100,32 @@ impl Rocks {
 impl Engine for Rocks {
     fn write(&self, batch: Batch) -> Result<(), Error> {
         self.alive()?;
-        let mut ops = WriteBatch::default();
-        let mut stored = Vec::new();
+        let mut ops = WriteBatch::with_capacity_bytes(128 * batch.ops.len());
+        let (mut stored, mut cached) = (Vec::new(), self.rows.write());
         for op in last_of_each(batch.ops) {
             match op {
                 Op::Put { key, value } => {
                     checksum::seal_into(&key, &value, &mut stored);
                     ops.put(&key, &stored);
+                    cached.set(&key, Some(&stored));
                 }
-                Op::Delete { key } => ops.delete(&key),
-                Op::DeleteRange { from, to } if from < to => ops.delete_range(&from[..], &to[..]),
+                Op::Delete { key } => {
+                    ops.delete(&key);
+                    cached.set(&key, None);
+                }
+                Op::DeleteRange { from, to } if from < to => {
+                    ops.delete_range(&from[..], &to[..]);
+                    cached.clear();
+                }
                 Op::DeleteRange { .. } => {}
             }
         }
-        self.db.write_opt(ops, &self.unlogged).map_err(|error| self.believed(error))
+        self.db.write_opt(ops, &self.unlogged).map(|()| cached.done()).map_err(|error| self.believed(error))
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
-        let view = Checked(Moment { snapshot: self.db.snapshot(), bulk: &self.bulk });
+        let seen = self.rows.finished();
+        let view = Checked(Moment { snapshot: self.db.snapshot(), seen, rocks: self });
         read(&Told { view, tell: &self.damage });
     }
 
@@ -202,17 +214,20 @@ fn last_of_each(mut ops: Vec<Op>) -> Vec<Op> {
 /// Stored rows at one moment.
 struct Moment<'a> {
     snapshot: Snapshot<'a>,
-    bulk: &'a Bulk,
+    /// A batch that the snapshot has.
+    seen: u64,
+    rocks: &'a Rocks,
 }
 
 impl View for Moment<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let row = self.bulk.get(key, |fill_cache| {
+        let read = |fill_cache| {
             let mut options = ReadOptions::default();
             options.fill_cache(fill_cache);
             self.snapshot.get_opt(key, options)
-        });
-        Ok(row.map_err(classified)?.map(Bytes::from))
+        };
+        let Rocks { rows, bulk, .. } = self.rocks;
+        rows.get(key, self.seen, || Ok(bulk.get(key, read).map_err(classified)?.map(Bytes::from)))
     }
 
     fn visit(

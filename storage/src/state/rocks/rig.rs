@@ -43,6 +43,7 @@ impl OnDisk {
 
     fn put_stored(&self, key: &[u8], stored: &[u8]) {
         self.rocks().db.put_opt(key, stored, &self.rocks().unlogged).expect("written");
+        self.rocks().rows.write().clear();
     }
 
     fn stored(&self, key: &[u8]) -> Vec<u8> {
