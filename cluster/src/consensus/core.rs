@@ -1,5 +1,6 @@
 //! All replicas of a node: inputs in, one turn, effects out.
 
+use super::commits::Commits;
 use super::effect::{BatchId, Effect, Outcome, Sync};
 use super::input::{Input, Ticket};
 use super::mutants::Mutant;
@@ -33,6 +34,7 @@ pub struct Core {
     settings: Arc<Settings>,
     groups: BTreeMap<GroupId, Seat>,
     touched: BTreeSet<GroupId>,
+    commits: Commits,
     /// Batches on their way to the disk, in order.
     batches: BTreeMap<BatchId, Vec<Carried>>,
     forming: BatchId,
@@ -50,6 +52,7 @@ impl Core {
             settings: Arc::new(settings),
             groups: BTreeMap::new(),
             touched: BTreeSet::new(),
+            commits: Commits::default(),
             batches: BTreeMap::new(),
             forming: BatchId(1),
             destroyed: Vec::new(),
@@ -70,10 +73,18 @@ impl Core {
         for input in inputs {
             self.take(input, now, out);
         }
-        let touched = std::mem::take(&mut self.touched);
+        let mut touched = std::mem::take(&mut self.touched);
         for group in &touched {
             if let Some(Seat::Live(replica)) = self.groups.get_mut(group) {
                 replica.settle(now, self.forming, &self.settings, out);
+                self.commits.note(replica, now);
+            }
+        }
+        for group in self.commits.take_due(now) {
+            if let Some(Seat::Live(replica)) = self.groups.get_mut(&group) {
+                replica.tell_commit();
+                replica.settle(now, self.forming, &self.settings, out);
+                touched.insert(group);
             }
         }
         self.append(&touched, out);
@@ -298,6 +309,7 @@ impl Core {
         };
         if here {
             self.groups.remove(&group);
+            self.commits.forget(group);
             self.destroyed.push(replica);
         }
     }

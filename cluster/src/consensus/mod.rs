@@ -14,6 +14,7 @@
 //! - `Flip` waits for the group's applies before it, makes the generation the live one, syncs, then `Flipped`.
 
 mod beyond;
+mod commits;
 mod convert;
 mod core;
 mod effect;

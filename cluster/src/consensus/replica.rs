@@ -45,6 +45,8 @@ pub(super) struct Replica {
     pub(super) append_must_sync: bool,
     /// The newest term whose hard state is on disk (P27).
     pub(super) durable_term: u64,
+    /// The commit index that its last entries, or `tell_commit`, took to the followers.
+    pub(super) told_commit: u64,
     /// Handed to the driver.
     pub(super) emitted: u64,
     /// Shown by the state.
@@ -83,7 +85,8 @@ impl Replica {
             check_quorum: true,
             pre_vote: true,
             read_only_option: ReadOnlyOption::Safe,
-            skip_bcast_commit: false,
+            // `commits` says when.
+            skip_bcast_commit: true,
             // The library merges entries into an empty append with another index: a follower then acknowledges what it
             // does not have (found by seed 8; 0.7.0, `try_batching` with `is_continuous_ents`). So a turn's proposals are one message
             // instead (`propose_all`).
@@ -111,6 +114,7 @@ impl Replica {
             append_must_sync: recovered.repair.is_some(),
             append: recovered.repair,
             durable_term: recovered.durable_term,
+            told_commit: 0,
             emitted: applied,
             applied,
             flushed: applied,

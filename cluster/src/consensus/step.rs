@@ -127,6 +127,9 @@ impl Replica {
         let first = self.node.raft.raft_log.last_index() + 1;
         // §4, §5: dropped during a transfer or beyond the uncommitted bytes; then none of it is in any log.
         let taken = self.node.raft.step(message).is_ok();
+        if taken {
+            self.told_commit = self.node.raft.raft_log.committed;
+        }
         for (place, ticket) in tickets.into_iter().enumerate() {
             if taken {
                 self.proposals.remember(first + place as u64, term.0, ticket);

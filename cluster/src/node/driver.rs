@@ -3,11 +3,12 @@
 //! The log's thread turns after an fsync, the applier's after a round, the network's after a frame. Async tasks never do: they
 //! leave their asks in the inbox and ring. A turn does no I/O, so a disk that hangs holds up no tick.
 
+use super::bell::Bell;
 use super::outbox::Outbox;
 use super::threads::OnFatal;
 use super::{ApplyJob, Ask, Fatal, Job, LogJob, Loop, SnapshotJob, Way};
 use crate::consensus::{BatchId, Input, Sync};
-use crossbeam_channel::{Receiver, Sender, bounded, unbounded};
+use crossbeam_channel::{Receiver, Sender, unbounded};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -80,6 +81,7 @@ impl Driver {
         drop(turning);
         self.asker.bell.ring();
         self.asker.log_bell.ring();
+        self.asker.apply_bell.ring();
     }
 
     /// When the next tick is due; `None`: never.
@@ -91,7 +93,18 @@ impl Driver {
             (self.on_fatal)(Fatal::Panicked("consensus"));
             return None;
         };
-        Some(turning.looper.core().next_tick())
+        let Turning { looper, outlets, unsynced, .. } = turning;
+        let to_sync = unsynced.is_some() && !outlets.log_jobs.is_empty();
+        let (to_apply, next_tick) = (!outlets.apply_jobs.is_empty(), looper.core().next_tick());
+        // Before anybody is woken: it may get this core at once, and wants the lock.
+        drop(held);
+        if to_sync {
+            self.asker.log_bell.ring();
+        }
+        if to_apply {
+            self.asker.apply_bell.ring();
+        }
+        Some(next_tick)
     }
 }
 
@@ -114,12 +127,12 @@ impl Turning {
         }
         while !asks.is_empty() {
             let jobs = self.looper.turn(std::mem::take(&mut asks), driver.started.elapsed());
-            asks.extend(self.hand_on(jobs, &driver.asker.log_bell).map(|id| Ask::Input(Input::Synced(id))));
+            asks.extend(self.hand_on(jobs).map(|id| Ask::Input(Input::Synced(id))));
         }
     }
 
     /// Returns a batch that needs no fsync and has none before it that does: the writer would only hold it and report it.
-    fn hand_on(&mut self, jobs: Vec<Job>, log_bell: &Bell) -> Option<BatchId> {
+    fn hand_on(&mut self, jobs: Vec<Job>) -> Option<BatchId> {
         let Outlets { log_jobs, apply_jobs, flushes, snapshot_jobs, way } = &self.outlets;
         let (outward, mut outbox, mut batch) = (way.get(), Outbox::default(), None);
         for job in jobs {
@@ -143,10 +156,7 @@ impl Turning {
         if let Some(outward) = outward {
             outbox.send(outward);
         }
-        if batch.take_if(|_| self.unsynced.is_some()).is_some() {
-            log_bell.ring();
-        }
-        batch
+        batch.filter(|_| self.unsynced.is_none())
     }
 }
 
@@ -155,13 +165,14 @@ impl Turning {
 pub(super) struct Asker {
     inbox: Sender<Ask>,
     pub log_bell: Bell,
+    pub apply_bell: Bell,
     bell: Bell,
 }
 
 impl Asker {
     pub(super) fn new() -> (Asker, Receiver<Ask>) {
         let (inbox, asks) = unbounded();
-        (Asker { inbox, log_bell: Bell::new(), bell: Bell::new() }, asks)
+        (Asker { inbox, log_bell: Bell::default(), apply_bell: Bell::default(), bell: Bell::default() }, asks)
     }
 
     /// Never waits, and may be called from inside a turn. Gives the ask back if the node is stopping.
@@ -171,25 +182,5 @@ impl Asker {
         let refused = self.inbox.send(ask).err();
         bell.ring();
         refused.map(|refused| refused.into_inner())
-    }
-}
-
-/// Wakes one thread; rings that come while it is busy count as one.
-#[derive(Clone)]
-pub(super) struct Bell(Sender<()>, Receiver<()>);
-
-impl Bell {
-    fn new() -> Bell {
-        let (ring, rung) = bounded(1);
-        Bell(ring, rung)
-    }
-
-    fn ring(&self) {
-        let _ = self.0.try_send(());
-    }
-
-    /// Whether it rang in that time.
-    pub(super) fn wait(&self, at_most: Duration) -> bool {
-        self.1.recv_timeout(at_most).is_ok()
     }
 }

@@ -4,6 +4,7 @@
 //! of them owns a thread, a channel or a clock: [`threads`] does, and the simulation steps the same three by hand.
 
 mod applier;
+mod bell;
 mod driver;
 mod fence;
 mod fsync;

@@ -85,13 +85,7 @@ pub fn start(parts: Parts, engine: Arc<dyn Engine>, started: Instant, on_fatal: 
         }),
         spawn("apply", &on_fatal, {
             let driver = driver.clone();
-            move || {
-                while let Ok(job) = apply_inbox.recv() {
-                    let jobs = std::iter::once(job).chain(apply_inbox.try_iter()).collect();
-                    driver.tell(applier.apply(jobs)?);
-                }
-                Ok(())
-            }
+            move || apply(&mut applier, &apply_inbox, &driver)
         }),
         spawn("flush", &on_fatal, {
             let (driver, slots) = (driver.clone(), slots.clone());
@@ -164,6 +158,17 @@ fn write(
         driver.tell(synced.into_iter().map(Input::Synced));
         if let (Some(observer), Some(fsync)) = (on_fsync.get(), fsync) {
             observer(fsync);
+        }
+    }
+}
+
+fn apply(applier: &mut super::Applier, jobs: &Receiver<super::ApplyJob>, driver: &Driver) -> Result<(), Fatal> {
+    loop {
+        match jobs.try_recv() {
+            Ok(first) => driver.tell(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
+            // Only a loop that has panicked goes without ringing.
+            Err(TryRecvError::Empty) => _ = driver.asker.apply_bell.wait(Duration::from_secs(1)),
+            Err(TryRecvError::Disconnected) => return Ok(()),
         }
     }
 }
