@@ -30,13 +30,15 @@ pub struct StoredRequest {
     pub account: String,
 }
 
-/// Keys and values of one replica, before compression; without kept replies, and rows of shared entities.
+/// Keys and values of one replica, before compression; without rows of shared entities.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StoredResponse {
     /// of all services together
     pub bytes: u64,
     /// those that hold anything, by name
     pub services: Vec<StoredBy>,
+    /// beside those: of replies and fences kept under request ids, mostly for a day
+    pub kept_bytes: u64,
 }
 
 /// What one service holds.

@@ -1,5 +1,5 @@
 //! One account floods a node while another writes 200 times a second: first at about ten times its quota, then without a quota
-//! and with ten times the calls under way that saturate the node.
+//! and with ten times the calls under way that saturate the node. The phases take turns; figures are medians of the rounds.
 //!
 //! Left out: the flood's clients take their share of the node's cores, and rest for about as long as `Retry-After` says.
 
@@ -7,7 +7,7 @@ use crate::Bench;
 use crate::cases::SET;
 use crate::figures::figure;
 use crate::load::{self, Load, Round, VALUE_BYTES};
-use crate::report::Figure;
+use crate::report::{Figure, median};
 use crate::stores::{Commons, Writer, binary};
 use anyhow::{Context, Result};
 use futures::future::try_join_all;
@@ -19,42 +19,71 @@ use std::time::{Duration, Instant};
 /// Calls a second.
 const QUOTA: u32 = 2000;
 
+/// Connections of the account that floods, and its callers on each: those that saturate the node, and ten times as many.
+const CLIENTS: usize = 10;
+const PEAK: usize = 26;
+const FLOOD: usize = 10 * PEAK;
+
+/// What one account got a second, and what another waited meanwhile.
+#[derive(Clone, Copy)]
+struct Seen {
+    done: f64,
+    refused: f64,
+    p99_ms: f64,
+}
+
 pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let ours = Arc::new(Commons::start(bench, &binary()?, 1).await?);
     let limited = account(&ours, "limited", json!([{"calls_per_second": QUOTA}])).await?;
     let (greedy, modest) = (account(&ours, "greedy", json!([])).await?, account(&ours, "modest", json!([])).await?);
-    let length = 3 * bench.wanted.round;
-    // On a thread of its own, or it would measure its wait for the flood's clients.
-    let round = async |token: &str, workers, rate| {
-        let (ours, token, device) = (ours.clone(), token.to_string(), bench.device.clone());
-        let load = Load { work: SET, workers, length, rate };
-        let run = move || {
-            let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-            runtime.block_on(async { load::round(ours.rpc(workers, &token).await?, load, &ours.pids(), &device).await })
-        };
-        tokio::task::spawn_blocking(run).await?
-    };
-    let p99 = |when: &str, round: Round| {
-        figure("flood", format!("ms p99 of a modest account {when}"), round.p99.as_secs_f64() * 1e3)
-    };
-    let mut figures = vec![p99("alone", round(&modest, 8, Some(200.0)).await?)];
-    let peak = round(&greedy, 256, None).await?.commands_per_second;
-    for (how, token, most) in [("with", limited, f64::from(QUOTA)), ("without", greedy, peak)] {
-        let ((done, refused), beside) =
-            tokio::try_join!(flood(&ours, &token, length + load::BEGINNING), round(&modest, 8, Some(200.0)))?;
-        figures.extend([
-            p99(&format!("beside a flood {how} a quota"), beside),
-            figure("flood", format!("% of {most:.0} calls/s get done, {refused:.0}/s refused"), 100.0 * done / most),
-            p99("right after", round(&modest, 8, Some(200.0)).await?),
-        ]);
+    load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS).await?;
+    let phases = [
+        ("alone", &greedy, 0),
+        ("beside a flood with a quota", &limited, FLOOD),
+        ("beside a node's peak load", &greedy, PEAK),
+        ("beside a flood without a quota", &greedy, FLOOD),
+        ("right after", &greedy, 0),
+    ];
+    let (length, mut rounds) = (2 * bench.wanted.round, phases.map(|_| Vec::new()));
+    for _ in 0..bench.wanted.rounds {
+        for ((_, token, callers), seen) in phases.iter().zip(&mut rounds) {
+            let ((done, refused), beside) =
+                tokio::try_join!(flood(&ours, token, *callers, length), write_steadily(bench, &ours, &modest, length))?;
+            seen.push(Seen { done, refused, p99_ms: beside.p99.as_secs_f64() * 1e3 });
+        }
     }
-    figures.push(figure("flood", "MiB resident after both", ours.nodes[0].process.resident_mib()?));
+    let medians = rounds.map(|seen| {
+        let of = |part: fn(&Seen) -> f64| median(seen.iter().map(part).collect());
+        Seen { done: of(|seen| seen.done), refused: of(|seen| seen.refused), p99_ms: of(|seen| seen.p99_ms) }
+    });
+    let waits = phases.iter().zip(medians);
+    let mut figures: Vec<_> = waits
+        .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a modest account {when}"), seen.p99_ms))
+        .collect();
+    let [_, with, peak, without, _] = medians;
+    for (of, most, Seen { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
+        let what = format!("% of the {of} of {most:.0} calls/s get done, {refused:.0}/s refused");
+        figures.push(figure("flood", what, 100.0 * done / most));
+    }
+    figures.push(figure("flood", "MiB resident after all", ours.nodes[0].process.resident_mib()?));
     Ok(figures)
 }
 
-/// Calls a second that were done, and refused.
-async fn flood(ours: &Commons, token: &str, length: Duration) -> Result<(f64, f64)> {
-    let flooders = try_join_all((0..10).map(|_| ours.rpc(256, token))).await?;
+/// On a thread of its own, or it would measure its wait for the flood's clients.
+async fn write_steadily(bench: &Bench, ours: &Arc<Commons>, token: &str, length: Duration) -> Result<Round> {
+    let (ours, token, device) = (ours.clone(), token.to_string(), bench.device.clone());
+    let load = Load { work: SET, workers: 8, length, rate: Some(200.0) };
+    let run = move || {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        runtime
+            .block_on(async { load::round(ours.rpc(load.workers, &token).await?, load, &ours.pids(), &device).await })
+    };
+    tokio::task::spawn_blocking(run).await?
+}
+
+/// Calls a second that were done, and refused, by so many `callers` on each connection.
+async fn flood(ours: &Commons, token: &str, callers: usize, length: Duration) -> Result<(f64, f64)> {
+    let flooders = try_join_all((0..CLIENTS).map(|_| ours.rpc(callers, token))).await?;
     let (began, rest) = (Instant::now(), || load::wait(Duration::from_millis(rand::random_range(0..200))));
     let all = flooders.into_iter().flatten().map(|mut writer| {
         tokio::spawn(async move {
@@ -63,10 +92,11 @@ async fn flood(ours: &Commons, token: &str, length: Duration) -> Result<(f64, f6
             loop {
                 let key = format!("key:{:012}", rand::random_range(0..load::KEYS));
                 let refused = writer.set(&key, &value).await.is_err();
-                if began.elapsed() >= length {
-                    return counts;
+                match began.elapsed().checked_sub(load::BEGINNING) {
+                    Some(time) if time >= length => return counts,
+                    Some(_) => counts[usize::from(refused)] += 1.0 / length.as_secs_f64(),
+                    None => {}
                 }
-                counts[usize::from(refused)] += 1.0 / length.as_secs_f64();
                 if refused {
                     rest().await;
                 }

@@ -38,5 +38,5 @@ impl Exchange {
 
 /// Where `what` begins in `bytes`.
 pub fn find(bytes: &[u8], what: &[u8]) -> Option<usize> {
-    bytes.windows(what.len()).position(|window| window == what)
+    bytes.windows(what.len()).position(|window| window[0] == what[0] && window == what)
 }

@@ -100,7 +100,7 @@ pub struct Quota {
 /// What a service holds of an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Stored {
-    /// its name
+    /// its name; `~replies`: what is kept under request ids
     pub service: String,
     /// of keys and values
     pub bytes: i64,

@@ -53,7 +53,7 @@ pub struct LeaseRequest {
     pub calls_per_second: i64,
 }
 
-/// A batch, or how long until there is one.
+/// A batch, if there is one, and how long until the next.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LeaseResponse {
     pub calls: i64,

@@ -142,9 +142,10 @@ impl Budget {
                 next: Some(Instant::now() + Duration::from_millis(told.wait_ms.into())),
             };
         }
-        if leased.calls == 0 {
-            let wait = leased.next.map_or(0, |next| next.saturating_duration_since(Instant::now()).as_millis() as u32);
-            return Err(too_many(format!("the account may make {rate} calls a second"), wait + 1));
+        // An account at its limit spends a batch evenly until the next is due: all at once, it would hold up everybody else.
+        let wait = leased.next.map_or(0, |next| next.saturating_duration_since(Instant::now()).as_millis() as i64);
+        if leased.calls == 0 || leased.calls < wait.saturating_mul(rate) / 1000 {
+            return Err(too_many(format!("the account may make {rate} calls a second"), wait as u32 + 1));
         }
         leased.calls -= 1;
         Ok(())

@@ -13,6 +13,8 @@ use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use wire::Error;
 
+/// Kept replies are charged (P5) as one more service: to the quota of the whole account.
+const KEPT: &str = "~replies";
 const REST_MIN: Duration = Duration::from_secs(1);
 /// Measuring reads every row: a node rests so many times as long as that took.
 const REST_FACTOR: u32 = 50;
@@ -42,8 +44,13 @@ pub async fn watch(tenant: &Tenant) {
 async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> {
     let deadline = Instant::now() + DEADLINE_MAX;
     let told = ask(inside, &StoredRequest { account: account.account.clone() }, deadline).await?;
-    let stored: Vec<_> =
-        told.services.into_iter().map(|of| Stored { service: of.service, bytes: of.bytes as i64 }).collect();
+    let kept = (told.kept_bytes > 0).then(|| Stored { service: KEPT.into(), bytes: told.kept_bytes as i64 });
+    let stored: Vec<_> = told
+        .services
+        .into_iter()
+        .map(|of| Stored { service: of.service, bytes: of.bytes as i64 })
+        .chain(kept)
+        .collect();
     if stored != account.stored {
         ask(inside, &MeasuredRequest { account: account.account.clone(), stored }, deadline).await?;
     }

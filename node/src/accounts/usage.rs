@@ -66,13 +66,14 @@ fn usage(view: &View, req: UsageRequest) -> Result<UsageResponse> {
 fn lease(tx: &mut Tx, req: LeaseRequest) -> Result<LeaseResponse> {
     live(tx)?;
     let (now, calls) = (tx.now(), (req.calls_per_second / BATCHES).max(1));
-    let spent = tx.get_at(&SPENT, &req.bucket)?.unwrap_or_default().max(now).0 + calls * SECOND / req.calls_per_second;
+    let worth = calls * SECOND / req.calls_per_second;
+    let spent = tx.get_at(&SPENT, &req.bucket)?.unwrap_or_default().max(now).0 + worth;
     let early = spent - now.0 - SECOND;
     if early > 0 {
         return Ok(LeaseResponse { calls: 0, wait_ms: (early / 1_000_000 + 1) as u32 });
     }
     tx.put_at(&SPENT, &req.bucket, &wire::Rfc3339(spent))?;
-    Ok(LeaseResponse { calls, wait_ms: 0 })
+    Ok(LeaseResponse { calls, wait_ms: ((early + worth).max(0) / 1_000_000) as u32 })
 }
 
 fn log(tx: &mut Tx, LogRequest { by, action, detail }: LogRequest) -> Result<Done> {

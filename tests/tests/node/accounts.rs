@@ -155,9 +155,10 @@ async fn fences_count_against_the_accounts_quotas() -> Result<()> {
     let root = node.caller();
     let acme = root.new_account("acme").await?;
     let ask = |fence: bool| reason(&acme, "_/Outcome", json!({"id": "k", "fence": fence, "service": "cache"}));
-    root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 1000}]})).await?;
-    until("the quota is full", SOON, || async { Ok((set(&acme).await? == "storage_quota").then_some(())) }).await?;
-    assert_eq!([ask(true).await?, ask(false).await?], ["storage_quota", ""]);
+    root.registry("Update", json!({"account": "acme", "quotas": [{"bytes": 10}]})).await?;
+    // A tombstone in each group, and no row of any service.
+    until("the quota is full", SOON, || async { Ok((ask(true).await? == "storage_quota").then_some(())) }).await?;
+    assert_eq!([set(&acme).await?, ask(false).await?], ["storage_quota", ""]);
     root.registry("Update", json!({"account": "acme", "quotas": [{"calls_per_second": 1}]})).await?;
     until("a fence too many", SOON, || async { Ok((ask(true).await? == "rate_limited").then_some(())) }).await?;
     node.check_no_panic()

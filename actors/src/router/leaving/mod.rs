@@ -40,6 +40,8 @@ enum Task {
     Erase,
     /// Once under this request id: a timer that is written again would fire again.
     Import(ImportRequest, String),
+    /// Count what is kept under its request ids.
+    Kept,
 }
 
 /// What a group says after a step; each task fills in its own.
@@ -100,7 +102,8 @@ impl Router {
     async fn stored(&self, call: &Call) -> Result<StoredResponse, Error> {
         let counted = self.in_all_groups(call, Task::Count).await?.counted.into_iter();
         let services: Vec<_> = counted.map(|(service, (rows, bytes))| StoredBy { service, rows, bytes }).collect();
-        Ok(StoredResponse { bytes: services.iter().map(|by| by.bytes).sum(), services })
+        let kept_bytes = self.in_all_groups(call, Task::Kept).await?.counted.values().map(|(_, bytes)| bytes).sum();
+        Ok(StoredResponse { bytes: services.iter().map(|by| by.bytes).sum(), services, kept_bytes })
     }
 
     /// Timers and messages write rows behind a round, so it ends with one that began without messages and found nothing.
@@ -228,6 +231,7 @@ impl Router {
         }
         let (task, Bytes(from)) = decode(&call.body)?;
         let step = match &task {
+            Task::Kept => self.read(group, call, until, |rows, _| read::kept(rows, &call.account, &from)).await?.0,
             Task::Count => self.read(group, call, until, |rows, _| read::count(rows, &call.account, &from)).await?.0,
             Task::Messages(of) => {
                 self.read(group, call, until, |rows, _| read::messages(rows, &call.account, of, &from)).await?.0

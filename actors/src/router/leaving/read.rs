@@ -25,6 +25,15 @@ pub(super) fn count(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<Step,
     Ok(step)
 }
 
+pub(super) fn kept(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<Step, Error> {
+    let mut step = Step::default();
+    step.next = walk(rows, vec![keys::once_of(account)], from, &mut |key, value| {
+        step.count(String::new(), 1, (key.len() + value.len()) as u64);
+        Ok(0)
+    })?;
+    Ok(step)
+}
+
 pub(super) fn messages(rows: &dyn Rows, account: &str, service: &str, from: &[u8]) -> Result<Step, Error> {
     let mut step = Step::default();
     step.next = walk(rows, vec![traces::MESSAGES.into()], from, &mut |key, value| {
