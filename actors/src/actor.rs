@@ -1,11 +1,12 @@
 //! The actor of a shard: a [`Host`] with a mailbox, the node's clock, and rest when nobody calls.
 
 use crate::clock::{Clock, steady};
-use crate::host::{Host, Place, Word};
+use crate::host::{Host, Place};
 use crate::mailbox::Mailbox;
 use crate::parcel::Carrier;
 use crate::shard::{Now, Resting};
 use crate::surroundings::Surroundings;
+use crate::words::Words;
 use cluster::group::Group;
 use cluster::node::Slot;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
@@ -19,7 +20,7 @@ pub enum Msg {
     /// There is something in the mailbox.
     Wake,
     /// A proposal ended, or a parcel's carrier is back.
-    Heard(Word),
+    Heard,
     /// A timer is due.
     Due,
     /// Look for due rows, and whether to rest.
@@ -56,6 +57,7 @@ pub struct ShardActor;
 pub struct State {
     seat: Seat,
     host: Host,
+    words: Arc<Words>,
     used: Instant,
     /// A message [`Msg::Due`] is under way for then.
     wakes: Option<Time>,
@@ -78,9 +80,23 @@ impl Actor for ShardActor {
             public_url: seat.public_url.clone(),
         };
         // An actor that is gone left nothing behind: its view closes with the next one's opening.
-        let post = Arc::new(move |word| drop(myself.cast(Msg::Heard(word))));
+        let words = Arc::new(Words::default());
+        let post = Arc::new({
+            let words = words.clone();
+            move |word| {
+                if words.put(word) {
+                    drop(myself.cast(Msg::Heard));
+                }
+            }
+        });
         let (random, mutants) = (seat.surroundings.random(), seat.surroundings.mutants());
-        Ok(State { seat, host: Host::new(place, post, random).with_mutants(mutants), used: steady(), wakes: None })
+        Ok(State {
+            seat,
+            host: Host::new(place, post, random).with_mutants(mutants),
+            words,
+            used: steady(),
+            wakes: None,
+        })
     }
 
     async fn handle(&self, myself: ActorRef<Msg>, message: Msg, state: &mut State) -> Result<(), ActorProcessingErr> {
@@ -90,14 +106,14 @@ impl Actor for ShardActor {
             return Ok(());
         };
         let now = Now { time, instant: steady() };
+        if let Msg::Wake = message {
+            // What comes in from here on sends a wake-up of its own.
+            state.seat.mailbox.heard();
+            state.used = now.instant;
+        }
+        state.host.hear(state.words.take(), now);
         match message {
-            Msg::Wake => {
-                // What comes in from here on sends a wake-up of its own.
-                state.seat.mailbox.heard();
-                state.used = now.instant;
-                state.host.advance(now);
-            }
-            Msg::Heard(word) => state.host.hear(word, now),
+            Msg::Wake | Msg::Heard => {}
             Msg::Due => {
                 state.wakes = None;
                 state.host.fire(now);
@@ -112,6 +128,9 @@ impl Actor for ShardActor {
             }
         }
         state.wake(&myself, now.time);
+        if state.host.awaits_word() && !state.words.await_next() {
+            drop(myself.cast(Msg::Heard));
+        }
         Ok(())
     }
 }

@@ -41,7 +41,7 @@ pub trait Inbox: Send + Sync + 'static {
     fn parcels(&self) -> Vec<Arrived>;
 }
 
-/// How a proposal of the shard ended; goes back to [`Host::settled`], in order.
+/// How a proposal of the shard ended; goes back to [`Host::hear`], in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ended {
     pub epoch: u64,
@@ -49,7 +49,7 @@ pub struct Ended {
     pub how: Settled,
 }
 
-/// A parcel of the shard's is delivered, or is not known to be; goes back to [`Host::carried`].
+/// A parcel of the shard's is delivered, or is not known to be; goes back to [`Host::hear`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Carried {
     pub to: End,
@@ -130,18 +130,32 @@ impl Host {
         }
     }
 
-    /// What comes back, in order.
-    pub fn hear(&mut self, word: Word, now: Now) {
-        match word {
-            Word::Ended(ended) => self.settled(ended, now),
-            Word::Carried(Carried { to, receipt }) => {
-                if let Some(stuck) = receipt.as_ref().and_then(|receipt| receipt.stuck.as_ref()) {
-                    tracing::debug!(to = to.service, group = to.group.0, %stuck, "a message has to wait");
+    /// Takes what came back, in order, and goes on with all that can.
+    pub fn hear(&mut self, words: impl IntoIterator<Item = Word>, now: Now) {
+        let mut heard = false;
+        for word in words {
+            heard = true;
+            match word {
+                Word::Ended(ended) => self.settled(ended),
+                Word::Carried(Carried { to, receipt }) => {
+                    if let Some(stuck) = receipt.as_ref().and_then(|receipt| receipt.stuck.as_ref()) {
+                        tracing::debug!(to = to.service, group = to.group.0, %stuck, "a message has to wait");
+                    }
+                    self.shard.carried(&to, receipt.as_ref());
                 }
-                self.shard.carried(&to, receipt.as_ref());
-                self.send();
             }
         }
+        if !heard {
+            return self.advance(now);
+        }
+        self.send();
+        self.advance(now);
+        self.fire(now);
+    }
+
+    /// Whether anything here can only go on once a word has come.
+    pub fn awaits_word(&self) -> bool {
+        !self.place.inbox.is_empty() || self.shard.awaits_word()
     }
 
     /// What is committed and not sent leaves.
@@ -161,7 +175,7 @@ impl Host {
     }
 
     /// A proposal ended.
-    pub fn settled(&mut self, Ended { epoch, n, how }: Ended, now: Now) {
+    fn settled(&mut self, Ended { epoch, n, how }: Ended) {
         let opens = n == 0 && self.shard.is_opening(epoch);
         let store = self.place.rows.get().filter(|_| opens);
         let shard = &mut self.shard;
@@ -175,11 +189,8 @@ impl Host {
             return self.fail_waiting(error);
         }
         if opens && self.shard.is_closed() {
-            return self.refuse_waiting();
+            self.refuse_waiting();
         }
-        self.send();
-        self.advance(now);
-        self.fire(now);
     }
 
     /// Timers that are due run; when the next one is, [`Host::next_timer`] tells.

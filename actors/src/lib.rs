@@ -22,3 +22,4 @@ pub mod surroundings;
 pub mod sys;
 pub mod trace;
 pub mod tree;
+mod words;

@@ -140,7 +140,7 @@ impl Scene {
         let (entry, done) = self.group.proposals.lock().unwrap().remove(0);
         done(how);
         while let Some(ended) = { self.ended.lock().unwrap().pop_front() } {
-            self.host.settled(ended, self.now);
+            self.host.hear([Word::Ended(ended)], self.now);
         }
         entry
     }
@@ -209,7 +209,7 @@ fn a_word_of_another_shards_proposal_is_not_heard() {
     let mut scene = Scene::new();
     let mut answer = scene.arrive(1);
     for n in [0, 1] {
-        scene.host.settled(Ended { epoch: 12345, n, how: Settled::NotRun }, scene.now);
+        scene.host.hear([Word::Ended(Ended { epoch: 12345, n, how: Settled::NotRun })], scene.now);
     }
     assert!(answer.try_recv().is_err());
     scene.end(Settled::Applied);

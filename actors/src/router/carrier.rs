@@ -2,7 +2,7 @@
 
 use super::aim::{Aim, Needs, Spot};
 use super::message::{self, Remote, Told};
-use super::{Inner, Router, no_leader};
+use super::{Inner, Router, ServiceSeat, no_leader};
 use crate::call::Call;
 use crate::clock::steady;
 use crate::mailbox::Pushed;
@@ -45,6 +45,13 @@ impl Post {
 impl Carrier for Post {
     fn carry(&self, parcel: Parcel, tries: u32, done: ReceiptTo) {
         let router = self.0.get().and_then(Weak::upgrade).map(|inner| Router { inner });
+        // A first try for a shard here needs no task of its own.
+        if let Some(router) = router.as_ref().filter(|_| tries == 0)
+            && let Ok(seat) = router.receiver_here(&parcel)
+        {
+            let mut done = Unanswered(Some(done));
+            return router.hand_in(seat, parcel, Box::new(move |receipt| done.tell(receipt)));
+        }
         tokio::spawn(async move {
             if tries > 0 {
                 // tidy: sleep because a lane that came no further rests before it is tried again
@@ -66,6 +73,23 @@ impl Carrier for Post {
     fn hinders(&self, group: GroupId) -> Hinders {
         let Some(inner) = self.0.get().and_then(Weak::upgrade) else { return Hinders::default() };
         Hinders { clock_off: inner.peers.clock_off().is_some(), no_room: inner.peers.no_room(group) }
+    }
+}
+
+/// A shard that fails with a parcel in hand drops its reply: the lane must hear all the same.
+struct Unanswered(Option<ReceiptTo>);
+
+impl Unanswered {
+    fn tell(&mut self, receipt: Option<Receipt>) {
+        if let Some(done) = self.0.take() {
+            done(receipt);
+        }
+    }
+}
+
+impl Drop for Unanswered {
+    fn drop(&mut self) {
+        self.tell(None);
     }
 }
 
@@ -133,29 +157,34 @@ impl Router {
         }
     }
 
-    /// Hands a parcel to its shard, which must be led here.
-    pub(super) async fn parcel_here(&self, parcel: Parcel, deadline: Instant) -> Result<Receipt, Error> {
-        let group = parcel.to.group;
+    /// The parcel's service, if its group is led here.
+    fn receiver_here(&self, parcel: &Parcel) -> Result<&ServiceSeat, Error> {
         if let Some(off) = self.inner.peers.clock_off() {
             return Err(off);
         }
-        if !self.inner.leads(group) {
+        if !self.inner.leads(parcel.to.group) {
             return Err(no_leader());
         }
-        let seat = self.inner.services.get(parcel.to.service.as_str()).ok_or_else(|| {
+        self.inner.services.get(parcel.to.service.as_str()).ok_or_else(|| {
             reasons::NO_SUCH_SERVICE.refuse(format!("this node's program has no service {:?}", parcel.to.service))
-        })?;
-        let mailbox = seat.mailboxes.get(&group).ok_or_else(no_leader)?;
-        let (to, receipt) = oneshot::channel();
-        let reply: ReceiptTo = Box::new(move |receipt| {
-            // Its carrier may have stopped waiting.
-            let _ = to.send(receipt);
-        });
+        })
+    }
+
+    fn hand_in(&self, seat: &ServiceSeat, parcel: Parcel, reply: ReceiptTo) {
+        let group = parcel.to.group;
+        let Some(mailbox) = seat.mailboxes.get(&group) else { return reply(None) };
         let arrived = Arrived { parcel, no_room: self.inner.peers.no_room(group), reply };
         if mailbox.put(arrived) == Pushed::NeedsActor && seat.supervisor.cast(Order::Start(group)).is_err() {
             let stopping = reasons::STOPPING.refuse("the node is stopping");
             mailbox.abandon().into_iter().for_each(|waiting| waiting.reply.send(Err(stopping.clone())));
         }
+    }
+
+    /// Hands a parcel to its shard, which must be led here.
+    pub(super) async fn parcel_here(&self, parcel: Parcel, deadline: Instant) -> Result<Receipt, Error> {
+        let (to, receipt) = oneshot::channel();
+        // Its carrier may have stopped waiting.
+        self.hand_in(self.receiver_here(&parcel)?, parcel, Box::new(move |receipt| drop(to.send(receipt))));
         let lost = || reasons::LEADER_LOST.refuse("leadership was lost on the way").with_outcome(Outcome::Unknown);
         match tokio::time::timeout_at(deadline.into(), receipt).await {
             Ok(Ok(Some(receipt))) => Ok(receipt),

@@ -163,7 +163,8 @@ pub(super) fn tombstone_key(command: &Command) -> Option<Bytes> {
 }
 
 pub(super) fn session_prefix(service: &str) -> Vec<u8> {
-    let mut key = vec![SESSION];
+    let mut key = Vec::with_capacity(64);
+    key.push(SESSION);
     keys::escape(service.as_bytes(), &mut key);
     key
 }

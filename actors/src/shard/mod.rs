@@ -187,6 +187,11 @@ impl Shard {
         settled && rests && self.sessions.is_empty() && self.settling.is_empty()
     }
 
+    /// Whether the end of a proposal or a receipt would give it something to do.
+    pub fn awaits_word(&self) -> bool {
+        !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || self.timers.are_firing()
+    }
+
     /// Begins a view in `term` under an `epoch` nobody used before.
     pub fn open(&mut self, term: Term, epoch: u64, now: Now) -> Step {
         self.close();

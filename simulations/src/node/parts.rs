@@ -196,7 +196,7 @@ impl World {
         let now = self.moment();
         // A shard that was dropped left its words to its successor, who must not care.
         if let Some(host) = self.living().hosts.get_mut(&shard) {
-            host.hear(word, now);
+            host.hear([word], now);
         }
         Ok(())
     }
