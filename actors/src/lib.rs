@@ -4,6 +4,7 @@ mod actor;
 pub mod call;
 pub mod clock;
 pub mod host;
+pub mod invariants;
 #[cfg(test)]
 mod kit;
 pub mod leaving;

@@ -1,6 +1,6 @@
 //! What differs in every run of a node. Steady time is not among it: that is tokio's, which can be held.
 
-use crate::shard::Mutants;
+use crate::shard::{Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -21,6 +21,13 @@ pub trait Surroundings: Send + Sync + 'static {
     /// Wrong turns that its shards take: none, but where a simulation proves that it would notice.
     fn mutants(&self) -> Mutants {
         Mutants::default()
+    }
+}
+
+impl dyn Surroundings {
+    /// Whether the rule is left out. Without the feature not even the call is made.
+    pub(crate) fn has(&self, mutant: Mutant) -> bool {
+        cfg!(feature = "mutants") && self.mutants().has(mutant)
     }
 }
 

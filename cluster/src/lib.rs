@@ -4,6 +4,7 @@ pub mod consensus;
 pub mod entry;
 pub mod gossip;
 pub mod group;
+pub mod invariants;
 pub mod member;
 pub mod meta;
 pub mod node;

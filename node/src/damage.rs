@@ -33,6 +33,7 @@ pub fn note(data: &Path, fatal: &Fatal) {
     let damaged = match fatal {
         Fatal::State(error) => error.is_damage(),
         Fatal::Replica(error) => error.is_damage(),
+        Fatal::RolledBack(_) => true,
         _ => false,
     };
     if damaged && let Err(error) = std::fs::write(data.join(NOTE), format!("{fatal}\n")) {

@@ -4,7 +4,9 @@ pub mod cluster;
 pub mod consensus;
 #[cfg(test)]
 mod hunt;
+pub mod invariants;
 pub mod node;
+pub mod oracle;
 pub mod outside;
 pub mod run;
 pub mod scale;

@@ -199,7 +199,7 @@ impl Client {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
             let request_id = ticket.as_ref().map_or(RequestId::None, Ticket::id);
-            let mut answer = self.send(endpoint.clone(), request_id, body.clone());
+            let mut answer = self.send(endpoint.clone(), request_id, body.clone(), PATIENCE);
             let said = tokio::time::timeout(PATIENCE + Duration::from_secs(1), answer.recv()).await;
             match said {
                 Ok(Some(Back::Reply(Ok(bytes)))) => return wire::endpoint::decode(&bytes),
@@ -210,11 +210,21 @@ impl Client {
         }
     }
 
+    /// One try under an id of the caller's, which may take so long. An error's `outcome` says whether it ran.
+    pub async fn try_once<R: Request>(&self, id: &str, left: Duration, request: R) -> Result<R::Response, Error> {
+        let body = wire::endpoint::encode(&request)?.into();
+        let mut answer = self.send(Endpoint::of::<R>(), RequestId::Caller(id.into()), body, left);
+        match tokio::time::timeout(left + Duration::from_secs(1), answer.recv()).await {
+            Ok(Some(Back::Reply(reply))) => wire::endpoint::decode(&reply?),
+            _ => Err(reasons::DEADLINE.refuse("nothing was heard").with_outcome(Outcome::Unknown)),
+        }
+    }
+
     /// A stream, live when this returns.
     pub async fn follow<R: Request>(&self, request: R) -> Result<Items<R::Response>, Error> {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
-            let mut back = self.send(Endpoint::of::<R>(), RequestId::None, body.clone());
+            let mut back = self.send(Endpoint::of::<R>(), RequestId::None, body.clone(), PATIENCE);
             match tokio::time::timeout(PATIENCE + Duration::from_secs(1), back.recv()).await {
                 Ok(Some(Back::Live)) => return Ok(Items { back, of: PhantomData }),
                 Ok(Some(Back::Reply(Err(error)))) if !passes(&error) => return Err(error),
@@ -223,9 +233,9 @@ impl Client {
         }
     }
 
-    fn send(&self, endpoint: Endpoint, request_id: RequestId, body: Bytes) -> UnboundedReceiver<Back> {
+    fn send(&self, endpoint: Endpoint, request_id: RequestId, body: Bytes, left: Duration) -> UnboundedReceiver<Back> {
         let (back, answer) = mpsc::unbounded_channel();
-        let asked = Asked { account: self.account.clone(), endpoint, request_id, body, left: PATIENCE };
+        let asked = Asked { account: self.account.clone(), endpoint, request_id, body, left };
         self.desk.out.put(Visit { asked, back });
         answer
     }

@@ -5,6 +5,7 @@ use super::follow::Trusts;
 use super::message::Topic;
 use crate::call::{Answer, Call};
 use crate::clock::steady;
+use crate::shard::Mutant;
 use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -173,6 +174,7 @@ impl Caller for Inside {
         // The nth inner call of a retried handler is the same call (P12).
         let n = self.calls.fetch_add(1, Ordering::Relaxed);
         let request_id = match &self.request_id {
+            _ if self.router.inner.surroundings.has(Mutant::NoInnerIds) => RequestId::None,
             RequestId::None => RequestId::None,
             // No caller's own id has a space, so none of them can be this one; a session's begins with it, so that it has
             // no caller's in front.

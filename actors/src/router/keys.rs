@@ -2,6 +2,7 @@
 
 use super::Inner;
 use crate::call::Call;
+use crate::shard::Mutant;
 use hmac::{Hmac, Mac};
 use rand::Rng;
 use sdk::{Error, Key};
@@ -21,6 +22,9 @@ impl Inner {
                 Err(reasons::BAD_BODY.refuse(format!("{}: over {ENTITY_BYTES_MAX} bytes", call.endpoint.key)))
             }
             Key::Entity(key) => Ok(key.into()),
+            Key::New if self.surroundings.has(Mutant::RandomEntity) => {
+                Ok(sdk::runtime::uuid(self.surroundings.random().random()).into())
+            }
             Key::New => Ok(self.new_id(call).into()),
             Key::None => Ok("".into()),
         }

@@ -3,6 +3,7 @@
 use super::{Router, guarded, no_leader};
 use crate::call::Call;
 use crate::rows::{Committed, engine_error, group_time};
+use crate::shard::Mutant;
 use bytes::Bytes;
 use sdk::runtime::{Rows, Scope};
 use sdk::{Error, Time, View};
@@ -65,7 +66,8 @@ impl Router {
                 return found.map(|found| (found, false));
             }
         }
-        if call.stale_ok {
+        let has = |mutant| self.inner.surroundings.has(mutant);
+        if call.stale_ok || has(Mutant::ReadAtOnce) || has(Mutant::CutOffReads) && self.inner.peers.cut_off() {
             // A replica that was just made has nothing of its group yet: that is not old, it is wrong.
             let begun = store.state().applied > Index(0);
             return if begun { guarded_look().map(|found| (found, true)) } else { Err(no_leader()) };

@@ -11,6 +11,7 @@ use crate::call::Call;
 use crate::clock::steady;
 use crate::outcome::OutcomeRequest;
 use crate::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use crate::shard::Mutant;
 use crate::shard::Unpark;
 use crate::sys::scan::Select;
 use bytes::Bytes;
@@ -42,7 +43,8 @@ impl Router {
         body: Bytes,
         time_left: Duration,
     ) -> impl Future<Output = Result<Bytes, Error>> + Send + 'static {
-        let (router, deadline) = (self.clone(), steady() + time_left);
+        let more = Duration::from_secs(if self.inner.surroundings.has(Mutant::HopAddsTime) { 5 } else { 0 });
+        let (router, deadline) = (self.clone(), steady() + time_left + more);
         async move {
             match wire::endpoint::decode(&body)? {
                 Remote::Command(asked) => message::encode(&router.serve(asked, deadline, Reads::No).await),

@@ -4,6 +4,7 @@
 use super::Inner;
 use crate::clock::steady;
 use crate::peers::PeerError;
+use crate::shard::Mutant;
 use sdk::Error;
 use std::time::{Duration, Instant};
 use wire::Outcome;
@@ -132,7 +133,7 @@ impl<'a> Tries<'a> {
 
     /// This node is cut off and cannot know whether `group` is led: said at once (P22).
     pub(super) fn check_quorum(&self, group: GroupId) -> Result<(), Error> {
-        if self.inner.leads(group) || !self.inner.peers.cut_off() {
+        if self.inner.leads(group) || !self.inner.peers.cut_off() || self.inner.surroundings.has(Mutant::CutOffReads) {
             return Ok(());
         }
         let detail = "this node hears from fewer than half of its cluster: ask another node, or read with stale_ok";

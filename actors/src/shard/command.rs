@@ -5,6 +5,7 @@ use super::kept::{self, Decided, Kept};
 use super::post::Numbers;
 use super::sessions::Place;
 use super::{Mutant, Now, ReplyTo, Shard, chains};
+use crate::invariants::{never_early, own_rows};
 use bytes::Bytes;
 use sdk::runtime::{Due, Effects, Layered, Op, Outgoing, Rows, Scope};
 use sdk::{Endpoint, Error, Time, Tx};
@@ -94,7 +95,9 @@ impl Shard {
         let staged = Layered { base: rows, delta: &self.staged };
         let own = kept::find(&staged, key, now.time)?;
         match (own, kept::tombstone_key(command)) {
-            (None, Some(tombstone)) => kept::find(&staged, &tombstone, now.time),
+            (None, Some(tombstone)) if !self.mutants.has(Mutant::NoTombstone) => {
+                kept::find(&staged, &tombstone, now.time)
+            }
             (own, _) => Ok(own),
         }
     }
@@ -131,8 +134,9 @@ impl Shard {
         now: Now,
         seed: [u8; 32],
     ) -> Result<Done, Error> {
+        let wrong = self.mutants.has(Mutant::WrongAccount).then(|| "another".into());
         let scope = Scope {
-            account: Scope::space(command.endpoint, command.account),
+            account: wrong.unwrap_or_else(|| Scope::space(command.endpoint, command.account)),
             caller: command.account.clone(),
             service: command.endpoint.service,
             entity: command.entity.clone(),
@@ -144,6 +148,7 @@ impl Shard {
         let staged = Layered { base: rows, delta: &self.staged };
         let mut tx = Tx::new(scope, &staged, seed);
         if let Some(due) = command.fired {
+            never_early(due.due, self.due_by(now.time)).map_err(|violation| command.broke(&violation))?;
             tx.fire(due);
         }
         // The command's own overlay is all it can touch: a panic takes that with it and nothing else (P2).
@@ -151,6 +156,7 @@ impl Shard {
             Ok(Ok(reply)) => {
                 let Effects { delta, outgoing, launches, reply_until: until } = tx.into_effects();
                 let ops = delta.into_ops();
+                own_rows(command.account, &ops).map_err(|violation| command.broke(&violation))?;
                 self.quarantine.ran_well(command.account, command.entity);
                 if !command.follows {
                     self.outbox
@@ -279,6 +285,13 @@ impl Work<'_> {
     fn of(command: &Command) -> Work<'_> {
         let Command { account, entity, endpoint, run, body, .. } = command;
         Work { account, entity, endpoint, run, body, fired: None, follows: false }
+    }
+
+    /// What its caller hears of a broken invariant.
+    fn broke(&self, violation: &str) -> Error {
+        let endpoint = self.endpoint.id();
+        tracing::error!(endpoint, violation, "a command is discarded");
+        reasons::PANICKED.refuse(format!("{violation}; nothing was changed")).at(&endpoint)
     }
 }
 

@@ -350,7 +350,8 @@ impl Shard {
         let View::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
         let now = self.tick(now);
         let layered = sdk::runtime::Layered { base: rows, delta: &self.staged };
-        let mut ops = expiry::sweep(&layered, self.service.name(), now.time.0, SWEEP_ROWS_MAX)?;
+        let early_ns = if self.mutants.has(Mutant::SweepEarly) { 1_000_000_000 } else { 0 };
+        let mut ops = expiry::sweep(&layered, self.service.name(), now.time.0 + early_ns, SWEEP_ROWS_MAX)?;
         let rest = SWEEP_ROWS_MAX.saturating_sub(ops.len());
         ops.extend(self.sessions.sweep(self.service.name(), now.time, rest));
         ops.extend(self.outbox.acks(self.seat.service));

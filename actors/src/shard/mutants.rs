@@ -1,4 +1,4 @@
-//! Wrong turns of a shard that the simulation must find. Without the feature `mutants` (never on in the shipped binary,
+//! Wrong turns of a shard or a router that the simulation must find. Without the feature `mutants` (never on in the shipped binary,
 //! nor by default) a [`Mutants`] is empty and every question costs nothing.
 
 /// One rule left out.
@@ -25,6 +25,24 @@ pub enum Mutant {
     RingEarly,
     /// A timer that rang is still there (P13).
     RingAgain,
+    /// A query does not wait for its read index (P4).
+    ReadAtOnce,
+    /// A call runs though its id has a tombstone (P6).
+    NoTombstone,
+    /// An overdue reservation frees its name, whatever the claimant says (P11).
+    OverdueFrees,
+    /// A handler's calls have no request ids (P12).
+    NoInnerIds,
+    /// A new entity has another name at every retry (P12).
+    RandomEntity,
+    /// A call that is sent on has five seconds more (P14).
+    HopAddsTime,
+    /// A sweep takes rows a second before they are due (P15).
+    SweepEarly,
+    /// A node that is cut off answers queries from the rows it has (P22).
+    CutOffReads,
+    /// Commands run on the rows of another account.
+    WrongAccount,
 }
 
 /// The set of mutants that are on.

@@ -80,7 +80,7 @@ impl Shard {
     }
 
     /// Timers up to this one are due: to the nanosecond, unless that rule is left out.
-    fn due_by(&self, now: Time) -> Time {
+    pub(super) fn due_by(&self, now: Time) -> Time {
         if self.mutants.has(Mutant::RingEarly) { wire::Rfc3339(now.0 + 1_000_000_000) } else { now }
     }
 
@@ -193,6 +193,10 @@ impl Shard {
                 let posted = self.letters(&account, &outgoing, None, now, &mut numbers)?;
                 batch.launch(&account, launches);
                 self.post(posted, &mut ops);
+                if self.mutants.has(Mutant::OverdueFrees) && endpoint.name == "~Name" {
+                    let holder = keys::RowKey::entity(&account, service.name(), "names", &entity);
+                    ops.push(Op::Delete { key: holder.into_bytes() });
+                }
                 if self.mutants.has(Mutant::RingAgain) {
                     ops.retain(|op| !gone(service.name(), &due).contains(op));
                 }

@@ -39,6 +39,7 @@ pub struct Core {
     /// Farewells of destroyed replicas, to go with this turn's batch.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
+    rolled_back: Option<Damage>,
 }
 
 impl Core {
@@ -53,6 +54,7 @@ impl Core {
             batches: BTreeMap::new(),
             forming: BatchId(1),
             destroyed: Vec::new(),
+            rolled_back: None,
         };
         for seed in seeds {
             core.seat(&seed, now)?;
@@ -74,9 +76,16 @@ impl Core {
         for group in &touched {
             if let Some(Seat::Live(replica)) = self.groups.get_mut(group) {
                 replica.settle(now, self.forming, &self.settings, out);
+                replica.assert_indexes();
             }
         }
         self.append(&touched, out);
+    }
+
+    /// A replica was found to have lost what it acknowledged, and takes no part any more. The others are on the same disk: the
+    /// node has to end, and all of them be replaced (P17).
+    pub fn rolled_back(&self) -> Option<&Damage> {
+        self.rolled_back.as_ref()
     }
 
     /// When the next [`Input::Tick`] will count.
@@ -153,8 +162,12 @@ impl Core {
         match input {
             Input::Tick => self.tick(now, out),
             Input::Message { group, to, bytes } => {
-                if let Some(replica) = self.touch(group) {
-                    replica.step(to, &bytes, now, &settings);
+                if let Some(replica) = self.touch(group)
+                    && let Err(damage) = replica.step(to, &bytes, now, &settings)
+                {
+                    replica.abandon(out);
+                    self.groups.insert(group, Seat::Damaged(damage.replica));
+                    self.rolled_back = Some(damage);
                 }
             }
             Input::Propose { group, ticket, entry, term } => match self.touch(group) {

@@ -51,7 +51,7 @@ impl Replica {
         settings: &Settings,
     ) -> Result<(), Outcome> {
         self.check(&change, settings)?;
-        match self.shrinks_by(&change) {
+        match self.shrinks_by(&change).filter(|_| !settings.mutants.has(Mutant::ShrinkUnasked)) {
             Some(leaver) => self.begin_shrink(ticket, change, leaver, now + settings.election_max()),
             None => self.propose_change(ticket, &change),
         }

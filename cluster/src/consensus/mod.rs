@@ -12,6 +12,7 @@
 //! - `Apply` of a group is carried out in order, rows together with applied index, its term and the [`Conf`] an entry
 //!   brings; then `Applied`. `Flushed` only when that state is on disk.
 //! - `Flip` waits for the group's applies before it, makes the generation the live one, syncs, then `Flipped`.
+//! - [`Core::rolled_back`] after a turn ends the node.
 
 mod beyond;
 mod convert;
@@ -28,6 +29,7 @@ mod reads;
 mod ready;
 mod replica;
 mod restart;
+mod rollback;
 mod seed;
 mod settings;
 mod shrink;

@@ -39,6 +39,8 @@ pub enum Mutant {
     BatchAppend,
     /// Elections draw from the thread's own randomness (§7).
     RandomTimeouts,
+    /// A group shrinks without asking whether those who stay are alive.
+    ShrinkUnasked,
 }
 
 /// The set of mutants that are on.

@@ -130,7 +130,8 @@ impl Replica {
     }
 
     fn send(&mut self, messages: Vec<pb::Message>, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
-        for message in messages {
+        for mut message in messages {
+            self.stamp_heartbeat(&mut message);
             if message.get_msg_type() == pb::MessageType::MsgSnapshot {
                 self.stream(message, now, settings, out);
                 continue;

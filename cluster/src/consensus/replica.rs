@@ -15,6 +15,7 @@ use super::shrink::Shrink;
 use super::snapshot::Outgoing;
 use super::unsynced::Unsynced;
 use super::view::{Role, role_of};
+use crate::invariants::indexes_in_order;
 use bytes::Bytes;
 use raft::{RawNode, ReadOnlyOption};
 use std::collections::BTreeSet;
@@ -126,6 +127,15 @@ impl Replica {
 
     pub(super) fn leader(&self) -> Option<ReplicaId> {
         Some(ReplicaId(self.node.raft.leader_id)).filter(|leader| leader.0 != raft::INVALID_ID)
+    }
+
+    /// These are this process's own counters: if they disagree, nothing it would answer can be trusted.
+    pub(super) fn assert_indexes(&self) {
+        let log = &self.node.raft.raft_log;
+        let (commit, last) = (Index(log.committed), Index(log.last_index()));
+        if let Err(violation) = indexes_in_order(Index(self.flushed), Index(self.applied), commit, last) {
+            panic!("{} of {}: {violation}", self.id, self.group);
+        }
     }
 
     /// The driver's word that the state shows everything up to `index`.

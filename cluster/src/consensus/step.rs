@@ -4,13 +4,16 @@ use super::effect::{Effect, Outcome};
 use super::input::Ticket;
 use super::mutants::Mutant;
 use super::replica::Replica;
+use super::seed::Damage;
 use super::settings::Settings;
+use crate::invariants::one_leader;
 use bytes::Bytes;
 use protobuf::Message as _;
 use raft::StateRole;
 use raft::eraftpb as pb;
 use raft::eraftpb::MessageType::{
-    MsgAppend, MsgPropose, MsgRequestPreVote, MsgRequestVote, MsgSnapshot, MsgTimeoutNow, MsgTransferLeader,
+    MsgAppend, MsgHeartbeat, MsgPropose, MsgRequestPreVote, MsgRequestVote, MsgSnapshot, MsgTimeoutNow,
+    MsgTransferLeader,
 };
 use std::time::Duration;
 use wire::ids::{ReplicaId, Term};
@@ -23,14 +26,20 @@ pub fn brings_entries(bytes: &Bytes) -> bool {
 
 impl Replica {
     /// A peer's message. Errors of the library are not failures: a late answer of a removed replica, a local kind.
-    pub(super) fn step(&mut self, to: ReplicaId, bytes: &Bytes, now: Duration, settings: &Settings) {
+    pub(super) fn step(
+        &mut self,
+        to: ReplicaId,
+        bytes: &Bytes,
+        now: Duration,
+        settings: &Settings,
+    ) -> Result<(), Damage> {
         let Ok(message) = pb::Message::parse_from_carllerche_bytes(bytes) else {
             tracing::warn!(group = %self.group, "a peer's message does not decode");
-            return;
+            return Ok(());
         };
         // §4: replica ids are used once; a message for another one is not for us.
         if to != self.id || message.to != self.id.0 || message.from == raft::INVALID_ID {
-            return;
+            return Ok(());
         }
         let mutants = settings.mutants;
         let dropped = match message.get_msg_type() {
@@ -48,15 +57,25 @@ impl Replica {
             }
             // §3, §4: it would campaign.
             MsgTimeoutNow => self.must_not_campaign(settings),
+            MsgAppend | MsgHeartbeat => self.is_of_second_leader(&message),
             _ => false,
         };
         if dropped {
-            return;
+            return Ok(());
         }
+        self.check_rollback(&message)?;
         if message.get_msg_type() == MsgTimeoutNow {
             self.forfeit_lease();
         }
         let _ = self.node.step(message);
+        Ok(())
+    }
+
+    /// Somebody has forgotten a vote. It need not be this replica, which goes on with the leader it has.
+    fn is_of_second_leader(&self, message: &pb::Message) -> bool {
+        let Some(known) = self.leader().filter(|_| message.term == self.node.raft.term) else { return false };
+        let checked = one_leader(self.group, Term(message.term), known, ReplicaId(message.from));
+        checked.inspect_err(|violation| tracing::error!(violation, "a message is dropped")).is_err()
     }
 
     /// §3: between accepting a snapshot and applying it any campaign panics. §4: so does one of a follower left as sole

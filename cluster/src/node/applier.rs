@@ -192,7 +192,7 @@ impl Seat {
             Happening::Members(conf) => (Some(encode_members(group, &conf)), vec![], Settled::Applied),
             Happening::Entry(bytes) => {
                 let entry = Entry::decode(bytes)?;
-                match self.fences.admit(&self.store, &entry)? {
+                match self.fences.admit(group, &self.store, &entry)? {
                     // The mark moves in the same batch as the effects it admits.
                     Some(mark) => {
                         if let Some(changed) = changed {

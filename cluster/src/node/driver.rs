@@ -91,6 +91,11 @@ impl Driver {
             (self.on_fatal)(Fatal::Panicked("consensus"));
             return None;
         };
+        if let Some(damage) = turning.looper.core().rolled_back().cloned() {
+            *held = None;
+            (self.on_fatal)(Fatal::RolledBack(damage));
+            return None;
+        }
         Some(turning.looper.core().next_tick())
     }
 }

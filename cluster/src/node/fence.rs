@@ -4,10 +4,12 @@
 //! back, move and are copied together with them.
 
 use crate::entry::Entry;
+use crate::invariants::clock_never_falls;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
 use storage::replica::{Error, ReplicaStore, Rows};
 use storage::state::{Op, View};
+use wire::ids::GroupId;
 
 /// Tag of the marks' rows; the kit's and the shards' rows have others.
 const MARK: u8 = 0;
@@ -29,7 +31,7 @@ pub(super) struct Fences {
 
 impl Fences {
     /// The moved mark, if the entry comes from the open view and is its next; `None`: it has no effect.
-    pub(super) fn admit(&mut self, store: &ReplicaStore, entry: &Entry) -> Result<Option<Op>, Error> {
+    pub(super) fn admit(&mut self, group: GroupId, store: &ReplicaStore, entry: &Entry) -> Result<Option<Op>, Error> {
         let fence = &entry.fence;
         if !self.marks.contains_key(&fence.writer)
             && let Some(mark) = mark(store, &fence.writer)?
@@ -45,7 +47,12 @@ impl Fences {
             return Ok(None);
         }
         let mark = Mark { epoch: fence.epoch, n: fence.n, now_ns: entry.now_ns };
-        self.marks.insert(fence.writer.clone(), mark);
+        if let Some(before) = self.marks.insert(fence.writer.clone(), mark)
+            && let Err(violation) = clock_never_falls(group, &fence.writer, before.now_ns, mark.now_ns)
+        {
+            // It is committed: to stop here would stop every replica, at every start.
+            tracing::error!(violation, "an entry is applied all the same");
+        }
         Ok(Some(Op::Put { key: key(&fence.writer), value: encode(mark) }))
     }
 }

@@ -58,6 +58,10 @@ pub enum Fatal {
     NoReplica(GroupId),
     #[error("{0} is to become a snapshot that is not the one staged here")]
     NotStaged(GroupId),
+    #[error(
+        "{0}: the folder is an old copy, or its disk lost writes. Start the node again, and the others replace what it held"
+    )]
+    RolledBack(crate::consensus::Damage),
     #[error("the {0} thread panicked; its message stands above")]
     Panicked(&'static str),
 }

@@ -101,7 +101,7 @@ impl World {
     /// Once, or not at all; then whoever waits hears that the connection broke.
     fn carry(&mut self, from: usize, to: usize, arrival: Arrival, (caller, life, call): Caller) {
         let cut = self.wires.is_cut(from, to, self.now) || self.faulty && self.rng.chance(self.plan.drop_pm);
-        if cut {
+        if cut || self.plan.calls_cut_ms.contains(&(self.now / MS)) {
             let noticed = self.rng.below(NOTICED_MS * MS);
             return self.at(noticed, Event::Of(caller, life, Step::Broken(call)));
         }

@@ -1,14 +1,14 @@
 //! The load: clients that propose fenced entries to whoever leads, as a shard does, and read through it.
 
-use super::life::EntryId;
 use super::plan::Plan;
 use super::world::{Event, World};
+use crate::invariants::EntryId;
 use bytes::Bytes;
 use cluster::entry::{Entry, Fence};
 use cluster::group::{Group, Settled};
 use cluster::node::mark;
 use storage::state::Op;
-use wire::ids::{GroupId, Term};
+use wire::ids::{GroupId, Index, Term};
 
 /// Rows of clients begin with it; marks and meta have others.
 pub const ROW: u8 = 99;
@@ -130,7 +130,8 @@ impl World {
     }
 
     fn read(&mut self, number: usize, machine: usize, group: GroupId) {
-        let floor = self.checkers.history.shown(group);
+        // A group is founded with its first index applied.
+        let floor = self.checkers.reads.floor(group).max(Index(1));
         let life = self.living(machine);
         let reads = life.reads.clone();
         let done = Box::new(move |answer: Result<(), _>| reads.put((number, floor, answer.is_ok())));
@@ -141,7 +142,7 @@ impl World {
     /// Answers, as soon as the part that gave them is done with its step.
     pub(super) fn hear_clients(&mut self, machine: usize) -> Result<(), String> {
         while let Some((id, how)) = self.machines[machine].life.as_ref().and_then(|life| life.settled.take()) {
-            self.checkers.history.settled(&id, how)?;
+            self.checkers.settled(&id, how)?;
             self.trace.line(self.now, format_args!("{id:?} {how:?}"));
             let client: usize = id.1.trim_start_matches("client-").parse().map_err(|_| "no client's entry")?;
             let client = &mut self.clients[client];
@@ -163,14 +164,7 @@ impl World {
             let slot = &self.living(machine).slots[&group];
             let Some(store) = slot.get().filter(|_| held) else { continue };
             let state = store.view(|rows| Ok(rows.state().clone())).map_err(|error| error.to_string())?;
-            if state.applied.0 < floor {
-                let replica = store.replica();
-                return Err(format!(
-                    "a read of {group} at {replica} shows {}, and {floor} was shown before it",
-                    state.applied
-                ));
-            }
-            self.checkers.history.show(group, state.applied.0);
+            self.checkers.reads.read(group, floor, state.applied, store.replica())?;
             self.counts.reads += 1;
             self.clients[number].healed.1 += u64::from(!self.faulty);
         }

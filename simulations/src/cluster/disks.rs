@@ -1,7 +1,9 @@
 //! Disks that lie or fail under the log. Whether that is damage, or the end of the process, production's log decides.
 
 use super::life::log_options;
+use super::mutants::Mutant;
 use super::world::{MS, World};
+use cluster::consensus::Damage;
 use cluster::node::Fatal;
 use std::sync::Arc;
 use storage::disk::{Disk, Fault, MemoryDisk, Op, Rule};
@@ -62,7 +64,21 @@ impl World {
         let damage = error.damage().ok_or_else(|| format!("machine {machine} does not start again: {error}"))?;
         self.counts.damaged_logs += 1;
         self.trace.line(self.now, format_args!("machine {machine} finds damage: {}", damage.found));
+        if self.plan.has(Mutant::CutDamage) {
+            let repaired = Log::repair(Arc::new(self.machines[machine].disk.clone()), &options);
+            return repaired.map(drop).map_err(|error| error.to_string());
+        }
         self.wipe(machine, down_us);
+        Ok(())
+    }
+
+    /// As `node::damage` has it: the process ends, and the next sets log and rows aside. On any disk but an old one that is a bug.
+    pub(super) fn rolled_back(&mut self, machine: usize, damage: &Damage) -> Result<(), String> {
+        if !std::mem::take(&mut self.machines[machine].put_back) {
+            return Err(format!("machine {machine} stops: {damage}"));
+        }
+        self.trace.line(self.now, format_args!("machine {machine} finds its disk old: {damage}"));
+        self.wipe(machine, RESTART_MS * MS);
         Ok(())
     }
 

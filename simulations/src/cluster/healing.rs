@@ -178,7 +178,7 @@ impl World {
             for (group, slot) in self.living(machine).slots.clone().iter() {
                 let Some(store) = slot.get() else { continue };
                 let hash = store.hash().map_err(|error| error.to_string())?;
-                self.checkers.hashes.has(*group, store.replica(), hash)?;
+                self.checkers.hashes.has(*group, store.replica(), hash.index, hash)?;
                 let (from, to) = ([ROW], [ROW + 1]);
                 let rows = store.view(|rows| Ok(rows.scan(&from[..]..&to[..], Order::Ascending, usize::MAX)?));
                 let rows = rows.map_err(|error| error.to_string())?;

@@ -9,6 +9,7 @@ use super::plan::Plan;
 use super::serving::Amending;
 use super::snapshots::Held;
 use super::tasks::Tasks;
+use crate::invariants::EntryId;
 use crate::node::Bag;
 use actors::clock::Hand;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
@@ -22,10 +23,7 @@ use std::time::Duration;
 use storage::disk::MemoryDisk;
 use storage::log::{Log, Options};
 use storage::state::Memory;
-use wire::ids::{ClusterId, GroupId, NodeId};
-
-/// What an entry of a client is known by: group, writer, epoch, n.
-pub type EntryId = (GroupId, String, u64, u64);
+use wire::ids::{ClusterId, GroupId, Index, NodeId};
 
 pub struct Life {
     pub turning: Loop,
@@ -38,7 +36,7 @@ pub struct Life {
     pub looks: Arc<Bag<(Option<u64>, Vec<GroupView>)>>,
     pub settled: Arc<Bag<(EntryId, Settled)>>,
     /// A read of a client, what it must show at least, and whether the round held.
-    pub reads: Arc<Bag<(usize, u64, bool)>>,
+    pub reads: Arc<Bag<(usize, Index, bool)>>,
     pub log_queue: Vec<LogJob>,
     pub writing: Option<Vec<LogJob>>,
     pub apply_queue: Vec<ApplyJob>,

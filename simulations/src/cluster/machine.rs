@@ -19,6 +19,8 @@ pub struct Machine {
     pub disk: MemoryDisk,
     /// Which disk this is; one more with every disk that was lost.
     pub disks: u64,
+    /// Its disk is an old copy.
+    pub put_back: bool,
     pub engine: Arc<Memory>,
     /// Meta as this node last kept it: on disk.
     pub meta: Option<Arc<Meta>>,
@@ -46,6 +48,7 @@ impl Machine {
             node: None,
             disk: MemoryDisk::new(seed ^ (at as u64) << 32),
             disks: 0,
+            put_back: false,
             engine: Arc::new(Memory::new()),
             meta: None,
             floor: Some(ReplicaId(0)),

@@ -13,7 +13,7 @@ pub enum Mutant {
     DestroyAtOnce,
     /// A node that lost its disk opens the replicas it had, under their old ids (RAFT §4).
     OldIds,
-    /// A snapshot's log reset does not wait for the flip (P16): batches are reported before they are written.
+    /// Batches are reported as synced before they are written (P18).
     AckBeforeSync,
     /// A node that is to leave is removed while replicas are on it.
     RetireAtOnce,
@@ -27,6 +27,8 @@ pub enum Mutant {
     ApplyOutOfOrder,
     /// A move drops the last entries: those that the new replica is to catch up on behind its snapshot.
     MoveDropsTail,
+    /// A damaged log is cut like a torn tail, and its replicas go on (P17).
+    CutDamage,
     /// The log shrinks up to what is applied, not what is flushed (P18). Needs the feature `mutants`.
     PurgeToApplied,
     /// The feature's, of services only: see [`actors::shard::Mutant`].

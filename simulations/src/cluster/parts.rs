@@ -52,7 +52,8 @@ impl World {
 
     pub(super) fn tick_turn(&mut self, machine: usize) -> Result<(), String> {
         self.turn(machine)?;
-        let next = self.living(machine).turning.core().next_tick().as_micros() as u64;
+        let Some(life) = &self.machines[machine].life else { return Ok(()) };
+        let next = life.turning.core().next_tick().as_micros() as u64;
         self.later(machine, next.saturating_sub(self.now).max(1), Step::Tick);
         Ok(())
     }
@@ -97,7 +98,10 @@ impl World {
         for (to, frame) in frames {
             self.send(machine, to, Arrival::Frame { from: machine, messages: frame });
         }
-        self.look_at_leaders(machine)
+        match self.living(machine).turning.core().rolled_back().cloned() {
+            Some(damage) => self.rolled_back(machine, &damage),
+            None => self.look_at_leaders(machine),
+        }
     }
 
     fn look_at_leaders(&mut self, machine: usize) -> Result<(), String> {
@@ -171,7 +175,7 @@ impl World {
                 && (self.crowd.is_none() || store.state().applied.0.is_multiple_of(HASHED_EVERY))
             {
                 let hash = store.hash().map_err(|error| error.to_string())?;
-                self.checkers.hashes.has(*group, store.replica(), hash)?;
+                self.checkers.hashes.has(*group, store.replica(), hash.index, hash)?;
             }
         }
         inputs.into_iter().for_each(|input| life.asks.put(Ask::Input(input)));

@@ -47,6 +47,8 @@ pub struct Plan {
     pub pause_ms_max: u64,
     pub cut_every_ms: u64,
     pub cut_ms_max: u64,
+    /// From when to when routers do not reach each other, while consensus goes on. For directed tests.
+    pub calls_cut_ms: std::ops::Range<u64>,
     /// A replica moves to another node.
     pub move_every_ms: u64,
     /// The number of replicas changes.
@@ -121,6 +123,7 @@ impl Plan {
             pause_ms_max: *rng.pick(&[1_000, 3_000, 40_000]).unwrap_or(&1_000),
             cut_every_ms,
             cut_ms_max: rng.between(500, 6_000),
+            calls_cut_ms: 0..0,
             move_every_ms,
             resize_every_ms,
             wipe_every_ms,

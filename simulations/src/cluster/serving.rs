@@ -4,6 +4,7 @@
 use super::mutants::{Mutant, retire_at_once};
 use super::network::Arrival;
 use super::world::{MS, Step, World};
+use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::meta::request::{Answer, Ask};
@@ -51,7 +52,7 @@ impl World {
             }
             Ask::Report(report) => {
                 let orders = self.living(machine).member.steward.hear(report, &meta, now);
-                self.checkers.ids.wanted(&meta, &orders)?;
+                who_may_lead(&meta, &orders)?;
                 Answer::Reported(orders)
             }
             Ask::Join(formats) => {

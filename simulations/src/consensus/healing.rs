@@ -41,7 +41,7 @@ impl World {
         if let Some(ticket) = probe.filter(|ticket| self.is_waiting(*ticket)) {
             return Err(format!("{ticket:?} is not answered"));
         }
-        let Some(committed) = probe.and_then(|ticket| self.checkers.outcomes.place_of(ticket)) else {
+        let Some(committed) = probe.and_then(|ticket| self.checkers.outcomes.place_of(group, ticket)) else {
             let ticket = self.write(node, group).ok_or("the leader is gone")?;
             probes.insert(group, ticket);
             return Err("a first write is under way".into());

@@ -70,7 +70,7 @@ pub fn panic_text(panic: &(dyn std::any::Any + Send)) -> String {
 impl World {
     /// The run so far.
     pub fn report(&self) -> Report {
-        let Checked { outcomes, reads, leaders } = Checked::of(self);
+        let checkers::Checkers { outcomes, reads, leaders, .. } = &self.checkers;
         Report {
             trace_hash: self.trace.hash(),
             trace: self.trace.text().map(str::to_owned),
@@ -89,18 +89,5 @@ impl World {
             lease_reads: reads.lease_served,
             virtual_ms: self.now / world::MS,
         }
-    }
-}
-
-struct Checked<'a> {
-    outcomes: &'a checkers::Outcomes,
-    reads: &'a checkers::ReadsNeverGoBack,
-    leaders: &'a checkers::OneLeaderATerm,
-}
-
-impl<'a> Checked<'a> {
-    fn of(world: &'a World) -> Checked<'a> {
-        let checkers = &world.checkers;
-        Checked { outcomes: &checkers.outcomes, reads: &checkers.reads, leaders: &checkers.leaders }
     }
 }

@@ -38,6 +38,8 @@ pub enum Sabotage {
     StaleTail,
     /// A removed replica is destroyed at once.
     StopRemoved,
+    /// A snapshot's log reset does not wait for the flip (P16).
+    ResetBeforeFlip,
 }
 
 /// The configuration of one run.

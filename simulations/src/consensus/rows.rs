@@ -43,7 +43,7 @@ impl World {
                         self.clients.membership(group, &place.live.conf, conf, entry.index);
                     }
                     place.live.apply(entry.index, entry.term, &entry.what);
-                    self.checkers.agreement.applied(group, place.replica, &place.live)?;
+                    self.checkers.applied(group, place)?;
                     match &entry.what {
                         Happening::Entry(bytes) => {
                             self.checkers.outcomes.applied(group, entry.index, value_of(bytes), entry.ticket)?;
@@ -66,7 +66,7 @@ impl World {
                 self.installs += 1;
                 place.live = state.clone();
                 place.flushed = state;
-                self.checkers.agreement.applied(group, place.replica, &place.live)?;
+                self.checkers.applied(group, place)?;
                 self.input(node, Input::Flipped { group, generation });
             }
         }

@@ -262,6 +262,9 @@ impl World {
         let mut effects = Vec::new();
         let core = self.nodes[node].core.as_mut().expect("only a running node has turns");
         core.turn(inputs, clock, &mut effects);
+        if let Some(damage) = core.rolled_back() {
+            return Err(format!("n{node} stops: {damage}"));
+        }
         let next = core.next_tick();
         for effect in effects {
             self.carry_out(node, effect)?;
@@ -310,6 +313,9 @@ impl World {
             }
             Effect::Apply { group, entries } => self.add_job(node, group, super::node::Job::Apply(entries)),
             Effect::Flip { group, generation, applied, conf, .. } => {
+                if self.plan.sabotaged(Sabotage::ResetBeforeFlip) {
+                    self.input(node, Input::Flipped { group, generation });
+                }
                 self.add_job(node, group, super::node::Job::Flip { generation, applied, conf });
             }
             Effect::Discard { group, generation } => {

@@ -1,10 +1,10 @@
 //! The end of a run: faults stop, and then everything must be answered, hold together, and leave nothing behind.
 
 use super::calls::{Kind, Reply};
-use super::checkers::leftovers;
 use super::clients::ACCOUNTS;
 use super::probe::{Alarms, RungRequest};
 use super::world::{Event, MS, World};
+use crate::invariants::leftovers;
 use services::wallet::{BalanceRequest, BalanceResponse, TransactionsRequest, TransactionsResponse};
 use std::collections::BTreeSet;
 use std::sync::Arc;

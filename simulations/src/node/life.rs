@@ -220,7 +220,7 @@ pub fn service(name: &str) -> sdk::Service {
 impl Life {
     /// Nothing is due any more, nothing is under way.
     pub fn swept(&self, plan: &Plan) -> bool {
-        let clean = |store: &ReplicaStore| super::checkers::leftovers(store).is_ok_and(|left| left.is_empty());
+        let clean = |store: &ReplicaStore| crate::invariants::leftovers(store).is_ok_and(|left| left.is_empty());
         let groups = 1..=u64::from(plan.groups);
         groups.map(GroupId).all(|group| self.stores.get(&group).is_some_and(clean))
     }

@@ -2,10 +2,10 @@
 
 use super::{broken, sure};
 use crate::run::{Client, Run};
-use futures::future::try_join_all;
+use futures::future::{try_join, try_join_all};
 use services::wallet::{
-    BalanceRequest, CreateRequest, CreditRequest, INSUFFICIENT_CREDIT, INVALID_ACCOUNT, TOO_MANY_TRANSFERS,
-    TransactionsRequest, TransferRequest,
+    BalanceRequest, CreateRequest, CreditRequest, INSUFFICIENT_CREDIT, INVALID_ACCOUNT, Sums, TOO_MANY_TRANSFERS,
+    Transaction, TransactionsRequest, TransferRequest,
 };
 use std::collections::BTreeMap;
 
@@ -46,13 +46,19 @@ impl Sent {
 }
 
 pub async fn run(run: Run) -> Result<(), String> {
+    audited_by(run, Sums::total).await
+}
+
+/// `total`: what the auditor takes for all the money there is.
+pub async fn audited_by(run: Run, total: fn(&Sums) -> i128) -> Result<(), String> {
     let client = run.client(run.account());
     for wallet in 0..WALLETS {
         sure("a wallet", client.call(CreateRequest { id: name(wallet), ..Default::default() }).await)?;
         let credit = CreditRequest { id: name(wallet), amount: EACH, reference: "seed".into(), ..Default::default() };
         sure("a credit", client.call(credit).await)?;
     }
-    let sent = try_join_all((0..TELLERS).map(|teller| work(&run, teller))).await?;
+    let tellers = try_join_all((0..TELLERS).map(|teller| work(&run, teller)));
+    let (sent, ()) = try_join(tellers, audit(&run, &client, total)).await?;
     reconcile(&client, &sent.into_iter().flatten().collect::<Vec<_>>()).await
 }
 
@@ -84,6 +90,23 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<Sent>, String> {
     Ok(all)
 }
 
+/// While money moves, the wallets are read at different moments, and add up by transfer id.
+async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(), String> {
+    while run.goes_on() {
+        let read = |wallet| async move {
+            run.pause(600).await;
+            entries(client, wallet).await.map(|entries| (name(wallet), entries))
+        };
+        let wallets = try_join_all((0..WALLETS).map(read)).await?;
+        let sums = services::wallet::reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())));
+        let sums = sums.map_err(|fault| fault.to_string())?;
+        if total(&sums) != i128::from(WALLETS as i64 * EACH) {
+            return broken(format!("an audit finds {sums:?}"));
+        }
+    }
+    Ok(())
+}
+
 /// Every wallet's entries are those of the transfers that happened, and of no others.
 async fn reconcile(client: &Client, sent: &[Sent]) -> Result<(), String> {
     let mut total = 0;
@@ -93,7 +116,7 @@ async fn reconcile(client: &Client, sent: &[Sent]) -> Result<(), String> {
         let balance = sure("a balance", client.call(BalanceRequest { id: name(wallet) }).await)?.balance;
         let entries = entries(client, wallet).await?;
         let mut entered: BTreeMap<&str, Vec<i64>> = BTreeMap::new();
-        for (reference, amount) in entries.iter().filter(|(reference, _)| reference != "seed") {
+        for Transaction { reference, amount, .. } in entries.iter().filter(|entry| entry.reference != "seed") {
             entered.entry(reference).or_default().push(*amount);
         }
         for (reference, amounts) in entered {
@@ -107,7 +130,7 @@ async fn reconcile(client: &Client, sent: &[Sent]) -> Result<(), String> {
         if let Some((reference, amounts)) = due.first_key_value() {
             return broken(format!("w{wallet} has no entry of {amounts:?} for {reference}, which was answered"));
         }
-        let sum: i64 = entries.iter().map(|(_, amount)| amount).sum();
+        let sum: i64 = entries.iter().map(|entry| entry.amount).sum();
         if sum != balance || balance < 0 {
             return broken(format!("w{wallet} has {balance}, and its entries add up to {sum}"));
         }
@@ -116,14 +139,14 @@ async fn reconcile(client: &Client, sent: &[Sent]) -> Result<(), String> {
     if total == WALLETS as i64 * EACH { Ok(()) } else { broken(format!("there are {total} units in all")) }
 }
 
-async fn entries(client: &Client, wallet: u64) -> Result<Vec<(String, i64)>, String> {
+async fn entries(client: &Client, wallet: u64) -> Result<Vec<Transaction>, String> {
     let mut all = Vec::new();
     let mut cursor = String::new();
     loop {
         let asked =
             TransactionsRequest { id: name(wallet), limit: 100, cursor, include_hidden: true, ..Default::default() };
         let page = sure("a statement", client.call(asked).await)?;
-        all.extend(page.transactions.into_iter().map(|entry| (entry.reference, entry.amount)));
+        all.extend(page.transactions);
         if page.cursor.is_empty() {
             return Ok(all);
         }

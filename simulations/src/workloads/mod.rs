@@ -13,6 +13,7 @@ mod media;
 #[cfg(all(test, feature = "mutants"))]
 mod mutants;
 mod names;
+mod outcomes;
 mod registers;
 mod searches;
 mod tables;
@@ -22,7 +23,7 @@ mod timers;
 
 use crate::cluster::{Plan, Services};
 use crate::workload::Workload;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Those of the world `services`; each has an account of its own.
 pub fn all() -> Vec<Workload> {
@@ -36,6 +37,7 @@ pub fn all() -> Vec<Workload> {
         // After its second try `cron` rests for 30 s; beside that, the lease of a node that is gone.
         Workload::new("jobs", jobs::run).within_ms(60_000),
         Workload::new("names", names::run),
+        Workload::new("outcomes", outcomes::run),
         Workload::new("registers", registers::run),
         Workload::new("searches", searches::run),
         Workload::new("tables", tables::run),
@@ -73,6 +75,11 @@ pub fn services() -> Services {
             services::wallet::service(),
         ]
     })
+}
+
+/// What the clients of a workload share.
+fn lock<T>(shared: &Mutex<T>) -> MutexGuard<'_, T> {
+    shared.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// A promise that does not hold.

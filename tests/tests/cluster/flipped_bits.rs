@@ -1,5 +1,5 @@
 //! One flipped bit in any file of one node of three: nothing is lost, the damage is named, and the node is whole again, from
-//! the others, or once its operator has done what the refusal says.
+//! the others, or once its operator has done what the refusal says. The same for an old copy of its folder.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};
@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tests::cluster::{Cluster, Size};
 use tests::faults::flip;
-use tests::wait;
+use tests::{place, wait};
 
 const SOON: Duration = Duration::from_secs(60);
 const VICTIM: usize = 2;
@@ -158,5 +158,33 @@ async fn a_bit_in_rows_that_a_running_node_reads() -> Result<()> {
     ensure!(is_set_aside(&data)?, "its replicas are replaced: {}", cluster.nodes[VICTIM].said());
     cluster.settled(SOON).await?;
     all_there(&cluster, VICTIM).await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_old_copy_of_a_folder_is_found_out_and_replaced() -> Result<()> {
+    let mut cluster = three().await?;
+    let data = cluster.nodes[VICTIM].data();
+    let old = data.with_extension("old");
+    // Of its latest life, as a snapshot of a running machine is: the count of starts gives nothing away.
+    cluster.nodes[VICTIM].signal("STOP")?;
+    place::copy(&data, &old)?;
+    cluster.nodes[VICTIM].signal("CONT")?;
+    cluster.settled(SOON).await?;
+    for n in 0..40 {
+        cluster.http(0).call("/v1/cache/Set", &json!({"key": format!("later{n}"), "value": "v"})).await?.done()?;
+    }
+    cluster.nodes[VICTIM].stop().await?;
+    fs::remove_dir_all(&data)?;
+    fs::rename(&old, &data)?;
+    cluster.nodes[VICTIM].spawn()?;
+    let exit = cluster.nodes[VICTIM].ended(SOON).await?;
+    ensure!(exit.code() == Some(1) && exit.said.contains("an old copy"), "{}", exit.said);
+    cluster.nodes[VICTIM].restart().await?;
+    ensure!(is_set_aside(&data)?, "its replicas are replaced: {}", cluster.nodes[VICTIM].said());
+    cluster.settled(SOON).await?;
+    all_there(&cluster, VICTIM).await?;
+    let later = cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": "later0"})).await?.done()?;
+    ensure!(later["value"] == "v", "{later}");
     cluster.check_no_panic()
 }

@@ -5,7 +5,7 @@ use crate::{cargo, needs, tidy};
 use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 use std::process::Command;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const MINUTE: Duration = Duration::from_secs(60);
 
@@ -127,7 +127,9 @@ pub fn mutants(round: Round) -> Result<Done> {
     }
     // Beside `node`, whose features are those of the whole workspace: alone it would compile all crates anew.
     let packages = ["test", "--release", "-p", "simulations", "-p", "node", "--lib"];
-    let args = [&packages[..], &["--features", "simulations/mutants", "mutants::"]].concat();
+    // The schedules of `consensus` leave their rules out only under the feature.
+    let args =
+        [&packages[..], &["--features", "simulations/mutants", "--", "mutants::", "consensus::tests::"]].concat();
     run_if_in_time(20 * MINUTE, &mut testing(&args)?)
 }
 
@@ -143,12 +145,14 @@ pub fn first_service(round: Round) -> Result<Done> {
 /// One thread, which computes. What it says is said at the end, since other steps go on meanwhile.
 pub fn simulate(_: Round) -> Result<Done> {
     let mut command = Command::new(built("simulations")?);
-    // Always the same seeds, until fresh ones have stopped finding faults of the worlds themselves (simulations/README.md).
-    command.current_dir(crate::house::root()).args(["--slice", "--threads", "1"]);
+    // Fresh seeds. They are said first, so that a run that never ends can be had again too.
+    let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
+    eprintln!("seeds of this run: cargo xtask simulate --slice --from {from}");
+    command.current_dir(crate::house::root()).args(["--slice", "--from", &from, "--threads", "1"]);
     let ended = within(20 * MINUTE, &command)?.output().context("cannot start the simulations")?;
     eprint!("{}{}", String::from_utf8_lossy(&ended.stdout), String::from_utf8_lossy(&ended.stderr));
     judge(20 * MINUTE, &command, ended.status)?;
-    Ok(Done::But("a minute of each world; `cargo xtask simulate --hours N` runs more".into()))
+    Ok(Done::But(format!("a slice of seeds from {from}; `cargo xtask simulate --hours N` runs more")))
 }
 
 pub fn chaos(round: Round) -> Result<Done> {

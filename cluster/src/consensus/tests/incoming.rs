@@ -42,6 +42,15 @@ fn messages_for_another_replica_are_dropped() {
     assert_eq!(bench.view(2).term, term);
 }
 
+#[test]
+fn a_second_leader_of_a_term_is_not_followed() {
+    let mut bench = Bench::of(3);
+    bench.elect(1);
+    let term = bench.view(2).term;
+    hear(&mut bench, 2, &message(MsgAppend, 3, 2, term.0));
+    assert_eq!(bench.view(2).leader, Some(ReplicaId(1)));
+}
+
 /// A snapshot comes with its rows or not at all; only our own side asks for a transfer.
 #[test]
 fn snapshots_and_transfers_do_not_come_as_messages() {

@@ -8,5 +8,6 @@ mod order;
 mod proposing;
 mod reading;
 mod restarting;
+mod rollback;
 mod snapshots;
 mod sole;

@@ -44,11 +44,11 @@ fn a_sole_voter_does_not_tick_over_an_unsynced_tail() {
     bench.elect(1);
     bench.at(2).holds_syncs = true;
     bench.change(1, Change::Remove(ReplicaId(1)));
+    // The empty entry that goes ahead of it.
+    bench.run();
+    bench.sync(2);
+    bench.run();
     // The removal is on 2's disk; what follows it is not.
-    let appends = std::mem::take(&mut bench.at(1).outbox);
-    for (to, bytes) in appends {
-        bench.give(to.0, Input::Message { group: super::bench::GROUP, to, bytes });
-    }
     bench.sync(2);
     bench.propose(1, "tail");
     bench.run();

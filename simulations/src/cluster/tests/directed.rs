@@ -43,7 +43,7 @@ fn has(world: &World, machine: usize) -> Option<ReplicaId> {
     Some(world.machines[machine].life.as_ref()?.slots[&GROUP].get()?.replica())
 }
 
-fn cut_off(world: &mut World, machine: usize, ms: u64) {
+pub(super) fn cut_off(world: &mut World, machine: usize, ms: u64) {
     let until = world.now + ms * MS;
     for other in (0..world.machines.len()).filter(|other| *other != machine) {
         world.wires.cut(machine, other, until);

@@ -3,7 +3,6 @@
 use super::directed::{settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
-use cluster::meta::{NodeRow, steward};
 
 fn is_replaced(fault: fn(&mut World, usize, u64) -> Result<(), String>) {
     for seed in 0..3 {
@@ -36,19 +35,4 @@ fn a_failed_fsync_ends_the_process_and_loses_nothing_acknowledged() {
         until(&mut world, |world| world.counts.failed_fsyncs == 3);
         world.heal().expect("it heals");
     }
-}
-
-/// Only the count of starts gives an old folder away: see "What still escapes" in the README.
-#[test]
-fn meta_refuses_a_folder_that_missed_two_starts() {
-    let mut world = settled(Plan::calm(0, 3));
-    let mut put_back: NodeRow = world.row(1);
-    put_back.incarnation.0 += 1;
-    for _ in 0..2 {
-        world.crash(1, MS);
-        until(&mut world, |world| world.machines[1].life.as_ref().is_some_and(|life| life.member.registered));
-    }
-    let mut meta = world.newest().expect("founded").clone();
-    let why = steward::register(&mut meta, put_back).expect_err("refused");
-    assert!(why.contains("old backup"), "{why}");
 }

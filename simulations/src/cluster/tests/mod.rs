@@ -7,5 +7,6 @@ mod directed;
 mod disks;
 mod duties;
 mod mutants;
+mod old_disks;
 mod seeds;
 mod yields;

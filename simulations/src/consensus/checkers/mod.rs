@@ -1,23 +1,28 @@
-//! What must hold, one property a file. Each is told of every step and answers with the violation.
+//! The invariants and promises that this world checks.
 
-mod agreement;
-mod leaders;
 mod outcomes;
-mod reads;
 
-pub use agreement::Agreement;
-pub use leaders::OneLeaderATerm;
+pub use crate::invariants::Violation;
 pub use outcomes::Outcomes;
-pub use reads::ReadsNeverGoBack;
 
-/// What went wrong, in words.
-pub type Violation = String;
+use super::disk::Place;
+use crate::invariants::{EqualReplicas, OneLeaderATerm};
+use crate::oracle::ReadsNeverGoBack;
+use wire::ids::{GroupId, Term};
 
 /// All checkers of a world.
 #[derive(Default)]
 pub struct Checkers {
-    pub agreement: Agreement,
+    /// By term, hash and count.
+    replicas: EqualReplicas<(Term, u64, u64)>,
     pub leaders: OneLeaderATerm,
     pub outcomes: Outcomes,
     pub reads: ReadsNeverGoBack,
+}
+
+impl Checkers {
+    /// A replica's state has moved.
+    pub fn applied(&mut self, group: GroupId, Place { replica, live, .. }: &Place) -> Result<(), Violation> {
+        self.replicas.has(group, *replica, live.applied, (live.term, live.hash, live.count))
+    }
 }

@@ -1,18 +1,17 @@
 //! Answers keep their word: `Committed(i)` is the entry at i for good, `NotRun` is never seen, each ticket ends once.
 
 use super::Violation;
+use crate::oracle::Ledger;
 use cluster::consensus::{Outcome, Ticket};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use wire::ids::{GroupId, Index};
 
 /// What the clients were told.
 #[derive(Default)]
 pub struct Outcomes {
     open: BTreeMap<Ticket, GroupId>,
-    /// The value (= the ticket that proposed it) applied at each index.
-    applied: BTreeMap<(GroupId, Index), u64>,
-    places: BTreeMap<u64, Index>,
-    refuted: BTreeSet<u64>,
+    /// By group and value, which is the ticket that proposed it.
+    ledger: Ledger<(GroupId, u64)>,
     pub committed: u64,
     pub not_run: u64,
     pub unknown: u64,
@@ -31,17 +30,10 @@ impl Outcomes {
         value: u64,
         ticket: Option<Ticket>,
     ) -> Result<(), Violation> {
-        if self.refuted.contains(&value) {
-            return Err(format!("outcome: {group} applies value {value} at {index}, its caller heard NotRun"));
-        }
         if ticket.is_some_and(|ticket| ticket.0 != value) {
             return Err(format!("outcome: {group} at {index}: value {value} carries {ticket:?}"));
         }
-        if *self.places.entry(value).or_insert(index) != index {
-            return Err(format!("outcome: {group} applies value {value} twice"));
-        }
-        self.applied.insert((group, index), value);
-        Ok(())
+        self.ledger.landed((group, value), index)
     }
 
     pub fn answered(&mut self, ticket: Ticket, outcome: &Outcome) -> Result<(), Violation> {
@@ -51,7 +43,7 @@ impl Outcomes {
         match outcome {
             Outcome::Committed(index) => {
                 self.committed += 1;
-                if self.applied.get(&(group, *index)) != Some(&ticket.0) {
+                if self.ledger.acknowledged(&(group, ticket.0))? != *index {
                     return Err(format!(
                         "outcome: {ticket:?} committed at {index} of {group}, where it is not applied"
                     ));
@@ -59,12 +51,7 @@ impl Outcomes {
             }
             Outcome::NotRun | Outcome::NotLeader(_) => {
                 self.not_run += 1;
-                self.refuted.insert(ticket.0);
-                if let Some(index) = self.places.get(&ticket.0) {
-                    return Err(format!(
-                        "outcome: {ticket:?} heard {outcome:?}, and lies applied at {index} of {group}"
-                    ));
-                }
+                self.ledger.not_run((group, ticket.0))?;
             }
             Outcome::Unknown => self.unknown += 1,
             other => return Err(format!("outcome: a proposal was answered {other:?}")),
@@ -78,7 +65,7 @@ impl Outcomes {
     }
 
     /// Where the value of a ticket was applied.
-    pub fn place_of(&self, ticket: Ticket) -> Option<Index> {
-        self.places.get(&ticket.0).copied()
+    pub fn place_of(&self, group: GroupId, ticket: Ticket) -> Option<Index> {
+        self.ledger.place_of(&(group, ticket.0))
     }
 }

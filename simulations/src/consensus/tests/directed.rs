@@ -63,8 +63,9 @@ fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
             let first = world.replica(0);
             world.change(0, GROUP, Change::Remove(first));
             // Until the removal is on the follower's disk; what follows it will not be.
-            let last = world.view(0, GROUP).map(|view| view.last);
-            while world.view(1, GROUP).map(|view| view.last) == last || !world.log_is_idle(1) {
+            // An empty entry goes ahead of it.
+            let removal = world.view(0, GROUP).map(|view| view.last.0 + 2);
+            while world.view(1, GROUP).map(|view| view.last.0) < removal || !world.log_is_idle(1) {
                 world.run_until(world.now + 50_000)?;
             }
             world.nodes[1].stalled_until = world.in_ms(4_000);
@@ -267,4 +268,42 @@ fn a_forgotten_vote_elects_two_leaders_in_one_term() {
     }
     assert!(found > 0, "in {found} of 30");
     println!("found in {found} of 30");
+}
+
+/// Storm 535: of three one has just died for good, and the living follower is to go.
+#[test]
+fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
+    traps(
+        &quiet(8, Kind::Three),
+        |plan| plan.with_mutant(Mutant::ShrinkUnasked),
+        |world| {
+            world.lead(0)?;
+            world.crash(2);
+            world.change(0, GROUP, Change::Remove(world.replica(1)));
+            world.run_for_ms(3_000)?;
+            let ticket = world.write(0, GROUP).expect("a replica");
+            world.run_for_ms(500)?;
+            world.checkers.outcomes.place_of(GROUP, ticket).map(drop).ok_or("the quorum is gone".into())
+        },
+    );
+}
+
+/// §1.2, P27: a follower refuses a write and passes it on all the same, as the library would. Ours never does: the story does.
+#[test]
+fn a_proposal_passed_on_by_a_peer_runs_though_its_caller_was_refused() {
+    traps(
+        &quiet(9, Kind::Three),
+        |plan| plan.with_mutant(Mutant::PeersPropose),
+        |world| {
+            world.lead(0)?;
+            let ticket = world.write(1, GROUP).expect("a replica");
+            world.run_for_ms(10)?;
+            let (to, from) = (world.replica(0), world.replica(1));
+            // Protobuf: `MsgPropose`, to, from, and one entry with eight bytes of data.
+            let head = [0x08, 2, 0x10, to.0 as u8, 0x18, from.0 as u8, 0x3a, 10, 0x22, 8];
+            let bytes = [&head[..], &ticket.0.to_be_bytes()].concat().into();
+            world.input(0, Input::Message { group: GROUP, to, bytes });
+            world.run_for_ms(100)
+        },
+    );
 }

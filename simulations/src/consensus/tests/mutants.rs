@@ -37,6 +37,11 @@ fn long_flips(plan: Plan) -> Plan {
     Plan { flip_us_max: 3_000_000, window_bytes_max: 3_000, crash_every_ms: 1_500, down_ms_max: 2_000, ..plan }
 }
 
+/// The same without readers: it is a crash that must give it away.
+fn unread_flips(plan: Plan) -> Plan {
+    Plan { read_every_us: 0, ..long_flips(plan) }
+}
+
 /// Answers of reads come late, to replicas that have started again meanwhile.
 fn late_reads(plan: Plan) -> Plan {
     Plan {
@@ -57,21 +62,22 @@ fn quick_changes(plan: Plan) -> Plan {
 }
 
 const HUNTS: &[Hunt] = &[
-    core(Mutant::AckBeforeSync, Kind::Three, 30),
-    core(Mutant::MessagesBeforeSync, Kind::Three, 30),
-    core(Mutant::EmptyShortcut, Kind::Three, 60),
-    Hunt { tuned: long_flips, ..core(Mutant::TickInstalling, Kind::Three, 60) },
-    core(Mutant::NoSnapshotDeadline, Kind::Three, 150),
-    core(Mutant::PurgeToApplied, Kind::Three, 60),
-    core(Mutant::BatchAppend, Kind::Three, 30),
-    core(Mutant::NonVoterLeads, Kind::Membership, 30),
-    Hunt { tuned: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 1000) },
-    core(Mutant::LeaseTooLong, Kind::Leases, 300),
-    Hunt { tuned: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 600) },
-    driver(Sabotage::ReuseIds, Kind::Three, 20),
-    Hunt { tuned: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 300) },
-    driver(Sabotage::StaleTail, Kind::Three, 150),
-    driver(Sabotage::StopRemoved, Kind::Growth, 150),
+    core(Mutant::AckBeforeSync, Kind::Three, 150),
+    core(Mutant::MessagesBeforeSync, Kind::Three, 150),
+    core(Mutant::EmptyShortcut, Kind::Three, 300),
+    Hunt { tuned: long_flips, ..core(Mutant::TickInstalling, Kind::Three, 300) },
+    core(Mutant::NoSnapshotDeadline, Kind::Three, 750),
+    core(Mutant::PurgeToApplied, Kind::Three, 300),
+    core(Mutant::BatchAppend, Kind::Three, 150),
+    core(Mutant::NonVoterLeads, Kind::Membership, 150),
+    Hunt { tuned: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
+    core(Mutant::LeaseTooLong, Kind::Leases, 1500),
+    Hunt { tuned: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
+    driver(Sabotage::ReuseIds, Kind::Three, 100),
+    Hunt { tuned: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 1500) },
+    driver(Sabotage::StaleTail, Kind::Three, 750),
+    driver(Sabotage::StopRemoved, Kind::Growth, 750),
+    Hunt { tuned: unread_flips, ..driver(Sabotage::ResetBeforeFlip, Kind::Three, 300) },
 ];
 
 impl Hunt {

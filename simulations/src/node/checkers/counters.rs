@@ -2,56 +2,30 @@
 
 use super::{Whose, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};
+use crate::oracle::Counter;
 use services::cache::{DecrementResponse, GetResponse, IncrementResponse};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub struct Counters {
-    /// The highest value anybody was told.
-    floors: BTreeMap<Whose, i64>,
-}
+pub struct Counters(BTreeMap<Whose, Counter>);
 
 impl Counters {
     pub fn floor(&self, whose: &Whose) -> u64 {
-        self.floors.get(whose).map_or(0, |floor| *floor as u64)
+        self.0.get(whose).map_or(0, |counter| counter.floor() as u64)
     }
 
     pub fn ran(&mut self, call: &Call, reply: &Reply) -> Result<(), String> {
         let (value, by) = value_of(call, reply)?;
-        if value < call.floor as i64 + by {
-            return Err(format!("counts {value} after {} was known", call.floor));
-        }
-        let floor = self.floors.entry((call.account.clone(), call.entity.clone())).or_default();
-        *floor = value.max(*floor);
-        Ok(())
+        self.0.entry((call.account.clone(), call.entity.clone())).or_default().told(value, by, call.floor as i64)
     }
 
     pub fn at_rest(&self, calls: &[Call]) -> Result<(), String> {
-        let mut chains: BTreeMap<Whose, BTreeMap<i64, (i64, u64)>> = BTreeMap::new();
-        for call in calls {
-            if !matches!(call.kind, Kind::Count { .. } | Kind::CountBack { .. }) {
-                continue;
-            }
-            let Some(Done::Ran(reply)) = &call.done else { continue };
-            let (value, by) = value_of(call, reply)?;
-            let chain = chains.entry((call.account.clone(), call.entity.clone())).or_default();
-            if by > 0 && chain.insert(value, (by, call.token)).is_some() {
-                return Err(format!("{}: two calls counted to {value}", call.names()));
-            }
+        let counts = |call: &&Call| matches!(call.kind, Kind::Count { by } | Kind::CountBack { by } if by > 0);
+        let denied = |call: &&Call| call.reply.is_some() && !matches!(call.done, Some(Done::Ran(_)));
+        if let Some(call) = calls.iter().filter(counts).find(denied) {
+            return Err(format!("{} counted, and its client believes otherwise", call.names()));
         }
-        for (whose, chain) in &chains {
-            let mut before = 0;
-            for (value, (by, token)) in chain {
-                if value - by != before {
-                    return Err(format!("{whose:?}: call {token} counted {by} to {value}, before it stood {before}"));
-                }
-                before = *value;
-            }
-            if self.floors.get(whose).is_some_and(|floor| *floor != before) {
-                return Err(format!("{whose:?}: {before} was counted, {:?} was seen", self.floors.get(whose)));
-            }
-        }
-        Ok(())
+        self.0.iter().try_for_each(|(whose, counter)| counter.at_rest().map_err(|why| format!("{whose:?}: {why}")))
     }
 }
 

@@ -1,14 +1,11 @@
 //! What must hold, one property a file. Each answer is shown to all of them the moment the node gives it, heard or not.
 
 mod counters;
-mod leftovers;
 mod lines;
 mod once;
 mod own;
 mod terms;
 mod wallets;
-
-pub use leftovers::leftovers;
 
 use super::calls::{Call, Done, Kind, Reply};
 use counters::Counters;

@@ -1,6 +1,7 @@
 //! Rows: a head, its items, rows of the last filling, rows that end.
 
 use super::api::*;
+use actors::invariants::never_early;
 use sdk::prelude::*;
 use std::time::Duration;
 
@@ -72,7 +73,7 @@ pub fn alarm(tx: &mut Tx, req: AlarmRequest) -> Result<Position> {
 /// Adds no item, for items are calls'.
 pub fn ring(tx: &mut Tx, RingRequest { token, due_ns, .. }: RingRequest) -> Result<Position> {
     let (times, early) = tx.get_at(&RUNG, &token)?.unwrap_or_default();
-    tx.put_at(&RUNG, &token, &(times + 1, early || tx.now().0 < due_ns))?;
+    tx.put_at(&RUNG, &token, &(times + 1, early || never_early(wire::Rfc3339(due_ns), tx.now()).is_err()))?;
     Ok(Position::default())
 }
 

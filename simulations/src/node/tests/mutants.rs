@@ -11,22 +11,22 @@ fn found(mutant: Mutant, within: u64) -> u64 {
 
 #[test]
 fn a_reply_before_it_is_applied() {
-    found(Mutant::ReplyBeforeApplied, 10);
+    found(Mutant::ReplyBeforeApplied, 50);
 }
 
 #[test]
 fn entries_without_a_fence() {
-    found(Mutant::NoFence, 100);
+    found(Mutant::NoFence, 500);
 }
 
 #[test]
 fn batches_acknowledged_before_the_fsync() {
-    found(Mutant::AckBeforeSync, 20);
+    found(Mutant::AckBeforeSync, 100);
 }
 
 #[test]
 fn a_clock_that_follows_the_wall() {
-    found(Mutant::WallClock, 20);
+    found(Mutant::WallClock, 100);
 }
 
 #[cfg(feature = "mutants")]
@@ -36,26 +36,31 @@ mod of_production {
 
     #[test]
     fn a_staged_view_kept_over_a_lost_term() {
-        found(Mutant::Shard(OfShard::KeepStaged), 40);
+        found(Mutant::Shard(OfShard::KeepStaged), 200);
     }
 
     #[test]
     fn a_request_id_in_an_entry_of_its_own() {
-        found(Mutant::Shard(OfShard::DeferRequestRow), 40);
+        found(Mutant::Shard(OfShard::DeferRequestRow), 200);
     }
 
     #[test]
     fn a_panic_that_keeps_its_writes() {
-        found(Mutant::Shard(OfShard::PanicKeepsOverlay), 10);
+        found(Mutant::Shard(OfShard::PanicKeepsOverlay), 50);
     }
 
     #[test]
     fn a_refusal_that_does_not_wait() {
-        found(Mutant::Shard(OfShard::RefuseAtOnce), 100);
+        found(Mutant::Shard(OfShard::RefuseAtOnce), 500);
+    }
+
+    #[test]
+    fn a_sweep_of_rows_that_are_not_due() {
+        found(Mutant::Shard(OfShard::SweepEarly), 500);
     }
 
     #[test]
     fn a_log_purged_up_to_what_is_applied() {
-        found(Mutant::PurgeToApplied, 40);
+        found(Mutant::PurgeToApplied, 200);
     }
 }

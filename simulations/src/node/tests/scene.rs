@@ -1,8 +1,9 @@
 //! A world for one schedule: quiet, and every step by hand.
 
 use crate::consensus::Trace;
+use crate::invariants::leftovers;
 use crate::node::calls::{Done, Kind, Reply};
-use crate::node::checkers::{digest, leftovers};
+use crate::node::checkers::digest;
 use crate::node::clients::Style;
 use crate::node::life::ShardId;
 use crate::node::probe::{Position, Seen};

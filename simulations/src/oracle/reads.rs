@@ -1,7 +1,8 @@
 //! Linearizable reads: never behind what was acknowledged, or read before, when the read began.
 
-use super::Violation;
+use crate::invariants::Violation;
 use std::collections::BTreeMap;
+use std::fmt::Display;
 use wire::ids::{GroupId, Index};
 
 /// The lowest index each group's next read may show.
@@ -25,7 +26,7 @@ impl ReadsNeverGoBack {
     }
 
     /// A read that began at `floor` is served from `state`.
-    pub fn read(&mut self, group: GroupId, floor: Index, state: Index, how: &str) -> Result<(), Violation> {
+    pub fn read(&mut self, group: GroupId, floor: Index, state: Index, how: impl Display) -> Result<(), Violation> {
         self.served += 1;
         if state < floor {
             return Err(format!("stale read: {group} shows {state} by {how}, {floor} was shown before it began"));

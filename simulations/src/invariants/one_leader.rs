@@ -13,10 +13,7 @@ pub struct OneLeaderATerm {
 impl OneLeaderATerm {
     pub fn leads(&mut self, group: GroupId, term: Term, replica: ReplicaId) -> Result<(), Violation> {
         let first = *self.leaders.entry((group, term)).or_insert(replica);
-        if first == replica {
-            return Ok(());
-        }
-        Err(format!("election safety: {group} in {term} is led by {first} and by {replica}"))
+        cluster::invariants::one_leader(group, term, first, replica)
     }
 
     /// How often a group's next leader was another replica.

@@ -1,0 +1,64 @@
+//! What a shard checks of every command, in every build and in the simulations. A violation fails that command as a panic of its
+//! own would, and nothing else.
+
+use sdk::Time;
+use sdk::runtime::Op;
+
+/// Tags of the keys that go on with an account: rows, kept replies, orders ([`sdk::runtime::keys`]).
+const OF_ACCOUNTS: [u8; 3] = [1, 4, 11];
+
+/// A timer rings at its time or later, by the group's clock (P13).
+pub fn never_early(due: Time, now: Time) -> Result<(), String> {
+    if due <= now { Ok(()) } else { Err(format!("a timer rings {} ns early", due.0.abs_diff(now.0))) }
+}
+
+/// A command changes its caller's rows and those that all accounts share, never another account's.
+pub fn own_rows(account: &str, ops: &[Op]) -> Result<(), String> {
+    let own = |op: &Op, account| match op {
+        Op::Put { key, .. } | Op::Delete { key } => is_open_to(account, key),
+        Op::DeleteRange { from, to } => {
+            from.first() == to.first() && is_open_to(account, from) && is_open_to(account, to)
+        }
+    };
+    if ops.iter().all(|op| own(op, account) || own(op, "")) {
+        return Ok(());
+    }
+    Err(format!("a command of {account} changes a row of another account"))
+}
+
+/// Compares with the escaped name in place: this runs for every key that is written.
+fn is_open_to(account: &str, key: &[u8]) -> bool {
+    let mut key = key.iter().copied();
+    if !key.next().is_some_and(|tag| OF_ACCOUNTS.contains(&tag)) {
+        return true;
+    }
+    let mut next_is = |byte| key.next() == Some(byte);
+    account.bytes().all(|byte| next_is(byte) && (byte != 0 || next_is(0xff))) && next_is(0) && next_is(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sdk::runtime::keys;
+
+    #[test]
+    fn keys_are_open_to_their_account_and_shared_ones_to_all() {
+        let accounts = ["", "a", "ab", "a\0", "a\0\u{1}"];
+        for owner in accounts {
+            for key in keys::stored_by(owner).into_iter().chain([keys::once_of(owner)]) {
+                for caller in accounts {
+                    let allowed = own_rows(caller, &[Op::Delete { key: key.clone().into() }]).is_ok();
+                    assert_eq!(allowed, caller == owner || owner.is_empty(), "{caller:?} in {key:?}");
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn a_range_stays_within_one_account() {
+        let rows = |account| keys::RowKey::table(account, "s", "t");
+        let range = |from, to| [Op::DeleteRange { from: rows(from).into_bytes(), to: rows(to).end().into() }];
+        assert!(own_rows("b", &range("b", "b")).is_ok());
+        assert!(own_rows("b", &range("b", "c")).is_err() && own_rows("b", &range("", "b")).is_err());
+    }
+}

@@ -1,0 +1,34 @@
+//! A replica that has lost what it acknowledged: an old copy of its disk was put back, or the disk lied about an fsync.
+//!
+//! A heartbeat's `commit` is never beyond what its receiver acknowledged to that leader, and a committed entry is never cut. So a
+//! log without that entry has gone back in time. The library would panic if the log is shorter, and apply the wrong entries if it
+//! has an older leader's there. A leader elected since knows of no acknowledgement, and takes the replica for one that lags.
+
+use super::replica::Replica;
+use super::seed::Damage;
+use raft::eraftpb as pb;
+use raft::eraftpb::MessageType::MsgHeartbeat;
+
+impl Replica {
+    /// A heartbeat names the term of the entry that it commits, in a field that the library leaves unused.
+    pub(super) fn stamp_heartbeat(&self, message: &mut pb::Message) {
+        if message.get_msg_type() == MsgHeartbeat {
+            message.log_term = self.node.raft.raft_log.term(message.commit).unwrap_or(0);
+        }
+    }
+
+    /// `Err`: the message proves that this replica has lost an entry (P17).
+    pub(super) fn check_rollback(&self, message: &pb::Message) -> Result<(), Damage> {
+        let (raft, commit) = (&self.node.raft, message.commit);
+        if message.get_msg_type() != MsgHeartbeat || message.term < raft.term || commit <= raft.raft_log.committed {
+            return Ok(());
+        }
+        // 0: the leader has purged that entry, or is an older program.
+        let same = message.log_term == 0 || raft.raft_log.match_term(commit, message.log_term);
+        if commit <= raft.raft_log.last_index() && same {
+            return Ok(());
+        }
+        let what = format!("it acknowledged entry {commit}, and its log does not have it");
+        Err(Damage { group: self.group, replica: self.id, what })
+    }
+}

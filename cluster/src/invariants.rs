@@ -1,0 +1,47 @@
+//! What one replica can check by itself. Every build checks these, and the simulations call the same functions on what all
+//! replicas saw. Each answers with the violation in words; what follows from it is its caller's business.
+
+use wire::ids::{GroupId, Index, ReplicaId, Term};
+
+/// Two that lead a group in one term are the same replica.
+pub fn one_leader(group: GroupId, term: Term, known: ReplicaId, claims: ReplicaId) -> Result<(), String> {
+    if known == claims {
+        return Ok(());
+    }
+    Err(format!("election safety: {group} in {term} is led by {known} and by {claims}"))
+}
+
+/// Only what is applied is flushed, only what is committed is applied, only what is in the log is committed.
+pub fn indexes_in_order(flushed: Index, applied: Index, commit: Index, last: Index) -> Result<(), String> {
+    if [flushed, applied, commit, last].is_sorted() {
+        return Ok(());
+    }
+    Err(format!("out of order: flushed {flushed}, applied {applied}, committed {commit}, last {last}"))
+}
+
+/// A writer's clock never goes back from one entry to the next (P13). Nothing in meta lives by its marks.
+pub fn clock_never_falls(group: GroupId, writer: &str, before_ns: i64, now_ns: i64) -> Result<(), String> {
+    if group == GroupId::META || before_ns <= now_ns {
+        return Ok(());
+    }
+    Err(format!("{group}: the clock of {writer} goes back {} ns", before_ns.abs_diff(now_ns)))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_index_is_bounded_by_the_next() {
+        let holds = |[a, b, c, d]: [u64; 4]| indexes_in_order(Index(a), Index(b), Index(c), Index(d)).is_ok();
+        assert!(holds([0, 0, 0, 0]) && holds([1, 2, 3, 4]));
+        assert!(!holds([2, 1, 3, 4]) && !holds([1, 3, 2, 4]) && !holds([1, 2, 4, 3]));
+    }
+
+    #[test]
+    fn a_clock_may_stand_and_only_metas_may_fall() {
+        assert!(clock_never_falls(GroupId(1), "cache", 5, 5).is_ok());
+        assert!(clock_never_falls(GroupId(1), "cache", 5, 4).is_err());
+        assert!(clock_never_falls(GroupId::META, "meta", 5, 4).is_ok());
+    }
+}

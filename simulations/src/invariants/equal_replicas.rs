@@ -1,0 +1,26 @@
+//! State machine safety: at one index all replicas of a group are equal.
+
+use super::Violation;
+use std::collections::BTreeMap;
+use std::fmt::Debug;
+use wire::ids::{GroupId, Index, ReplicaId};
+
+/// Who was first at each index, and a digest `D` of what it had.
+pub struct EqualReplicas<D>(BTreeMap<(GroupId, Index), (ReplicaId, D)>);
+
+impl<D> Default for EqualReplicas<D> {
+    fn default() -> Self {
+        EqualReplicas(BTreeMap::new())
+    }
+}
+
+impl<D: Copy + Debug + PartialEq> EqualReplicas<D> {
+    /// A replica stands at `index`.
+    pub fn has(&mut self, group: GroupId, replica: ReplicaId, index: Index, digest: D) -> Result<(), Violation> {
+        let (first, known) = *self.0.entry((group, index)).or_insert((replica, digest));
+        if known == digest {
+            return Ok(());
+        }
+        Err(format!("agreement: {group} at {index}: {replica} has {digest:?}, and {first} had {known:?}"))
+    }
+}

@@ -1,0 +1,45 @@
+//! Ids are used once: no replica is made a second time, and no node that was removed comes back.
+
+use cluster::meta::Meta;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// A replica id is on one disk, of one group, for ever.
+#[derive(Default)]
+pub struct Ids {
+    placed: BTreeMap<ReplicaId, (GroupId, NodeId)>,
+    opened: BTreeMap<ReplicaId, (usize, u64)>,
+    /// Nodes that were removed, as the newest meta had it.
+    removed: (u64, BTreeSet<NodeId>),
+}
+
+impl Ids {
+    pub fn placed(&mut self, meta: &Meta) -> Result<(), String> {
+        for placed in &meta.topology.placed {
+            let (now, id) = ((placed.group, placed.node), placed.replica);
+            let first = *self.placed.entry(id).or_insert(now);
+            if first != now {
+                return Err(format!("{id} is placed as {now:?} and was {first:?}"));
+            }
+            if meta.removed.contains(&placed.node) {
+                return Err(format!("{} was removed, and {id} of {} is on it", placed.node, placed.group));
+            }
+        }
+        if let Some(row) = meta.nodes.iter().find(|row| meta.removed.contains(&row.node)) {
+            return Err(format!("{} was removed, and is a node", row.node));
+        }
+        if meta.version() > self.removed.0 {
+            if let Some(back) = self.removed.1.difference(&meta.removed).next() {
+                return Err(format!("{back} was removed, and is not any more in meta {}", meta.version()));
+            }
+            self.removed = (meta.version(), meta.removed.clone());
+        }
+        Ok(())
+    }
+
+    /// On which machine and which of its disks.
+    pub fn opened(&mut self, replica: ReplicaId, disk: (usize, u64)) -> Result<(), String> {
+        let first = *self.opened.entry(replica).or_insert(disk);
+        if first == disk { Ok(()) } else { Err(format!("{replica} is made on {disk:?} and was on {first:?}")) }
+    }
+}

@@ -1,0 +1,15 @@
+//! A node that is drained, or is to leave, is given no group to lead.
+
+use cluster::meta::Meta;
+use cluster::meta::request::Orders;
+
+/// Of every order that the steward gives.
+pub fn who_may_lead(meta: &Meta, orders: &Orders) -> Result<(), String> {
+    for (group, to) in &orders.hand_over {
+        let node = meta.topology.node_of(*group, *to);
+        if let Some((node, duty)) = node.and_then(|node| Some((node, meta.duties.get(&node)?))) {
+            return Err(format!("{group} is to be led by {node}, of which {duty:?} is wanted"));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,46 @@
+//! Exactly once: what was acknowledged has had its effect, at one index; what was told not to have run never has any.
+
+use crate::invariants::Violation;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::Debug;
+use wire::ids::Index;
+
+/// What became of each write.
+#[derive(Default)]
+pub struct Ledger<Id> {
+    landed: BTreeMap<Id, Index>,
+    never: BTreeSet<Id>,
+}
+
+impl<Id: Ord + Debug> Ledger<Id> {
+    /// It has its effect on some replica.
+    pub fn landed(&mut self, id: Id, index: Index) -> Result<(), Violation> {
+        if self.never.contains(&id) {
+            return Err(format!("{id:?} has its effect at {index}, and somebody was told that it never will"));
+        }
+        if let Some(first) = self.place_of(&id).filter(|first| *first != index) {
+            return Err(format!("{id:?} has its effect twice, at {first} and {index}"));
+        }
+        self.landed.insert(id, index);
+        Ok(())
+    }
+
+    /// Its client hears that it is done. Returns where it lies.
+    pub fn acknowledged(&self, id: &Id) -> Result<Index, Violation> {
+        self.place_of(id).ok_or_else(|| format!("{id:?} is acknowledged, and nobody applied it"))
+    }
+
+    /// Its client hears that it did not run.
+    pub fn not_run(&mut self, id: Id) -> Result<(), Violation> {
+        if let Some(index) = self.place_of(&id) {
+            return Err(format!("{id:?} is told not to have run, and did at {index}"));
+        }
+        self.never.insert(id);
+        Ok(())
+    }
+
+    /// Where it had its effect.
+    pub fn place_of(&self, id: &Id) -> Option<Index> {
+        self.landed.get(id).copied()
+    }
+}

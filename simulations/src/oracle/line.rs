@@ -1,0 +1,76 @@
+//! Linearizable per key, on the probe: one entity's items are one history. Whoever was told of it was told the same, in the order
+//! of real time, and no call is in it twice.
+
+use crate::node::probe::{Seen, chain};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// What anybody was told of one entity.
+#[derive(Default)]
+pub struct Line {
+    /// The hash anybody was told at a length.
+    hashes: BTreeMap<u64, u64>,
+    /// The longest history seen whole.
+    longest: Vec<u64>,
+    tokens: BTreeSet<u64>,
+    floor: u64,
+}
+
+impl Line {
+    /// How many items a call that begins now must find at least.
+    pub fn floor(&self) -> u64 {
+        self.floor
+    }
+
+    /// The call that was seen as item `len`, counted from 1.
+    pub fn item(&self, len: u64) -> Option<u64> {
+        self.longest.get(len.checked_sub(1)? as usize).copied()
+    }
+
+    /// Whether the call was seen as an item.
+    pub fn has(&self, token: u64) -> bool {
+        self.tokens.contains(&token)
+    }
+
+    /// A call that began at `floor` was told length and hash.
+    pub fn told(&mut self, len: u64, hash: u64, floor: u64) -> Result<(), String> {
+        if len < floor {
+            return Err(format!("sees {len} items after {floor} were known"));
+        }
+        match self.hashes.insert(len, hash) {
+            Some(other) if other != hash => Err(format!("{len} items are another history than somebody was told")),
+            _ => {
+                self.floor = self.floor.max(len);
+                Ok(())
+            }
+        }
+    }
+
+    /// A call that began at `floor` saw every item.
+    pub fn whole(&mut self, floor: u64, seen: &Seen) -> Result<(), String> {
+        if seen.items.len() as u64 != seen.len {
+            return Err(format!("the head counts {} items, there are {}", seen.len, seen.items.len()));
+        }
+        let mut hash = 0;
+        for (item, len) in seen.items.iter().zip(1..) {
+            hash = chain(hash, *item);
+            if self.hashes.get(&len).is_some_and(|told| *told != hash) {
+                return Err(format!("item {len} (call {item}) is another than somebody was told"));
+            }
+        }
+        if hash != seen.hash {
+            return Err("the head is not of these items".into());
+        }
+        self.told(seen.len, seen.hash, floor)?;
+        let known = self.longest.len().min(seen.items.len());
+        if self.longest[..known] != seen.items[..known] {
+            return Err(format!("saw {:?} where others saw {:?}", seen.items, self.longest));
+        }
+        for item in &seen.items[known..] {
+            if !self.tokens.insert(*item) {
+                return Err(format!("call {item} ran twice"));
+            }
+            self.longest.push(*item);
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,46 @@
+//! A call races with the question what became of it (P6). Behind a fence the answer is final: `done` is there once, and
+//! `not_seen` never runs, however late a copy comes.
+
+use super::{broken, sure};
+use crate::node::probe::{AppendRequest, LookRequest};
+use crate::run::{Client, Run};
+use actors::outcome::OutcomeRequest;
+use futures::future::join;
+use std::time::Duration;
+use wire::Outcome;
+
+const ENTITY: &str = "e";
+const TRY: Duration = Duration::from_millis(500);
+
+pub async fn run(run: Run) -> Result<(), String> {
+    let (client, mut done) = (run.client(run.account()), Vec::new());
+    for token in (1..u64::MAX).take_while(|_| run.goes_on()) {
+        if race(&run, &client, token).await? {
+            done.push(token);
+        }
+        run.pause(600).await;
+    }
+    let items = sure("a look", client.call(LookRequest { entity: ENTITY.into() }).await)?.items;
+    if items == done { Ok(()) } else { broken(format!("{done:?} were told as done, and {items:?} are there")) }
+}
+
+/// Whether the call was told as done.
+async fn race(run: &Run, client: &Client, token: u64) -> Result<bool, String> {
+    let id = token.to_string();
+    let append = || async {
+        run.pause(20).await;
+        let answer = client.try_once(&id, TRY, AppendRequest { entity: ENTITY.into(), token }).await;
+        answer.map(drop).map_err(|error| error.outcome)
+    };
+    let fence = async {
+        run.pause(20).await;
+        client.call(OutcomeRequest { id: id.clone(), fence: true, service: "probe".into() }).await
+    };
+    let (first, told) = join(append(), fence).await;
+    let (told, late) = (sure("an outcome", told)?, append().await);
+    match told.state.as_str() {
+        "done" if first != Err(Outcome::NotRun) => Ok(true),
+        "not_seen" if first.is_err() && late.is_err() => Ok(false),
+        state => broken(format!("call {token} is {state}; its try was {first:?}, and a late copy {late:?}")),
+    }
+}
