@@ -93,6 +93,11 @@ impl Driver {
             (self.on_fatal)(Fatal::Panicked("consensus"));
             return None;
         };
+        if let Some(damage) = turning.looper.core().rolled_back().cloned() {
+            *held = None;
+            (self.on_fatal)(Fatal::RolledBack(damage));
+            return None;
+        }
         let Turning { looper, outlets, unsynced, .. } = turning;
         let to_sync = unsynced.is_some() && !outlets.log_jobs.is_empty();
         let (to_apply, next_tick) = (!outlets.apply_jobs.is_empty(), looper.core().next_tick());

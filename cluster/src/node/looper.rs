@@ -342,11 +342,12 @@ impl Loop {
 /// Who is to lead next, of those who can and how far their logs go: one who keeps up, not the same one for every group, and
 /// another one each `turn`.
 fn heir(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Option<ReplicaId> {
-    /// Entries that are on their way to anybody under load.
-    const KEEPS_UP: u64 = 256;
     let most = able.iter().map(|(_, matched)| matched.0).max()?;
-    let mut close: Vec<ReplicaId> =
-        able.into_iter().filter(|(_, matched)| matched.0 + KEEPS_UP >= most).map(|(replica, _)| replica).collect();
+    let mut close: Vec<ReplicaId> = able
+        .into_iter()
+        .filter(|(_, matched)| matched.0 + GroupView::UNDER_WAY >= most)
+        .map(|(replica, _)| replica)
+        .collect();
     close.sort_unstable();
     // Ids of replicas rise with their groups', in a pattern of their own: a group's number spreads evenly.
     close.get((group.0 + turn) as usize % close.len()).copied()

@@ -142,12 +142,18 @@ impl Budget {
                 next: Some(Instant::now() + Duration::from_millis(told.wait_ms.into())),
             };
         }
-        // An account at its limit spends a batch evenly until the next is due: all at once, it would hold up everybody else.
-        let wait = leased.next.map_or(0, |next| next.saturating_duration_since(Instant::now()).as_millis() as i64);
-        if leased.calls == 0 || leased.calls < wait.saturating_mul(rate) / 1000 {
-            return Err(too_many(format!("the account may make {rate} calls a second"), wait as u32 + 1));
+        leased.spend(Instant::now())
+    }
+}
+
+impl Leased {
+    /// An account at its limit spends a batch evenly until the next is due: all at once, it would hold up everybody else.
+    fn spend(&mut self, now: Instant) -> Result<(), Error> {
+        let wait_ms = self.next.map_or(0, |next| next.saturating_duration_since(now).as_millis() as u32);
+        if self.calls == 0 || self.calls < self.rate.saturating_mul(wait_ms.into()) / 1000 {
+            return Err(too_many(format!("the account may make {} calls a second", self.rate), wait_ms + 1));
         }
-        leased.calls -= 1;
+        self.calls -= 1;
         Ok(())
     }
 }
@@ -171,6 +177,15 @@ mod tests {
             let told = wire::endpoint::encode(&SnapshotResponse::default());
             Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
         }
+    }
+
+    #[test]
+    fn a_batch_lasts_until_the_next_is_due() {
+        let began = Instant::now();
+        let at = |ms| began + Duration::from_millis(ms);
+        let mut leased = Leased { rate: 1000, calls: 100, next: Some(at(100)) };
+        let spent = [0, 10, 60, 100].map(|ms| std::iter::from_fn(|| leased.spend(at(ms)).ok()).count());
+        assert_eq!(spent, [1, 10, 50, 39]);
     }
 
     #[tokio::test]

@@ -100,3 +100,25 @@ fn a_destroyed_replica_answers_everybody() {
     let farewell = bench.at(1).written.last().map(|(_, batch, _)| batch.appends[0].destroy);
     assert_eq!(farewell, Some(true));
 }
+
+#[test]
+fn followers_hear_of_a_commit_at_once_unless_more_is_under_way() {
+    let mut bench = Bench::of(3);
+    bench.elect(1);
+    bench.propose(1, "alone");
+    bench.run();
+    assert_eq!(bench.view(2).commit, bench.view(1).last);
+
+    bench.at(2).holds_syncs = true;
+    bench.at(3).holds_syncs = true;
+    bench.propose(1, "first");
+    bench.run();
+    bench.sync(2);
+    bench.propose(1, "second");
+    bench.run();
+    assert!(bench.view(2).commit < bench.view(1).commit);
+    bench.now += std::time::Duration::from_millis(10);
+    bench.turn(1, vec![]);
+    bench.run();
+    assert_eq!(bench.view(2).commit, bench.view(1).commit, "no later entry came to take it along");
+}

@@ -258,3 +258,28 @@ fn a_snapshot_installs_over_rocksdb() {
     let follower = ReplicaStore::open(engine, ReplicaId(2)).expect("opened").expect("there");
     assert_eq!(follower.hash().expect("read"), hash, "a flip is on disk when it returns");
 }
+
+/// Gets go through the row cache, scans do not.
+#[test]
+fn gets_and_scans_of_one_view_agree_while_another_thread_writes() {
+    let folder = Temporary::new();
+    let rocks = open(&folder.0, Presence::MayCreate);
+    let key = |n: u64| row(n % 5).0;
+    let change = |n: u64| match n % 997 {
+        0 => Op::DeleteRange { from: key(1), to: key(4) },
+        _ if n.is_multiple_of(7) => Op::Delete { key: key(n) },
+        _ => Op::Put { key: key(n), value: row(n).1 },
+    };
+    let write = || (0..10_000).try_for_each(|n| rocks.write(Batch { ops: vec![change(2 * n), change(2 * n + 1)] }));
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(write);
+        while !writer.is_finished() {
+            rocks.view(&mut |view| {
+                let scanned = view.scan(b"a"..b"z", Order::Ascending, usize::MAX).unwrap();
+                let got: Vec<_> = (0..5).filter_map(|n| Some((key(n), view.get(&key(n)).unwrap()?))).collect();
+                assert_eq!(got, scanned);
+            });
+        }
+        writer.join().unwrap().unwrap();
+    });
+}
