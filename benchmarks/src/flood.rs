@@ -37,18 +37,24 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let limited = account(&ours, "limited", json!([{"calls_per_second": QUOTA}])).await?;
     let (greedy, modest) = (account(&ours, "greedy", json!([])).await?, account(&ours, "modest", json!([])).await?);
     load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS).await?;
+    // The control: what sharing the machine costs, with no queue of ours in common.
+    let apart = Arc::new(Commons::start(bench, &binary()?, 1).await?);
+    let stranger = account(&apart, "greedy", json!([])).await?;
     let phases = [
-        ("alone", &greedy, 0),
-        ("beside a flood with a quota", &limited, FLOOD),
-        ("beside a node's peak load", &greedy, PEAK),
-        ("beside a flood without a quota", &greedy, FLOOD),
-        ("right after", &greedy, 0),
+        ("alone", &ours, &greedy, 0),
+        ("beside a flood with a quota", &ours, &limited, FLOOD),
+        ("beside a node's peak load", &ours, &greedy, PEAK),
+        ("beside a flood without a quota", &ours, &greedy, FLOOD),
+        ("right after", &ours, &greedy, 0),
+        ("while another cluster on this machine is flooded", &apart, &stranger, FLOOD),
     ];
     let (length, mut rounds) = (2 * bench.wanted.round, phases.map(|_| Vec::new()));
     for _ in 0..bench.wanted.rounds {
-        for ((_, token, callers), seen) in phases.iter().zip(&mut rounds) {
-            let ((done, refused), beside) =
-                tokio::try_join!(flood(&ours, token, *callers, length), write_steadily(bench, &ours, &modest, length))?;
+        for ((_, target, token, callers), seen) in phases.iter().zip(&mut rounds) {
+            let ((done, refused), beside) = tokio::try_join!(
+                flood(target, token, *callers, length),
+                write_steadily(bench, &ours, &modest, length)
+            )?;
             seen.push(Seen { done, refused, p99_ms: beside.p99.as_secs_f64() * 1e3 });
         }
     }
@@ -60,7 +66,7 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let mut figures: Vec<_> = waits
         .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a modest account {when}"), seen.p99_ms))
         .collect();
-    let [_, with, peak, without, _] = medians;
+    let [_, with, peak, without, ..] = medians;
     for (of, most, Seen { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
         let what = format!("% of the {of} of {most:.0} calls/s get done, {refused:.0}/s refused");
         figures.push(figure("flood", what, 100.0 * done / most));

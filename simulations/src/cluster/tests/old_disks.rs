@@ -54,6 +54,8 @@ fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
         pass(&mut world, 200 + seed * 200);
         let term = |world: &World| world.leader(GROUP).map(|(_, view)| view.term);
         let (before, down_ms) = (term(&world), seed % 5 * 700);
+        // Unheard, or the leader may fill its log again before the first heartbeat.
+        world.wires.cut(backup.machine, machines[0], world.now + (down_ms + 300) * MS);
         backup.put_back(&mut world, down_ms);
         pass(&mut world, down_ms + 300);
         // While it is down the steward may share out the leaders anew.
@@ -63,6 +65,18 @@ fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
     }
     println!("replaced in {replaced} of 20");
     assert!(replaced >= 8, "{replaced} of 20");
+}
+
+#[test]
+fn back_at_once_it_is_replaced_or_filled_again_and_nothing_is_lost() {
+    for seed in 5..15 {
+        let (mut world, [_, old, _]) = three(seed);
+        let backup = Backup::of(&world, old);
+        pass(&mut world, 200 + seed * 200);
+        backup.put_back(&mut world, 0);
+        pass(&mut world, 300);
+        world.heal().expect("it heals");
+    }
 }
 
 #[test]
