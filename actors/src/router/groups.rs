@@ -142,7 +142,8 @@ impl Router {
         let span = self.inner.tracer.open(call, "gather").with("groups", groups.len() as u64);
         let asked = groups.into_iter().map(|group| async move {
             let said = match question {
-                Question::Lines(_)
+                // By a clock a day ahead every kept reply has run out: what was done would be told as never seen.
+                Question::Lines(_) | Question::Kept | Question::Fence
                     if !call.stale_ok
                         && let Some(off) = self.inner.peers.clock_off() =>
                 {

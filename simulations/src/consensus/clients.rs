@@ -186,8 +186,10 @@ impl World {
             return Ok(());
         }
         if let Some((_, group, floor)) = self.clients.reads.remove(&ticket) {
-            if let Outcome::ReadAt(index) = outcome {
-                let applied = self.place(node, group).map(|place| place.live.applied).unwrap_or_default();
+            // A replica may be destroyed in the turn that answers: like the router, this reader then reads nothing.
+            if let Outcome::ReadAt(index) = outcome
+                && let Some(applied) = self.place(node, group).map(|place| place.live.applied)
+            {
                 if applied < *index {
                     return Err(format!("{group}: a read may be served at {index}, but only {applied} is applied"));
                 }

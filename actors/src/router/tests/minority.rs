@@ -4,6 +4,7 @@ use super::cluster::{Cluster, Fate};
 use super::rig::{Rig, bump};
 use crate::call::Call;
 use crate::kit::*;
+use crate::outcome::OutcomeRequest;
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
@@ -81,4 +82,17 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
     assert_eq!(cluster.at(1, AllRequest::default()).await.unwrap().names, ["e"]);
     cluster.lead(3);
     assert_eq!(cluster.at(1, bump("e", 1)).await.unwrap().count, 2);
+}
+
+/// Found by seed 104 of `storm`.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn p6_no_outcome_is_told_by_a_clock_that_is_off() {
+    let cluster = Cluster::start().await;
+    (1..=3).for_each(|node| cluster.clock_off(node));
+    for fence in [false, true] {
+        let asked = OutcomeRequest { id: "k".into(), fence, service: String::new() };
+        let deadline = Instant::now() + Duration::from_millis(300);
+        let call = Call { deadline, ..Rig::call_of("alice", &asked, RequestId::None) };
+        cluster.send::<OutcomeRequest>(1, call).await.expect_err("nobody can tell");
+    }
 }
