@@ -189,7 +189,7 @@ impl Shard {
 
     /// Whether the end of a proposal or a receipt would give it something to do.
     pub fn awaits_word(&self) -> bool {
-        !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || self.timers.are_firing()
+        !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || !self.timers.is_quiet(self.latest)
     }
 
     /// Begins a view in `term` under an `epoch` nobody used before.

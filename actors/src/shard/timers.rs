@@ -51,10 +51,6 @@ impl Timers {
         self.next_ns.map(wire::Rfc3339)
     }
 
-    pub(super) fn are_firing(&self) -> bool {
-        self.under_way.is_some()
-    }
-
     /// Neither firing nor about to.
     pub(super) fn is_quiet(&self, now: Time) -> bool {
         self.under_way.is_none() && self.next_ns.is_none_or(|next| next > now.0.saturating_add(AHEAD_NS))

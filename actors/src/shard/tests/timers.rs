@@ -183,3 +183,13 @@ fn whatever_is_lost_each_that_was_set_fires_once_or_is_replaced() {
     let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|said| said.parse().ok()).unwrap_or(200);
     (0..seeds).for_each(storm);
 }
+
+/// Nothing else would wake its actor before the next look round.
+#[test]
+fn the_commit_of_one_that_is_due_already_is_awaited() {
+    let mut ground = Ground::new();
+    let _plain = ground.propose(&bump("a", 1), caller("1"));
+    assert!(!ground.shard.awaits_word());
+    let _due = ground.propose(&alarm("a", "x", 0, 3), caller("2"));
+    assert!(ground.shard.awaits_word());
+}
