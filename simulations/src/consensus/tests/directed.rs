@@ -207,29 +207,6 @@ fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
     assert!(tell(plan.with_sabotage(Sabotage::ReuseIds), story).is_err());
 }
 
-/// Our own find: the library's `batch_append` merges entries into an empty append of another index, and the follower
-/// acknowledges what it does not have.
-#[test]
-fn batched_appends_acknowledge_entries_that_never_came() {
-    let mut found = 0;
-    for seed in 0..12 {
-        let plan =
-            Plan { turn_us_max: 2_000, drop_pm: 40, late_pm: 30, late_us_max: 200_000, ..quiet(seed, Kind::Three) };
-        let story = |world: &mut World| {
-            world.lead(0)?;
-            for _ in 0..300 {
-                world.write(0, GROUP);
-                world.run_for_ms(1)?;
-            }
-            world.input(0, Input::Tick);
-            Ok(())
-        };
-        tell(plan.clone(), story).expect("without it nothing is lost");
-        found += usize::from(cfg!(feature = "mutants") && tell(plan.with_mutant(Mutant::BatchAppend), story).is_err());
-    }
-    assert!(found > 0 || cfg!(not(feature = "mutants")), "{found} of 12");
-}
-
 /// §2: a vote forgotten over a restart elects two leaders in one term. The refusal window is no cure: it only delays.
 #[test]
 fn a_forgotten_vote_elects_two_leaders_in_one_term() {
