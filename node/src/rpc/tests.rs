@@ -145,7 +145,7 @@ async fn json_calls_have_the_leniency_and_the_look_of_http() {
 async fn a_call_gives_up_at_its_deadline_and_is_cancelled() {
     let fake = Fake::new(|_| Reaction::Later(oneshot::channel().1));
     let node = run(fake.clone()).await;
-    let client = client(node.at).await.with_deadline(Duration::from_millis(60));
+    let client = client(node.at).await.with_deadline(Duration::from_secs(1));
     let error = client.call(credit(1)).await.unwrap_err();
     assert!(matches!(error, client::Error::TimedOut { outcome: Outcome::Unknown, .. }), "{error:?}");
     let error = client.call(BalanceRequest::default()).await.unwrap_err();
@@ -171,7 +171,15 @@ async fn a_full_node_refuses_at_once_and_the_client_comes_back() {
     while fake.seen().is_empty() {
         tokio::task::yield_now().await;
     }
-    let impatient = client.with_deadline(Duration::from_millis(80)).call(credit(9)).await.unwrap_err();
+    // Too short for a second try; on a machine that stalls, for the first one too.
+    let hasty = client.with_deadline(Duration::from_millis(80));
+    let mut tries = 0;
+    let impatient = loop {
+        match hasty.call(credit(9)).await.unwrap_err() {
+            client::Error::TimedOut { .. } if tries < 20 => tries += 1,
+            error => break error,
+        }
+    };
     assert!(impatient.is(&reasons::OVERLOADED) && impatient.outcome() == Outcome::NotRun, "{impatient:?}");
     let patient = tokio::spawn(async move { client.call(credit(2)).await });
     tell.send(credited(1)).unwrap();

@@ -6,7 +6,7 @@ use anyhow::{Context, Result};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
@@ -35,10 +35,34 @@ impl Until {
 
 /// Starts one client at each of the doors. `name` begins the labels of all they do, and must be used once.
 pub fn start(name: &str, doors: &[Doors], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Record>>> {
+    start_counted(name, doors, random, until, &Arc::default())
+}
+
+/// As [`start`], and waits until there is load: ten operations a client have ended.
+pub async fn under_way(
+    name: &str,
+    doors: &[Doors],
+    random: &mut StdRng,
+    until: &Until,
+) -> Result<JoinSet<Result<Vec<Record>>>> {
+    let ended = Arc::new(AtomicUsize::new(0));
+    let clients = start_counted(name, doors, random, until, &ended);
+    let enough = || ended.load(Ordering::Relaxed) >= 10 * doors.len();
+    wait::until("load", CLIENTS_WITHIN, || async { Ok(enough().then_some(())) }).await?;
+    Ok(clients)
+}
+
+fn start_counted(
+    name: &str,
+    doors: &[Doors],
+    random: &mut StdRng,
+    until: &Until,
+    ended: &Arc<AtomicUsize>,
+) -> JoinSet<Result<Vec<Record>>> {
     let mut clients = JoinSet::new();
     for (number, doors) in doors.iter().enumerate() {
         let random = StdRng::seed_from_u64(random.random());
-        clients.spawn(client(format!("{name}-k{number}"), doors.clone(), random, until.clone()));
+        clients.spawn(client(format!("{name}-k{number}"), doors.clone(), random, until.clone(), ended.clone()));
     }
     clients
 }
@@ -56,7 +80,13 @@ pub async fn collect<T: Send + 'static>(mut clients: JoinSet<Result<Vec<T>>>) ->
     Ok(told)
 }
 
-async fn client(name: String, doors: Doors, mut random: StdRng, until: Until) -> Result<Vec<Record>> {
+async fn client(
+    name: String,
+    doors: Doors,
+    mut random: StdRng,
+    until: Until,
+    ended: Arc<AtomicUsize>,
+) -> Result<Vec<Record>> {
     let mut told = vec![];
     while !until.is_over(told.len()) {
         let op = Op::random(&mut random, format!("{name}-{}", told.len()));
@@ -66,6 +96,7 @@ async fn client(name: String, doors: Doors, mut random: StdRng, until: Until) ->
             wait::pass(Duration::from_millis(2)).await;
         }
         told.push(Record { op, fate });
+        ended.fetch_add(1, Ordering::Relaxed);
     }
     Ok(told)
 }

@@ -13,7 +13,7 @@ mod op;
 mod ways;
 
 pub use book::{Entry, Record};
-pub use clients::{Until, collect, start};
+pub use clients::{Until, collect, start, under_way};
 pub use keys::{Keys, read_all};
 pub use op::{COUNTERS, Fate, Op, WALLETS, Way, What};
 pub use ways::Doors;

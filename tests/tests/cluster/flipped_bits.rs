@@ -173,6 +173,8 @@ async fn an_old_copy_of_a_folder_is_found_out_and_replaced() -> Result<()> {
     cluster.settled(SOON).await?;
     for n in 0..40 {
         cluster.http(0).call("/v1/cache/Set", &json!({"key": format!("later{n}"), "value": "v"})).await?.done()?;
+        // The other two are a quorum, and only what it has acknowledged can be missed: a read waits until it has the entry.
+        cluster.http(VICTIM).call("/v1/cache/Get", &json!({"key": format!("later{n}")})).await?.done()?;
     }
     cluster.nodes[VICTIM].stop().await?;
     fs::remove_dir_all(&data)?;

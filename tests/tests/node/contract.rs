@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 use tests::cli::{call, commons, commons_reading};
-use tests::load::{Doors, Record, Until, check, collect, start};
+use tests::load::{Doors, Record, Until, check, collect, under_way};
 use tests::{Setup, Verb};
 
 async fn node() -> Result<tests::Node> {
@@ -84,8 +84,7 @@ async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     check::create(&doors[0]).await?;
     let stop = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
     let mut random = rand::SeedableRng::seed_from_u64(7);
-    let clients = start("load", &doors, &mut random, &Until::Told(stop.clone()));
-    tests::wait::pass(Duration::from_millis(200)).await;
+    let clients = under_way("load", &doors, &mut random, &Until::Told(stop.clone())).await?;
     let asked = Instant::now();
     node.signal("TERM")?;
     let exit = node.ended(Duration::from_secs(20)).await?;

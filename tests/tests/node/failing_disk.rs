@@ -13,8 +13,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tests::faults::{Call, Failing, Namespace, Which, can_mount};
-use tests::load::{Doors, Until, check, collect, start};
-use tests::{Exit, Setup, Verb, wait};
+use tests::load::{Doors, Until, check, collect, start, under_way};
+use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
 const ENOSPC: i32 = 28;
@@ -34,8 +34,7 @@ async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     }
     check::create(&doors[0]).await?;
     let stop = Arc::new(AtomicBool::new(false));
-    let clients = start(name, &doors, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone()));
-    wait::pass(Duration::from_millis(200)).await;
+    let clients = under_way(name, &doors, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone())).await?;
     failing.arm()?;
     let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node goes on"))?;
     stop.store(true, Ordering::Relaxed);

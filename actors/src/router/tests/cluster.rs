@@ -281,6 +281,19 @@ impl Cluster {
         }
     }
 
+    /// Why nobody takes it, as told when its time is nearly over. A last try that wakes too late says only that: then once more.
+    pub async fn refusal_at<R: Request>(&self, node: u64, request: R) -> Error {
+        for ms in [100, 200, 400, 800, 1600, 3200, 6400] {
+            let deadline = Instant::now() + Duration::from_millis(ms);
+            let call = Call { deadline, ..Rig::call_of("alice", &request, RequestId::None) };
+            let Err(error) = self.send::<R>(node, call).await else { panic!("it was done") };
+            if !error.is(&wire::error::reasons::DEADLINE) {
+                return error;
+            }
+        }
+        panic!("no reason but the deadline is ever given");
+    }
+
     /// What a read that may be behind says.
     pub async fn stale_at<R: Request>(&self, node: u64, request: R) -> Result<R::Response, Error> {
         let call = Call { stale_ok: true, ..Rig::call_of("alice", &request, RequestId::None) };

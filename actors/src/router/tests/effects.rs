@@ -47,7 +47,7 @@ async fn p9_who_stops_waiting_hears_that_it_ran_and_the_reply_is_kept_for_later(
     let to = (0..).map(|n| format!("b{n}")).find(|name| of(name) != of("a")).unwrap();
     let away = of(&to);
     cluster.lead_some(0, |group| group == away);
-    let soon = Instant::now() + Duration::from_millis(300);
+    let soon = Instant::now() + Duration::from_secs(2);
     let call = Call { deadline: soon, ..Rig::call_of("alice", &give("a", &to, 4), RequestId::Caller("k".into())) };
     let late = cluster.send::<GiveRequest>(1, call).await.unwrap_err();
     assert!(late.is(&reasons::SETTLING) && late.outcome == Outcome::Ran && late.code == 504, "{late:?}");

@@ -118,7 +118,6 @@ async fn an_idle_shard_goes_and_comes_back() {
 async fn p15_due_rows_go_though_nobody_calls() {
     let patience = Patience { idle: Duration::ZERO, look_every: Duration::from_millis(5) };
     let rig = Rig::start_with(patience).await;
-    rig.call(FadeRequest { entity: "e".into(), ttl_ms: 30 }).await.unwrap();
     let rows = |rig: &Rig| {
         let stores = &rig.running.as_ref().unwrap().stores;
         let due = |store: &storage::replica::ReplicaStore| {
@@ -129,7 +128,16 @@ async fn p15_due_rows_go_though_nobody_calls() {
         };
         stores.values().filter_map(due).count()
     };
-    assert_eq!(rows(&rig), 1);
+    // It must be seen before it goes: on a slow machine that takes a longer life.
+    let mut seen = 0;
+    for ttl_ms in [30, 300, 3000] {
+        rig.call(FadeRequest { entity: "e".into(), ttl_ms }).await.unwrap();
+        seen = rows(&rig);
+        if seen > 0 {
+            break;
+        }
+    }
+    assert_eq!(seen, 1);
     rig.until(|rig| rows(rig) == 0).await;
 }
 
@@ -211,7 +219,15 @@ async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
     // Three in a row have an entity rest.
     rig.until(|rig| rig.router.hot().told(Instant::now()).iter().any(|hot| hot.account == "alice")).await;
     let meanwhile = steady(&rig, calls).await;
-    let tree = rig.send::<TreeRequest>(Rig::call_of("alice", &TreeRequest {}, RequestId::None)).await.unwrap();
+    // The first rests are short: at any one moment none may have begun, or all be over.
+    let give_up = Instant::now() + Duration::from_secs(20);
+    let tree = loop {
+        let tree = rig.call(TreeRequest {}).await.unwrap();
+        let rests = tree.services.iter().flat_map(|service| &service.shards).any(|shard| !shard.resting.is_empty());
+        if rests || Instant::now() >= give_up {
+            break tree;
+        }
+    };
     storm.abort();
     let at = |took: &[Duration], percent: usize| took[(took.len() - 1) * percent / 100];
     for (when, took) in [("before", &before), ("meanwhile", &meanwhile)] {

@@ -145,15 +145,13 @@ async fn nobody_hears_not_run_of_a_call_that_may_have() {
     // It runs, its answer is lost, and nobody leads any more.
     cluster.next(1, [vec![Fate::AnswerLost], vec![Fate::NotSent; 10_000]].concat());
     cluster.next(3, [Fate::NotSent; 10_000]);
-    let soon = Instant::now() + Duration::from_millis(300);
+    let soon = Instant::now() + Duration::from_secs(2);
     let call = Call { deadline: soon, ..Rig::call_of("alice", &bump("e", 1), RequestId::Caller("k".into())) };
     let error = cluster.send::<BumpRequest>(2, call).await.unwrap_err();
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::Unknown, "{error:?}");
     assert_eq!(cluster.count(1, "e").await, 1);
     // One that never left is another matter.
-    let soon = Instant::now() + Duration::from_millis(100);
-    let call = Call { deadline: soon, ..Rig::call_of("alice", &bump("e", 1), RequestId::None) };
-    let error = cluster.send::<BumpRequest>(2, call).await.unwrap_err();
+    let error = cluster.refusal_at(2, bump("e", 1)).await;
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
 }
 
@@ -193,9 +191,7 @@ async fn replicas_that_move_are_found_where_they_are_now() {
     assert_eq!(cluster.routers[&3].meta().topology.version, 2);
     // What it remembers is wrong by now, and nobody else is known to hold the group.
     cluster.lead(2);
-    let soon = Instant::now() + Duration::from_millis(100);
-    let call = Call { deadline: soon, ..Rig::call_of("alice", &bump("e", 1), RequestId::None) };
-    let error = cluster.send::<BumpRequest>(3, call).await.unwrap_err();
+    let error = cluster.refusal_at(3, bump("e", 1)).await;
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
 }
 

@@ -71,10 +71,8 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 1)).await.unwrap();
     cluster.clock_off(1);
-    let soon = || Instant::now() + Duration::from_millis(300);
     for node in [1, 2] {
-        let call = Call { deadline: soon(), ..Rig::call_of("alice", &bump("e", 1), RequestId::None) };
-        let error = cluster.send::<BumpRequest>(node, call).await.unwrap_err();
+        let error = cluster.refusal_at(node, bump("e", 1)).await;
         assert!(error.is(&reasons::CLOCK_OFF) && error.code == 503 && error.outcome == Outcome::NotRun, "{error:?}");
     }
     // Others' rows and clocks will do, also by way of it.

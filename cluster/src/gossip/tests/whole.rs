@@ -145,8 +145,8 @@ fn strangers_are_counted_by_kind_and_never_answered() {
     until("each kind", || all(one.counters()));
     assert_eq!((one.counters().sent, one.counters().received), (0, 0));
     for stranger in [&wrong_secret, &wrong_cluster] {
+        until("its own count", || stranger.counters().sent > 0);
         let counters = stranger.counters();
-        assert!(counters.sent > 0);
         assert_eq!((counters.received, counters.introduced, stranger.seen().len()), (0, 0, 1));
     }
     raw.set_nonblocking(true).unwrap();

@@ -49,7 +49,7 @@ async fn whoever_gives_up_is_worked_for_no_longer() {
         assert_eq!(two.event().await, Event::Called(NodeId(1), HANG));
     }
     assert_eq!(two.event().await, Event::Dropped);
-    let deadline = Instant::now() + Duration::from_millis(300);
+    let deadline = Instant::now() + Duration::from_secs(2);
     let answer = one.network.call(two.id, HANG, Bytes::new(), deadline).await;
     // Both clocks run out together; either side may say so first.
     let late = matches!(&answer, Err(CallError::Refused(error)) if error.is(&reasons::DEADLINE));

@@ -20,7 +20,7 @@ async fn run(fake: Arc<Fake>, edit: impl FnOnce(&mut Limits)) -> Running {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let at = listener.local_addr().unwrap();
     let (stopper, stop) = stop::channel();
-    let mut limits = Limits { patience: Duration::from_millis(300), ..Limits::default() };
+    let mut limits = Limits { patience: Duration::from_secs(2), ..Limits::default() };
     edit(&mut limits);
     let task = tokio::spawn(serve(listener, None, router(doors(fake, |_| {})), limits, stop));
     Running { at, stopper, task }
@@ -40,7 +40,7 @@ async fn talk(at: SocketAddr, text: &str) -> String {
 
 #[tokio::test]
 async fn the_slow_and_the_silent_are_let_go() {
-    let node = run(Fake::echo(), |_| {}).await;
+    let node = run(Fake::echo(), |limits| limits.patience = Duration::from_millis(300)).await;
     for begun in
         ["", "P", "PRI * HTT", "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", "POST /v1/demo/Credit HTTP/1.1\r\nHost: x\r\nX-"]
     {

@@ -122,16 +122,13 @@ async fn a_bad_token_is_told_then_the_door_closes() {
 
 #[tokio::test]
 async fn silence_and_half_frames_are_not_waited_for() {
+    // A node of its own: the hellos below must not have to be quick.
+    let hasty = run_with(Fake::echo(), |_| {}, |limits| limits.hello_within = Duration::from_millis(100)).await;
+    assert!(Raw::new(hasty.at).await.frame().await.is_none());
     let short = |limits: &mut Limits| {
-        *limits = Limits {
-            hello_within: Duration::from_millis(100),
-            patience: Duration::from_millis(100),
-            idle: Duration::from_millis(300),
-            ..*limits
-        }
+        *limits = Limits { patience: Duration::from_millis(100), idle: Duration::from_millis(300), ..*limits }
     };
     let node = run_with(Fake::echo(), |_| {}, short).await;
-    assert!(Raw::new(node.at).await.frame().await.is_none());
     let mut half = Raw::admitted(node.at).await;
     half.stream.write_all(&[200, 0, 0]).await.unwrap();
     assert!(half.frame().await.is_none());
