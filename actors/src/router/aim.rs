@@ -25,6 +25,8 @@ pub(super) struct Aim {
     tried: Vec<NodeId>,
     /// What the last of them said.
     hint: Option<NodeId>,
+    /// Nodes that may have worked on it, in any round.
+    burdened: Vec<NodeId>,
 }
 
 /// Where to try.
@@ -84,7 +86,7 @@ impl Inner {
 
 impl Aim {
     pub(super) fn at(group: GroupId, needs: Needs) -> Aim {
-        Aim { group, needs, tried: Vec::new(), hint: None }
+        Aim { group, needs, tried: Vec::new(), hint: None, burdened: Vec::new() }
     }
 
     pub(super) fn next(&self, inner: &Inner) -> Spot {
@@ -114,6 +116,19 @@ impl Aim {
     pub(super) fn missed(&mut self, node: NodeId, hint: Option<NodeId>) {
         self.tried.push(node);
         self.hint = hint;
+    }
+
+    /// `node` did more than say that it does not lead.
+    pub(super) fn burdened(&mut self, node: NodeId) {
+        if !self.burdened.contains(&node) {
+            self.burdened.push(node);
+        }
+    }
+
+    /// `node` leads and has not worked on the call yet, so to send it there is no retry. Asking around during an election empties
+    /// the budget: were this charged too, those who waited would reach the new leader twenty a second.
+    pub(super) fn is_first_at_leader(&self, inner: &Inner, node: NodeId) -> bool {
+        inner.leader_of(self.group) == Some(node) && !self.burdened.contains(&node)
     }
 
     /// Another round.

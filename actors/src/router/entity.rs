@@ -85,7 +85,9 @@ impl Router {
             let spot = aim.next(inner);
             let (node, missed) = match spot {
                 Spot::Here => (inner.me, self.entity_here(&asked, tries.until(READ_TRY)).await),
-                Spot::There(node) if tries.affords() => (node, boxed(|| self.entity_there(&asked, node, &tries)).await),
+                Spot::There(node) if aim.is_first_at_leader(inner, node) || tries.affords() => {
+                    (node, boxed(|| self.entity_there(&asked, node, &tries)).await)
+                }
                 Spot::There(_) | Spot::Nowhere => {
                     tries.check_quorum(group)?;
                     tries.pause(Some(group)).await?;
@@ -97,6 +99,9 @@ impl Router {
                 Ok(answered) => return Ok(answered),
                 Err(miss) => {
                     let hint = miss.hint;
+                    if !miss.error.is(&reasons::NO_LEADER) {
+                        aim.burdened(node);
+                    }
                     tries.missed(miss)?;
                     aim.missed(node, hint);
                 }

@@ -269,3 +269,23 @@ async fn a_node_that_is_told_that_it_leads_goes_on_asking() {
     assert_eq!(cluster.send::<BumpRequest>(3, call(1)).await.unwrap().count, 3);
     assert_eq!(cluster.sent(), [(3, 2)], "and remembers who answered");
 }
+
+/// The budget alone lets twenty a second through: 200 in the time that the 600 have.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_budget() {
+    let cluster = std::sync::Arc::new(Cluster::start().await);
+    cluster.lead(0);
+    let call = |_| {
+        let (cluster, deadline) = (cluster.clone(), Instant::now() + Duration::from_secs(10));
+        let call = Call { deadline, ..Rig::call_of("alice", &bump("e", 1), RequestId::None) };
+        tokio::spawn(async move { cluster.send::<BumpRequest>(2, call).await })
+    };
+    let calls: Vec<_> = (0..600).map(call).collect();
+    // Each one's first try, and all that was saved.
+    cluster.sent_at_least(600 + 100).await;
+    cluster.lead(3);
+    for call in calls {
+        call.await.unwrap().unwrap();
+    }
+    assert_eq!(cluster.count(1, "e").await, 600);
+}
