@@ -12,7 +12,7 @@ use wire::ids::NodeId;
 pub const OFF_MS: i64 = 500;
 /// And one that was is back within this.
 const BACK_MS: i64 = 250;
-/// So far ahead of half of the nodes a start does not serve: half of the time for which a session is remembered.
+/// So far from half of the nodes, ahead or behind, a start does not serve: half of the time for which a session is remembered.
 const FAR_MS: i64 = 300_000;
 /// Samples kept of a peer: the one with the shortest way counts.
 const KEPT: usize = 8;
@@ -90,16 +90,17 @@ impl Skew {
     }
 
     /// How ours stands among the clocks of `others`. A start has to be agreed with first: a running node follows a leap slowly, while one that began a
-    /// day ahead would end request ids and ring timers at once. `alone`: it is a group's only voter, which waits for nobody.
+    /// day ahead would end request ids and ring timers at once, and one a day behind would write ends that are over for all others.
+    /// `alone`: it is a group's only voter, which waits for nobody, but heeds what it hears.
     pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> Standing {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
-        let is_new = !self.agreed && !alone;
-        let waits = is_new && heard < others.len();
+        let is_new = !self.agreed;
+        let waits = is_new && !alone && heard < others.len();
         match self.judge(others, now) {
             Standing::Off(ms) => Standing::Off(ms),
             _ if waits && heard == 0 => Standing::Unknown,
-            // Those behind it go on.
-            Standing::Unclear(ms) if (waits && ms > 0) || (is_new && ms > FAR_MS) => Standing::Off(ms),
+            // Those a little behind it go on.
+            Standing::Unclear(ms) if (waits && ms > 0) || (is_new && ms.abs() > FAR_MS) => Standing::Off(ms),
             standing => {
                 self.agreed = true;
                 standing
@@ -284,6 +285,23 @@ mod tests {
             skew.heard(others[0], Exchange { asked: ahead_ms * 1_000_000, received: 0, answered: 0, away: now }, now);
             assert_eq!(skew.standing(&others, false, now), standing);
             assert_eq!(skew.standing(&others, false, 2 * OLD).serves(), standing.serves(), "silence changes nothing");
+        }
+    }
+
+    /// A day behind, it kept replies until a moment that was over for its peers: retries ran twice (storm 1885574682116214).
+    #[test]
+    fn p13_a_start_far_from_the_only_clock_it_hears_waits_and_a_running_node_goes_on() {
+        let (peer, now) = (NodeId(2), Duration::ZERO);
+        for (ahead_ms, alone) in [(86_400_000, false), (-86_400_000, false), (86_400_000, true), (-86_400_000, true)] {
+            let (mut starting, mut running) = (Skew::default(), Skew::default());
+            assert_eq!(running.standing(&[], true, now), Standing::Fine);
+            for skew in [&mut starting, &mut running] {
+                skew.heard(peer, Exchange { asked: ahead_ms * MS, received: 0, answered: 0, away: now }, now);
+            }
+            for others in [&[peer][..], &[peer, NodeId(3)]] {
+                assert_eq!(starting.standing(others, alone, now), Standing::Off(ahead_ms));
+                assert_eq!(running.standing(others, alone, now), Standing::Unclear(ahead_ms));
+            }
         }
     }
 }

@@ -101,9 +101,10 @@ impl World {
         let far = [(700, 3_000), (10_000, 60_000), (DAY_MS, DAY_MS)];
         let (low, high) = *self.rng.pick(&far).unwrap_or(&far[0]);
         let ms = self.rng.between(low, high) as i64;
-        self.machines[machine].wall.ahead_ns = if self.rng.chance(500) { ms * MS_NS } else { -ms * MS_NS };
+        let ms = if self.rng.chance(500) { ms } else { -ms };
+        self.machines[machine].wall.ahead_ns = ms * MS_NS;
         self.counts.clocks += 1;
-        self.trace.line(self.now, format_args!("the clock of machine {machine} is set wrong by {ms} ms"));
+        self.trace.line(self.now, format_args!("the clock of machine {machine} is set wrong by {ms:+} ms"));
     }
 
     /// Asks all others what time it is.
@@ -162,7 +163,7 @@ impl World {
         let has_none = self.crowd.is_some() && (alone || others.is_empty());
         let compared = &mut self.living(machine).compared;
         if has_none && compared.agreed.is_none() {
-            compared.wall.ahead_ns = compared.wall.ahead_ns.min(60_000 * MS_NS);
+            compared.wall.ahead_ns = compared.wall.ahead_ns.clamp(-60_000 * MS_NS, 60_000 * MS_NS);
         }
         let unheeded = self.plan.has(Mutant::ClockUnheeded);
         let life = self.living(machine);
@@ -200,7 +201,7 @@ impl World {
             if off && alive.len() > 2 && !self.is_clock_off(machine) {
                 return Some(format!("machine {machine} does not know that its clock is off"));
             }
-            if !off && self.is_clock_off(machine) && !self.starts_far_ahead(machine, &alive) {
+            if !off && self.is_clock_off(machine) && !self.starts_far_off(machine, &alive) {
                 return Some(format!("machine {machine} takes its clock for wrong"));
             }
             let Some(life) = self.machines[machine].life.as_ref().filter(|_| off && alive.len() > 2) else { continue };
@@ -215,11 +216,11 @@ impl World {
         None
     }
 
-    /// One of two that has not served yet and is far ahead of the other cannot tell who is right, and waits.
-    fn starts_far_ahead(&self, machine: usize, alive: &[usize]) -> bool {
+    /// One of two that has not served yet and is far from the other cannot tell who is right, and waits.
+    fn starts_far_off(&self, machine: usize, alive: &[usize]) -> bool {
         let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
-        let is_behind = |other: &usize| self.wall_ns(machine) - self.wall_ns(*other) > FAR_MS * MS_NS;
-        is_new && alive.len() == 2 && alive.iter().any(is_behind)
+        let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > FAR_MS * MS_NS;
+        is_new && alive.len() == 2 && alive.iter().any(is_far)
     }
 
     pub fn set_clocks_right(&mut self) {
