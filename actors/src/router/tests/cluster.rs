@@ -20,6 +20,8 @@ use sdk::{Error, Request, Service};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::{Duration, Instant};
+use storage::replica::ReplicaStore;
+use storage::state::Memory;
 use tokio::sync::watch;
 use wire::ids::{GroupId, Incarnation, NodeId, ReplicaId, Term};
 use wire::rpc::RequestId;
@@ -177,6 +179,19 @@ impl Cluster {
 
     /// `holds`: has the node a replica of the group? `service`: the node's program.
     pub async fn of(holds: impl Fn(u64, GroupId) -> bool, service: impl Fn(u64) -> Service) -> Cluster {
+        Cluster::build(holds, service, None).await
+    }
+
+    /// The replicas of `node` wait for their first snapshots.
+    pub async fn with_newcomer(node: u64) -> Cluster {
+        Cluster::build(|_, _| true, |_| kit::service(), Some(node)).await
+    }
+
+    async fn build(
+        holds: impl Fn(u64, GroupId) -> bool,
+        service: impl Fn(u64) -> Service,
+        newcomer: Option<u64>,
+    ) -> Cluster {
         let ground = Ground::new().await;
         let mut meta = ground.meta.clone();
         meta.nodes = (1..=3).map(node_row).collect();
@@ -194,7 +209,13 @@ impl Cluster {
                 let has_replica = holds(node, group);
                 let (below, scene) = (ground.running.handles[&group].clone(), scene.clone());
                 let handle = Arc::new(Seen { node: NodeId(node), below, scene, has_replica });
-                let rows = if has_replica { ground.running.slots[&group].clone() } else { Arc::new(Slot::default()) };
+                let empty =
+                    || ReplicaStore::bootstrap(Arc::new(Memory::new()), replica(group, node), Default::default());
+                let rows = match has_replica {
+                    true if newcomer == Some(node) => Slot::of(empty().unwrap()),
+                    true => ground.running.slots[&group].clone(),
+                    false => Arc::new(Slot::default()),
+                };
                 (group, GroupSeat { handle: handle as Arc<dyn Group>, rows })
             });
             // Worker numbers are another test's: only the first node, which leads meta, has one.

@@ -289,3 +289,11 @@ async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_b
     }
     assert_eq!(cluster.count(1, "e").await, 600);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_waits_for_its_first_snapshot_is_not_asked() {
+    let cluster = Cluster::with_newcomer(3).await;
+    cluster.at(1, bump("e", 1)).await.unwrap();
+    assert_eq!(cluster.count(3, "e").await, 1);
+    assert_eq!(cluster.sent(), [(3, 1)]);
+}
