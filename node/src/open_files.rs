@@ -16,3 +16,8 @@ pub fn raise() {
         }
     }
 }
+
+/// How many of them the state engine may keep open: a quarter, up to what some 50 GiB of rows lie in.
+pub fn for_engine() -> u64 {
+    (getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) / 4).clamp(256, 8192)
+}

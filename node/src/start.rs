@@ -380,7 +380,8 @@ fn open(
         return Err(StartError::KeptLost(start.data.join(kept::FILE)));
     }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
-    let engine = Arc::new(Rocks::open(&folder.state(), presence, &Settings::default())?);
+    let settings = Settings { open_files: open_files::for_engine(), ..Settings::default() };
+    let engine = Arc::new(Rocks::open(&folder.state(), presence, &settings)?);
     let disk = RealDisk::open(folder.log()).map_err(|error| StartError::LogFolder { folder: folder.log(), error })?;
     let opened = Opened::new(Materials {
         engine,

@@ -197,12 +197,15 @@ impl World {
         let all: Vec<usize> = (0..self.machines.len()).collect();
         let alive: Vec<usize> = all.iter().filter(alive).copied().collect();
         for machine in alive.iter().copied() {
-            let off = self.machines[machine].wall.is_off();
+            let (off, others) = (self.machines[machine].wall.is_off(), self.others(machine));
+            // One that has not registered yet is asked by nobody.
+            let is_asked = |at: &usize| *at == machine || self.machines[*at].node.is_some_and(|n| others.contains(&n));
+            let alive: Vec<usize> = alive.iter().copied().filter(is_asked).collect();
             if off && alive.len() > 2 && !self.is_clock_off(machine) {
                 return Some(format!("machine {machine} does not know that its clock is off"));
             }
             if !off && self.is_clock_off(machine) && !self.starts_far_off(machine, &alive) {
-                return Some(format!("machine {machine} takes its clock for wrong"));
+                return Some(format!("machine {machine} takes its clock for wrong, among those of {others:?}"));
             }
             let Some(life) = self.machines[machine].life.as_ref().filter(|_| off && alive.len() > 2) else { continue };
             for (group, _) in life.handles.iter().filter(|(_, handle)| handle.leading().is_some()) {

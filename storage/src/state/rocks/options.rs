@@ -10,12 +10,14 @@ pub struct Settings {
     pub block_cache_bytes: usize,
     /// One memtable; a full one is flushed.
     pub write_buffer_bytes: usize,
+    /// Tables that are kept open, of 2 to 8 MiB each. Beyond them a get opens its file anew, which costs more than the get.
+    pub open_files: u64,
 }
 
 impl Default for Settings {
     /// For a node that idles below 200 MiB, and grows by less than 64 MiB when files are streamed through it.
     fn default() -> Settings {
-        Settings { block_cache_bytes: 32 << 20, write_buffer_bytes: 8 << 20 }
+        Settings { block_cache_bytes: 32 << 20, write_buffer_bytes: 8 << 20, open_files: 512 }
     }
 }
 
@@ -53,7 +55,9 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // Most gets are for rows that are not in the memtable: searching its skip list for them took 6 % of a writing node.
     options.set_memtable_prefix_bloom_ratio(0.02);
     options.set_memtable_whole_key_filtering(true);
-    options.set_max_open_files(512);
+    options.set_max_open_files(i32::try_from(settings.open_files).unwrap_or(i32::MAX));
+    // In 64 parts, as by default, some overflow long before all are full.
+    options.set_table_cache_num_shard_bits(2);
     options.set_max_background_jobs(2);
     options.set_compression_type(DBCompressionType::Lz4);
     options.set_level_compaction_dynamic_level_bytes(true);
