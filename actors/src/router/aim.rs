@@ -3,7 +3,7 @@
 use super::Inner;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use wire::ids::{GroupId, Index, NodeId};
+use wire::ids::{GroupId, NodeId};
 
 /// What calls learned about who leads, for groups whose leader no replica here knows.
 pub(super) struct Hints(BTreeMap<GroupId, AtomicU64>);
@@ -75,10 +75,8 @@ impl Inner {
         placed.or_else(|| self.hints.get(group).filter(|node| *node != self.me))
     }
 
-    /// A replica that waits for its first snapshot has none: each read would wait for it, until its try is over.
     fn has_rows(&self, group: GroupId) -> bool {
-        let store = self.groups.get(&group).and_then(|seat| seat.rows.get());
-        store.is_some_and(|store| store.state().applied > Index(0))
+        self.groups.get(&group).is_some_and(|seat| seat.rows.get().is_some())
     }
 
     pub(super) fn leads(&self, group: GroupId) -> bool {

@@ -63,7 +63,7 @@ use sdk::{Error, Here, Service};
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
 pub use under_way::Running;
@@ -112,6 +112,8 @@ struct Inner {
     meta: watch::Receiver<Arc<Meta>>,
     peers: Arc<dyn Peers>,
     hints: Hints,
+    /// The applied index at which a read last waited in vain for a group's replica here: until that moves, others are asked.
+    stalled_at: BTreeMap<GroupId, AtomicU64>,
     budget: Budget,
     pool: Option<pool::Pool>,
     clock: Arc<Clock>,

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use sdk::runtime::{Rows, Scope};
 use sdk::{Error, Time, View};
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Instant;
 use storage::replica::ReplicaStore;
 use wire::error::reasons;
@@ -66,16 +67,23 @@ impl Router {
                 return found.map(|found| (found, false));
             }
         }
-        let has = |mutant| self.inner.surroundings.has(mutant);
+        let (has, applied) = (|mutant| self.inner.surroundings.has(mutant), store.state().applied);
         if call.stale_ok || has(Mutant::ReadAtOnce) || has(Mutant::CutOffReads) && self.inner.peers.cut_off() {
             // A replica that was just made has nothing of its group yet: that is not old, it is wrong.
-            let begun = store.state().applied > Index(0);
-            return if begun { guarded_look().map(|found| (found, true)) } else { Err(no_leader()) };
+            return if applied > Index(0) { guarded_look().map(|found| (found, true)) } else { Err(no_leader()) };
+        }
+        // A replica that waits for a snapshot would have each read wait out its try, for as long as that takes.
+        let stalled_at = &self.inner.stalled_at[&group];
+        if applied.0 <= stalled_at.load(Ordering::Relaxed) && seat.handle.leading().is_none() {
+            return Err(no_leader());
         }
         match tokio::time::timeout_at(until.into(), cluster::meta::caught_up(&*seat.handle)).await {
             Ok(Ok(())) => guarded_look().map(|found| (found, false)),
             Ok(Err(_)) => Err(no_leader()),
-            Err(_) if until < call.deadline => Err(no_leader()),
+            Err(_) if until < call.deadline => {
+                stalled_at.fetch_max(applied.0, Ordering::Relaxed);
+                Err(no_leader())
+            }
             Err(_) => Err(reasons::DEADLINE.refuse("the read was not confirmed in time")),
         }
     }

@@ -74,6 +74,7 @@ impl Router {
         let machine = Arc::new(NodeMachine::new(me, clock.clone()));
         let (admission, under_way): (Arc<Admission>, Arc<UnderWay>) = Default::default();
         let here = Here::new(machine.clone());
+        let stalled_at = groups.keys().map(|group| (*group, Default::default())).collect();
         let (hints, budget) = (Hints::new(groups.keys().copied()), Budget::new(steady(), surroundings.random()));
         let watches = super::follow::Watches::of(&groups);
         let inner = Arc::new(Inner {
@@ -85,6 +86,7 @@ impl Router {
             meta,
             peers,
             hints,
+            stalled_at,
             budget,
             pool: surroundings.cores().map(super::pool::Pool::new),
             clock,

@@ -50,6 +50,8 @@ pub struct Scene {
     /// Nodes whose replicas know no leader.
     blind: BTreeSet<NodeId>,
     cut_off: BTreeSet<NodeId>,
+    /// Nodes whose replicas are far behind, and the reads that wait for them.
+    pub behind: BTreeMap<NodeId, Vec<ReadDone>>,
     /// Nodes whose clocks are off.
     off: BTreeSet<NodeId>,
     /// The fates of the next messages to a node; when there are none left they arrive.
@@ -108,7 +110,10 @@ impl Group for Seen {
         }
     }
     fn read(&self, done: ReadDone) {
-        let scene = self.scene.lock().unwrap();
+        let mut scene = self.scene.lock().unwrap();
+        if let Some(waiting) = scene.behind.get_mut(&self.node) {
+            return waiting.push(done);
+        }
         let knows = self.has_replica && !scene.blind.contains(&self.node) && !scene.cut_off.contains(&self.node);
         drop(scene);
         if knows && self.led().0.is_some() { self.below.read(done) } else { done(Err(NotLeading)) }

@@ -297,3 +297,17 @@ async fn a_replica_that_waits_for_its_first_snapshot_is_not_asked() {
     assert_eq!(cluster.count(3, "e").await, 1);
     assert_eq!(cluster.sent(), [(3, 1)]);
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_replica_that_kept_a_read_waiting_is_not_asked_until_it_moves() {
+    let cluster = Cluster::start().await;
+    cluster.at(1, bump("e", 1)).await.unwrap();
+    cluster.scene.lock().unwrap().behind.insert(NodeId(3), vec![]);
+    for _ in 0..3 {
+        assert_eq!((cluster.count(3, "e").await, cluster.sent()), (1, vec![(3, 1)]));
+    }
+    let waited = cluster.scene.lock().unwrap().behind.remove(&NodeId(3)).unwrap();
+    assert_eq!(waited.len(), 1);
+    cluster.at(1, bump("e", 1)).await.unwrap();
+    assert_eq!((cluster.count(3, "e").await, cluster.sent()), (2, vec![]));
+}
