@@ -228,8 +228,12 @@ async fn killed_anywhere_it_is_undone_or_done() -> Result<()> {
             let was_killed = ran.code != Some(0);
             ensure!(!was_killed || ran.code.is_none_or(|code| code > 100), "{call:?} {nth}: {ran:?}");
             if was_killed {
-                let then = done(&data).with_context(|| format!("killed at {call:?} {nth}"))?;
-                match then.err.contains("is finished now") {
+                let then = recover(&data, &["--yes"])?;
+                // At its very last sync all is in place. Which one that is varies with RocksDB's files.
+                let was_over = matches!(call, Call::Sync) && then.err.contains("is a cluster of one");
+                let is_done = then.code == Some(0) && then.out.contains("a cluster of one");
+                ensure!(was_over || is_done, "killed at {call:?} {nth}: {then:?}");
+                match was_over || then.err.contains("is finished now") {
                     true => finished += 1,
                     false => undone += 1,
                 }
