@@ -288,7 +288,7 @@ mod tests {
         }
     }
 
-    /// A day behind, it kept replies until a moment that was over for its peers: retries ran twice (storm 1885574682116214).
+    /// A day behind, it kept replies until a moment that was over for its peers: what was done was not seen (storm 1885574682116214).
     #[test]
     fn p13_a_start_far_from_the_only_clock_it_hears_waits_and_a_running_node_goes_on() {
         let (peer, now) = (NodeId(2), Duration::ZERO);
