@@ -89,7 +89,13 @@ impl Member {
             if more {
                 continue;
             }
-            match out.wait(self.news(&state, full)).await {
+            let news = self.news(&state, full);
+            // Where Acks end events, that one was taken is worth no commit of its own, unless that makes room for more.
+            let waited = match self.ack_wait > 0 && self.held.len() < GIVEN_MAX {
+                true => out.unless_closed(news).await.map_or(Waited::Closed, Waited::Done),
+                false => out.wait(news).await,
+            };
+            match waited {
                 Waited::Done(news) => news?,
                 Waited::Taken => {}
                 Waited::Closed => return Ok(()),

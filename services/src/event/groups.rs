@@ -6,10 +6,14 @@
 //!
 //! Where events wait for an Ack, the oldest one of a consumer is on the clock, and the next one once that is dealt with: who works
 //! through sixteen of them has the whole time for each.
+//!
+//! An event that goes well costs no scan and no timer: a scan steps over all rows that ever were deleted in its range, until the
+//! engine has compacted them away.
 
 use super::api::*;
 use super::log::{EVENTS, Event, Log, TOPIC};
 use sdk::prelude::*;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// A consumer is taken for lost after so long.
@@ -19,15 +23,13 @@ pub const GIVEN_MAX: usize = 16;
 const MEMBERS_MAX: u32 = 1000;
 
 /// How far each group is.
-pub static GROUPS: Table<String, Sharing> = Table::new("groups");
-/// By group and consumer, then in order; free ones under no consumer.
-pub static OPEN: Table<((String, String), u64), Open> = Table::new("open").index(&OPEN_BY_ID);
-/// The numbers of a consumer's open events, in order, while it has a lease: a scan of `OPEN` steps over all that it ever was
-/// done with, until the engine has compacted those away.
-pub static HELD: Table<(String, String), Vec<u64>> = Table::new("held");
-/// Those that somebody may say a word of.
-pub static OPEN_BY_ID: Index<Open, (String, u128)> =
-    Index::new("open_by_id", |open: &Open| (open.ack_wait > 0).then(|| (open.group.clone(), open.id)));
+pub static GROUPS: Table<String, Sharing> = Table::new("groups").version(2);
+/// The events that a consumer has, by group and consumer.
+pub static HELD: Table<(String, String), Held> = Table::new("held").version(2);
+/// Open events that nobody has, by group, in order.
+pub static FREE: Table<(String, u64), Open> = Table::new("free");
+/// Events that somebody may say a word of, by group and id: their consumer (empty: they are free) and number.
+pub static AWAITED: Table<(String, u128), (String, u64)> = Table::new("awaited");
 /// The consumer that has events of a key, by group and key, and how many.
 pub static KEYS: Table<(String, String), (String, u32)> = Table::new("keys");
 
@@ -37,6 +39,10 @@ pub struct Sharing {
     pub next: u64,
     /// How often events, or room for them, became free again.
     pub freed: u64,
+    /// Its rows in [`FREE`].
+    pub free: u64,
+    /// The events of all its rows in [`HELD`].
+    pub given: u64,
     pub members: u32,
     /// Events went before anybody had them: whoever gets the next one hears of it.
     pub gap: bool,
@@ -45,7 +51,6 @@ pub struct Sharing {
 /// An event that a group is not done with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Open {
-    pub group: String,
     pub seq: u64,
     pub id: u128,
     pub key: String,
@@ -57,6 +62,15 @@ pub struct Open {
     pub taken: bool,
 }
 
+/// What one consumer has.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Held {
+    /// The oldest first.
+    pub open: Vec<Open>,
+    /// When the oldest has failed. The consumer's timer is due then or earlier, and set anew if it was early.
+    pub late: Option<Time>,
+}
+
 /// Works on one group; what changed is written at the end.
 pub struct Work<'t, 'a> {
     pub tx: &'t mut Tx<'a>,
@@ -64,53 +78,79 @@ pub struct Work<'t, 'a> {
     pub group: String,
     pub sharing: Sharing,
     pub log: Log,
+    /// `sharing` as it is in its row.
+    stored: Option<Sharing>,
+    /// Consumers that were looked at: as they are in their rows, and now.
+    held: BTreeMap<String, (Held, Held)>,
 }
 
 impl<'t, 'a> Work<'t, 'a> {
     /// `None`: there is no such group.
     pub fn on(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Option<Self>> {
-        match tx.get_at(&GROUPS, &group.to_string())? {
-            Some(_) => Work::on_any(tx, topic, group).map(Some),
-            None => Ok(None),
-        }
+        Ok(Some(Work::on_any(tx, topic, group)?).filter(|work| work.stored.is_some()))
     }
 
     /// A topic that was deleted took its groups with it: they go on with the first event of the new one.
     pub fn on_any(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Self> {
-        let log = tx.get_or_default(&TOPIC)?;
-        let sharing = tx.get_at(&GROUPS, &group.to_string())?;
-        let sharing = sharing.unwrap_or_else(|| Sharing { next: log.first, ..Sharing::default() });
-        Ok(Work { tx, topic: topic.into(), group: group.into(), sharing, log })
+        let (log, group) = (tx.get_or_default(&TOPIC)?, group.to_string());
+        let stored = tx.get_at(&GROUPS, &group)?;
+        let sharing = stored.clone().unwrap_or_else(|| Sharing { next: log.first, ..Sharing::default() });
+        Ok(Work { tx, topic: topic.into(), group, sharing, log, stored, held: BTreeMap::new() })
     }
 
-    pub fn end(self) -> Result<StateResponse> {
-        let state = StateResponse { next: self.log.next, freed: self.sharing.freed };
-        if self.tx.get_at(&GROUPS, &self.group)?.as_ref() != Some(&self.sharing) {
+    pub fn end(mut self) -> Result<StateResponse> {
+        for (member, (stored, mut held)) in std::mem::take(&mut self.held) {
+            self.keep_time(&member, &mut held)?;
+            let whose = (self.group.clone(), member);
+            match held {
+                held if held == stored => {}
+                held if held.open.is_empty() => self.tx.delete_at(&HELD, &whose)?,
+                held => self.tx.put_at(&HELD, &whose, &held)?,
+            }
+        }
+        if self.stored.as_ref() != Some(&self.sharing) {
             self.tx.put_at(&GROUPS, &self.group, &self.sharing)?;
         }
-        Ok(state)
+        Ok(StateResponse { next: self.log.next, freed: self.sharing.freed })
     }
 
-    pub fn place(&self, member: &str, seq: u64) -> ((String, String), u64) {
-        ((self.group.clone(), member.into()), seq)
-    }
-
-    /// The open events of a consumer, the oldest first.
-    pub fn of(&self, member: &str, limit: usize) -> Result<Vec<Open>> {
-        let whose = (self.group.clone(), member.to_string());
-        if let Some(held) = self.tx.get_at(&HELD, &whose)? {
-            let open = |seq| self.tx.get_at(&OPEN, &self.place(member, seq)).transpose();
-            return held.into_iter().filter_map(open).take(limit).collect();
+    /// The clock of a consumer runs for its oldest event, if that waits for a word.
+    fn keep_time(&mut self, member: &str, held: &mut Held) -> Result<()> {
+        let Some(oldest) = held.open.first().filter(|oldest| oldest.ack_wait > 0) else { return Ok(()) };
+        let late = *held.late.get_or_insert(self.tx.now().plus(Duration::from_secs(oldest.ack_wait.into())));
+        let name = clock(&self.group, member);
+        if self.tx.timer(&name)?.is_some_and(|due| due <= late) {
+            return Ok(());
         }
-        Ok(self.tx.scan(&OPEN).only(&whose).take(limit)?.into_iter().map(|(_, open)| open).collect())
+        let (topic, group, member) = (self.topic.clone(), self.group.clone(), member.to_string());
+        self.tx.set_timer(&name, late, LateRequest { topic, group, member })
     }
 
-    fn change_held(&mut self, member: &str, change: impl FnOnce(&mut Vec<u64>)) -> Result<()> {
-        let whose = (self.group.clone(), member.to_string());
-        let Some(mut held) = self.tx.get_at(&HELD, &whose)? else { return Ok(()) };
-        change(&mut held);
-        held.sort_unstable();
-        self.tx.put_at(&HELD, &whose, &held)
+    /// What a consumer has.
+    pub fn held(&mut self, member: &str) -> Result<&mut Held> {
+        if !self.held.contains_key(member) {
+            let stored = self.tx.get_at(&HELD, &(self.group.clone(), member.to_string()))?.unwrap_or_default();
+            self.held.insert(member.to_string(), (stored.clone(), stored));
+        }
+        Ok(&mut self.held.get_mut(member).expect("it was just looked for").1)
+    }
+
+    /// Events that nobody has, the oldest first.
+    pub fn unheld(&self, limit: usize) -> Result<Vec<Open>> {
+        let found = match limit.min(self.sharing.free as usize) {
+            0 => vec![],
+            limit => self.tx.scan(&FREE).only(&self.group).take(limit)?,
+        };
+        Ok(found.into_iter().map(|(_, open)| open).collect())
+    }
+
+    /// The event of this number, if that consumer has it; of no consumer: if it is free.
+    pub fn find(&mut self, member: &str, seq: u64) -> Result<Option<Open>> {
+        match member {
+            "" if self.sharing.free == 0 => Ok(None),
+            "" => self.tx.get_at(&FREE, &(self.group.clone(), seq)),
+            _ => Ok(self.held(member)?.open.iter().find(|open| open.seq == seq).cloned()),
+        }
     }
 
     /// Keeps a consumer's lease; it begins with the first.
@@ -125,45 +165,39 @@ impl<'t, 'a> Work<'t, 'a> {
                 return Err(GROUP_FULL.because(format!("{MEMBERS_MAX} consumers are in this group")));
             }
             self.sharing.members += 1;
-            let held = self.of(member, usize::MAX)?.iter().map(|open| open.seq).collect();
-            self.tx.put_at(&HELD, &(self.group.clone(), member.to_string()), &held)?;
         }
         let (topic, group, member) = (self.topic.clone(), self.group.clone(), member.to_string());
         self.tx.set_timer(&name, now.plus(LEASE), LeaveRequest { topic, group, member, done: vec![] })
     }
 
-    /// The clock of a consumer runs for this event, or for none.
-    fn restart(&mut self, member: &str, oldest: Option<&Open>) -> Result<()> {
-        let name = format!("ack/{member}/{}", self.group);
-        let Some(oldest) = oldest else { return self.tx.cancel_timer(&name) };
-        let late = self.tx.now().plus(Duration::from_secs(oldest.ack_wait.into()));
-        let (topic, group, member) = (self.topic.clone(), self.group.clone(), member.to_string());
-        self.tx.set_timer(&name, late, LateRequest { topic, group, member })
-    }
-
-    /// The consumer has it no more, and with it perhaps nothing of its key.
+    /// The consumer has it no more, and with it perhaps nothing of its key; of no consumer: it is free no more.
     pub fn take_back(&mut self, member: &str, open: &Open) -> Result<()> {
-        if open.ack_wait > 0 && !member.is_empty() {
-            let had = self.of(member, GIVEN_MAX)?;
-            if had.first().is_some_and(|oldest| oldest.seq == open.seq) {
-                self.restart(member, had.get(1))?;
-            }
-            // It may have waited for room.
-            self.sharing.freed += u64::from(had.len() == GIVEN_MAX);
+        if open.ack_wait > 0 {
+            self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;
         }
-        self.tx.delete_at(&OPEN, &self.place(member, open.seq))?;
-        self.change_held(member, |held| held.retain(|seq| *seq != open.seq))?;
-        if open.key.is_empty() || member.is_empty() {
+        if member.is_empty() {
+            self.sharing.free -= 1;
+            return self.tx.delete_at(&FREE, &(self.group.clone(), open.seq));
+        }
+        let held = self.held(member)?;
+        let was_full = held.open.len() == GIVEN_MAX;
+        if held.open.first().is_some_and(|oldest| oldest.seq == open.seq) {
+            held.late = None;
+        }
+        held.open.retain(|other| other.seq != open.seq);
+        self.sharing.given -= 1;
+        // It may have waited for room.
+        self.sharing.freed += u64::from(was_full && open.ack_wait > 0);
+        if open.key.is_empty() {
             return Ok(());
         }
         let key = (self.group.clone(), open.key.clone());
         match self.tx.get_at(&KEYS, &key)? {
             Some((holder, events)) if events > 1 => self.tx.put_at(&KEYS, &key, &(holder, events - 1)),
             Some(_) => {
-                self.tx.delete_at(&KEYS, &key)?;
                 // Others may wait for just that.
-                self.sharing.freed += u64::from(!self.of("", 1)?.is_empty());
-                Ok(())
+                self.sharing.freed += u64::from(self.sharing.free > 0);
+                self.tx.delete_at(&KEYS, &key)
             }
             None => Ok(()),
         }
@@ -173,8 +207,21 @@ impl<'t, 'a> Work<'t, 'a> {
     pub fn free(&mut self, member: &str, open: Open) -> Result<()> {
         self.take_back(member, &open)?;
         self.sharing.freed += 1;
-        let place = self.place("", open.seq);
-        self.tx.put_at(&OPEN, &place, &Open { taken: false, ..open })
+        self.set_aside(Open { taken: false, ..open })
+    }
+
+    /// It is open, and nobody's.
+    pub fn set_aside(&mut self, open: Open) -> Result<()> {
+        self.await_word("", &open)?;
+        self.sharing.free += 1;
+        self.tx.put_at(&FREE, &(self.group.clone(), open.seq), &open)
+    }
+
+    fn await_word(&mut self, member: &str, open: &Open) -> Result<()> {
+        if open.ack_wait == 0 {
+            return Ok(());
+        }
+        self.tx.put_at(&AWAITED, &(self.group.clone(), open.id), &(member.to_string(), open.seq))
     }
 
     /// It was not dealt with: another try, or none any more.
@@ -207,16 +254,24 @@ impl<'t, 'a> Work<'t, 'a> {
             let events = self.tx.get_at(&KEYS, &key)?.map_or(0, |(_, events)| events);
             self.tx.put_at(&KEYS, &key, &(member.to_string(), events + 1))?;
         }
-        if ack_wait > 0 && self.of(member, 1)?.first().is_none_or(|oldest| oldest.seq > open.seq) {
-            self.restart(member, Some(&open))?;
+        self.await_word(member, &open)?;
+        self.sharing.given += 1;
+        let held = self.held(member)?;
+        let place = held.open.partition_point(|other| other.seq < open.seq);
+        if place == 0 {
+            held.late = None;
         }
-        self.change_held(member, |held| held.push(open.seq))?;
-        let place = self.place(member, open.seq);
-        self.tx.put_at(&OPEN, &place, &open)
+        held.open.insert(place, open);
+        Ok(())
     }
 }
 
 /// The timer of a consumer's lease.
 pub fn lease(group: &str, member: &str) -> String {
     format!("lease/{member}/{group}")
+}
+
+/// The timer that looks whether a consumer's oldest event is late.
+pub fn clock(group: &str, member: &str) -> String {
+    format!("ack/{member}/{group}")
 }

@@ -13,7 +13,7 @@ mod tests;
 
 pub use api::*;
 
-use groups::{GROUPS, HELD, KEYS, OPEN};
+use groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use log::{EVENTS, TOPIC};
 use sdk::{JsonObject, Service, Time};
 
@@ -26,7 +26,8 @@ pub fn service() -> Service {
             .row(&TOPIC)
             .table(&EVENTS)
             .table(&GROUPS)
-            .table(&OPEN)
+            .table(&FREE)
+            .table(&AWAITED)
             .table(&KEYS)
             .table(&HELD)
             .command(log::publish)
@@ -98,7 +99,7 @@ fn examples(service: Service) -> Service {
             "Publish two events of the same user",
             PublishBatchRequest { topic: topic(), events: vec![news("login"), news("logout")] },
             PublishBatchResponse {
-                ids: vec!["00000000-0000-7000-a805-ccc50da2ad4b".into(), "00000000-0000-7000-a36e-18eb49d8935d".into()],
+                ids: vec!["00000000-0000-7000-b25d-fcd6297513af".into(), "00000000-0000-7000-8366-b4b5324c5930".into()],
             },
         )
         .example(

@@ -1,7 +1,7 @@
 //! What the consumers of a group say, and what becomes of it.
 
 use super::api::*;
-use super::groups::{GIVEN_MAX, GROUPS, HELD, OPEN, OPEN_BY_ID, Open, Work, lease};
+use super::groups::{AWAITED, GIVEN_MAX, GROUPS, HELD, Open, Work, clock, lease};
 use super::log::{ANSWER_BYTES, EVENTS, Event, TOPIC, id_of, shown, start};
 use sdk::prelude::*;
 
@@ -21,9 +21,10 @@ pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
     let mut work = Work::on_any(tx, &req.topic, &req.group)?;
     if let Some(before) = start {
         // What was open has its turn again, or is wanted no more, whoever has it.
-        for (((_, member), _), open) in work.tx.scan(&OPEN).only(&req.group).take(usize::MAX)? {
-            work.take_back(&member, &open)?;
+        for ((_, member), held) in work.tx.scan(&HELD).only(&req.group).take(usize::MAX)? {
+            held.open.iter().try_for_each(|open| work.take_back(&member, open))?;
         }
+        work.unheld(usize::MAX)?.iter().try_for_each(|open| work.take_back("", open))?;
         // 0: there is no topic yet, and nothing of it was missed.
         work.sharing.next = if before == 0 { 0 } else { before + 1 };
         work.sharing.freed += 1;
@@ -39,11 +40,11 @@ pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
     work.renew(&member)?;
     work.done_late(&done)?;
     let mut waiting = 0;
-    for open in work.of(&member, usize::MAX)? {
+    for open in work.held(&member)?.open.clone() {
         match (done.contains(&open.seq), open.ack_wait > 0) {
             (true, false) => work.take_back(&member, &open)?,
             (true, true) => {
-                work.taken(&member, open)?;
+                work.taken(&member, open.seq)?;
                 waiting += 1;
             }
             (false, _) if open.taken || held.contains(&open.seq) => waiting += 1,
@@ -85,23 +86,22 @@ impl Work<'_, '_> {
     /// Some consumer was taken for lost, and had done these all the same; nobody has got them since.
     fn done_late(&mut self, done: &[u64]) -> Result<()> {
         for seq in done {
-            let place = self.place("", *seq);
-            if self.tx.get_at(&OPEN, &place)?.is_some_and(|open| open.ack_wait == 0) {
-                self.tx.delete_at(&OPEN, &place)?;
+            if let Some(open) = self.find("", *seq)?.filter(|open| open.ack_wait == 0) {
+                self.take_back("", &open)?;
             }
         }
         Ok(())
     }
 
     /// The reader of its consumer has it; it waits for a word.
-    fn taken(&mut self, member: &str, open: Open) -> Result<()> {
-        let place = self.place(member, open.seq);
-        self.tx.put_at(&OPEN, &place, &Open { taken: true, ..open })
+    fn taken(&mut self, member: &str, seq: u64) -> Result<()> {
+        self.held(member)?.open.iter_mut().for_each(|open| open.taken |= open.seq == seq);
+        Ok(())
     }
 
     /// Gives what is free, the oldest first; how many were looked at.
     fn free_ones(&mut self, member: &str, ack_wait: u32, given: &mut Given) -> Result<usize> {
-        let free = if given.is_full() { vec![] } else { self.of("", FREE_MAX)? };
+        let free = if given.is_full() { vec![] } else { self.unheld(FREE_MAX)? };
         let count = free.len();
         for open in free {
             if given.is_full() {
@@ -132,11 +132,9 @@ impl Work<'_, '_> {
             let seq = self.sharing.next;
             self.sharing.next += 1;
             let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { continue };
-            let (group, id, key) = (self.group.clone(), event.id, event.key.clone());
-            let open = Open { group, seq, id, key, tries: 0, ack_wait: 0, taken: false };
+            let open = Open { seq, id: event.id, key: event.key.clone(), tries: 0, ack_wait: 0, taken: false };
             if self.is_held_back(member, &open.key, ack_wait)? {
-                let place = self.place("", seq);
-                self.tx.put_at(&OPEN, &place, &open)?;
+                self.set_aside(open)?;
                 room -= 1;
                 continue;
             }
@@ -151,18 +149,20 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     let name = lease(&req.group, &req.member);
     let is_member = tx.fired().is_some() || tx.timer(&name)?.is_some();
     tx.cancel_timer(&name)?;
-    tx.delete_at(&HELD, &(req.group.clone(), req.member.clone()))?;
     let Some(mut work) = Work::on(tx, &req.topic, &req.group)? else { return Ok(LeaveResponse {}) };
     work.sharing.members = work.sharing.members.saturating_sub(is_member.into());
     work.done_late(&req.done)?;
-    for open in work.of(&req.member, usize::MAX)? {
+    for open in work.held(&req.member)?.open.clone() {
         match (req.done.contains(&open.seq), open.ack_wait > 0) {
             (true, false) => work.take_back(&req.member, &open)?,
-            (true, true) => work.taken(&req.member, open)?,
+            (true, true) => work.taken(&req.member, open.seq)?,
             // Whoever has it may still say so.
             (false, true) if open.taken => {}
             (false, _) => work.free(&req.member, open)?,
         }
+    }
+    if work.held(&req.member)?.open.is_empty() {
+        work.tx.cancel_timer(&clock(&req.group, &req.member))?;
     }
     work.end()?;
     Ok(LeaveResponse {})
@@ -177,8 +177,8 @@ fn heard(tx: &mut Tx, topic: &str, group: &str, ids: &[String], is_done: bool) -
     let Some(mut work) = Work::on(tx, topic, group)? else { return Ok(0) };
     let mut events = 0;
     for id in ids {
-        let found = work.tx.scan_by(&OPEN, &OPEN_BY_ID).only(&(group.to_string(), id)).first()?;
-        let Some((((_, member), _), open)) = found else { continue };
+        let Some((member, seq)) = work.tx.get_at(&AWAITED, &(group.to_string(), id))? else { continue };
+        let Some(open) = work.find(&member, seq)? else { continue };
         match is_done {
             true => work.take_back(&member, &open)?,
             false if member.is_empty() => continue,
@@ -198,10 +198,12 @@ pub fn nack(tx: &mut Tx, req: NackRequest) -> Result<NackResponse> {
     Ok(NackResponse { events: heard(tx, &req.topic, &req.group, &req.ids, false)? })
 }
 
-/// The consumer's oldest event has failed. Those behind it had no turn: they go to others.
+/// The consumer's oldest event may have failed. Then those behind it had no turn: they go to others.
 pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     let Some(mut work) = Work::on(tx, &req.topic, &req.group)? else { return Ok(LeaveResponse {}) };
-    let mut all = work.of(&req.member, usize::MAX)?;
+    let now = work.tx.now();
+    let held = work.held(&req.member)?;
+    let mut all = if held.late.is_some_and(|late| late <= now) { held.open.clone() } else { vec![] };
     let behind = all.split_off(all.len().min(1));
     for open in behind.into_iter().rev() {
         work.free(&req.member, open)?;
@@ -217,7 +219,7 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
 pub fn drop_idle(tx: &mut Tx) -> Result<bool> {
     let mut others = false;
     for (name, sharing) in tx.scan(&GROUPS).take(usize::MAX)? {
-        match sharing.members == 0 && tx.scan(&OPEN).only(&name).first()?.is_none() {
+        match sharing.members == 0 && sharing.free + sharing.given == 0 {
             true => tx.delete_at(&GROUPS, &name)?,
             false => others = true,
         }
@@ -229,10 +231,8 @@ pub fn groups(view: &View, _: GroupsRequest) -> Result<GroupsResponse> {
     let log = view.get_or_default(&TOPIC)?;
     let mut groups = vec![];
     for (name, sharing) in view.scan(&GROUPS).take(1000)? {
-        let open = view.scan(&OPEN).only(&name).take(usize::MAX)?;
-        let given = open.iter().filter(|(((_, member), _), _)| !member.is_empty()).count() as i64;
-        let lag = log.next.saturating_sub(sharing.next.max(log.first)) as i64 + open.len() as i64;
-        groups.push(Group { name, consumers: sharing.members as i32, lag, given });
+        let lag = log.next.saturating_sub(sharing.next.max(log.first)) + sharing.free + sharing.given;
+        groups.push(Group { name, consumers: sharing.members as i32, lag: lag as i64, given: sharing.given as i64 });
     }
     Ok(GroupsResponse { groups })
 }

@@ -190,7 +190,7 @@ fn a_consumer_has_the_whole_time_for_each_event_and_others_get_only_what_it_had_
     assert_eq!((ack(&ids[0]), ack(&ids[0])), (1, 0), "late, but nobody has got it meanwhile");
     assert_eq!(values(&consume(&events, request()).unwrap()), "ef");
     events.advance(Duration::from_secs(10));
-    let open = events.view("user", |view| view.scan(&super::super::groups::OPEN).take(9).unwrap());
+    let open = events.view("user", |view| view.scan(&super::super::groups::FREE).take(9).unwrap());
     assert_eq!(open.iter().map(|(_, open)| open.tries).collect::<Vec<_>>(), [1, 0]);
 }
 
@@ -221,4 +221,18 @@ fn an_event_waits_for_its_ack_and_is_dead_after_five_tries() {
     assert!(consume(&events, request()).unwrap().is_empty());
     let dead = events.call(ReadRequest { topic: "user.dead".into(), ..Default::default() }).unwrap().events;
     assert_eq!(dead[0].message, message("v", "b"));
+}
+
+#[test]
+fn the_timer_of_an_event_that_was_dealt_with_fails_no_later_one_early_or_late() {
+    let events = events();
+    let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
+    let ids = ["a", "b"].map(|value| publish(&events, value));
+    assert_eq!(values(&consume(&events, request()).unwrap()), "ab");
+    events.advance(Duration::from_secs(6));
+    events.call(AckRequest { topic: topic(), group: group(), ids: vec![ids[0].clone()] }).unwrap();
+    events.advance(Duration::from_millis(9_999));
+    assert_eq!(group_of(&events), Group { name: group(), consumers: 0, lag: 1, given: 1 });
+    events.advance(Duration::from_millis(1));
+    assert_eq!(group_of(&events), Group { name: group(), consumers: 0, lag: 1, given: 0 });
 }
