@@ -74,9 +74,14 @@ impl Catalogue {
         Catalogue { services: compiled, described: describe(services).into() }
     }
 
+    /// By the names as they are declared.
+    pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<Known>> {
+        self.services.get(service)?.get(endpoint)
+    }
+
     /// The exact names, as the Rust client sends them; else as people write them. The error suggests the nearest name.
     pub fn find(&self, service: &str, endpoint: &str) -> Result<&Arc<Known>, Error> {
-        if let Some(known) = self.services.get(service).and_then(|endpoints| endpoints.get(endpoint)) {
+        if let Some(known) = self.exact(service, endpoint) {
             return Ok(known);
         }
         let Some(endpoints) = self.services.get(service.to_lowercase().as_str()) else {

@@ -17,7 +17,7 @@ const VALUES_MAX: usize = 1 << 20;
 
 /// A value, or where the text breaks.
 pub fn parse(text: &str) -> Result<Value, Error> {
-    if values(text) > VALUES_MAX {
+    if text.len() >= VALUES_MAX && values(text) > VALUES_MAX {
         return Err(reasons::TOO_LARGE.refuse(format!("a request holds at most {VALUES_MAX} JSON values")));
     }
     serde_json::from_str(text).map_err(|broken| {

@@ -30,7 +30,7 @@ pub async fn short(State(doors): State<Arc<Doors>>, names: Names, request: Reque
         Ok(Path((service, endpoint))) => doors.catalogue.find(service, endpoint).cloned(),
         Err(wrong) => Err(no_path(wrong)),
     };
-    answer(&doors, found, request).await.unwrap_or_else(|error| reply::error(&error))
+    to(&doors, found, request).await
 }
 
 /// `/v1/wallet/Wallet/Credit`: M3O's own OpenAPI files have it so.
@@ -46,7 +46,12 @@ pub async fn long(State(doors): State<Arc<Doors>>, names: LongNames, request: Re
         }
         Err(wrong) => Err(no_path(wrong)),
     };
-    answer(&doors, found, request).await.unwrap_or_else(|error| reply::error(&error))
+    to(&doors, found, request).await
+}
+
+/// As [`answer`], a refusal being a response like any other.
+pub async fn to(doors: &Arc<Doors>, found: Result<Arc<Known>, Error>, request: Request) -> Response {
+    answer(doors, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 
 /// The path is no text.

@@ -1,11 +1,8 @@
 //! Replies in zstd or gzip, for who asks. Only text that is whole: streams would be held up, and ranges count plain bytes.
 
 use super::reply;
-use axum::Router;
 use axum::body::HttpBody;
-use axum::extract::{Request, State};
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
-use axum::middleware::{self, Next};
 use axum::response::Response;
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -20,23 +17,39 @@ const INLINE_BYTES_MAX: usize = 32 << 10;
 const AT_ONCE: usize = 4;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Coding {
+pub enum Coding {
     Gzip,
     Zstd,
 }
 
-pub fn replies_of(router: Router) -> Router {
-    router.layer(middleware::from_fn_with_state(Arc::new(Semaphore::new(AT_ONCE)), compress))
+/// One for all connections of a door.
+pub struct Compressor {
+    turns: Arc<Semaphore>,
 }
 
-async fn compress(State(turns): State<Arc<Semaphore>>, request: Request, next: Next) -> Response {
-    let coding = Coding::chosen(text(request.headers(), header::ACCEPT_ENCODING));
-    let mut response = next.run(request).await;
-    if !is_worth_it(&response) {
-        return response;
+impl Compressor {
+    pub fn new() -> Compressor {
+        Compressor { turns: Arc::new(Semaphore::new(AT_ONCE)) }
     }
-    response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
-    let Some(coding) = coding else { return response };
+
+    /// What a request with these headers takes.
+    pub fn wanted(headers: &HeaderMap) -> Option<Coding> {
+        Coding::chosen(headers.get(header::ACCEPT_ENCODING)?.to_str().ok()?)
+    }
+
+    pub async fn compress(&self, coding: Option<Coding>, mut response: Response) -> Response {
+        if !is_worth_it(&response) {
+            return response;
+        }
+        response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+        match coding {
+            Some(coding) => packed(coding, response, self.turns.clone()).await,
+            None => response,
+        }
+    }
+}
+
+async fn packed(coding: Coding, response: Response, turns: Arc<Semaphore>) -> Response {
     let (mut parts, body) = response.into_parts();
     let Ok(plain) = axum::body::to_bytes(body, usize::MAX).await else {
         return reply::error(

@@ -1,11 +1,12 @@
 //! Connections: how many, how slow, and how they end.
 
+use super::front::Front;
 use super::lifeline::Lifeline;
 use super::patience::Patience;
+use super::public::OverTls;
 use super::routes::Peer;
 use super::tls::Tls;
 use crate::door::{DRAIN, Stop};
-use axum::Router;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
@@ -21,7 +22,6 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
-use tower::Service as _;
 
 /// What a connection may ask of us.
 #[derive(Clone, Copy, Debug)]
@@ -54,7 +54,7 @@ Commons-Outcome: not_run\r\nCommons-Source: cluster\r\nConnection: close\r\nCont
 pub async fn serve(
     listener: TcpListener,
     tls: Option<Tls>,
-    router: Router,
+    front: Arc<Front>,
     limits: Limits,
     mut stop: Stop,
 ) -> io::Result<()> {
@@ -93,10 +93,10 @@ pub async fn serve(
         prepare(&stream);
         let lifeline = Lifeline::new(stop.clone(), Arc::new(place));
         let opening = open(stream, tls.as_ref().map(Tls::acceptor), limits.patience, stop.clone());
-        let (router, watcher) = (router.clone(), graceful.watcher());
+        let (front, watcher, tls) = (front.clone(), graceful.watcher(), tls.as_ref().map(|_| OverTls));
         tokio::spawn(async move {
             match opening.await {
-                Ok(stream) => connection(stream, peer, router, limits, watcher, lifeline).await,
+                Ok(stream) => connection(stream, peer, tls, front, limits, watcher, lifeline).await,
                 Err(error) => tracing::debug!(%peer, %error, "a TLS handshake failed"),
             }
         });
@@ -146,7 +146,8 @@ fn prepare(stream: &TcpStream) {
 pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
     stream: S,
     peer: SocketAddr,
-    router: Router,
+    tls: Option<OverTls>,
+    front: Arc<Front>,
     limits: Limits,
     watcher: hyper_util::server::graceful::Watcher,
     lifeline: Lifeline,
@@ -159,10 +160,12 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             begun.store(true, Ordering::Relaxed);
             request.extensions_mut().insert(Peer(peer));
             request.extensions_mut().insert(lifeline.clone());
-            let (lifeline, version) = (lifeline.clone(), request.version());
-            let called = router.clone().call(request.map(axum::body::Body::new));
+            if let Some(tls) = tls {
+                request.extensions_mut().insert(tls);
+            }
+            let (lifeline, version, front) = (lifeline.clone(), request.version(), front.clone());
             async move {
-                let mut reply = called.await?;
+                let mut reply = front.answer(request.map(axum::body::Body::new)).await;
                 // Its next request goes to another node, before this one's door is closed. HTTP/2 is told by GOAWAY.
                 let upgrades = reply.status() == hyper::StatusCode::SWITCHING_PROTOCOLS;
                 if version <= hyper::Version::HTTP_11 && !upgrades && lifeline.is_leaving() {

@@ -22,12 +22,6 @@ pub async fn answer(State(doors): State<Arc<Doors>>, parts: Parts) -> Response {
     }
 }
 
-/// Counts every response on its way out.
-pub async fn count(State(doors): State<Arc<Doors>>, response: Response) -> Response {
-    doors.calls.responded(response.status().as_u16());
-    response
-}
-
 async fn scrape(doors: &Doors, parts: &Parts) -> Result<MetricsResponse, Error> {
     let found = doors.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
     let admitted = Admitted::check(doors, parts, found).await?;

@@ -36,6 +36,7 @@ mod cors;
 mod encoding;
 mod explore;
 mod files;
+mod front;
 mod handshake;
 mod headers;
 mod keys;
@@ -56,7 +57,7 @@ mod stream;
 pub mod tls;
 pub mod visit;
 
-pub use routes::{Peer, router};
+pub use routes::Peer;
 
 use crate::door::{Doors, Stop};
 use std::io;
@@ -71,11 +72,8 @@ pub async fn serve(
     tls: Option<tls::Tls>,
     stop: Stop,
 ) -> io::Result<()> {
-    let mut router = compress::replies_of(routes.before(router(doors.clone()), doors));
-    if tls.is_some() {
-        router = router.layer(axum::Extension(public::OverTls));
-    }
-    connection::serve(listener, tls, router, connection::Limits::default(), stop).await
+    let front = front::Front::new(doors, Some(routes));
+    connection::serve(listener, tls, front, connection::Limits::default(), stop).await
 }
 
 #[cfg(test)]

@@ -1,11 +1,10 @@
 //! Which path leads where.
 
-use super::{call, console, cors, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
-use crate::door::{Doors, METHOD, NO_SUCH_PATH};
+use super::{call, console, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
+use crate::door::{Doors, Known, METHOD, NO_SUCH_PATH};
 use axum::Router;
 use axum::extract::{Request, State};
-use axum::http::StatusCode;
-use axum::middleware;
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{any, get};
 use std::net::SocketAddr;
@@ -15,7 +14,7 @@ use std::sync::Arc;
 #[derive(Clone, Copy, Debug)]
 pub struct Peer(pub SocketAddr);
 
-/// The door without its socket.
+/// The node's own paths.
 pub fn router(doors: Arc<Doors>) -> Router {
     Router::new()
         .merge(console::routes(&doors))
@@ -33,9 +32,14 @@ pub fn router(doors: Arc<Doors>) -> Router {
         .route("/v1/{service}/{again}/{endpoint}", any(call::long))
         .fallback(no_such_path)
         .method_not_allowed_fallback(wrong_method)
-        .layer(middleware::from_fn(cors::every_reply))
-        .layer(middleware::map_response_with_state(doors.clone(), metrics::count))
         .with_state(doors)
+}
+
+/// The endpoint of a `POST /v1/{service}/{Endpoint}` that [`router`] would lead to `call::short`: nearly every request is one.
+pub fn plain_call(doors: &Doors, request: &Request) -> Option<Arc<Known>> {
+    let (service, endpoint) = request.uri().path().strip_prefix("/v1/")?.split_once('/')?;
+    let is_plain = request.method() == Method::POST && !matches!(service, "api" | "file");
+    doors.catalogue.exact(service, endpoint).filter(|_| is_plain).cloned()
 }
 
 async fn ready(State(doors): State<Arc<Doors>>) -> Response {

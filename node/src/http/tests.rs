@@ -1,6 +1,7 @@
 //! The door without a socket: what comes in, what goes out, what is refused.
 
-use super::{Peer, router};
+use super::Peer;
+use super::front::Front;
 use crate::door::gate::Bounds;
 use crate::door::testing::{Fake, Reaction, TOKEN, credited, doors};
 use crate::door::{Access, Doors, Gate};
@@ -9,7 +10,6 @@ use axum::http::{HeaderMap, Request};
 use http_body_util::BodyExt;
 use serde_json::{Value, json};
 use std::sync::Arc;
-use tower::ServiceExt;
 use wire::rpc::RequestId;
 use wire::{Reason, error::reasons};
 
@@ -41,7 +41,7 @@ impl Reply {
 async fn send(doors: &Arc<Doors>, request: Request<Body>) -> Reply {
     let mut request = request;
     request.extensions_mut().insert(Peer(([127, 0, 0, 1], 5000).into()));
-    let response = router(doors.clone()).oneshot(request).await.unwrap();
+    let response = Front::new(doors.clone(), None).answer(request).await;
     let (parts, body) = response.into_parts();
     let bytes = body.collect().await.unwrap().to_bytes();
     Reply { code: parts.status.as_u16(), headers: parts.headers, text: String::from_utf8(bytes.to_vec()).unwrap() }

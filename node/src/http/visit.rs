@@ -6,14 +6,13 @@ mod get;
 mod inert;
 mod put;
 
-use super::{call, cors, files, public, reply};
+use super::{call, files, public, reply};
 use crate::door::{Answered, DEADLINE_DEFAULT, Doors, Entering, Known, METHOD};
 use actors::surroundings::{Real, Surroundings};
 use axum::Router;
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderValue, Method, header, request::Parts};
-use axum::middleware::{self, Next};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use sdk::Service;
 use sdk::fetch::{Host, Url};
 use sdk::public::{NO_SUCH_LINK, Routed, Served, Site, Visit};
@@ -21,7 +20,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::Semaphore;
-use tower::ServiceExt;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
@@ -80,13 +78,6 @@ impl Routes {
         Routes { by_name, site, domain, held: Arc::new(Semaphore::new(PIECES_HELD_MAX)) }
     }
 
-    /// Puts them in front of the node's `own` paths.
-    pub(super) fn before(self, own: Router, doors: Arc<Doors>) -> Router {
-        let routes = Arc::new(self);
-        let visits = Router::new().fallback(answer).layer(middleware::from_fn(cors::every_reply));
-        own.layer(middleware::from_fn_with_state((routes.clone(), visits.with_state((routes, doors))), divert))
-    }
-
     fn find(&self, parts: &Parts) -> Option<Found> {
         let target = parts.uri.path_and_query()?.as_str().strip_prefix('/')?;
         let found = |name: &str, origin, rest: &str| {
@@ -100,11 +91,24 @@ impl Routes {
     }
 }
 
-async fn divert(State((routes, visits)): State<(Arc<Routes>, Router)>, request: Request, own: Next) -> Response {
-    let (mut parts, body) = request.into_parts();
-    let Some(found) = routes.find(&parts) else { return own.run(Request::from_parts(parts, body)).await };
-    parts.extensions.insert(found);
-    visits.oneshot(Request::from_parts(parts, body)).await.into_response()
+/// The routes, ready to answer.
+pub(super) struct Visits {
+    routes: Arc<Routes>,
+    router: Router,
+}
+
+impl Visits {
+    pub fn new(routes: Routes, doors: Arc<Doors>) -> Visits {
+        let routes = Arc::new(routes);
+        Visits { router: Router::new().fallback(answer).with_state((routes.clone(), doors)), routes }
+    }
+
+    /// Who answers, if the request is a route's.
+    pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
+        let found = self.routes.find(parts)?;
+        parts.extensions.insert(found);
+        Some(&self.router)
+    }
 }
 
 async fn answer(

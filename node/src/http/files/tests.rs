@@ -2,7 +2,8 @@
 
 use crate::door::testing::{Fake, TOKEN, doors};
 use crate::door::{Catalogue, Doors};
-use crate::http::{Peer, router};
+use crate::http::Peer;
+use crate::http::front::Front;
 use actors::call::{Answer, Call, Dispatch, Pending};
 use axum::body::Body;
 use axum::http::{HeaderMap, Request};
@@ -13,7 +14,6 @@ use sdk::runtime::pipe;
 use services::file::{self, DeleteRequest, DownloadRequest, SaveRequest, UploadRequest};
 use std::io;
 use std::sync::Arc;
-use tower::ServiceExt;
 use wire::Error;
 use wire::endpoint::{decode, encode};
 
@@ -72,7 +72,7 @@ async fn send(
     }
     let mut request = request.body(body.into()).unwrap();
     request.extensions_mut().insert(Peer(([127, 0, 0, 1], 5000).into()));
-    let (parts, body) = router(doors.clone()).oneshot(request).await.unwrap().into_parts();
+    let (parts, body) = Front::new(doors.clone(), None).answer(request).await.into_parts();
     (parts.status.as_u16(), parts.headers, body.collect().await.unwrap().to_bytes().to_vec())
 }
 

@@ -76,6 +76,6 @@ async fn another_machine_needs_the_key() {
     let door = doors(Fake::echo(), |doors| doors.access = Access::dev(TOKEN, "local"));
     let mut asked = request("POST", "/v1/demo/Credit", &[], "");
     asked.extensions_mut().insert(Peer(([10, 0, 0, 7], 5000).into()));
-    let response = router(door).oneshot(asked).await.unwrap();
+    let response = Front::new(door, None).answer(asked).await;
     assert_eq!(response.status().as_u16(), 401);
 }

@@ -22,7 +22,7 @@ async fn run(fake: Arc<Fake>, edit: impl FnOnce(&mut Limits)) -> Running {
     let (stopper, stop) = stop::channel();
     let mut limits = Limits { patience: Duration::from_secs(2), ..Limits::default() };
     edit(&mut limits);
-    let task = tokio::spawn(serve(listener, None, router(doors(fake, |_| {})), limits, stop));
+    let task = tokio::spawn(serve(listener, None, Front::new(doors(fake, |_| {}), None), limits, stop));
     Running { at, stopper, task }
 }
 

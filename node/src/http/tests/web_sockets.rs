@@ -34,7 +34,15 @@ pub fn pipe(doors: &Arc<Doors>, bytes: usize) -> (DuplexStream, Held) {
     let place = Arc::new(Semaphore::new(1)).try_acquire_owned().unwrap();
     let (peer, lifeline) = (([127, 0, 0, 1], 5000).into(), Lifeline::new(stop, Arc::new(place)));
     let graceful = GracefulShutdown::new();
-    let serving = connection(theirs, peer, router(doors.clone()), Limits::default(), graceful.watcher(), lifeline);
+    let serving = connection(
+        theirs,
+        peer,
+        None,
+        Front::new(doors.clone(), None),
+        Limits::default(),
+        graceful.watcher(),
+        lifeline,
+    );
     tokio::spawn(serving);
     (ours, Held { stopper, _graceful: graceful })
 }
