@@ -1,8 +1,8 @@
 //! When followers hear of a commit.
 //!
-//! Told at once, as the library would, each commit doubles the messages of its entry. While this node has other proposals under
-//! way, the news waits a little for the group's next entries, which carry it anyway. No caller waits for it: leaders reply, and a
-//! follower's read brings the commit index along.
+//! Told at once, as the library would, each commit doubles the messages of its entry. So only a quiet node tells it at once.
+//! Else the news waits a little for the group's next entries, which carry it anyway, and what is left goes for all groups together:
+//! one frame, one round of applying. No caller waits for it: leaders reply, and a follower's read brings the commit index along.
 
 use super::replica::Replica;
 use raft::StateRole;
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::GroupId;
 
-/// It goes with the first turn after this long: what is under way makes turns, and ticks do.
+/// The longest that it waits, and the least between two times of telling.
 const WAIT: Duration = Duration::from_millis(10);
 
 /// Of the groups that are led here.
@@ -19,6 +19,8 @@ pub(super) struct Commits {
     /// Since when the followers' commit index is behind.
     untold: BTreeMap<GroupId, Duration>,
     proposing: BTreeSet<GroupId>,
+    /// Until then the node is not quiet: it has just told of commits.
+    quiet_from: Duration,
 }
 
 impl Commits {
@@ -45,10 +47,19 @@ impl Commits {
         self.proposing.remove(&group);
     }
 
+    /// When followers are told, unless entries do it first.
+    pub(super) fn due(&self) -> Option<Duration> {
+        let latest = *self.untold.values().min()? + WAIT;
+        Some(if self.proposing.is_empty() { latest.min(self.quiet_from) } else { latest })
+    }
+
     /// The groups that wait no longer.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<GroupId> {
-        let is_quiet = self.proposing.is_empty();
-        self.untold.extract_if(.., |_, since| is_quiet || now >= *since + WAIT).map(|(group, _)| group).collect()
+        if self.due().is_none_or(|due| now < due) {
+            return Vec::new();
+        }
+        self.quiet_from = now + WAIT;
+        std::mem::take(&mut self.untold).into_keys().collect()
     }
 }
 

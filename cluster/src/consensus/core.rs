@@ -104,6 +104,11 @@ impl Core {
         self.next_tick
     }
 
+    /// When a turn has something to do though nothing came in: at the next tick, or earlier.
+    pub fn next_turn(&self) -> Duration {
+        self.commits.due().map_or(self.next_tick, |due| due.min(self.next_tick))
+    }
+
     /// The index at which a read may be served without a round, once it is applied: on a group of one always, else
     /// only under a lease, which is off by default (§6). `now` was read after the read arrived. `None`: use `Read`.
     pub fn lease(&self, group: GroupId, now: Duration) -> Option<Index> {

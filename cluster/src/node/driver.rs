@@ -34,6 +34,15 @@ struct Turning {
     outlets: Outlets,
     /// The newest batch that needs an fsync, until it is reported.
     unsynced: Option<BatchId>,
+    /// The loop's own thread turns by then.
+    wakes: Duration,
+}
+
+/// Whose thread turns the loop.
+#[derive(Clone, Copy, PartialEq)]
+enum By {
+    Own,
+    Another,
 }
 
 /// Where the loop's jobs go.
@@ -54,7 +63,7 @@ impl Driver {
         started: Instant,
         on_fatal: OnFatal,
     ) -> Driver {
-        let turning = Mutex::new(Some(Turning { looper, inbox, outlets, unsynced: None }));
+        let turning = Mutex::new(Some(Turning { looper, inbox, outlets, unsynced: None, wakes: Duration::ZERO }));
         Driver { asker, turning, started, on_fatal }
     }
 
@@ -63,20 +72,20 @@ impl Driver {
         // Refused only if the node is stopping.
         inputs.into_iter().for_each(|input| drop(self.asker.inbox.send(Ask::Input(input))));
         if !self.asker.inbox.is_empty() {
-            self.turn();
+            self.turn(By::Another);
         }
     }
 
     /// Ticks, and takes what nobody else does, until the loop is stopped.
     pub(super) fn run(&self) {
-        while let Some(next_tick) = self.turn() {
-            self.asker.bell.wait(next_tick.saturating_sub(self.started.elapsed()));
+        while let Some(next_turn) = self.turn(By::Own) {
+            self.asker.bell.wait(next_turn.saturating_sub(self.started.elapsed()));
         }
     }
 
     /// The other parts end once they have done the jobs that they have.
     pub(super) fn stop(&self) {
-        self.turn();
+        self.turn(By::Another);
         let turning = self.turning.lock().unwrap_or_else(PoisonError::into_inner).take();
         drop(turning);
         self.asker.bell.ring();
@@ -84,8 +93,8 @@ impl Driver {
         self.asker.apply_bell.ring();
     }
 
-    /// When the next tick is due; `None`: never.
-    fn turn(&self) -> Option<Duration> {
+    /// When the next turn is due; `None`: never.
+    fn turn(&self, by: By) -> Option<Duration> {
         let mut held = self.turning.lock().ok()?;
         let turning = held.as_mut()?;
         let Ok(()) = catch_unwind(AssertUnwindSafe(|| turning.turn(self))) else {
@@ -98,9 +107,13 @@ impl Driver {
             (self.on_fatal)(Fatal::RolledBack(damage));
             return None;
         }
-        let Turning { looper, outlets, unsynced, .. } = turning;
+        let Turning { looper, outlets, unsynced, wakes, .. } = turning;
         let to_sync = unsynced.is_some() && !outlets.log_jobs.is_empty();
-        let (to_apply, next_tick) = (!outlets.apply_jobs.is_empty(), looper.core().next_tick());
+        let (to_apply, next_turn) = (!outlets.apply_jobs.is_empty(), looper.core().next_turn());
+        let oversleeps = by == By::Another && next_turn < *wakes;
+        if by == By::Own || oversleeps {
+            *wakes = next_turn;
+        }
         // Before anybody is woken: it may get this core at once, and wants the lock.
         drop(held);
         if to_sync {
@@ -109,7 +122,10 @@ impl Driver {
         if to_apply {
             self.asker.apply_bell.ring();
         }
-        Some(next_tick)
+        if oversleeps {
+            self.asker.bell.ring();
+        }
+        Some(next_turn)
     }
 }
 
@@ -127,7 +143,7 @@ impl Turning {
                 break;
             }
         }
-        if driver.started.elapsed() >= self.looper.core().next_tick() {
+        if driver.started.elapsed() >= self.looper.core().next_turn() {
             asks.push(Ask::Input(Input::Tick));
         }
         while !asks.is_empty() {

@@ -133,7 +133,7 @@ impl Plan {
             weigh_every_ms: every(&mut rng, calm, 300, 3000, 9000),
             full_every_ms: every(&mut rng, calm, 400, 3000, 9000),
             full_ms_max: rng.between(1000, 5000),
-            slow_every_ms: every(&mut rng, calm, 150, 5000, 9000),
+            slow_every_ms: every(&mut rng, calm, 300, 5000, 9000),
             stop_every_ms: every(&mut rng, calm, 500, 2000, 8000),
             clock_every_ms: every(&mut rng, calm, 350, 3000, 9000),
             clock_ms_max: rng.between(0, 100),

@@ -41,6 +41,8 @@ fn an_acknowledgement_waits_for_its_fsync() {
 fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     let mut bench = Bench::of(3);
     bench.elect(1);
+    // Quiet again: it tells of the commit at once.
+    bench.ticks(1);
     bench.at(2).holds_syncs = true;
     bench.propose(1, "one");
     bench.run();
@@ -81,6 +83,8 @@ fn nothing_is_applied_before_it_is_on_our_disk() {
 fn a_commit_that_moves_alone_is_written_too() {
     let mut bench = Bench::of(3);
     bench.elect(1);
+    // Quiet again: it tells of the commit at once.
+    bench.ticks(1);
     bench.at(2).holds_syncs = true;
     bench.propose(1, "one");
     bench.run();

@@ -102,12 +102,24 @@ fn a_destroyed_replica_answers_everybody() {
 }
 
 #[test]
-fn followers_hear_of_a_commit_at_once_unless_more_is_under_way() {
+fn followers_hear_of_a_commit_at_once_only_from_a_quiet_node() {
     let mut bench = Bench::of(3);
     bench.elect(1);
+    let wait = std::time::Duration::from_millis(10);
+    bench.now += wait;
     bench.propose(1, "alone");
     bench.run();
     assert_eq!(bench.view(2).commit, bench.view(1).last);
+
+    bench.propose(1, "right behind it");
+    bench.run();
+    assert!(bench.view(2).commit < bench.view(1).commit);
+    assert!(bench.stands[&1].core.next_turn() <= bench.now + wait, "its driver is to come back for that");
+    bench.now += wait;
+    bench.turn(1, vec![]);
+    bench.run();
+    assert_eq!(bench.view(2).commit, bench.view(1).last);
+    bench.now += wait;
 
     bench.at(2).holds_syncs = true;
     bench.at(3).holds_syncs = true;
@@ -117,7 +129,7 @@ fn followers_hear_of_a_commit_at_once_unless_more_is_under_way() {
     bench.propose(1, "second");
     bench.run();
     assert!(bench.view(2).commit < bench.view(1).commit);
-    bench.now += std::time::Duration::from_millis(10);
+    bench.now += wait;
     bench.turn(1, vec![]);
     bench.run();
     assert_eq!(bench.view(2).commit, bench.view(1).commit, "no later entry came to take it along");

@@ -293,6 +293,7 @@ fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
     bench.sync(3);
     bench.ticks(20);
     write(&mut bench);
+    bench.ticks(1);
     assert_eq!(bench.view(3).applied, bench.view(1).applied);
     assert!(bench.view(1).log_bytes <= bench.settings.window_bytes_max, "and no longer");
 }

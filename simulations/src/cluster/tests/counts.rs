@@ -3,7 +3,7 @@
 use crate::cluster::{Counts, Plan, run};
 use crate::consensus::Trace;
 
-const SEEDS: u64 = 60;
+const SEEDS: u64 = 90;
 
 #[test]
 fn everything_happens_often_enough() {
