@@ -1,7 +1,7 @@
 //! Staged writes: what a command wants to happen to rows, and what several of them want together.
 
 use bytes::Bytes;
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::ops::Bound;
 
 /// One effect on rows, in the order it was staged.
@@ -29,16 +29,14 @@ pub enum Staged<'a> {
 pub struct Delta {
     points: BTreeMap<Bytes, (u64, Option<Bytes>)>,
     ranges: Vec<(u64, Bytes, Bytes)>,
-    /// Keys by stamp, oldest first, so that settling costs what was staged.
-    journal: VecDeque<(u64, Vec<Bytes>)>,
 }
 
 impl Delta {
     /// Stages `op` under `stamp`; stamps never fall.
     pub fn stage(&mut self, stamp: u64, op: Op) {
         match op {
-            Op::Put { key, value } => self.point(stamp, key, Some(value)),
-            Op::Delete { key } => self.point(stamp, key, None),
+            Op::Put { key, value } => drop(self.points.insert(key, (stamp, Some(value)))),
+            Op::Delete { key } => drop(self.points.insert(key, (stamp, None))),
             Op::DeleteRange { from, to } => {
                 if from >= to {
                     return;
@@ -53,24 +51,10 @@ impl Delta {
         }
     }
 
-    fn point(&mut self, stamp: u64, key: Bytes, value: Option<Bytes>) {
-        match self.journal.back_mut() {
-            Some((last, keys)) if *last == stamp => keys.push(key.clone()),
-            _ => self.journal.push_back((stamp, vec![key.clone()])),
-        }
-        self.points.insert(key, (stamp, value));
-    }
-
     /// Forgets what was staged under stamps up to and with `stamp`: it is applied, the rows beneath have it.
     pub fn settle(&mut self, stamp: u64) {
-        while self.journal.front().is_some_and(|(first, _)| *first <= stamp) {
-            let (_, keys) = self.journal.pop_front().expect("just seen");
-            for key in keys {
-                if self.points.get(&key).is_some_and(|(staged, _)| *staged <= stamp) {
-                    self.points.remove(&key);
-                }
-            }
-        }
+        // Few stamps are staged at a time: to pass all keys costs less than to look for those of one.
+        self.points.retain(|_, (staged, _)| *staged > stamp);
         self.ranges.retain(|(staged, ..)| *staged > stamp);
     }
 

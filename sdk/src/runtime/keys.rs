@@ -314,9 +314,9 @@ pub fn escape(part: &[u8], out: &mut Vec<u8>) {
 
 /// As [`escape`], without an end: whatever begins as `part` does begins with these bytes.
 fn escape_open(part: &[u8], out: &mut Vec<u8>) {
-    for &byte in part {
-        out.push(byte);
-        if byte == 0 {
+    for piece in part.split_inclusive(|byte| *byte == 0) {
+        out.extend_from_slice(piece);
+        if piece.ends_with(&[0]) {
             out.push(0xff);
         }
     }
