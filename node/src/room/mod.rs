@@ -27,8 +27,11 @@ const PARTS: [&str; 2] = ["log", "state"];
 /// Before the folder is opened: on a disk at its end the ballast goes first, since opening writes.
 pub fn make_way(data: &Path) {
     let Ok(disk) = Disk::of(data) else { return };
-    let ballast = Ballast::of(data, 0);
-    if disk.free < Limits::of(disk.bytes, None).full && ballast.is_there() {
+    if disk.free >= Limits::of(disk.bytes, None).full {
+        return;
+    }
+    // The state engine's own too, which it makes anew when it is open: the folder is written to before that.
+    for ballast in [Ballast::of(data, 0), Ballast::of(&data.join("state"), 0)].into_iter().filter(Ballast::is_there) {
         match ballast.give_back() {
             Ok(()) => tracing::warn!(free = disk.free, "the disk is full: the ballast is given back"),
             Err(error) => tracing::error!(%error, "the disk is full, and the ballast cannot be given back"),

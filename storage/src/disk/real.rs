@@ -1,9 +1,10 @@
 //! The disk over `std::fs`.
 
 use super::{Disk, File, Lock};
+use rustix::fs::OFlags;
 use std::fs;
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 const LOCK: &str = "LOCK";
@@ -14,8 +15,18 @@ pub struct RealDisk {
     folder: PathBuf,
 }
 
+/// What `O_DIRECT` wants of address, offset and length, on all but rare disks.
+const BLOCK: usize = 4096;
+/// Zeroed with one write.
+const ZEROS_MAX: u64 = 1 << 20;
+
 #[derive(Debug)]
-struct RealFile(fs::File);
+struct RealFile {
+    file: fs::File,
+    /// The same with `O_DIRECT`, where the file system has that. Whole blocks go past the page cache: nobody reads them before
+    /// the next start, and to fill and write back its pages is a third of what an append costs the processor.
+    direct: Option<fs::File>,
+}
 
 impl RealDisk {
     /// Makes the folder if it is not there, durably.
@@ -33,6 +44,12 @@ impl RealDisk {
     pub fn folder(&self) -> &Path {
         &self.folder
     }
+
+    fn file(&self, file: fs::File, name: &str) -> Box<dyn File> {
+        let mut options = fs::OpenOptions::new();
+        let direct = options.write(true).custom_flags(OFlags::DIRECT.bits().cast_signed()).open(self.folder.join(name));
+        Box::new(RealFile { file, direct: direct.ok() })
+    }
 }
 
 impl Disk for RealDisk {
@@ -49,12 +66,12 @@ impl Disk for RealDisk {
 
     fn open(&self, name: &str) -> io::Result<Box<dyn File>> {
         let file = fs::OpenOptions::new().read(true).write(true).open(self.folder.join(name))?;
-        Ok(Box::new(RealFile(file)))
+        Ok(self.file(file, name))
     }
 
     fn create(&self, name: &str) -> io::Result<Box<dyn File>> {
         let file = fs::OpenOptions::new().read(true).write(true).create_new(true).open(self.folder.join(name))?;
-        Ok(Box::new(RealFile(file)))
+        Ok(self.file(file, name))
     }
 
     fn remove(&self, name: &str) -> io::Result<()> {
@@ -79,22 +96,41 @@ impl Disk for RealDisk {
 
 impl File for RealFile {
     fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<()> {
-        self.0.read_exact_at(buffer, offset)
+        self.file.read_exact_at(buffer, offset)
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()> {
-        self.0.write_all_at(bytes, offset)
+        let is_whole = bytes.len().is_multiple_of(BLOCK) && offset.is_multiple_of(BLOCK as u64);
+        if let Some(direct) = self.direct.as_ref().filter(|_| is_whole) {
+            let mut aligned = Vec::<u8>::with_capacity(BLOCK + bytes.len());
+            let start = aligned.as_ptr().addr().wrapping_neg() % BLOCK;
+            aligned.resize(start, 0);
+            aligned.extend_from_slice(bytes);
+            match direct.write_all_at(&aligned[start..], offset) {
+                // Its blocks are larger.
+                Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
+                written => return written,
+            }
+        }
+        self.file.write_all_at(bytes, offset)
+    }
+
+    /// In few writes, since each is waited for.
+    fn zero(&self, from: u64, to: u64) -> io::Result<()> {
+        let zeros = vec![0; to.saturating_sub(from).min(ZEROS_MAX) as usize];
+        let mut steps = (from..to).step_by(ZEROS_MAX as usize);
+        steps.try_for_each(|at| self.write_at(&zeros[..(to - at).min(ZEROS_MAX) as usize], at))
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
-        self.0.set_len(len)
+        self.file.set_len(len)
     }
 
     fn sync(&self) -> io::Result<()> {
-        self.0.sync_data()
+        self.file.sync_data()
     }
 
     fn len(&self) -> io::Result<u64> {
-        Ok(self.0.metadata()?.len())
+        Ok(self.file.metadata()?.len())
     }
 }

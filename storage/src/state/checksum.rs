@@ -16,9 +16,8 @@ pub fn seal(key: &[u8], value: &[u8]) -> Bytes {
     stored.into()
 }
 
-/// As [`seal`], in place of what `stored` held.
+/// As [`seal`], behind what `stored` holds.
 pub fn seal_into(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
-    stored.clear();
     stored.extend_from_slice(value);
     stored.extend_from_slice(&sum(key, value).to_be_bytes());
 }

@@ -116,6 +116,8 @@ async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Res
     delete(&node.caller(), 0).await?;
     delete(&node.caller(), 1).await?;
     node.kill()?;
+    // As a compaction does that runs out of room, which sometimes happens here by itself: its tables are no part of the state.
+    small.disk.fill(&small.data.join("state/999999.sst"), 0)?;
     node.restart().await.context("and once more")?;
     delete(&node.caller(), 2).await?;
     small.empty()?;

@@ -9,29 +9,35 @@
 
 mod bulk;
 mod error;
+mod moment;
 mod opening;
 mod options;
+mod pending;
 #[cfg(test)]
 pub(in crate::state) mod rig;
+mod row;
 mod row_cache;
 #[cfg(test)]
 mod tests;
+mod write;
 
 pub use opening::{OpenError, Presence};
 pub use options::Settings;
 
-use super::checksum::{self, Checked};
+use super::checksum::Checked;
 use super::told::Told;
-use super::{Batch, Engine, Error, OnDamage, Op, Order, Stats, View};
+use super::{Batch, Engine, Error, OnDamage, Stats, View};
 use bulk::Bulk;
-use bytes::Bytes;
 use error::classified;
+use moment::Moment;
+use pending::Pending;
 use rocksdb::properties;
-use rocksdb::{DB, FlushOptions, ReadOptions, Snapshot, WriteBatch, WriteOptions};
+use rocksdb::{DB, FlushOptions, WriteOptions};
+use row::Row;
 use row_cache::RowCache;
-use std::ops::{ControlFlow, Range};
+use std::ops::Range;
 use std::path::Path;
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
 /// After a full disk RocksDB looks every 5 s whether there is room again, one write buffer at least, and goes on by itself.
@@ -51,6 +57,8 @@ pub struct Rocks {
     unlogged: WriteOptions,
     bulk: Bulk,
     rows: RowCache,
+    /// Lies over what RocksDB holds. Replaced only by whoever writes to `rows`.
+    pending: RwLock<Arc<Pending>>,
     /// The failure after which nothing is believed any more.
     dead: OnceLock<Error>,
     /// Who hears of damage that reads meet.
@@ -63,8 +71,7 @@ impl Rocks {
     /// Opens `folder`, or refuses and leaves the rows in it as they were.
     pub fn open(folder: &Path, presence: Presence, settings: &Settings) -> Result<Rocks, OpenError> {
         opening::check(folder, presence)?;
-        let db =
-            DB::open(&options::of(settings, presence), folder).map_err(|error| OpenError::Engine(classified(error)))?;
+        let db = opening::with_room(folder, || DB::open(&options::of(settings, presence), folder).map_err(classified))?;
         let mut unlogged = WriteOptions::default();
         unlogged.disable_wal(true);
         Ok(Rocks {
@@ -72,10 +79,15 @@ impl Rocks {
             unlogged,
             bulk: Bulk::default(),
             rows: RowCache::new(),
+            pending: RwLock::new(Arc::new(Pending::new())),
             dead: OnceLock::new(),
             damage: OnceLock::new(),
             full: Mutex::default(),
         })
+    }
+
+    fn pending(&self) -> Arc<Pending> {
+        self.pending.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     fn alive(&self) -> Result<(), Error> {
@@ -100,33 +112,11 @@ impl Rocks {
 impl Engine for Rocks {
     fn write(&self, batch: Batch) -> Result<(), Error> {
         self.alive()?;
-        let mut ops = WriteBatch::with_capacity_bytes(128 * batch.ops.len());
-        let (mut stored, mut cached) = (Vec::new(), self.rows.write());
-        for op in last_of_each(batch.ops) {
-            match op {
-                Op::Put { key, value } => {
-                    checksum::seal_into(&key, &value, &mut stored);
-                    ops.put(&key, &stored);
-                    cached.set(&key, Some(&stored));
-                }
-                Op::Delete { key } => {
-                    ops.delete(&key);
-                    cached.set(&key, None);
-                }
-                Op::DeleteRange { from, to } if from < to => {
-                    ops.delete_range(&from[..], &to[..]);
-                    cached.clear();
-                }
-                Op::DeleteRange { .. } => {}
-            }
-        }
-        self.db.write_opt(ops, &self.unlogged).map(|()| cached.done()).map_err(|error| self.believed(error))
+        self.take(batch)
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
-        let seen = self.rows.finished();
-        let view = Checked(Moment { snapshot: self.db.snapshot(), seen, rocks: self });
-        read(&Told { view, tell: &self.damage });
+        read(&Told { view: Checked(Moment::of(self)), tell: &self.damage });
     }
 
     fn flush(&self) -> Result<(), Error> {
@@ -136,6 +126,7 @@ impl Engine for Rocks {
         {
             return Err(error.clone());
         }
+        self.hand_over()?;
         // Waits by default, for a background flush that runs as well.
         let flushed = self.db.flush_opt(&FlushOptions::default()).map_err(|error| self.believed(error));
         let full = flushed.as_ref().err().filter(|error| !error.is_fatal());
@@ -158,11 +149,11 @@ impl Engine for Rocks {
     }
 
     fn stats(&self) -> Stats {
-        let write_rate = self.number(properties::ACTUAL_DELAYED_WRITE_RATE);
+        let (write_rate, pending) = (self.number(properties::ACTUAL_DELAYED_WRITE_RATE), self.pending());
         Stats {
-            rows: self.number(properties::ESTIMATE_NUM_KEYS),
+            rows: self.number(properties::ESTIMATE_NUM_KEYS) + pending.all().filter_map(Row::stored).count() as u64,
             live_bytes: self.number(properties::LIVE_SST_FILES_SIZE),
-            unflushed_bytes: self.number(properties::CUR_SIZE_ALL_MEM_TABLES),
+            unflushed_bytes: self.number(properties::CUR_SIZE_ALL_MEM_TABLES) + pending.size_bytes() as u64,
             cache_bytes: self.number(properties::BLOCK_CACHE_USAGE)
                 + self.number(properties::ESTIMATE_TABLE_READERS_MEM),
             level0_files: self.number(&properties::num_files_at_level(0)),
@@ -193,67 +184,9 @@ impl Engine for Rocks {
     }
 }
 
-/// The last write of each key, in key order: a round rewrites marks, lanes and busy rows many times, and the memtable finds a
-/// neighbour's place sooner. A batch with a range stays as it is.
-fn last_of_each(mut ops: Vec<Op>) -> Vec<Op> {
-    fn key(op: &Op) -> Option<&[u8]> {
-        match op {
-            Op::Put { key, .. } | Op::Delete { key } => Some(key),
-            Op::DeleteRange { .. } => None,
-        }
-    }
-    if ops.iter().all(|op| key(op).is_some()) {
-        // The sort is stable, and the first of equals stays.
-        ops.reverse();
-        ops.sort_by(|a, b| key(a).cmp(&key(b)));
-        ops.dedup_by(|a, b| key(a) == key(b));
-    }
-    ops
-}
-
-/// Stored rows at one moment.
-struct Moment<'a> {
-    snapshot: Snapshot<'a>,
-    /// A batch that the snapshot has.
-    seen: u64,
-    rocks: &'a Rocks,
-}
-
-impl View for Moment<'_> {
-    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        let read = |fill_cache| {
-            let mut options = ReadOptions::default();
-            options.fill_cache(fill_cache);
-            self.snapshot.get_opt(key, options)
-        };
-        let Rocks { rows, bulk, .. } = self.rocks;
-        rows.get(key, self.seen, || Ok(bulk.get(key, read).map_err(classified)?.map(Bytes::from)))
-    }
-
-    fn visit(
-        &self,
-        range: Range<&[u8]>,
-        order: Order,
-        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
-    ) -> Result<(), Error> {
-        let mut options = ReadOptions::default();
-        options.set_iterate_lower_bound(range.start);
-        options.set_iterate_upper_bound(range.end);
-        let mut rows = self.snapshot.raw_iterator_opt(options);
-        match order {
-            Order::Ascending => rows.seek_to_first(),
-            Order::Descending => rows.seek_to_last(),
-        }
-        while let Some((key, stored)) = rows.item() {
-            if row(Bytes::copy_from_slice(key), Bytes::copy_from_slice(stored)).is_break() {
-                return Ok(());
-            }
-            match order {
-                Order::Ascending => rows.next(),
-                Order::Descending => rows.prev(),
-            }
-        }
-        // An iterator ends at an error as it ends at the end: only its status tells which it was.
-        rows.status().map_err(classified)
+impl Drop for Rocks {
+    fn drop(&mut self) {
+        // What cannot be written is as after a crash: the log has it.
+        let _ = self.alive().and_then(|()| self.hand_over());
     }
 }

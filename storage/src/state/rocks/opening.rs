@@ -1,11 +1,15 @@
 //! What is looked at before RocksDB may touch a folder: it would rather make a new database than miss one.
 
 use crate::state::Error;
+use rustix::fs::{FallocateFlags, fallocate};
 use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The version in this binary; a test compares it with what RocksDB writes.
 pub(super) const VERSION: Version = Version(11, 8, 1);
+
+/// A manifest of some thousand tables fits in.
+const BALLAST_BYTES: u64 = 1 << 20;
 
 /// Whether the folder may still be without an engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -72,6 +76,18 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
         Some(sign) => Err(OpenError::Foreign { folder: folder.into(), sign: format!("{} says {sign}", newest.1) }),
         None => Ok(()),
     }
+}
+
+/// Opens on a disk that a compaction has filled to the last byte. What that left of its files RocksDB deletes while it opens, but
+/// only behind writing a new manifest, and it fails all the same if its options found no room. So room for those is kept in
+/// `ballast`, and there is a second try.
+pub fn with_room<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+    let ballast = folder.join("ballast");
+    // If it cannot be removed or made, opening is as likely to work as without it.
+    let _ = fs::remove_file(&ballast);
+    let opened = open().or_else(|error| if error.is_fatal() { Err(error) } else { open() });
+    let _ = fs::File::create(&ballast).map(|file| fallocate(file, FallocateFlags::empty(), 0, BALLAST_BYTES));
+    opened
 }
 
 /// None if the folder is not there.

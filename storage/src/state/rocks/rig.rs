@@ -47,6 +47,7 @@ impl OnDisk {
     }
 
     fn stored(&self, key: &[u8]) -> Vec<u8> {
+        self.rocks().hand_over().expect("written");
         self.rocks().db.get(key).expect("read").expect("there")
     }
 }

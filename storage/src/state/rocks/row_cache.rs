@@ -1,22 +1,26 @@
 //! The small rows that were read or written last. Most gets are for those (a replica's state, marks, messages, busy entities),
 //! and even the memtable takes ten times as long. RocksDB's own row cache holds only what came from files.
 //!
-//! Batches are numbered. A write puts its rows here *before* RocksDB shows them, and a view learns the last finished number *before*
+//! Batches are numbered. A write puts its rows here *before* the engine shows them, and a view learns the last finished number *before*
 //! it takes its snapshot. So a row that has been here since that number or earlier is what the snapshot holds, too.
 
+use super::row::{Hashed, Row};
 use bytes::Bytes;
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use xxhash_rust::xxh3::xxh3_64;
 
-const SLOTS: usize = 8192;
+const SLOTS: usize = 16_384;
+/// Rows of a slot.
+const WAYS: usize = 8;
+/// Of all its rows: so the whole holds 24 MiB at most.
+const SLOT_BYTES_MAX: usize = 1536;
 /// Key and value together.
 const ROW_BYTES_MAX: usize = 512;
 
-/// Direct-mapped: a key has one slot, and takes it from whoever is there.
+/// Set-associative: a key has one slot, and takes the place of those there that were used longest ago.
 pub struct RowCache {
     slots: Box<[Mutex<Slot>]>,
-    /// The last batch that RocksDB shows for certain.
+    /// The last batch that the engine shows for certain.
     finished: AtomicU64,
     /// What came before this batch is not believed.
     cleared: AtomicU64,
@@ -27,10 +31,8 @@ pub struct RowCache {
 struct Slot {
     /// No later batch has written any key of this slot.
     since: u64,
-    /// `None`: it holds no row.
-    key_bytes: Option<usize>,
-    /// Key, then stored value. That has a checksum, so an empty one means that there is no such row.
-    row: Vec<u8>,
+    /// The one that was used last comes first.
+    rows: [Option<Row>; WAYS],
 }
 
 /// A batch on its way. Dropped without [`Writing::done`], it empties the cache.
@@ -55,21 +57,26 @@ impl RowCache {
     /// What `read` finds in a snapshot that was taken after batch `seen`.
     pub fn get<E>(
         &self,
-        key: &[u8],
+        key: Hashed,
         seen: u64,
         read: impl FnOnce() -> Result<Option<Bytes>, E>,
     ) -> Result<Option<Bytes>, E> {
         let place = self.slot(key);
-        let slot = locked(place);
-        let holds = (self.cleared.load(SeqCst)..=seen).contains(&slot.since) && slot.key_bytes == Some(key.len());
-        if holds && let Some(stored) = slot.row.strip_prefix(key) {
-            return Ok((!stored.is_empty()).then(|| Bytes::copy_from_slice(stored)));
+        let mut slot = locked(place);
+        if (self.cleared.load(SeqCst)..=seen).contains(&slot.since)
+            && let Some(row) = slot.get(key)
+        {
+            return Ok(row.found());
         }
         drop(slot);
         let found = read()?;
         let mut slot = locked(place);
         if slot.since <= seen {
-            slot.set(seen, key, found.as_deref());
+            self.forget(&mut slot, seen, key);
+            // A stored value of no bytes is damage, and must not come to read as a missing row.
+            if found.as_ref().is_none_or(|stored| (1..=ROW_BYTES_MAX).contains(&stored.len())) {
+                slot.put(&Row::new(key, &[key.key, found.as_deref().unwrap_or_default()].concat()));
+            }
         }
         Ok(found)
     }
@@ -79,29 +86,57 @@ impl RowCache {
         Writing { cache: self, batch: self.finished() + 1, is_done: false, _alone: alone }
     }
 
-    fn slot(&self, key: &[u8]) -> &Mutex<Slot> {
-        &self.slots[xxh3_64(key) as usize % SLOTS]
+    fn slot(&self, key: Hashed) -> &Mutex<Slot> {
+        &self.slots[key.hash as usize % SLOTS]
+    }
+
+    /// Leaves in `slot` what still holds as of batch `since`, but for `key`.
+    fn forget(&self, slot: &mut Slot, since: u64, key: Hashed) {
+        if slot.since < self.cleared.load(SeqCst) {
+            slot.rows = Default::default();
+        }
+        slot.since = since;
+        if let Some(way) = slot.find(key) {
+            slot.rows[way] = None;
+            slot.rows[way..].rotate_left(1);
+        }
     }
 }
 
 impl Slot {
-    fn set(&mut self, since: u64, key: &[u8], stored: Option<&[u8]>) {
-        (self.since, self.key_bytes) = (since, None);
-        let value = stored.unwrap_or_default();
-        // A stored value of no bytes is damage, and must not come to read as a missing row.
-        if key.len() + value.len() <= ROW_BYTES_MAX && stored != Some(&[]) {
-            self.row.clear();
-            self.row.extend_from_slice(key);
-            self.row.extend_from_slice(value);
-            self.key_bytes = Some(key.len());
+    fn find(&self, key: Hashed) -> Option<usize> {
+        self.rows.iter().position(|row| row.as_ref().is_some_and(|row| row.is_of(key)))
+    }
+
+    fn get(&mut self, key: Hashed) -> Option<&Row> {
+        let way = self.find(key)?;
+        self.rows[..=way].rotate_right(1);
+        self.rows[0].as_ref()
+    }
+
+    /// Of a key that is not here.
+    fn put(&mut self, row: &Row) {
+        if row.size_bytes() > ROW_BYTES_MAX {
+            return;
+        }
+        self.rows.rotate_right(1);
+        self.rows[0] = Some(row.clone());
+        let mut bytes = 0;
+        for row in &mut self.rows {
+            bytes += row.as_ref().map_or(0, Row::size_bytes);
+            row.take_if(|_| bytes > SLOT_BYTES_MAX);
         }
     }
 }
 
 impl Writing<'_> {
-    /// `None`: it is deleted.
-    pub fn set(&self, key: &[u8], stored: Option<&[u8]>) {
-        locked(self.cache.slot(key)).set(self.batch, key, stored);
+    /// `None`: the next reader finds out. For a row that is deleted too: few ask for it again, so it takes no other's place.
+    pub fn set(&self, key: Hashed, row: Option<&Row>) {
+        let mut slot = locked(self.cache.slot(key));
+        self.cache.forget(&mut slot, self.batch, key);
+        if let Some(row) = row {
+            slot.put(row);
+        }
     }
 
     /// Forgets everything, also what this batch has set so far.
@@ -110,7 +145,7 @@ impl Writing<'_> {
         self.cache.cleared.store(self.batch, SeqCst);
     }
 
-    /// RocksDB has it.
+    /// The engine shows it.
     pub fn done(mut self) {
         self.is_done = true;
     }
@@ -135,18 +170,60 @@ mod tests {
 
     /// What a view of batch `seen` reads whose snapshot holds `beneath`.
     fn read(cache: &RowCache, seen: u64, beneath: &'static str) -> Bytes {
-        cache.get(b"k", seen, || Ok::<_, ()>(Some(beneath.into()))).unwrap().unwrap_or_default()
+        cache.get(Hashed::of(b"k"), seen, || Ok::<_, ()>(Some(beneath.into()))).unwrap().unwrap_or_default()
     }
 
     #[test]
     fn an_older_view_neither_sees_a_write_nor_puts_the_old_row_back() {
         let cache = RowCache::new();
         let writing = cache.write();
-        writing.set(b"k", Some(b"new"));
+        set(&writing, b"k", Some(b"new"));
         let before = cache.finished();
         writing.done();
         assert_eq!(read(&cache, before, "old"), "old");
         assert_eq!(read(&cache, cache.finished(), "not asked"), "new");
+    }
+
+    /// Keys that have the slot of `k`.
+    fn neighbours(cache: &RowCache) -> impl Iterator<Item = [u8; 4]> {
+        let ours = cache.slot(Hashed::of(b"k"));
+        (0..u32::MAX).map(u32::to_be_bytes).filter(move |key| std::ptr::eq(cache.slot(Hashed::of(key)), ours))
+    }
+
+    fn set(writing: &Writing, key: &[u8], stored: Option<&[u8]>) {
+        let key = Hashed::of(key);
+        writing.set(key, stored.map(|stored| Row::new(key, &[key.key, stored].concat())).as_ref());
+    }
+
+    fn write(cache: &RowCache, key: &[u8], stored: Option<&[u8]>) {
+        let writing = cache.write();
+        set(&writing, key, stored);
+        writing.done();
+    }
+
+    #[test]
+    fn a_neighbours_write_does_not_bring_back_what_a_range_took() {
+        let cache = RowCache::new();
+        write(&cache, b"k", Some(b"gone"));
+        let mut range = cache.write();
+        range.clear();
+        range.done();
+        write(&cache, &neighbours(&cache).next().unwrap(), Some(b"other"));
+        assert_eq!(read(&cache, cache.finished(), "beneath"), "beneath");
+    }
+
+    #[test]
+    fn a_row_in_use_stays_among_its_neighbours_and_a_slot_is_bounded() {
+        let cache = RowCache::new();
+        write(&cache, b"k", Some(b"kept"));
+        for key in neighbours(&cache).take(2 * WAYS) {
+            write(&cache, &key, Some(&[7; 400]));
+            assert_eq!(read(&cache, cache.finished(), "not asked"), "kept");
+        }
+        let bytes: usize = locked(cache.slot(Hashed::of(b"k"))).rows.iter().flatten().map(Row::size_bytes).sum();
+        assert!((SLOT_BYTES_MAX / 2..=SLOT_BYTES_MAX).contains(&bytes), "{bytes}");
+        write(&cache, b"k", None);
+        assert_eq!(read(&cache, cache.finished(), "beneath"), "beneath");
     }
 
     #[test]
@@ -158,14 +235,14 @@ mod tests {
                 range.done();
             },
             |large| {
-                large.set(b"k", Some(&[7; ROW_BYTES_MAX]));
+                set(&large, b"k", Some(&[7; ROW_BYTES_MAX]));
                 large.done();
             },
         ];
         for end in ends {
             let cache = RowCache::new();
             let (before, writing) = (cache.finished(), cache.write());
-            writing.set(b"k", Some(b"written"));
+            set(&writing, b"k", Some(b"written"));
             end(writing);
             assert_eq!(read(&cache, before, "old"), "old");
             assert_eq!(read(&cache, cache.finished(), "beneath"), "beneath");

@@ -3,7 +3,10 @@
 use super::rig::{Temporary, copy_files, open};
 use super::*;
 use crate::disk::Rng;
+use crate::state::{Op, Order};
+use bytes::Bytes;
 use std::fs;
+use std::ops::ControlFlow;
 use std::path::PathBuf;
 
 fn row(n: u64) -> (Bytes, Bytes) {

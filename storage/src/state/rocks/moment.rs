@@ -1,0 +1,88 @@
+//! Stored rows at one moment: what was pending then, over a snapshot of RocksDB's.
+
+use super::Rocks;
+use super::error::classified;
+use super::pending::{Pending, take_next};
+use super::row::Hashed;
+use crate::state::{Error, Order, View};
+use bytes::Bytes;
+use rocksdb::{ReadOptions, Snapshot};
+use std::cmp::Ordering;
+use std::ops::{ControlFlow, Range};
+use std::sync::{Arc, PoisonError};
+
+pub struct Moment<'a> {
+    pending: Arc<Pending>,
+    snapshot: Snapshot<'a>,
+    /// A batch that these have.
+    seen: u64,
+    rocks: &'a Rocks,
+}
+
+impl Moment<'_> {
+    pub fn of(rocks: &Rocks) -> Moment<'_> {
+        let seen = rocks.rows.finished();
+        // Held while the snapshot is taken: RocksDB gets nothing newer than what is pending until that is replaced.
+        let pending = rocks.pending.read().unwrap_or_else(PoisonError::into_inner);
+        Moment { snapshot: rocks.db.snapshot(), pending: pending.clone(), seen, rocks }
+    }
+}
+
+impl View for Moment<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        let read = |fill_cache| {
+            let mut options = ReadOptions::default();
+            options.fill_cache(fill_cache);
+            self.snapshot.get_opt(key, options)
+        };
+        let (Rocks { rows, bulk, .. }, hashed) = (self.rocks, Hashed::of(key));
+        rows.get(hashed, self.seen, || match self.pending.get(hashed) {
+            Some(row) => Ok(row.found()),
+            None => Ok(bulk.get(key, read).map_err(classified)?.map(Bytes::from)),
+        })
+    }
+
+    fn visit(
+        &self,
+        range: Range<&[u8]>,
+        order: Order,
+        row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
+    ) -> Result<(), Error> {
+        let mut options = ReadOptions::default();
+        options.set_iterate_lower_bound(range.start);
+        options.set_iterate_upper_bound(range.end);
+        let mut beneath = self.snapshot.raw_iterator_opt(options);
+        let first = if order == Order::Ascending { Ordering::Less } else { Ordering::Greater };
+        match order {
+            Order::Ascending => beneath.seek_to_first(),
+            Order::Descending => beneath.seek_to_last(),
+        }
+        let mut runs = self.pending.within(range);
+        let mut over = take_next(&mut runs, first);
+        loop {
+            let (key, stored) = match (beneath.item(), over) {
+                (Some((key, stored)), over) if over.is_none_or(|over| key.cmp(over.key()) == first) => {
+                    (key, Some(stored))
+                }
+                (Some(_), Some(over)) => (over.key(), over.stored()),
+                // An iterator ends at an error as it ends at the end: only its status tells which it was.
+                (_, over) => match beneath.status().map(|()| over).map_err(classified)? {
+                    Some(over) => (over.key(), over.stored()),
+                    None => return Ok(()),
+                },
+            };
+            if stored.is_some_and(|stored| row(Bytes::copy_from_slice(key), Bytes::copy_from_slice(stored)).is_break())
+            {
+                return Ok(());
+            }
+            if over.is_some_and(|over| over.key() == key) {
+                over = take_next(&mut runs, first);
+            }
+            match order {
+                _ if beneath.key() != Some(key) => {}
+                Order::Ascending => beneath.next(),
+                Order::Descending => beneath.prev(),
+            }
+        }
+    }
+}

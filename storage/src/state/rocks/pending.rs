@@ -1,0 +1,204 @@
+//! Batches that RocksDB has not got yet: it gets a few thousand writes at a time, the last of each key, in order.
+//!
+//! Most of what is written lives for milliseconds (marks, messages, kept replies, a replica's state), and each write costs a search
+//! through the memtable's skip list, mostly outside the processor's caches. Nothing is risked: the memtable is not on disk either.
+//!
+//! A value of this type never changes, so whoever holds one holds a moment.
+
+use super::row::{Hashed, Row};
+use std::cmp::Ordering;
+use std::ops::Range;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+
+/// RocksDB takes so many in about a millisecond, for which the next batch waits.
+const WRITES_MAX: usize = 4096;
+const BYTES_MAX: usize = 1 << 20;
+/// Of the filter: sixteen bits a write, so it lets one key in sixteen through, at worst.
+const WORDS: usize = WRITES_MAX / 4;
+
+pub struct Pending {
+    /// The oldest first, each in key order, without a key twice, and more than twice as long as the next.
+    runs: Vec<Arc<Vec<Row>>>,
+    /// A bit for each key, by its hash. Later values share it and set more: that costs earlier ones a search in vain, no more.
+    filter: Arc<[AtomicU64]>,
+    writes: usize,
+    bytes: usize,
+}
+
+impl Pending {
+    pub fn new() -> Pending {
+        let filter = std::iter::repeat_with(AtomicU64::default).take(WORDS).collect();
+        Pending { runs: Vec::new(), filter, writes: 0, bytes: 0 }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.runs.is_empty()
+    }
+
+    /// Of all that was written, also of what was written over.
+    pub fn size_bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Whether a batch of this size gains anything by waiting.
+    pub fn is_for(writes: usize, bytes: usize) -> bool {
+        writes <= WRITES_MAX / 2 && bytes <= BYTES_MAX / 4
+    }
+
+    pub fn has_room(&self, writes: usize, bytes: usize) -> bool {
+        self.writes + writes <= WRITES_MAX && self.bytes + bytes <= BYTES_MAX
+    }
+
+    /// These, and a batch behind them: in key order, no key twice.
+    pub fn and<'k>(&self, batch: impl Iterator<Item = (Hashed<'k>, Row)>) -> Pending {
+        let noted = batch.map(|(key, row)| {
+            let (word, bit) = self.bit(key);
+            word.fetch_or(bit, Relaxed);
+            row
+        });
+        let (mut run, mut runs): (Vec<Row>, _) = (noted.collect(), self.runs.clone());
+        let (writes, bytes) = (self.writes + run.len(), self.bytes + run.iter().map(Row::size_bytes).sum::<usize>());
+        while let Some(older) = runs.pop_if(|older| older.len() <= 2 * run.len()) {
+            run = merged(&older, run);
+        }
+        runs.push(Arc::new(run));
+        Pending { runs, filter: self.filter.clone(), writes, bytes }
+    }
+
+    /// The last write of `key`.
+    pub fn get(&self, key: Hashed) -> Option<&Row> {
+        let (word, bit) = self.bit(key);
+        if word.load(Relaxed) & bit == 0 {
+            return None;
+        }
+        self.runs
+            .iter()
+            .rev()
+            .find_map(|run| run.binary_search_by(|row| row.key().cmp(key.key)).ok().map(|at| &run[at]))
+    }
+
+    /// What each run has of `range`, the oldest first.
+    pub fn within(&self, range: Range<&[u8]>) -> Vec<&[Row]> {
+        let parts = self.runs.iter().map(|run| {
+            let rest = &run[run.partition_point(|row| row.key() < range.start)..];
+            // Mostly there is none, which one look tells.
+            let is_in = |row: &Row| row.key() < range.end;
+            if rest.first().is_some_and(is_in) { &rest[..rest.partition_point(is_in)] } else { &[] }
+        });
+        parts.filter(|part| !part.is_empty()).collect()
+    }
+
+    /// The last write of each key, in order.
+    pub fn all(&self) -> impl Iterator<Item = &Row> {
+        let mut runs: Vec<&[Row]> = self.runs.iter().map(|run| run.as_slice()).collect();
+        std::iter::from_fn(move || take_next(&mut runs, Ordering::Less))
+    }
+
+    fn bit(&self, key: Hashed) -> (&AtomicU64, u64) {
+        (&self.filter[(key.hash / 64) as usize % WORDS], 1 << (key.hash % 64))
+    }
+}
+
+/// Takes the least key (`Less`) or the greatest out of `runs`, the oldest first: its last write.
+pub fn take_next<'a>(runs: &mut [&'a [Row]], first: Ordering) -> Option<&'a Row> {
+    let head = |run: &'a [Row]| if first == Ordering::Less { run.split_first() } else { run.split_last() };
+    let heads = runs.iter().filter_map(|run| Some(head(run)?.0));
+    let next = heads.reduce(|older, newer| if older.key().cmp(newer.key()) == first { older } else { newer })?;
+    for run in runs {
+        if let Some((_, rest)) = head(run).filter(|(row, _)| row.has_key_of(next)) {
+            *run = rest;
+        }
+    }
+    Some(next)
+}
+
+fn merged(older: &[Row], newer: Vec<Row>) -> Vec<Row> {
+    let (mut all, mut older) = (Vec::with_capacity(older.len() + newer.len()), older.iter().peekable());
+    for row in newer {
+        while let Some(before) = older.next_if(|before| before.key() < row.key()) {
+            all.push(before.clone());
+        }
+        older.next_if(|before| before.has_key_of(&row));
+        all.push(row);
+    }
+    all.extend(older.cloned());
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::WRITES_MAX;
+    use crate::disk::Rng;
+    use crate::state::rocks::rig::OnDisk;
+    use crate::state::suite::Rig;
+    use crate::state::{Batch, Op, Order, View};
+    use bytes::Bytes;
+    use std::collections::BTreeMap;
+
+    fn key(n: u64) -> Bytes {
+        Bytes::copy_from_slice(&n.to_be_bytes()[6..])
+    }
+
+    fn all(view: &dyn View) -> Vec<(Bytes, Bytes)> {
+        view.scan(b""..&[0xff; 3], Order::Ascending, usize::MAX).unwrap()
+    }
+
+    /// The suite's batches have ranges so often that few ever wait together. Values are too long for the row cache.
+    #[test]
+    fn many_small_batches_agree_with_a_map_and_a_view_stays_what_it_was() {
+        let (mut rig, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());
+        for _ in 0..8 {
+            let then: Vec<(Bytes, Bytes)> = model.clone().into_iter().collect();
+            rig.engine().view(&mut |old| {
+                for round in 0..WRITES_MAX / 8 {
+                    let ops = (0..rng.below(20)).map(|_| match (key(rng.below(900)), rng.below(3)) {
+                        (key, 0) => Op::Delete { key: model.remove_entry(&key).map_or(key, |(key, _)| key) },
+                        (key, _) => {
+                            let value = Bytes::from(format!("{round:600}"));
+                            model.insert(key.clone(), value.clone());
+                            Op::Put { key, value }
+                        }
+                    });
+                    rig.engine().write(Batch { ops: ops.collect() }).unwrap();
+                    let (from, limit) = (rng.below(900), rng.below(30) as usize);
+                    let (from, to) = (key(from), key(from + rng.below(40)));
+                    let inside = || model.range(from.clone()..to.clone()).map(|(k, v)| (k.clone(), v.clone()));
+                    rig.engine().view(&mut |view| {
+                        assert_eq!(view.get(&from), Ok(model.get(&from).cloned()));
+                        let scan = |order| view.scan(&from..&to, order, limit).unwrap();
+                        assert!(scan(Order::Ascending).into_iter().eq(inside().take(limit)));
+                        assert!(scan(Order::Descending).into_iter().eq(inside().rev().take(limit)));
+                    });
+                }
+                assert!(all(old) == then);
+            });
+        }
+        rig.reopen();
+        rig.engine().view(&mut |view| assert!(all(view).into_iter().eq(model.clone())));
+    }
+
+    /// Every batch writes its number into two rows, and every other one goes past what is pending.
+    #[test]
+    fn nobody_sees_half_a_batch_or_goes_back_while_rocksdb_takes_them() {
+        let rig = OnDisk::new();
+        let engine = rig.engine();
+        std::thread::scope(|threads| {
+            let writer = threads.spawn(|| {
+                for n in 0..20_000 {
+                    let mut ops: Vec<_> = [2 + n % 2, 1].map(|at| Op::Put { key: key(at), value: key(n) }).into();
+                    ops.extend((n % 2 == 1).then(|| Op::DeleteRange { from: key(9), to: key(9) }));
+                    engine.write(Batch { ops }).unwrap();
+                }
+            });
+            let mut last = None;
+            while !writer.is_finished() {
+                engine.view(&mut |view| {
+                    let [both, even, odd] = [1, 2, 3].map(|at| view.get(&key(at)).unwrap());
+                    assert!(both == even.max(odd) && both >= last, "{both:?} behind {last:?}");
+                    last = both;
+                });
+            }
+        });
+    }
+}
