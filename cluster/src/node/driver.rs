@@ -1,7 +1,7 @@
 //! Who turns the loop: the thread that has news for it, under a lock. Waking another thread costs more than a turn.
 //!
 //! The log's thread turns after an fsync, the applier's after a round, the network's after a frame. Async tasks never do: they
-//! leave their asks in the inbox and ring. A turn does no I/O, so a disk that hangs holds up no tick.
+//! leave their asks in the inbox and ring. A turn waits for no I/O, so a disk that hangs holds up no tick.
 
 use super::bell::Bell;
 use super::outbox::Outbox;
@@ -203,5 +203,29 @@ impl Asker {
         let refused = self.inbox.send(ask).err();
         bell.ring();
         refused.map(|refused| refused.into_inner())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+
+    /// As behind a commit that followers are to hear of before the next tick.
+    #[test]
+    fn the_loops_own_thread_is_woken_once_if_it_would_sleep_past_a_turn() {
+        let (asker, inbox) = Asker::new();
+        let (log_jobs, apply_jobs, flushes) = (unbounded().0, unbounded().0, unbounded().0);
+        let outlets = Outlets { log_jobs, apply_jobs, flushes, snapshot_jobs: unbounded().0, way: Way::default() };
+        let (looper, on_fatal) = (crate::node::tests::founded().turning, Arc::new(|_| {}));
+        let driver = Driver::new(looper, asker, inbox, outlets, Instant::now(), on_fatal);
+        let is_woken = || {
+            driver.turn(By::Another).expect("it runs");
+            driver.asker.bell.wait(Duration::ZERO)
+        };
+        driver.turn(By::Own).expect("it runs");
+        assert!(!is_woken());
+        driver.turning.lock().unwrap().as_mut().unwrap().wakes = Duration::MAX;
+        assert_eq!([is_woken(), is_woken()], [true, false]);
     }
 }

@@ -11,7 +11,7 @@ use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, NodeId};
 
 /// A new node of one.
-fn founded() -> Parts {
+pub(super) fn founded() -> Parts {
     let options = Options::new(ClusterId([7; 16]), NodeId(1)).create(5);
     let (log, recovered) = Log::open(Arc::new(MemoryDisk::new(1)), &options).expect("a new log");
     Parts::open(Arc::new(Memory::new()), log, recovered, 1, Settings::default(), Duration::ZERO).expect("founded")

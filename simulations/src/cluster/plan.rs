@@ -129,7 +129,7 @@ impl Plan {
             wipe_every_ms,
             // Drawn last: what a seed stood for before is the same.
             drain_every_ms: every(&mut rng, calm, 700, 1500, 6000),
-            remove_every_ms: every(&mut rng, calm, 600, 2000, 8000),
+            remove_every_ms: every(&mut rng, calm, 800, 1500, 5000),
             weigh_every_ms: every(&mut rng, calm, 300, 3000, 9000),
             full_every_ms: every(&mut rng, calm, 400, 3000, 9000),
             full_ms_max: rng.between(1000, 5000),

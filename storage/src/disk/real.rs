@@ -134,3 +134,24 @@ impl File for RealFile {
         Ok(self.file.metadata()?.len())
     }
 }
+
+#[cfg(all(test, target_os = "linux"))]
+mod tests {
+    use super::*;
+
+    /// A block written with `direct` as the way past the page cache, and what the file holds then.
+    fn written(direct: &str) -> io::Result<Vec<u8>> {
+        let memory = rustix::fs::memfd_create("log", rustix::fs::MemfdFlags::empty())?;
+        let file = RealFile { file: memory.into(), direct: Some(fs::OpenOptions::new().write(true).open(direct)?) };
+        file.write_at(&[b'x'; BLOCK], 0)?;
+        let mut held = vec![0; BLOCK];
+        file.read_at(&mut held, 0).map(|()| held)
+    }
+
+    #[test]
+    fn a_write_that_o_direct_does_not_take_goes_the_usual_way_and_one_that_fails_does_not() {
+        // It takes numbers only, and says of all else what a disk with larger blocks says.
+        assert_eq!(written("/proc/self/oom_score_adj").unwrap(), [b'x'; BLOCK]);
+        assert_eq!(written("/dev/full").unwrap_err().kind(), io::ErrorKind::StorageFull);
+    }
+}

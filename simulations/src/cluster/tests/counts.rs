@@ -11,19 +11,19 @@ fn everything_happens_often_enough() {
         (0..SEEDS).map(|seed| run(Plan::of(seed), Trace::default()).expect("clean").counts).collect();
     let sum = |of: fn(&Counts) -> u64| runs.iter().map(of).sum::<u64>();
     let met = [
-        ("drains", sum(|c| c.drains), 15),
-        ("drained", sum(|c| c.drained), 12),
-        ("undrains", sum(|c| c.undrains), 3),
-        ("removes", sum(|c| c.removes), 6),
-        ("weighs", sum(|c| c.weighs), 9),
-        ("full disks", sum(|c| c.fulls), 20),
-        ("refused for want of room", sum(|c| c.no_rooms), 100),
-        ("slow disks", sum(|c| c.slows), 2),
-        ("stops", sum(|c| c.stops), 30),
-        ("stops that handed over", sum(|c| c.handed_over), 20),
-        ("clocks set wrong", sum(|c| c.clocks), 10),
-        ("clocks found off", sum(|c| c.clock_offs), 5),
-        ("worker numbers", sum(|c| c.leases), 200),
+        ("drains", sum(|c| c.drains), 23),
+        ("drained", sum(|c| c.drained), 18),
+        ("undrains", sum(|c| c.undrains), 5),
+        ("removes", sum(|c| c.removes), 9),
+        ("weighs", sum(|c| c.weighs), 14),
+        ("full disks", sum(|c| c.fulls), 30),
+        ("refused for want of room", sum(|c| c.no_rooms), 150),
+        ("slow disks", sum(|c| c.slows), 3),
+        ("stops", sum(|c| c.stops), 45),
+        ("stops that handed over", sum(|c| c.handed_over), 30),
+        ("clocks set wrong", sum(|c| c.clocks), 15),
+        ("clocks found off", sum(|c| c.clock_offs), 8),
+        ("worker numbers", sum(|c| c.leases), 300),
     ];
     let seldom: Vec<_> = met.iter().filter(|(_, times, least)| times < least).collect();
     assert!(seldom.is_empty(), "in {SEEDS} seeds, and at least: {seldom:?} of {met:?}");

@@ -114,3 +114,29 @@ fn version(line: &str) -> Option<Version> {
     let mut parts = line.trim().strip_prefix("rocksdb_version=")?.split('.').map(|part| part.parse().ok());
     Some(Version(parts.next()??, parts.next()??, parts.next()??))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::state::rocks::rig::Temporary;
+    use std::cell::RefCell;
+
+    #[test]
+    fn only_a_full_disk_gets_a_second_try_and_the_ballast_is_away_meanwhile() {
+        let folder = Temporary::new();
+        let ballast = || fs::metadata(folder.0.join("ballast")).map(|file| file.len()).ok();
+        let opened = |ends: &[Result<u8, Error>]| {
+            let ends = RefCell::new(ends.iter().cloned());
+            with_room(&folder.0, || {
+                assert_eq!(ballast(), None);
+                ends.borrow_mut().next().expect("no more tries")
+            })
+        };
+        let (full, broken) = (Err(Error::Full("options".into())), Err(Error::Io("options".into())));
+        assert_eq!(opened(&[Ok(1)]), Ok(1));
+        assert_eq!(opened(&[full.clone(), Ok(2)]), Ok(2));
+        assert_eq!(opened(&[full.clone(), full.clone()]), full);
+        assert_eq!(opened(&[broken.clone(), Ok(2)]), broken);
+        assert_eq!(ballast(), Some(BALLAST_BYTES));
+    }
+}
