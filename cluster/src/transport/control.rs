@@ -1,7 +1,8 @@
 //! Lane 1: consensus and keep-alives, on a thread of their own.
 //!
 //! One connection is dialled to every known node and kept; frames go the way it was dialled. The other side only tells
-//! that it lives, so that the dialler notices a link that is half open.
+//! that it lives, so that the dialler notices a link that is half open. Small frames are written by whoever sends them, if the
+//! connection takes them at once.
 
 use super::backoff::Backoff;
 use super::counters::count;
@@ -10,21 +11,26 @@ use super::frame::{Frame, Kind};
 use super::hello::Lane;
 use super::hold::{Hold, Side};
 use super::link::{Broken, Link, Turn};
+use super::locked;
 use super::peer::Peer;
 use super::queue::{Dropped, Queue};
 use super::shared::Shared;
 use bytes::Bytes;
-use std::sync::Arc;
+use std::future::poll_fn;
 use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
 /// A connection that lasted shorter does not count as a success: it would be dialled in a tight loop.
 const STEADY: Duration = Duration::from_secs(2);
 
-/// Queues a frame for a peer, or drops and counts it.
+/// Writes or queues a frame for a peer, or drops and counts it. Never blocks.
 pub fn send(shared: &Shared, peer: Option<&Peer>, frame: Bytes) {
     let counting = &shared.counting;
+    if peer.is_some_and(|peer| peer.raft.write_now(&frame)) {
+        return count(&counting.raft_sent);
+    }
     match peer.map_or(Err(Dropped::Unreachable), |peer| peer.raft.push(frame)) {
         Ok(()) => {}
         Err(Dropped::Unreachable) => count(&counting.raft_dropped_unreachable),
@@ -67,7 +73,6 @@ async fn dial_on(shared: &Arc<Shared>, peer: &Peer) {
                 peer.set_trouble(None);
                 peer.opened.fetch_add(1, Relaxed);
                 peer.hears();
-                peer.raft.opened();
                 tracing::info!(node = %peer.node, "connected");
                 let since = Instant::now();
                 let ended = run(shared, peer, link, hold, Side::Dialled).await;
@@ -110,7 +115,9 @@ struct Ended {
 /// Runs an open connection until it ends.
 async fn run(shared: &Shared, peer: &Peer, link: Link, hold: Hold, side: Side) -> Ended {
     let queue = (side == Side::Dialled).then_some(&peer.raft);
-    let mut lane = Running { shared, peer, link, queue, side, quiet: 0, spoke: true, writing: 0 };
+    let link = Arc::new(Mutex::new(link));
+    queue.inspect(|queue| queue.opened(Arc::downgrade(&link)));
+    let mut lane = Running { shared, peer, link, queue, side, quiet: 0, said: None, writing: 0 };
     let why = match lane.run(hold).await {
         Ok(why) => why.to_string(),
         Err(broken) => broken.to_string(),
@@ -121,13 +128,14 @@ async fn run(shared: &Shared, peer: &Peer, link: Link, hold: Hold, side: Side) -
 struct Running<'a> {
     shared: &'a Shared,
     peer: &'a Peer,
-    link: Link,
+    /// Others write to it too: [`Queue::write_now`].
+    link: Arc<Mutex<Link>>,
     queue: Option<&'a Queue>,
     side: Side,
     /// Ticks since something came.
     quiet: u32,
-    /// Something was sent since the last tick.
-    spoke: bool,
+    /// Bytes that the link had been given at the last tick.
+    said: Option<u64>,
     /// Bytes taken from the queue and not yet on their way.
     writing: usize,
 }
@@ -139,7 +147,7 @@ impl Running<'_> {
         // Frames may have come right behind the hello.
         self.take_frames()?;
         loop {
-            let idle = self.link.unsent() == 0;
+            let idle = locked(&self.link).unsent() == 0;
             tokio::select! {
                 biased;
                 why = hold.ended() => return Ok(why),
@@ -149,7 +157,7 @@ impl Running<'_> {
                     }
                 }
                 () = filled(self.queue), if idle => self.put_all(),
-                turn = self.link.turn(true) => {
+                turn = poll_fn(|cx| locked(&self.link).poll(cx, true)) => {
                     if turn? == Turn::Read {
                         self.heard()?;
                     }
@@ -165,14 +173,13 @@ impl Running<'_> {
         let frames = self.queue.map(Queue::take).unwrap_or_default();
         self.shared.counting.raft_sent.fetch_add(frames.len() as u64, Relaxed);
         for frame in frames {
-            self.spoke = true;
             self.writing += frame.len();
-            self.link.put(&Frame::new(Kind::Raft, 0, frame));
+            locked(&self.link).put(&Frame::new(Kind::Raft, 0, frame));
         }
     }
 
     fn free(&mut self) {
-        if self.writing > 0 && self.link.unsent() == 0 {
+        if self.writing > 0 && locked(&self.link).unsent() == 0 {
             self.queue.inspect(|queue| queue.written(self.writing));
             self.writing = 0;
         }
@@ -185,7 +192,8 @@ impl Running<'_> {
     }
 
     fn take_frames(&mut self) -> Result<(), Broken> {
-        while let Some(frame) = self.link.next()? {
+        let next = || locked(&self.link).next();
+        while let Some(frame) = next()? {
             // What else a later version may send here can be left unheard.
             if frame.kind == Kind::Raft {
                 count(&self.shared.counting.raft_received);
@@ -208,9 +216,11 @@ impl Running<'_> {
             self.peer.lives.silent(self.side);
             return true;
         }
-        if !std::mem::take(&mut self.spoke) && self.link.unsent() == 0 {
-            self.link.put(&Frame::new(Kind::KeepAlive, 0, Bytes::new()));
-        }
+        let mut link = locked(&self.link);
+        self.said = Some(match self.said == Some(link.handed()) && link.unsent() == 0 {
+            true => link.put(&Frame::new(Kind::KeepAlive, 0, Bytes::new())),
+            false => link.handed(),
+        });
         false
     }
 }

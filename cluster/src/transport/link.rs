@@ -6,7 +6,7 @@ use bytes::{Buf, BytesMut};
 use std::future::poll_fn;
 use std::io;
 use std::pin::{Pin, pin};
-use std::task::{Context, Poll, ready};
+use std::task::{Context, Poll, Waker, ready};
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 /// Room for reading; frames are cut from it without a copy.
@@ -63,6 +63,16 @@ impl Link {
         self.put
     }
 
+    /// Nothing waits here, nor in the stream's own buffer.
+    pub fn is_flushed(&self) -> bool {
+        self.out.is_empty() && !self.unflushed
+    }
+
+    /// Writes what the stream takes at once, on any thread. What it does not take, or why, is for the next [`Link::turn`].
+    pub fn write_now(&mut self) {
+        let _ = self.poll_out(&mut Context::from_waker(Waker::noop()));
+    }
+
     pub fn handed(&self) -> u64 {
         self.handed
     }
@@ -81,7 +91,8 @@ impl Link {
         poll_fn(|cx| self.poll(cx, reading)).await
     }
 
-    fn poll(&mut self, cx: &mut Context<'_>, reading: bool) -> Poll<Result<Turn, Broken>> {
+    /// [`Link::turn`], for who shares the link.
+    pub fn poll(&mut self, cx: &mut Context<'_>, reading: bool) -> Poll<Result<Turn, Broken>> {
         let written = self.poll_out(cx);
         // A connection that takes no more may still have something to say: why it refuses, for one.
         if reading && let Poll::Ready(read) = self.poll_in(cx) {
@@ -137,7 +148,7 @@ impl Link {
 
     /// Brings out all that waits.
     pub async fn flush(&mut self) -> Result<(), Broken> {
-        while !self.out.is_empty() || self.unflushed {
+        while !self.is_flushed() {
             self.turn(false).await?;
         }
         Ok(())

@@ -1,10 +1,14 @@
 //! Consensus frames that wait for a peer: bounded by bytes, and dropped where they would only grow old.
 
-use super::frame::BODY_BYTES_MAX;
+use super::frame::{BODY_BYTES_MAX, Frame, Kind};
+use super::link::Link;
 use super::locked;
 use bytes::Bytes;
-use std::sync::Mutex;
+use std::sync::{Mutex, Weak};
 use tokio::sync::Notify;
+
+/// A frame up to this size is written by whoever has it: that takes less than to wake the lane's thread.
+const AT_ONCE_BYTES_MAX: usize = 16 << 10;
 
 /// Why a frame was dropped. Consensus says it again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -25,6 +29,8 @@ enum Way {
 
 struct Waiting {
     way: Way,
+    /// While the way is open.
+    link: Weak<Mutex<Link>>,
     frames: Vec<Bytes>,
     /// Of `frames` and of what was taken and is not yet on its way.
     bytes: usize,
@@ -38,8 +44,22 @@ pub struct Queue {
 
 impl Queue {
     pub fn new(bytes_max: usize) -> Queue {
-        let waiting = Waiting { way: Way::Dialling, frames: Vec::new(), bytes: 0 };
+        let waiting = Waiting { way: Way::Dialling, link: Weak::new(), frames: Vec::new(), bytes: 0 };
         Queue { waiting: Mutex::new(waiting), filled: Notify::new(), bytes_max }
+    }
+
+    /// Whether the frame is on the link by now: it is small, and nothing was before it. Never blocks.
+    pub fn write_now(&self, frame: &Bytes) -> bool {
+        let waiting = locked(&self.waiting);
+        let is_next = waiting.frames.is_empty() && waiting.bytes == 0 && frame.len() <= AT_ONCE_BYTES_MAX;
+        let Some(link) = waiting.link.upgrade().filter(|_| is_next) else { return false };
+        let Some(mut link) = link.try_lock().ok().filter(|link| link.is_flushed()) else { return false };
+        link.put(&Frame::new(Kind::Raft, 0, frame.clone()));
+        link.write_now();
+        if !link.is_flushed() {
+            self.filled.notify_one();
+        }
+        true
     }
 
     /// The newest is what overflows: what is older is nearer to its time.
@@ -82,9 +102,9 @@ impl Queue {
         locked(&self.waiting).way = Way::Dialling;
     }
 
-    pub fn opened(&self) {
+    pub fn opened(&self, link: Weak<Mutex<Link>>) {
         let mut waiting = locked(&self.waiting);
-        waiting.way = Way::Open;
+        (waiting.way, waiting.link) = (Way::Open, link);
         if !waiting.frames.is_empty() {
             self.filled.notify_one();
         }
@@ -102,6 +122,7 @@ impl Queue {
 mod tests {
     use super::*;
     use futures::FutureExt;
+    use std::sync::Arc;
 
     fn frame(bytes: usize) -> Bytes {
         vec![7; bytes].into()
@@ -118,12 +139,35 @@ mod tests {
         assert_eq!(queue.push(frame(BODY_BYTES_MAX + 1)), Err(Dropped::TooLong));
     }
 
+    #[tokio::test]
+    async fn a_frame_is_written_at_once_unless_it_would_overtake_or_pile_up() {
+        let (near, far) = tokio::io::duplex(200);
+        let (link, mut far) = (Arc::new(Mutex::new(Link::new(Box::new(near)))), Link::new(Box::new(far)));
+        let queue = Queue::new(100);
+        assert!(!queue.write_now(&frame(1)), "there is no connection");
+        queue.opened(Arc::downgrade(&link));
+        assert!(queue.write_now(&frame(2)) && !queue.write_now(&frame(AT_ONCE_BYTES_MAX + 1)));
+        assert_eq!(far.receive().now_or_never().unwrap().unwrap().body, frame(2));
+        assert_eq!(queue.filled().now_or_never(), None, "the lane's thread sleeps on");
+
+        queue.push(frame(3)).unwrap();
+        queue.filled().now_or_never().unwrap();
+        assert!(!queue.write_now(&frame(4)), "one waits");
+        queue.take();
+        assert!(!queue.write_now(&frame(4)), "it is taken, and not on the link yet");
+        queue.written(3);
+
+        assert!(queue.write_now(&frame(300)));
+        assert!(queue.filled().now_or_never().is_some(), "the rest is for the lane's thread");
+        assert!(!queue.write_now(&frame(5)), "behind it the queue's bound holds");
+    }
+
     #[test]
     fn while_there_is_no_way_nothing_waits() {
         let queue = Queue::new(100);
         queue.push(frame(1)).unwrap();
         assert_eq!(queue.filled().now_or_never(), None, "nobody could write it yet");
-        queue.opened();
+        queue.opened(Weak::new());
         assert!(queue.filled().now_or_never().is_some());
         assert_eq!(queue.closed(), 1);
         assert_eq!(queue.push(frame(1)), Err(Dropped::Unreachable));

@@ -34,6 +34,23 @@ async fn frames_arrive_in_order_both_ways() {
     }
 }
 
+/// More than the sockets hold while the receiver stands still: written at once, in part, and queued.
+#[tokio::test]
+async fn frames_stay_in_order_when_the_connection_fills_up() {
+    let town = Town::default();
+    let roomy = || Limits { raft_queue_bytes: 64 << 20, silence: 40 * STALL, ..Limits::default() };
+    let one = Node::start(&town, me(1, 1), roomy()).await;
+    let mut two = Node::start(&town, me(2, 1), roomy()).await;
+    meet(&one, &two).await;
+    let frame = |n: u16| n.to_be_bytes().repeat(if n % 1000 == 999 { 20_000 } else { 4_000 });
+    one.network.raft(two.id, "stall".into());
+    (0..3000).for_each(|n| one.network.raft(two.id, frame(n).into()));
+    assert_eq!(two.event().await, raft(1, "stall"));
+    for n in 0..3000 {
+        assert!(two.event().await == raft(1, frame(n)), "frame {n}");
+    }
+}
+
 #[tokio::test]
 async fn the_first_frame_to_a_node_opens_the_way() {
     let (_town, one, mut two) = pair().await;
