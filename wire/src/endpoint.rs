@@ -1,10 +1,12 @@
 //! The table of a service's endpoints: one definition, from which route, schema, CLI command, form and client method come.
 
+mod convert;
 mod macros;
 
 use crate::codec;
-use crate::error::{Error, reasons};
+use crate::error::Error;
 use crate::limits::{self, Limits};
+use convert::{bad_body, from_json, to_json};
 use schemars::{JsonSchema, generate::SchemaSettings};
 use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
@@ -131,9 +133,28 @@ pub struct Limit {
     pub max: u32,
 }
 
-/// An endpoint with its types erased: what doors, CLI, console and docs loop over.
+/// An endpoint with its types erased: what doors, CLI, console and docs loop over. Every call carries clones of it.
 #[derive(Clone)]
-pub struct Endpoint {
+pub struct Endpoint(Arc<Erased>);
+
+impl std::ops::Deref for Endpoint {
+    type Target = Erased;
+
+    fn deref(&self) -> &Erased {
+        &self.0
+    }
+}
+
+/// Changes this one, and none of its clones.
+impl std::ops::DerefMut for Endpoint {
+    fn deref_mut(&mut self) -> &mut Erased {
+        Arc::make_mut(&mut self.0)
+    }
+}
+
+/// What is known of an [`Endpoint`].
+#[derive(Clone)]
+pub struct Erased {
     pub service: &'static str,
     pub name: &'static str,
     pub kind: Kind,
@@ -168,9 +189,14 @@ pub struct Endpoint {
     limits: Arc<OnceLock<Limits>>,
 }
 
-impl Endpoint {
-    pub fn of<R: Request>() -> Endpoint {
-        Endpoint {
+impl Erased {
+    #[inline(never)]
+    fn shared(self) -> Endpoint {
+        Endpoint(Arc::new(self))
+    }
+
+    fn of<R: Request>() -> Erased {
+        Erased {
             service: R::SERVICE,
             name: R::ENDPOINT,
             kind: <R::Kind as kind::EndpointKind>::KIND,
@@ -195,10 +221,16 @@ impl Endpoint {
             limits: Arc::default(),
         }
     }
+}
+
+impl Endpoint {
+    pub fn of<R: Request>() -> Endpoint {
+        Erased::of::<R>().shared()
+    }
 
     /// As [`Endpoint::of`], for a gather that comes in pages.
     pub fn paged<R: Page>() -> Endpoint {
-        Endpoint { limit: Some(R::LIMIT), request: page_schema_of::<R>, ..Endpoint::of::<R>() }
+        Erased { limit: Some(R::LIMIT), request: page_schema_of::<R>, ..Erased::of::<R>() }.shared()
     }
 
     /// The account whose the entities are, of a call by `caller`: no account has the empty name.
@@ -231,29 +263,16 @@ impl Endpoint {
 
 /// Binary to value; what does not decode is the caller's fault.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    codec::decode(bytes).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))
+    codec::decode(bytes).map_err(bad_body)
 }
 
 /// Value to binary.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error> {
-    codec::encode(value).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))
+    codec::encode(value).map_err(bad_body)
 }
 
 fn check<R: Request>(bytes: &[u8], limits: &Limits) -> Result<(), Error> {
     limits.check(&decode::<R>(bytes)?).map_err(Error::from)
-}
-
-fn from_json<T: DeserializeOwned + Serialize>(json: Value) -> Result<Vec<u8>, Error> {
-    // serde would take an array for a struct, field by field.
-    if !json.is_object() {
-        return Err(reasons::BAD_BODY.refuse("the body must be a JSON object"));
-    }
-    let value: T = serde_json::from_value(json).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-    encode(&value)
-}
-
-fn to_json<T: DeserializeOwned + Serialize>(bytes: &[u8]) -> Result<Value, Error> {
-    serde_json::to_value(decode::<T>(bytes)?).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))
 }
 
 fn schema_of<T: JsonSchema>() -> Value {
@@ -277,7 +296,13 @@ fn page_schema_of<R: Page>() -> Value {
 
 /// XXH3 of both schemas without their prose and limits: rewording a doc comment or widening a limit changes no wire format.
 fn schema_hash<R: Request>() -> u64 {
-    let mut both = [schema_of::<R>(), schema_of::<R::Response>()];
+    hash_of([schema_of::<R>, schema_of::<R::Response>])
+}
+
+/// Once in the program, not once an endpoint.
+#[inline(never)]
+fn hash_of(schemas: [fn() -> Value; 2]) -> u64 {
+    let mut both = schemas.map(|schema| schema());
     both.iter_mut().for_each(strip_prose);
     xxhash_rust::xxh3::xxh3_64(Value::from(both.to_vec()).to_string().as_bytes())
 }
@@ -308,6 +333,7 @@ fn strip_prose(schema: &mut Value) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::error::reasons;
     use serde::Deserialize;
 
     crate::endpoints! { demo:

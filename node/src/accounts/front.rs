@@ -92,7 +92,7 @@ fn apart(by: &Actor, id: &RequestId) -> RequestId {
 }
 
 async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
-    let Endpoint { service, name, .. } = call.endpoint;
+    let (service, name) = (call.endpoint.service, call.endpoint.name);
     if name == "Outcome" {
         // It tells replies, and can fence calls, of every endpoint of the service.
         let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;

@@ -1,0 +1,85 @@
+//! Between JSON and binary. All that is generic here is in the program once for each request and response: so little is.
+
+use super::{decode, encode};
+use crate::error::{Error, reasons};
+use serde::de::{DeserializeOwned, Visitor};
+use serde::{Deserializer, Serialize, forward_to_deserialize_any};
+use serde_json::{Map, Value};
+
+pub fn from_json<T: DeserializeOwned + Serialize>(json: Value) -> Result<Vec<u8>, Error> {
+    encode(&T::deserialize(Object::of(json)?).map_err(bad_body)?)
+}
+
+pub fn to_json<T: DeserializeOwned + Serialize>(bytes: &[u8]) -> Result<Value, Error> {
+    serde_json::to_value(decode::<T>(bytes)?).map_err(bad_body)
+}
+
+#[cold]
+#[inline(never)]
+pub fn bad_body(why: impl ToString) -> Error {
+    reasons::BAD_BODY.refuse(why.to_string())
+}
+
+/// Read as a [`Value`] would be, which also has code for each struct to come from an array, field by field: a MiB, and not allowed.
+struct Object(Map<String, Value>);
+
+impl Object {
+    #[inline(never)]
+    fn of(json: Value) -> Result<Object, Error> {
+        match json {
+            Value::Object(fields) => Ok(Object(fields)),
+            _ => Err(bad_body("the body must be a JSON object")),
+        }
+    }
+}
+
+impl<'de> Deserializer<'de> for Object {
+    type Error = serde_json::Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
+        self.0.deserialize_any(visitor)
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> serde_json::Result<V::Value> {
+        visitor.visit_some(self)
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _: &'static str, visitor: V) -> serde_json::Result<V::Value> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        variants: &'static [&'static str],
+        visitor: V,
+    ) -> serde_json::Result<V::Value> {
+        self.0.deserialize_enum(name, variants, visitor)
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 i128 u8 u16 u32 u64 u128 f32 f64 char str string bytes byte_buf unit unit_struct seq tuple tuple_struct
+        map struct identifier ignored_any
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde::Deserialize;
+    use serde_json::json;
+
+    #[derive(Serialize, Deserialize)]
+    enum Shape {
+        Square { side: u8 },
+    }
+
+    #[derive(Serialize, Deserialize)]
+    struct Wrapped(Option<Shape>);
+
+    #[test]
+    fn what_is_no_plain_struct_comes_through_too() {
+        let json = json!({"Square": {"side": 3}});
+        assert_eq!(to_json::<Wrapped>(&from_json::<Wrapped>(json.clone()).unwrap()).unwrap(), json);
+    }
+}
