@@ -139,6 +139,12 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
+        // For `cargo xtask pgo`: a node writes what it has counted when it ends by itself.
+        let counts = std::env::var_os("LLVM_PROFILE_FILE").is_some() && matches!(self.child.try_wait(), Ok(None));
+        let mut stop = Command::new("sh");
+        if counts && stop.args(["-c", &format!("kill {}", self.pid())]).status().is_ok_and(|told| told.success()) {
+            let _ = self.child.wait();
+        }
         self.kill();
     }
 }

@@ -1,6 +1,6 @@
 //! `cargo xtask bench`: builds node and load generator, sees to the peers, and lets them run.
 
-use crate::{cargo, house, needs, passing};
+use crate::{cargo, house, needs, passing, pgo};
 use anyhow::Result;
 
 pub fn run(args: &[String]) -> Result<()> {
@@ -17,6 +17,9 @@ pub fn profile(args: &[String]) -> Result<()> {
 
 fn measure(args: &[String]) -> Result<()> {
     let node = passing::build()?;
+    if let Some(amiss) = pgo::amiss(&node)? {
+        eprintln!("this node is slower than it could be, for {amiss}");
+    }
     let mut command = passing::black_box("benchmarks", &node)?;
     command.args(args);
     if !args.iter().any(|arg| arg == "--data") {

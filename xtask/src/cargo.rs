@@ -1,19 +1,35 @@
 //! Our cargo children: one profile, one target folder, the RocksDB archive instead of a half-hour compile.
 
-use crate::{house, rocksdb};
+use crate::{house, pgo, rocksdb};
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
-use std::path::PathBuf;
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// What each cargo child gets, and what `cargo xtask env` exports.
 pub fn environment() -> Result<Vec<(&'static str, String)>> {
     let mut vars = vec![("CARGO_TARGET_DIR", house::target().display().to_string())];
     if let Some(dir) = rocksdb::ready()? {
+        remember(&dir, &pgo::flags()?)?;
         vars.push(("ROCKSDB_LIB_DIR", dir.display().to_string()));
         vars.push(("ROCKSDB_STATIC", "1".into()));
     }
     Ok(vars)
+}
+
+/// Tells plain cargo and editors too, by a file that `.cargo/config.toml` includes if it is there and git ignores.
+fn remember(rocksdb: &Path, flags: &[String]) -> Result<()> {
+    let file = house::root().join(".cargo/local.toml");
+    let text = format!(
+        "# Written by `cargo xtask`; delete it and the archive to let cargo compile RocksDB itself.\n\
+         [env]\nROCKSDB_LIB_DIR = {:?}\nROCKSDB_STATIC = \"1\"\n[build]\nrustflags = {flags:?}\n",
+        rocksdb.display().to_string()
+    );
+    if fs::read_to_string(&file).is_ok_and(|old| old == text) {
+        return Ok(());
+    }
+    fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))
 }
 
 /// A cargo command that may compile anything of the house, the node included.
@@ -59,7 +75,7 @@ pub fn run(command: &mut Command) -> Result<()> {
 }
 
 pub fn shown(command: &Command) -> String {
-    let program = std::path::Path::new(command.get_program());
+    let program = Path::new(command.get_program());
     let mut line = program.file_name().unwrap_or(program.as_os_str()).to_string_lossy().into_owned();
     for arg in command.get_args() {
         line.push(' ');

@@ -3,7 +3,7 @@
 //! The earlier program is built once a commit, from a worktree of its own and into a target folder of its own, which is seeded with
 //! the crates that are compiled already: only the house's own are compiled. Both are removed; what stays is the program.
 
-use crate::{cargo, house, passing};
+use crate::{cargo, house, passing, pgo};
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -48,6 +48,8 @@ fn program(commit: &str) -> Result<PathBuf> {
     }
     seed(&target)?;
     let mut build = cargo::building(&["build", "--release", "-p", "node", "--bin", "commons"])?;
+    // As what it was seeded with was compiled.
+    build.env("CARGO_ENCODED_RUSTFLAGS", pgo::flags()?.join("\x1f"));
     cargo::run(build.current_dir(&tree).env("CARGO_TARGET_DIR", &target))?;
     let made = shelf.join(format!("{commit}.making"));
     fs::copy(target.join("release/commons"), &made)?;

@@ -15,6 +15,7 @@ mod house;
 mod needs;
 mod new;
 mod passing;
+mod pgo;
 mod rocksdb;
 mod schemathesis;
 mod test;
@@ -66,6 +67,7 @@ const COMMANDS: &[Command] = &[
         "flame graph, allocations, syscalls and fsyncs of a case of bench: [CASE] [--writers N]",
         bench::profile,
     ),
+    ("pgo", "make the profile that guides the compiler anew, under the benchmarks' load (20 minutes)", pgo::run),
     ("data", "make the data we check in anew from what registries serve [SET…] (needs pip, npm and apt)", data::run),
     ("setup", "install what is missing and make the RocksDB archive (once a machine)", setup),
     ("env", "print export lines for a shell: eval \"$(cargo xtask env)\"", env),
@@ -106,6 +108,7 @@ fn print_help() {
 /// Everything that a build needs, so that plain `cargo build` is as quick as ours afterwards.
 fn setup(_: &[String]) -> Result<()> {
     let dir = rocksdb::ready()?;
+    cargo::environment()?;
     eprintln!(
         "RocksDB: {}",
         dir.map_or("built by cargo itself on this system".into(), |dir| dir.display().to_string())

@@ -11,7 +11,7 @@ use crate::{cargo, house, needs};
 use anyhow::{Context, Result};
 use plan::Plan;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// The folder of a whole archive, made now if this machine has none. None: on this system cargo builds RocksDB itself.
 pub fn ready() -> Result<Option<PathBuf>> {
@@ -26,20 +26,5 @@ pub fn ready() -> Result<Option<PathBuf>> {
         fs::create_dir_all(&shelf).with_context(|| format!("cannot make {}", shelf.display()))?;
         build::archive(&plan, &shelf, &dir)?;
     }
-    remember(&dir)?;
     Ok(Some(dir))
-}
-
-/// Tells plain cargo and editors too, by a file that `.cargo/config.toml` includes if it is there and git ignores.
-fn remember(dir: &Path) -> Result<()> {
-    let file = house::root().join(".cargo/local.toml");
-    let text = format!(
-        "# Written by `cargo xtask`; delete it and the archive to let cargo compile RocksDB itself.\n\
-         [env]\nROCKSDB_LIB_DIR = {:?}\nROCKSDB_STATIC = \"1\"\n",
-        dir.display().to_string()
-    );
-    if fs::read_to_string(&file).is_ok_and(|old| old == text) {
-        return Ok(());
-    }
-    fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))
 }

@@ -1,7 +1,7 @@
 //! The steps of `cargo xtask test`.
 
 use super::{Done, Round, judge, run_if_in_time, run_within, within};
-use crate::{cargo, needs, tidy};
+use crate::{cargo, needs, pgo, tidy};
 use anyhow::{Context, Result, bail};
 use std::path::PathBuf;
 use std::process::Command;
@@ -67,8 +67,7 @@ pub fn packages(_: Round) -> Result<Done> {
 
 /// All binaries in one go: alone, each would be built of dependencies with other features, and all of them anew.
 pub fn build(_: Round) -> Result<Done> {
-    built("commons")?;
-    Ok(Done::Passed)
+    Ok(pgo::amiss(&built("commons")?)?.map_or(Done::Passed, Done::But))
 }
 
 /// One of the workspace's binaries, as the rest of the workspace is built.
