@@ -17,6 +17,8 @@ const COUNT_MIN: u64 = 1000;
 /// How much LLVM inlines before it counts or reads counts: a profile fits only what it was made under. Lowered from 75 for a smaller
 /// program, without a gain, so it can go with the next profile.
 const PREINLINE: &str = "-Cllvm-args=-preinline-threshold=40";
+/// Else each function that has changed since the profile is a warning, at every build.
+const QUIET: &str = "-Cllvm-args=-no-pgo-warn-mismatch";
 
 /// `cargo xtask pgo`: builds a node that counts, puts it under load, and writes the profile anew.
 pub fn run(args: &[String]) -> Result<()> {
@@ -74,7 +76,7 @@ pub fn flags() -> Result<Vec<String>> {
         fs::write(&making, profile)?;
         fs::rename(making, &kept)?;
     }
-    Ok(vec![PREINLINE.into(), format!("-Cprofile-use={}", kept.display())])
+    Ok(vec![PREINLINE.into(), QUIET.into(), format!("-Cprofile-use={}", kept.display())])
 }
 
 /// Why this program is slower than it could be, if it is. `node` stands on all other crates: if its names fit, theirs do.
