@@ -5,6 +5,7 @@ use super::duties::DOWN_MS_MAX;
 use super::faults::resize;
 use super::machine::Machine;
 use super::world::{MS, World};
+use cluster::group::Group;
 use cluster::meta::{Duty, Meta, steward};
 use cluster::topology::Stage;
 use storage::state::{Order, View};
@@ -103,14 +104,30 @@ impl World {
 
     /// Machines that are to be nodes.
     fn members(&self) -> impl Iterator<Item = (usize, &Machine)> {
-        self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed)
+        self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed && !self.is_stranded(machine))
+    }
+
+    /// It was removed and does not know, and so was every node it knows of. Nobody dials it and it has nobody to ask: it stays
+    /// unregistered until an operator ends it.
+    pub(super) fn is_stranded(&self, machine: &Machine) -> bool {
+        let (Some(newest), Some(known), Some(node)) = (self.newest(), &machine.meta, machine.node) else {
+            return false;
+        };
+        known.node(node).is_some() && known.nodes.iter().all(|row| newest.removed.contains(&row.node))
     }
 
     /// What is not as it should be at rest.
     pub fn unrest(&self) -> Option<String> {
         let newest = self.newest()?;
-        for (number, machine) in self.machines.iter().enumerate().filter(|(_, machine)| machine.removed) {
-            if machine.life.is_some() || machine.node.is_none_or(|node| !newest.removed.contains(&node)) {
+        for (number, machine) in self.machines.iter().enumerate() {
+            let life = machine.life.as_ref();
+            if self.is_stranded(machine) {
+                if life.is_some_and(|life| life.handles.values().any(|handle| handle.leading().is_some())) {
+                    return Some(format!("machine {number} was removed, and leads"));
+                }
+            } else if machine.removed
+                && (life.is_some() || machine.node.is_none_or(|node| !newest.removed.contains(&node)))
+            {
                 return Some(format!("machine {number} ended, and {:?} was not removed or lives", machine.node));
             }
         }

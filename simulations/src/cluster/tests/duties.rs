@@ -2,6 +2,7 @@
 
 use super::directed::{settled, until};
 use crate::cluster::{Plan, World};
+use crate::consensus::Trace;
 use cluster::meta::{Duty, duty, steward};
 use wire::ids::NodeId;
 
@@ -69,4 +70,22 @@ fn a_node_that_is_down_is_removed_and_hears_so_when_it_comes_back() {
         until(&mut world, |world| world.machines[machine].removed);
         world.heal().expect("it heals without it");
     }
+}
+
+#[test]
+fn a_removed_node_whose_acquaintances_are_all_removed_too_hears_nothing_and_leads_nothing() {
+    let (mut world, first) = (World::new(Plan { join_every_ms: 5_000, ..Plan::calm(1, 6) }, Trace::default()), 0);
+    world.start();
+    until(&mut world, |world| world.counts.joins == 2 && world.now > 14_000_000);
+    world.crash(first, 600_000_000);
+    until(&mut world, |world| world.newest().is_some_and(|meta| meta.nodes.len() == 6));
+    for node in 1..=3 {
+        want(&mut world, node, Some(Duty::Leave));
+        until(&mut world, |world| world.counts.removes == node);
+        assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "while one is left, that one would tell it");
+    }
+    world.start_again(first);
+    world.heal().expect("it heals without it");
+    let life = world.machines[first].life.as_ref().expect("nobody has told it");
+    assert!(!life.member.registered);
 }
