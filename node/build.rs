@@ -9,8 +9,9 @@ const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=build.rs");
     // What is tried here says nothing of another machine, or of a linker chosen by flags.
-    if std::env::var("HOST")? != std::env::var("TARGET")? || std::env::var("CARGO_ENCODED_RUSTFLAGS")?.contains("link")
-    {
+    let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS")?;
+    let sets_linker = flags.split('\x1f').any(|flag| flag.trim_start_matches("-C").starts_with("link"));
+    if std::env::var("HOST")? != std::env::var("TARGET")? || sets_linker {
         return Ok(());
     }
     let (rustc, out) = (std::env::var("RUSTC")?, PathBuf::from(std::env::var("OUT_DIR")?));

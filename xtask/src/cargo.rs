@@ -7,6 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
+const LOCAL: &str = ".cargo/local.toml";
+
 /// What each cargo child gets, and what `cargo xtask env` exports.
 pub fn environment() -> Result<Vec<(&'static str, String)>> {
     let mut vars = vec![("CARGO_TARGET_DIR", house::target().display().to_string())];
@@ -20,7 +22,9 @@ pub fn environment() -> Result<Vec<(&'static str, String)>> {
 
 /// Tells plain cargo and editors too, by a file that `.cargo/config.toml` includes if it is there and git ignores.
 fn remember(rocksdb: &Path, flags: &[String]) -> Result<()> {
-    let file = house::root().join(".cargo/local.toml");
+    let file = house::root().join(LOCAL);
+    // One text and no list, so that the alias can put another in its place: lists would be joined.
+    let flags = flags.join(" ");
     let text = format!(
         "# Written by `cargo xtask`; delete it and the archive to let cargo compile RocksDB itself.\n\
          [env]\nROCKSDB_LIB_DIR = {:?}\nROCKSDB_STATIC = \"1\"\n[build]\nrustflags = {flags:?}\n",
@@ -30,6 +34,17 @@ fn remember(rocksdb: &Path, flags: &[String]) -> Result<()> {
         return Ok(());
     }
     fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))
+}
+
+/// No cargo starts while the profile is gone that [`remember`] named. The next build writes both anew.
+pub fn forget_what_is_gone() -> Result<()> {
+    let file = house::root().join(LOCAL);
+    let text = fs::read_to_string(&file).unwrap_or_default();
+    let profile = text.split([' ', '"']).find_map(|word| word.strip_prefix("-Cprofile-use="));
+    if profile.is_some_and(|profile| !Path::new(profile).is_file()) {
+        fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
+    }
+    Ok(())
 }
 
 /// A cargo command that may compile anything of the house, the node included.

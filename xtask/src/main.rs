@@ -90,7 +90,7 @@ fn run(args: &[String]) -> Result<()> {
         return Ok(());
     };
     match COMMANDS.iter().find(|(known, ..)| known == name) {
-        Some((.., command)) => command(&args[1..]),
+        Some((.., command)) => cargo::forget_what_is_gone().and_then(|()| command(&args[1..])),
         None => {
             print_help();
             bail!("there is no `cargo xtask {name}`: the commands are above")
@@ -107,12 +107,8 @@ fn print_help() {
 
 /// Everything that a build needs, so that plain `cargo build` is as quick as ours afterwards.
 fn setup(_: &[String]) -> Result<()> {
-    let dir = rocksdb::ready()?;
-    cargo::environment()?;
-    eprintln!(
-        "RocksDB: {}",
-        dir.map_or("built by cargo itself on this system".into(), |dir| dir.display().to_string())
-    );
+    let dir = cargo::environment()?.into_iter().find(|(name, _)| *name == "ROCKSDB_LIB_DIR");
+    eprintln!("RocksDB: {}", dir.map_or("built by cargo itself on this system".into(), |(_, dir)| dir));
     Ok(())
 }
 

@@ -1,4 +1,4 @@
-//! Profile-guided optimisation, with a profile that is checked in, as Go has it: every build gets it, and none takes longer.
+//! Profile-guided optimisation, with a profile that is checked in, as Go has it: every build gets it, and none is made twice for it.
 //!
 //! A profile only tells the compiler what is hot; what it does not fit is compiled as without it. It fits a function by name and
 //! shape, and names hash the compiler's version and the crate's dependencies: so behind a change of those, `cargo xtask pgo`.
@@ -70,6 +70,10 @@ pub fn flags() -> Result<Vec<String>> {
     hash.write(&profile);
     let shelf = house::cache().join("pgo");
     let kept = shelf.join(format!("{:016x}.profdata", hash.finish()));
+    if kept.to_string_lossy().contains(char::is_whitespace) {
+        eprintln!("xtask: building without the compiler's profile: cargo would split {kept:?} at its blank");
+        return Ok(Vec::new());
+    }
     if !kept.is_file() {
         fs::create_dir_all(&shelf).with_context(|| format!("cannot make {}", shelf.display()))?;
         let making = shelf.join(format!("making-{}", std::process::id()));
