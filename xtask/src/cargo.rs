@@ -43,6 +43,8 @@ pub fn forget_what_is_gone() -> Result<()> {
     let profile = text.split([' ', '"']).find_map(|word| word.strip_prefix("-Cprofile-use="));
     if profile.is_some_and(|profile| !Path::new(profile).is_file()) {
         fs::remove_file(&file).with_context(|| format!("cannot remove {}", file.display()))?;
+        // If a cargo has run meanwhile: there it remembers that rustc failed, also once the profile is back.
+        let _ = fs::remove_file(house::target().join(".rustc_info.json"));
     }
     Ok(())
 }
