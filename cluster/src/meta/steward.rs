@@ -12,7 +12,7 @@ use crate::topology::{Placed, Stage};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::Formats;
-use wire::ids::{GroupId, Index, NodeId, ReplicaId};
+use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 
 /// A report older than this says nothing about now.
 const FRESH: Duration = Duration::from_secs(2);
@@ -150,8 +150,8 @@ pub fn forget(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String>
 #[derive(Default)]
 pub struct Steward {
     heard: BTreeMap<NodeId, (Duration, Report)>,
-    /// Replicas that are out of their group's membership, and where its log was when that was first seen.
-    out: BTreeMap<ReplicaId, Index>,
+    /// Replicas that are out of their group's membership, and where its leader's log was when that was first seen in its term.
+    out: BTreeMap<ReplicaId, (Term, Index)>,
     /// Replicas that leave, and meta's version when that was first seen here.
     leaving: BTreeMap<ReplicaId, u64>,
     /// Who leads, and since when nothing of that changed.
@@ -192,6 +192,7 @@ impl Steward {
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == Stage::Leaving);
         let mut gone = BTreeSet::new();
         self.leaving.retain(|replica, _| leaving.clone().any(|placed| placed.replica == *replica));
+        self.out.retain(|replica, _| self.leaving.contains_key(replica));
         for placed in leaving {
             let told = *self.leaving.entry(placed.replica).or_insert(meta.version());
             // A leader that has not heard that it leaves may yet take it in, and let it vote.
@@ -203,7 +204,10 @@ impl Steward {
                 self.out.remove(&placed.replica);
                 continue;
             }
-            let since = *self.out.entry(placed.replica).or_insert(leader.last);
+            // Another leader has another log: it may have cut what the one before had, and a quiet group never gets that far again.
+            let seen = self.out.get(&placed.replica).filter(|(term, _)| *term == leader.term);
+            let since = seen.map_or(leader.last, |(_, since)| *since);
+            self.out.insert(placed.replica, (leader.term, since));
             if leader.applied < since {
                 // What it began before it heard may still be on its way into the membership.
                 continue;
@@ -272,7 +276,6 @@ fn led(report: &Report) -> Vec<GroupId> {
 mod tests {
     use super::*;
     use crate::meta::tests::{meta, row};
-    use wire::ids::Term;
 
     #[test]
     fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_time_to() {
@@ -417,5 +420,27 @@ mod tests {
         let before = meta.topology.placed.len();
         forget(&mut meta, &BTreeSet::from([old, a])).unwrap();
         assert_eq!(meta.topology.placed.len(), before - 1, "only what is leaving is ever forgotten");
+    }
+
+    #[test]
+    fn what_left_waits_for_the_log_of_who_leads_now() {
+        let mut meta = meta(3);
+        lost(&mut meta, NodeId(3)).unwrap();
+        let of = |stage| meta.topology.of(GroupId(1)).find(|placed| placed.stage == stage).unwrap().replica;
+        let (replica, old) = (of(Stage::Here), of(Stage::Leaving));
+        let is_gone = |steward: &mut Steward, term, last, applied| {
+            let (term, last, applied) = (Term(term), Index(last), Index(applied));
+            let (group, leads) = (GroupId(1), Some(Conf::of_voters(vec![replica])));
+            let groups =
+                vec![GroupReport { group, replica, term, last, applied, flushed: applied, leads, peers: vec![] }];
+            let report = Report { node: NodeId(1), version: meta.version(), yields: vec![], groups, incoming: vec![] };
+            steward.hear(report, &meta, Duration::ZERO);
+            steward.gone(&meta).contains(&old)
+        };
+        let (mut cut, mut longer) = (Steward::default(), Steward::default());
+        assert!(!is_gone(&mut cut, 3, 20, 9) && !is_gone(&mut longer, 3, 20, 9));
+        assert!(is_gone(&mut cut, 4, 10, 10), "entries up to 20 will never be");
+        assert!(!is_gone(&mut longer, 4, 30, 20), "what lies behind 20 may still take it in");
+        assert!(is_gone(&mut longer, 4, 40, 30), "what came since cannot");
     }
 }
