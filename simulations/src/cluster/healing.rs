@@ -107,13 +107,17 @@ impl World {
         self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed && !self.is_stranded(machine))
     }
 
-    /// It was removed and does not know, and so was every node it knows of. Nobody dials it and it has nobody to ask: it stays
-    /// unregistered until an operator ends it.
+    /// It is in no registry (removed without knowing, or let in and never registered), and all others it knows of were removed.
+    /// Nobody dials it and it has nobody to ask: it stays unregistered until an operator ends it.
     pub(super) fn is_stranded(&self, machine: &Machine) -> bool {
         let (Some(newest), Some(known), Some(node)) = (self.newest(), &machine.meta, machine.node) else {
             return false;
         };
-        known.node(node).is_some() && known.nodes.iter().all(|row| newest.removed.contains(&row.node))
+        let is_unlisted = match newest.removed.contains(&node) {
+            true => !known.removed.contains(&node),
+            false => newest.node(node).is_none() && !machine.removed,
+        };
+        is_unlisted && known.nodes.iter().all(|row| newest.removed.contains(&row.node))
     }
 
     /// What is not as it should be at rest.
@@ -123,7 +127,7 @@ impl World {
             let life = machine.life.as_ref();
             if self.is_stranded(machine) {
                 if life.is_some_and(|life| life.handles.values().any(|handle| handle.leading().is_some())) {
-                    return Some(format!("machine {number} was removed, and leads"));
+                    return Some(format!("machine {number} is in no registry, and leads"));
                 }
             } else if machine.removed
                 && (life.is_some() || machine.node.is_none_or(|node| !newest.removed.contains(&node)))
