@@ -1,4 +1,4 @@
-//! Callers of accounts other than the cluster's own.
+//! Creates accounts and tokens, for tests that call as someone other than the operator.
 
 use crate::http::Http;
 use anyhow::{Context, Result};

@@ -1,4 +1,4 @@
-//! `commons …` as a person or a script runs it.
+//! Runs the `commons` command as a user or a script would.
 
 use crate::{Node, binary};
 use anyhow::{Context, Result};

@@ -1,4 +1,4 @@
-//! HTTP/1.1 as plain as can be, so that a test sees every byte and may send wrong ones.
+//! A minimal HTTP/1.1 client, so that a test sees every byte and can send malformed requests.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;

@@ -1,11 +1,12 @@
-//! Real nodes under test: the built `commons` binary, its folders, its doors, and what breaks them.
+//! The harness for black-box tests: it runs the built `commons` binary, calls it, and injects faults.
 //!
-//! Nothing in here knows how a node works inside: it starts a process, speaks over sockets and reads files. A test builds a
-//! [`Setup`], starts a [`Node`], and asks it over [`http`], [`cli`] or the Rust client. Each node has ports and a folder of its
-//! own, so tests run side by side; whatever a test starts is gone with it, even when the test is killed.
+//! The harness knows nothing about a node's internals. It starts processes, uses sockets and reads files. A test builds
+//! a [`Setup`], starts a [`Node`], and calls it through [`http`], [`cli`] or the Rust client. Each node has its own
+//! ports and data directory, so tests run in parallel. Everything that a test starts is cleaned up, even if the test is
+//! killed.
 //!
-//! Absent on purpose: sleeps. What has no event (a process that gets ready, a file that appears) is polled by [`wait::until`],
-//! with a deadline that says what was waited for.
+//! Tests do not sleep. [`wait::until`] polls for conditions that have no event, such as a process becoming ready, and
+//! says what it was waiting for when its deadline passes.
 
 pub mod accounts;
 pub mod binary;

@@ -1,4 +1,4 @@
-//! A node's process over its lives.
+//! A node's process, across restarts.
 
 use crate::http::Http;
 use crate::setup::{Setup, Verb};

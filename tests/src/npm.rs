@@ -1,4 +1,4 @@
-//! JavaScript programs with packages of npm, installed once for each lock.
+//! Runs JavaScript programs that need npm packages. The packages are installed once for each lock file.
 
 use crate::binary;
 use anyhow::{Context, Result, bail, ensure};

@@ -1,4 +1,4 @@
-//! Temporary folders that go with their test; those of tests that were killed go with the next test.
+//! Temporary directories that are removed when their test ends. The next test removes those that a killed test left.
 
 use anyhow::{Context, Result};
 use std::fs;

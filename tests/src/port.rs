@@ -1,4 +1,5 @@
-//! Ports that no other test has: taken by a lock that all test processes respect, outside of what the kernel hands out.
+//! Allocates ports that no other test uses. The ports lie outside the kernel's ephemeral range, and all test processes
+//! reserve them with locks.
 
 use anyhow::{Context, Result, bail};
 use rand::rngs::StdRng;

@@ -1,4 +1,4 @@
-//! How a node is to be started.
+//! The options with which a test starts a node.
 
 use crate::place::Place;
 use crate::port::Port;

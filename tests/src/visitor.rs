@@ -1,4 +1,4 @@
-//! Somebody who was given a link, and has no key.
+//! Follows a public link without a token.
 
 use crate::http::{Http, Reply};
 use anyhow::{Context, Result};

@@ -1,4 +1,4 @@
-//! The one place that waits by asking again.
+//! Polls for a condition until a deadline. This is the only polling loop that tests should use.
 
 use anyhow::{Result, bail};
 use std::future::Future;

@@ -1,4 +1,5 @@
-//! `cargo xtask conformance`: each published example of the services there are, against a node of its own; a line each.
+//! `cargo xtask conformance` starts a node, runs the published examples of every service against it, and prints one
+//! line for each example.
 
 use anyhow::Result;
 use std::process::ExitCode;

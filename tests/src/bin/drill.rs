@@ -1,9 +1,10 @@
-//! `drill --from PROGRAM [--seed S]`: three nodes of an earlier program are rolled forward to this one, one after the other, under load.
+//! The upgrade drill: `drill --from PROGRAM [--seed S]`. It upgrades three nodes under load, one at a time, from an
+//! earlier binary to this one.
 //!
-//! Nobody who calls may notice: no failed call of the Rust client or at the HTTP door of a node that is up, no answered write lost,
-//! none done twice, every key linearizable. Afterwards the cluster works in the newest format both on the wire and in every
-//! folder; and the way back is what is promised: the earlier program refuses a folder of a format that it does not know by
-//! name, or starts on it.
+//! Callers must not notice. No call of the Rust client and no HTTP call to a running node may fail, no acknowledged
+//! write may be lost or repeated, and every key must be linearizable. Afterwards the cluster must use the newest
+//! format, both between nodes and in every data directory. The drill also checks the downgrade: the earlier binary must
+//! start on a directory whose format it knows, and must otherwise refuse with an error that names the format.
 
 use anyhow::{Context, Result, bail, ensure};
 use rand::SeedableRng;

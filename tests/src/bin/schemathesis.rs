@@ -1,5 +1,5 @@
-//! `cargo xtask schemathesis`: a node of its own, and schemathesis on its `/openapi.json`. What it is held to is in
-//! `tests/clients/schemathesis`; arguments go to schemathesis after ours and win.
+//! `cargo xtask schemathesis` starts a node and runs Schemathesis on its `/openapi.json`. The configuration is in
+//! `tests/clients/schemathesis`. Extra arguments are passed to Schemathesis after ours, so they take precedence.
 
 use anyhow::{Context, Result, ensure};
 use std::path::Path;

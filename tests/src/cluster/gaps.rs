@@ -1,4 +1,4 @@
-//! How long writes have no answer after a fault: for each group that it hit, from the fault to the first answered write.
+//! Measures write gaps: for each group that a fault hit, the time from the fault to the first acknowledged write.
 
 use crate::http::Http;
 use crate::wait;

@@ -1,4 +1,4 @@
-//! Never two leaders of one group in one term: every node is asked all the time what it leads.
+//! Polls every node for the groups that it leads, and checks that no group has two leaders in one term.
 
 use crate::http::Http;
 use crate::wait;

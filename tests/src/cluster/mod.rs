@@ -1,4 +1,4 @@
-//! Several real nodes that are one cluster.
+//! A cluster of several real nodes.
 
 mod gaps;
 mod leaders;

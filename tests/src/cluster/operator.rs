@@ -1,4 +1,4 @@
-//! What an operator asks of the cluster, through whichever member answers.
+//! Sends an operator's requests to the cluster, through any node that answers.
 
 use super::Cluster;
 use crate::wait;

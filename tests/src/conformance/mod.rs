@@ -1,8 +1,9 @@
-//! The catalogue's published examples against a running node: the documented shape, and the documented value wherever the
-//! reply follows from the request.
+//! Runs the published examples of Micro Services, the original catalogue, against a node. Each reply must have the
+//! documented shape, and the documented value wherever the request determines it.
 //!
-//! `services/examples.json` has one known exchange for most endpoints of the original, its lists cut at two items. A reply may
-//! have more fields than documented (ours are listed in `services/tests/catalogue/original.rs`), never fewer or others.
+//! `services/examples.json` has one recorded exchange for most of the original's endpoints, with lists cut to two
+//! items. A reply may have additional fields, which `services/tests/catalogue/original.rs` lists, but it must have all
+//! the documented ones.
 
 mod people;
 mod picture;

@@ -1,4 +1,4 @@
-//! What the examples of `user`, `notes`, `lists`, `comments` and `contact` take for granted.
+//! Creates the data that the examples of `user`, `notes`, `lists`, `comments` and `contact` assume.
 
 use crate::http::Http;
 use anyhow::Result;

@@ -1,4 +1,4 @@
-//! The web site that an example fetches a picture from, on loopback: the node needs `--outbound private`.
+//! A loopback web server from which an example fetches a picture. The node needs `--outbound private` to reach it.
 
 use anyhow::Result;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};

@@ -1,4 +1,4 @@
-//! What an example takes for granted: the original's examples were recorded on an account that had things in it.
+//! Creates the data that an example assumes. The original examples were recorded on an account that already had data.
 
 use crate::http::Http;
 use anyhow::{Context, Result, ensure};

@@ -1,4 +1,4 @@
-//! Comparing a reply with the documented one.
+//! Compares a reply with the documented one.
 
 use anyhow::{Result, bail, ensure};
 use serde_json::Value;

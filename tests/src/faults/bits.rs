@@ -1,4 +1,4 @@
-//! Damage at rest.
+//! Damages the files of a stopped node.
 
 use anyhow::{Context, Result, ensure};
 use std::fs::{self, OpenOptions};

@@ -1,4 +1,4 @@
-//! A node whose wall clock is off: a library preloaded into it, compiled from `clock.c` when a test needs it.
+//! Skews a node's wall clock with a preloaded library, which is compiled from `clock.c` when a test needs it.
 
 use super::failing::library;
 use crate::Setup;

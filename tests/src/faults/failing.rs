@@ -1,4 +1,4 @@
-//! A disk whose calls fail: a library preloaded into the node, compiled from `failing.c` when a test needs it.
+//! Makes a node's disk calls fail with a preloaded library, which is compiled from `failing.c` when a test needs it.
 
 use crate::Setup;
 use anyhow::{Context, Result, ensure};

@@ -1,4 +1,5 @@
-//! What goes wrong with disks: bits, files, whole folders, calls that fail, space that runs out. And with networks.
+//! Fault injection for real nodes: damaged files, failing system calls, full disks, wrong clocks and network
+//! partitions.
 
 mod bits;
 mod clock;

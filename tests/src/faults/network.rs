@@ -1,6 +1,6 @@
-//! A network that can be cut: each node in a network namespace of its own, all on one bridge, cut by nftables in their
-//! namespaces. Namespaces, bridge and pairs carry this process's id in their names and go with it; what killed tests left goes
-//! with the next.
+//! A network that can be partitioned. Each node runs in its own network namespace, one bridge connects them all, and
+//! nftables rules in the namespaces drop traffic. The names of the namespaces, the bridge and the veth pairs contain
+//! this process's id. They are removed when the test ends, and the next test removes those that a killed test left.
 
 use crate::binary;
 use anyhow::{Context, Result, bail, ensure};

@@ -1,4 +1,4 @@
-//! Disks of their own: a mount namespace that goes with its test, for small disks and read-only ones.
+//! Small and read-only disks, in a mount namespace that is removed when its test ends.
 
 use crate::binary;
 use anyhow::{Context, Result, ensure};

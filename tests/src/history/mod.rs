@@ -1,12 +1,13 @@
-//! What clients saw, when, and whether some order of it makes sense: linearizability, key by key.
+//! Records the operations of clients and checks that each key's history is linearizable.
 //!
-//! A [`Recorder`] stamps each operation at its call and at its answer with one clock. [`check`] hands every key's operations to
-//! `todc-utils`' checker (Wing and Gong's algorithm with Lowe's memory, as Porcupine and Knossos have it): no dependencies, tested
-//! on Jepsen's histories of etcd. Its search is exponential at worst, so it gets a budget for each key: keys that exceed it are
-//! named, and count as unproven, never as fine. Short histories keep that rare: clients move on to new keys.
+//! A [`Recorder`] stamps the call and the reply of each operation with one clock. [`check`] passes each key's
+//! operations to the checker of `todc-utils`. That checker uses Wing and Gong's algorithm with Lowe's memoisation, as
+//! Porcupine and Knossos do; it has no dependencies and is tested on Jepsen's histories of etcd. The search is
+//! exponential in the worst case, so each key has a budget. A key that exceeds it is reported as unproven, never as
+//! correct. Clients move on to new keys, which keeps the histories short and makes this rare.
 //!
-//! An operation without an answer may have taken effect at any time after its call, or never. Both are one case: it returns when
-//! everything else is over, and what takes effect last is seen by nobody.
+//! An operation without a reply may have taken effect at any time after its call, or never. The checker covers both
+//! cases by letting it return after all other operations, because nobody observes an effect that comes last.
 
 mod recorder;
 mod search;

@@ -1,4 +1,4 @@
-//! One clock for all clients.
+//! Records the operations of all clients against one clock.
 
 use super::{Answer, Asked, Event};
 use anyhow::Result;

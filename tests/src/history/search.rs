@@ -1,4 +1,4 @@
-//! The checker, and its budget.
+//! Runs the linearizability checker within a budget.
 
 use super::{Answer, Asked, Event, Value};
 use std::cell::Cell;

@@ -1,4 +1,4 @@
-//! What clients were told, held against what the node holds.
+//! Records the replies that clients received, and compares them with the node's data.
 
 use super::{Fate, Op};
 use anyhow::{Result, bail, ensure};

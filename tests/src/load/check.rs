@@ -1,4 +1,4 @@
-//! Reading the node whole, and asking it again.
+//! Reads all the data of a load back from the node, and repeats its calls.
 
 use super::book::{check_counter, check_prefix, check_wallet};
 use super::ways::{counter_key, number, over_http, wallet_id};

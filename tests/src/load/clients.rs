@@ -1,4 +1,4 @@
-//! Clients at work side by side.
+//! Runs concurrent clients.
 
 use super::{Doors, Fate, Op, Record};
 use crate::wait;

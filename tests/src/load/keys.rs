@@ -1,4 +1,5 @@
-//! Clients that read, set and add to a few keys at once, everything recorded: what [`crate::history`] checks.
+//! Concurrent clients that read, set and increment a few keys. They record every operation for [`crate::history`] to
+//! check.
 
 use super::{Doors, clients::Until};
 use crate::history::{Answer, Asked, Event, Recorder};

@@ -1,7 +1,8 @@
-//! Load whose every answer is remembered, and the comparison with what a node holds: `chaos` and the tests of failing disks.
+//! A load that records every reply, and the comparison of those replies with a node's data. `chaos` and the tests of
+//! failing disks use it.
 //!
-//! An [`Op`] is done by one of four [`Way`]s and ends in a [`Fate`]; [`check::era`] reads wallets and counters whole and holds
-//! them against all fates.
+//! An [`Op`] is an operation, a [`Way`] is one of four ways to send it, and a [`Fate`] is its result. [`check::era`]
+//! reads all wallets and counters and compares them with all results.
 
 pub mod check;
 pub mod steady;

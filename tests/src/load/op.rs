@@ -1,4 +1,4 @@
-//! Operations, and what became of them.
+//! The operations of a load, and their results.
 
 use rand::Rng;
 use rand::rngs::StdRng;

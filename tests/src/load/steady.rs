@@ -1,5 +1,5 @@
-//! Clients that count, each on a key of its own, and take no failure: whoever is told anything but what must come next has
-//! lost a write, done one twice, or been refused.
+//! Clients that each increment their own key and tolerate no failure. Any reply other than the next number means that a
+//! write was lost, repeated or rejected.
 
 use crate::http::Http;
 use anyhow::{Context, Result, bail, ensure};

@@ -1,4 +1,4 @@
-//! Asking: one try by one door, and asking again until there is an answer.
+//! Sends an operation over HTTP or RPC, either once or with retries until it is answered.
 
 use super::{Fate, Op, Way, What};
 use crate::http::{Http, Lost, Reply};

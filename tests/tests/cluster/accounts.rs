@@ -1,4 +1,4 @@
-//! What holds of an account on every node: P22, and one rate for the whole cluster.
+//! Accounts across a cluster: revocation reaches every node (P22), and one rate limit covers all nodes.
 
 use anyhow::{Context, Result};
 use client::Client;

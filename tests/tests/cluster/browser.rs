@@ -1,5 +1,5 @@
-//! The console and the TypeScript client against real nodes, in headless Chromium. The steps and what they insist on are in
-//! `tests/clients/browser/`; screenshots stay in `tmp/console/` of the target folder.
+//! Tests the console and the TypeScript client against real nodes, in headless Chromium. The steps and their assertions
+//! are in `tests/clients/browser/`. Screenshots are saved in `tmp/console/` in the target directory.
 
 use anyhow::{Context, Result};
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! P13 from the outside: a node whose clock is off says so, leads nothing, and is back once its clock is.
+//! A node with a wrong clock reports it, leads no group, and recovers when the clock is corrected (P13).
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Schedules whose nodes die: each run is due once, its call is made at least once, and its record says what happened.
+//! Schedules survive the loss of nodes: each run is due once, its call is made at least once, and its record is
+//! accurate.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Jobs and timers of `examples/effects.rs` across `kill -9`.
+//! The jobs and timers of `examples/effects.rs` survive `kill -9`.
 
 use anyhow::{Context, Result};
 use serde_json::json;

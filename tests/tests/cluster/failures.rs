@@ -1,4 +1,4 @@
-//! Several nodes from the outside: they form, replicate, survive any of them, and refuse by name what must not be.
+//! Several nodes form a cluster, replicate, survive the loss of any one node, and reject invalid peers with a reason.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! Topics that are followed and shared while nodes are killed and moved, and many who listen.
+//! Topics keep working for followers and consumer groups while nodes are killed and replicas move, and with many
+//! listeners.
 
 use anyhow::{Context, Result, ensure};
 use client::{Client, Items};

@@ -1,5 +1,6 @@
-//! One flipped bit in any file of one node of three: nothing is lost, the damage is named, and the node is whole again, from
-//! the others, or once its operator has done what the refusal says. The same for an old copy of its folder.
+//! Flips one bit in each file of one node of three. No data may be lost, and the damage must be reported. The node must
+//! recover, either from its peers or after the operator follows the error's advice. The same holds for a node that is
+//! started on an old copy of its data directory.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};

@@ -1,4 +1,4 @@
-//! Nodes that are started unattended, in any order: one cluster or none, never two (P20).
+//! Nodes that are started unattended, in any order, form at most one cluster (P20).
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

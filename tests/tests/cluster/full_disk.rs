@@ -1,6 +1,7 @@
-//! Disks without room: what only grows is refused by name, deletes and reads go on, nothing locks itself, nothing is lost.
+//! On a full disk, writes are rejected with a reason, deletes and reads continue, and no data is lost.
 //!
-//! A small disk is a memory disk in a mount namespace, which needs root: without it these tests say so and pass.
+//! The small disks are memory file systems in a mount namespace, which needs root. Without root these tests print a
+//! notice and pass.
 
 use anyhow::{Context, Result, ensure};
 use rand::distr::{Alphanumeric, SampleString};
@@ -14,7 +15,7 @@ use tests::{Node, Setup, Verb, wait};
 
 const DISK: u64 = 320 << 20;
 const BLOB: usize = 60 << 10;
-/// The issue's: a refusal is by name within this.
+/// A write to a full disk must be rejected with its reason within this time.
 const NAMED_WITHIN: Duration = Duration::from_secs(5);
 const SOON: Duration = Duration::from_secs(120);
 

@@ -1,4 +1,4 @@
-//! 1 → 3 → 5 → 3 → 1 under load: whoever calls notices nothing.
+//! A cluster grows from one node to three and five, and shrinks back, under load. No caller may notice.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! An account takes its data to another cluster, under another name, and is erased; its neighbour works all the while.
+//! An account is exported, imported into another cluster under another name, and erased, while a second account keeps
+//! working.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! A link is the cluster's, not that of the node that made it.
+//! A public link works on every node, not only on the node that made it.
 
 use anyhow::Result;
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Several real nodes: they form, replicate, move, and survive what is done to them. One binary, since linking takes longer than most tests.
+//! Black-box tests of clusters of several real nodes. They share one test binary, because linking takes longer than
+//! most tests.
 
 mod accounts;
 mod browser;

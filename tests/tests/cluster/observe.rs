@@ -1,4 +1,4 @@
-//! One call followed over three nodes, and a cluster that is looked at without a quorum.
+//! Traces one call across three nodes, and inspects a cluster that has no quorum.
 
 use anyhow::Result;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! The operator's day from the outside: a node is drained, let work again, removed; nobody who calls notices.
+//! An operator drains a node, returns it to service and removes it. No caller may notice.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Most nodes are lost for good, and one that is left goes on alone: `commons recover --lost-quorum`.
+//! Tests `commons recover --lost-quorum`: most nodes are lost for good, and one survivor continues alone.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Nodes that are told to stop: nobody who calls notices.
+//! Nodes shut down gracefully under load. No caller may notice.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! `--services`: nodes that run some services or none, and every endpoint through every node.
+//! With `--services`, nodes run only some services or none, and every endpoint still works through every node.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! An index outlives its leader: the first answer of any other node has every record, and so has that of the leader once it is back.
+//! A search index survives the loss of its leader. The first reply of every other node has all records, and so has that
+//! of the former leader after its restart.
 
 use anyhow::{Result, ensure};
 use serde_json::{Value, json};

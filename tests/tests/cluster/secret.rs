@@ -1,4 +1,4 @@
-//! A cluster changes its secret while it works, and whoever missed that is told what to do.
+//! A running cluster rotates its secret, and a node that missed the rotation is told how to recover.
 
 use anyhow::{Context, Result, ensure};
 use client::Client;

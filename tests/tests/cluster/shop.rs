@@ -1,4 +1,4 @@
-//! `examples/shop` keeps its word while a node is killed, and itself.
+//! `examples/shop` handles every order correctly while a node and the shop itself are killed.
 
 use anyhow::{Context, Result, ensure};
 use client::Client;

@@ -1,4 +1,5 @@
-//! Money between wallets while nodes die: each transfer once or refused, none lost, and all of it adds up at any moment (P9, P10).
+//! Transfers between wallets while nodes are killed. Each transfer happens once or is rejected, and the reconciled
+//! total is correct at all times (P9, P10).
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt};

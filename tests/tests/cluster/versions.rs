@@ -1,5 +1,6 @@
-//! Programs of several releases in one cluster: neighbours work together, others are refused by name, and no program gets a
-//! folder that a newer one wrote. What a release knows is played (`COMMONS_FORMATS`); `cargo xtask drill upgrade` takes real ones.
+//! Nodes of different releases in one cluster. Neighbouring releases work together, others are rejected with a reason,
+//! and no binary opens a data directory in a newer format. These tests imitate releases with `COMMONS_FORMATS`;
+//! `cargo xtask drill upgrade` uses real ones.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! Accounts, tokens and quotas at the doors of one node.
+//! Tests accounts, tokens and quotas on one node.
 
 use anyhow::{Context, Result};
 use client::Client;

@@ -1,6 +1,7 @@
-//! Wrong requests for every endpoint there is, over both doors: a typed error that names field and rule, no panic, nothing written.
+//! Sends invalid requests to every endpoint, over HTTP and RPC. Each must get a typed error that names the field and
+//! the rule, without a panic or a write.
 //!
-//! The endpoints are those that `commons services` lists; a new one is covered the moment it is there.
+//! The endpoints come from `commons services`, so a new one is covered automatically.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

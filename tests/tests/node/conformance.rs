@@ -1,4 +1,4 @@
-//! The catalogue's published examples, as `cargo xtask conformance` shows them.
+//! Runs the catalogue's published examples, as `cargo xtask conformance` does.
 
 use anyhow::{Context, Result};
 use tests::conformance::{check, examples};

@@ -1,4 +1,4 @@
-//! What scripts rely on: flags, files, readiness, exit codes, shapes.
+//! Tests what scripts rely on: flags, files, readiness, exit codes and output formats.
 
 use anyhow::Result;
 use serde_json::{Value, json};

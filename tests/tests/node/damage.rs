@@ -1,4 +1,5 @@
-//! Damage at rest, on real files: the node refuses by name, says what to do, changes nothing, and never serves a wrong row.
+//! Damages a node's real files. The node must name the damage and the remedy, change nothing, and never serve a wrong
+//! row.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! `commons dev`: nodes as children, and who may drive them without a key (P21).
+//! Tests `commons dev`: its child nodes, and who may call them without a token (P21).
 
 use anyhow::{Context, Result};
 use serde_json::json;

@@ -1,4 +1,4 @@
-//! What an answer is worth, seen from outside: fsyncs counted by strace, and how many commands share one.
+//! Counts fsyncs with strace, to check that replies wait for them and that concurrent commands share them.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

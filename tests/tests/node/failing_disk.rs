@@ -1,8 +1,9 @@
-//! Disks that fail under load: the node stops by name, or refuses, and never answers "done" for what it could not sync. After
-//! each fault the node starts on the same folder without it, and everything is compared with what clients were told.
+//! Makes disks fail under load. The node must exit with a reason or reject the call, and must never acknowledge a write
+//! that it could not sync. After each fault the node restarts on the same data directory without the fault, and its
+//! data is compared with the replies that clients received.
 //!
-//! Write and fsync errors come from a preloaded library; a full disk is a small memory disk in a mount namespace, which needs
-//! root: without it that test says so and passes.
+//! A preloaded library causes the write and fsync errors. The full disk is a small memory file system in a mount
+//! namespace, which needs root. Without root that test prints a notice and passes.
 
 use anyhow::{Context, Result, ensure};
 use rand::SeedableRng;

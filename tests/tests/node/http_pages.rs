@@ -1,5 +1,5 @@
-//! P21: a page of another site, open in the developer's browser, against a node in dev mode. The requests are those that browsers
-//! send; none may read or change anything. The developer's own pages and programs are welcome.
+//! Sends a node in dev mode the requests that a browser would send for a page from another site. None may read or
+//! change anything, while local pages and programs must still work (P21).
 
 use anyhow::{Context, Result, ensure};
 use futures::{SinkExt, StreamExt};

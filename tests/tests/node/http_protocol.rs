@@ -1,4 +1,4 @@
-//! HTTP as clients really speak it, over sockets to the real binary: pipelines, HEAD, `Expect`, HTTP/2, WebSockets.
+//! Tests HTTP features over real sockets: pipelining, HEAD, `Expect`, HTTP/2 and WebSockets.
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;

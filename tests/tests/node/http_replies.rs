@@ -1,4 +1,4 @@
-//! What the door does to any reply: compression, `traceparent`.
+//! Tests what the HTTP listener adds to every reply: compression and `traceparent`.
 
 use anyhow::Result;
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! Clients that are slow, huge, many or gone, against the real binary: each is bounded, and others are answered meanwhile.
+//! Tests slow clients, huge requests, many connections and clients that disappear. Each is bounded, and other clients
+//! are served meanwhile.
 
 use anyhow::{Context, Result, ensure};
 use futures::{StreamExt, TryStreamExt, stream};

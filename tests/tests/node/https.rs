@@ -1,4 +1,4 @@
-//! The HTTP door with the operator's certificate.
+//! Tests HTTPS with the operator's certificate.
 
 use anyhow::Result;
 use rcgen::{CertifiedKey, KeyPair};

@@ -1,4 +1,4 @@
-//! One id, one effect, one reply (P5): over every door, side by side, and over a kill.
+//! A request id has one effect and one reply (P5): over HTTP and RPC, with concurrent calls, and across a kill.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

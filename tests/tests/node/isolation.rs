@@ -1,8 +1,9 @@
-//! Nothing crosses between accounts, and no scope reaches too far: over the whole endpoint table, so none needs naming.
+//! No data leaks between accounts, and no scope allows too much. The tests iterate over the endpoint table, so they
+//! cover every endpoint.
 //!
-//! An owner goes through a service's examples. Before and after each, a new account sends the very same request, with the
-//! owner's ids, tokens, cursors and request id. It has to hear what it would hear of a node that the owner never called, and the
-//! owner what it would hear undisturbed.
+//! One account, the owner, runs a service's examples. Before and after each example, a new account sends the same
+//! request with the owner's ids, tokens, cursors and request id. The new account must get the reply that it would get
+//! if the owner had never called, and the owner's replies must be unaffected.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Much at a time costs a node little: idle streams, and files far larger than what it may hold of them.
+//! A node's memory stays bounded with many idle streams, and with files that are far larger than that bound.
 
 use anyhow::{Context, Result, ensure};
 use services::{cache, event, mq, stream};

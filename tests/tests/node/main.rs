@@ -1,4 +1,5 @@
-//! One real node at its doors, its disk and its command line. One binary, since linking takes longer than most tests.
+//! Black-box tests of one real node: its listeners, its disk and its command line. They share one test binary, because
+//! linking takes longer than most tests.
 
 mod accounts;
 mod bad_input;

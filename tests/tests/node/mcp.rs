@@ -1,4 +1,4 @@
-//! The MCP endpoint: off unless asked for, and never more than both the operator's scopes and the token allow.
+//! The MCP endpoint is off by default, and allows only what both the operator's scopes and the token allow.
 
 use anyhow::Result;
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! M3O's two npm packages, as published, against a node: what their users get. `tests/clients/npm/drive.js` does the calls.
+//! Tests M3O's two published npm packages, unmodified, against a node. `tests/clients/npm/drive.js` makes the calls.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};

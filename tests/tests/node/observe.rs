@@ -1,4 +1,4 @@
-//! What a node tells of itself: metrics, slow calls, spans for a collector. And what it never tells.
+//! Tests a node's telemetry (metrics, the slow-call log and exported spans), and what it must never contain.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! P6 from outside: a caller that lost its answer asks what became of its request id, over every door.
+//! A caller that lost its reply looks up the outcome of its request id, through every interface (P6).
 
 use anyhow::Result;
 use serde_json::json;

@@ -1,5 +1,5 @@
-//! `commons parked` from outside. No service of the catalogue refuses a message with nobody to tell, so what lies there is made by
-//! the tests of `actors` and `node`; here: who may ask, for what, and what they hear.
+//! Tests the permissions, arguments and output of `commons parked`. No service of the catalogue produces dead letters,
+//! so the tests of `actors` and the server cover those.
 
 use anyhow::Result;
 use serde_json::json;

@@ -1,4 +1,5 @@
-//! What no sandbox shows of `user` and the change feeds: request ids, the node's flags, a real provider, browsers, files, sizes.
+//! Tests the parts of `user` and the change feeds that the `Sandbox` cannot: request ids, the node's flags, a mail
+//! provider, browsers, files and sizes.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

@@ -1,4 +1,5 @@
-//! A picture's way through a real node: a form, the CPU pool, pieces on disk, a kill, and a visitor without a key.
+//! Follows a picture through a real node: a form upload, the CPU pool, its pieces on disk, a kill, and a public
+//! download.
 
 use anyhow::{Context, Result};
 use serde_json::json;

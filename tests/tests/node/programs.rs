@@ -1,4 +1,4 @@
-//! Programs of ours that people run: the client's example, and `chaos` itself.
+//! Runs the client's example program and the `chaos` program.
 
 use anyhow::{Context, Result, ensure};
 use serde_json::json;

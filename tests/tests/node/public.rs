@@ -1,4 +1,5 @@
-//! Public routes as a browser meets them: short links, files, hosts, and content that tries to be a page.
+//! Tests public routes as a browser uses them: short links, files, dedicated hosts, and uploads that must not run as a
+//! page.
 
 use anyhow::{Context, Result};
 use serde_json::json;

@@ -1,6 +1,8 @@
-//! What a query costs does not grow with its table. Rows looked at are insisted on; times are printed (`--nocapture`).
+//! The cost of a query does not grow with its table. The tests assert on the number of rows read, and only print the
+//! times (`--nocapture`).
 //!
-//! For figures: `DB_RECORDS=1000000 DB_SPLIT_ROWS=1000000 RECORDS_QUERIES=1000` (a lower split spreads the table), `SEARCH_RECORDS=100000`.
+//! To measure at scale, set `DB_RECORDS=1000000 DB_SPLIT_ROWS=1000000 RECORDS_QUERIES=1000` or `SEARCH_RECORDS=100000`.
+//! A lower `DB_SPLIT_ROWS` spreads the table over several entities.
 
 use anyhow::{Result, ensure};
 use client::Client;

@@ -1,5 +1,5 @@
-//! Bytes that are no protocol: frames broken in every place, bodies of the wrong type, and noise. The node answers or hangs up,
-//! goes on serving others, and writes nothing.
+//! Sends invalid bytes to the RPC listener: frames that are broken at every position, bodies of the wrong type, and
+//! noise. The node must answer or disconnect, keep serving other clients, and write nothing.
 
 use anyhow::{Context, Result, ensure};
 use bytes::BytesMut;

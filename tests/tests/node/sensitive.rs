@@ -1,4 +1,5 @@
-//! What is told to a caller in confidence is in no log line and in no file of the node, though it is kept for a repetition.
+//! The reply of a sensitive endpoint is stored for retries, but its plain text appears in no log line and no file of
+//! the node.
 
 use anyhow::{Context, Result};
 use serde_json::json;

@@ -1,5 +1,5 @@
-//! The command line as a person meets it. `session.txt` is a captured session: it is typed again and must read the same,
-//! but for times, ids and sizes. `COMMONS_CAPTURE=FILE` writes a new one.
+//! Replays `session.txt`, a captured command-line session. The output must be the same except for times, ids and sizes.
+//! `COMMONS_CAPTURE=FILE` writes a new capture.
 
 use anyhow::{Context, Result};
 use std::os::unix::fs::PermissionsExt;

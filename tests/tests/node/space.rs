@@ -1,4 +1,4 @@
-//! `space` at the door: forms, signed links, uploads in parts.
+//! Tests `space` over HTTP: forms, signed links and uploads in parts.
 
 use anyhow::{Context, Result};
 use serde_json::json;

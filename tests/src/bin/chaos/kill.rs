@@ -1,4 +1,4 @@
-//! When the node is killed.
+//! Chooses the moment at which a single node is killed.
 
 use anyhow::Result;
 use rand::Rng;

@@ -1,14 +1,17 @@
-//! `chaos --nodes N --rounds N [--seed S] [--clients C] [--only KIND] [--moves]`: hurts real nodes again and again and
-//! compares what they answered with what they hold. Several nodes are one cluster: [`many`].
+//! The chaos test: `chaos --nodes N --rounds N [--seed S] [--clients C] [--only KIND] [--moves]`. It injects faults
+//! into real nodes, and compares their replies with the data that they hold afterwards. [`many`] handles clusters of
+//! several nodes.
 //!
-//! A round with one node: clients credit, debit and count at once, over the Rust client and HTTP, with and without request ids; `kill -9` at
-//! a moment of chance (under load, right behind a burst, while it starts); the node starts again; every call that has an id is
-//! asked again until it is answered; then wallets, transactions and counters are read whole and held against the answers.
+//! In a round with one node, clients credit, debit and count concurrently, over the Rust client and HTTP, with and
+//! without request ids. The node gets `kill -9` at a random moment: under load, right after a burst, or while it
+//! starts. After the restart, every call that has a request id is retried until it is answered. Then all wallets,
+//! transactions and counters are read and compared with the replies.
 //!
-//! `--sabotage` puts the folder of before the load back after a kill: a harness that calls that fine finds nothing.
+//! `--sabotage` restores the data directory from before the load after a kill. The run must then fail, which proves
+//! that the checks can detect lost writes.
 //!
-//! Exits 1 at the first violation, naming it and keeping the node's folder. The seed decides what is done and when it is
-//! killed; how threads and disks interleave it does not decide.
+//! The program exits with status 1 at the first violation, describes it, and keeps the node's data directory. The seed
+//! decides the operations and the moments of the kills, but not how threads and disk writes interleave.
 
 mod kill;
 mod many;

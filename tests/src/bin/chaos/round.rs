@@ -1,4 +1,4 @@
-//! Rounds: load, kill, start again, compare.
+//! One round on a single node: apply load, kill the node, restart it, and check the data.
 
 use crate::kill::{Kill, Moment};
 use anyhow::{Result, ensure};

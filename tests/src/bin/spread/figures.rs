@@ -1,4 +1,4 @@
-//! Times, and what the machine did.
+//! Summarises latencies and the machine's resource use.
 
 use anyhow::{Context, Result};
 use serde_json::Value;

@@ -1,8 +1,9 @@
-//! `spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]`: how a cluster with data takes one more node in.
+//! `spread [--mib N] [--rate N] [--move-mib N] [--groups N] [--nodes N]` measures how a cluster with data takes in one
+//! more node.
 //!
-//! Nodes are filled with rows of `cache`, then somebody writes small values at a steady rate, each at its moment whether or
-//! not those before are answered; after a while another node joins. Says how long it took until all is spread evenly, and how
-//! long writes took before, meanwhile and after. Figures, no verdict: whoever runs it says what else the machine was doing.
+//! It fills the nodes with `cache` rows, writes small values at a fixed rate without waiting for replies, and then lets
+//! another node join. It prints how long the rebalancing took, and the write latency before, during and after it. It
+//! asserts no threshold, because the figures depend on what else the machine is doing.
 
 mod figures;
 mod writes;

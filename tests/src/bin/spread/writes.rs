@@ -1,4 +1,4 @@
-//! Somebody who writes at a steady rate, whatever becomes of the writes before.
+//! An open-loop writer: it writes at a fixed rate without waiting for earlier replies.
 
 use super::figures::Took;
 use anyhow::Result;

@@ -1,4 +1,4 @@
-//! What happens to a cluster, and when.
+//! The faults that can hit a cluster, and their timing.
 
 use anyhow::{Context, Result, ensure};
 use rand::Rng;

@@ -1,13 +1,14 @@
-//! Clusters of several nodes: rounds of faults under load.
+//! Chaos rounds for clusters of several nodes.
 //!
-//! A round: clients credit, debit, count (as with one node) and read, set and add to a few keys, over the Rust client and over
-//! HTTP to all nodes; something happens to one node or to all; it is undone; the cluster has to be at rest again; then all that
-//! was answered is held against what is there, and the history of each key must have an order that explains it. All the while
-//! every node is asked what it leads: two leaders of one group in one term are a violation.
+//! In a round, clients call all nodes over the Rust client and HTTP. They credit, debit and count as with one node, and
+//! also read, set and increment a few keys. A fault hits one node or all of them and is then undone, and the cluster
+//! must settle. All replies are then compared with the stored data, and each key's history must be linearizable.
+//! Throughout the round every node is asked which groups it leads: two leaders of one group in one term are a
+//! violation.
 //!
-//! With `--moves` an operator is at work as well, in most rounds and at the same time: nodes join, are drained, removed, weighed
-//! and restarted in turn. It is a flag, and not always so, because the two tell different things: without it the gaps are those
-//! of the faults alone.
+//! With `--moves`, an operator works during most rounds as well: nodes join, or are drained, removed, reweighted or
+//! restarted one by one. This is optional, so that a run without it measures the write gaps that the faults alone
+//! cause.
 
 mod fault;
 mod moves;

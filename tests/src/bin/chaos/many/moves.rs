@@ -1,4 +1,4 @@
-//! What the operator does while things fail.
+//! The operator's actions during a fault.
 
 use super::stage::Stage;
 use ::tests::cluster::Asked;

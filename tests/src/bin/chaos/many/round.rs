@@ -1,4 +1,4 @@
-//! Rounds: load, a fault, the cluster whole again, compare.
+//! One round on a cluster: apply load, inject a fault, wait for recovery, and check the data.
 
 use super::stage::Stage;
 use super::{Plan, sabotage};

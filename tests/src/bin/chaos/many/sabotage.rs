@@ -1,4 +1,4 @@
-//! All nodes wake in the past: a harness that calls that fine finds nothing.
+//! Restarts all nodes on old copies of their data, to prove that the checks detect lost writes.
 
 use anyhow::Result;
 use tests::cluster::Cluster;

@@ -1,4 +1,4 @@
-//! A round's cluster, to which a fault happens while somebody waits for something else.
+//! The cluster of one round. It injects the round's fault while the round is waiting for something else.
 
 use super::fault::{Fault, What, graceful};
 use super::sabotage;
