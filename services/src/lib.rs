@@ -1,114 +1,68 @@
-//! The catalogue: one folder a service, and its name twice in here.
+//! The catalogue: every service of Commons, re-exported from its own crate in `services/NAME`.
 //!
-//! A folder has four files: `mod.rs` (the whole service on one screen), `api.rs` (what the world sees), `commands.rs` (rows and
-//! the rules on them) and `tests.rs`. `helloworld` is the one to copy when there is no state, `wallet` when there is.
+//! Each service has a feature of the same name, which provides its API types. The feature `implementation` adds the rules, data
+//! sets and heavy dependencies of the enabled services. All features are on by default. A client that only calls `wallet` needs
+//! `default-features = false, features = ["wallet"]`.
 //!
-//! Absent on purpose: locks, clocks, files, sockets, account names, and any word about where a row lies.
+//! A service uses no locks, clocks, files, sockets or account names, and does not know where its rows are stored.
+//! `docs/writing-a-service.md` explains how to add one.
 
-// `endpoints!` takes a step for each word of its table, and those of `db` and `user` are long.
-#![recursion_limit = "512"]
-
-use sdk::{Endpoint, Service};
-
-pub mod analytics;
-pub mod avatar;
-#[cfg(test)]
-mod by_json;
-pub mod cache;
-mod changes;
-pub mod chat;
-pub mod comments;
-pub mod contact;
-pub mod cron;
-mod day;
-pub mod db;
-mod embedded;
-pub mod emoji;
-pub mod event;
-pub mod file;
-pub mod helloworld;
-mod hidden;
-pub mod holidays;
-pub mod id;
-pub mod image;
-mod inner;
-pub mod joke;
-mod lifetime;
-pub mod lists;
-pub mod location;
-mod media;
-pub mod mq;
-pub mod notes;
-mod numbered;
-pub mod otp;
-pub mod password;
-mod picture;
-mod prose;
-pub mod qr;
-mod records;
-pub mod search;
-pub mod secret;
-pub mod sentiment;
-mod sort_key;
-pub mod space;
-pub mod spam;
-pub mod stream;
-mod syntax;
-pub mod time;
-pub mod url;
-pub mod user;
-mod versions;
-pub mod wallet;
-pub mod wordle;
-
-/// One word a service, in the order of the alphabet.
+/// Re-exports and lists the services. Each line names a feature, a crate and the module that the crate appears as.
 macro_rules! catalogue {
-    ($($service:ident)*) => {
-        /// Every service of the catalogue, by name.
-        pub fn all() -> Vec<Service> {
-            vec![$($service::service()),*]
+    ($($feature:literal => $package:ident as $service:ident,)*) => {
+        $(
+            #[cfg(feature = $feature)]
+            #[doc(inline)]
+            pub use $package as $service;
+        )*
+
+        /// Returns the enabled services, ordered by name.
+        #[cfg(feature = "implementation")]
+        pub fn all() -> Vec<sdk::Service> {
+            vec![$(#[cfg(feature = $feature)] $service::service()),*]
         }
 
-        /// Each with the table of its `api.rs`: what the tests of the house rules loop over.
-        pub fn tables() -> Vec<(Service, Vec<Endpoint>)> {
-            vec![$(($service::service(), $service::endpoints())),*]
+        /// Returns each enabled service with the endpoint table of its `api.rs`.
+        #[cfg(feature = "implementation")]
+        pub fn tables() -> Vec<(sdk::Service, Vec<sdk::Endpoint>)> {
+            vec![$(#[cfg(feature = $feature)] ($service::service(), $service::endpoints())),*]
         }
     };
 }
 
 catalogue! {
-    analytics
-    avatar
-    cache
-    chat
-    comments
-    contact
-    cron
-    db
-    emoji
-    event
-    file
-    helloworld
-    holidays
-    id
-    image
-    joke
-    lists
-    location
-    mq
-    notes
-    otp
-    password
-    qr
-    search
-    secret
-    sentiment
-    space
-    spam
-    stream
-    time
-    url
-    user
-    wallet
-    wordle
+    "analytics" => service_analytics as analytics,
+    "avatar" => service_avatar as avatar,
+    "cache" => service_cache as cache,
+    "chat" => service_chat as chat,
+    "comments" => service_comments as comments,
+    "contact" => service_contact as contact,
+    "cron" => service_cron as cron,
+    "db" => service_db as db,
+    "emoji" => service_emoji as emoji,
+    "event" => service_event as event,
+    "file" => service_file as file,
+    "helloworld" => service_helloworld as helloworld,
+    "holidays" => service_holidays as holidays,
+    "id" => service_id as id,
+    "image" => service_image as image,
+    "joke" => service_joke as joke,
+    "lists" => service_lists as lists,
+    "location" => service_location as location,
+    "mq" => service_mq as mq,
+    "notes" => service_notes as notes,
+    "otp" => service_otp as otp,
+    "password" => service_password as password,
+    "qr" => service_qr as qr,
+    "search" => service_search as search,
+    "secret" => service_secret as secret,
+    "sentiment" => service_sentiment as sentiment,
+    "space" => service_space as space,
+    "spam" => service_spam as spam,
+    "stream" => service_stream as stream,
+    "time" => service_time as time,
+    "url" => service_url as url,
+    "user" => service_user as user,
+    "wallet" => service_wallet as wallet,
+    "wordle" => service_wordle as wordle,
 }

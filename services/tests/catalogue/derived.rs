@@ -14,7 +14,7 @@ fn derived() -> Vec<(&'static str, String)> {
     vec![
         ("services/openapi.json", document + "\n"),
         ("client/tests/examples/calls.rs", calls()),
-        ("README.md", readme()),
+        ("docs/services.md", services_page()),
     ]
 }
 
@@ -27,28 +27,35 @@ fn read(path: &str) -> String {
     std::fs::read_to_string(root().join(path)).unwrap_or_else(|why| panic!("{path}: {why}"))
 }
 
-/// As it is, but for its table of services.
-fn readme() -> String {
-    let readme = read("README.md");
-    let (before, table) = readme.split_once("\n| service |").expect("README has a table of services");
-    let (_, after) = table.split_once("\n\n").expect("an empty line ends the table");
+/// Returns the page as it is on disk, with a new table between its marker lines.
+fn services_page() -> String {
+    const BEGIN: &str = "<!-- services:begin -->\n";
+    const END: &str = "<!-- services:end -->\n";
+    let page = read("docs/services.md");
+    let (before, rest) = page.split_once(BEGIN).expect("docs/services.md has the line <!-- services:begin -->");
+    let (_, after) = rest.split_once(END).expect("docs/services.md has the line <!-- services:end -->");
     let rows: String = describe(&services::all()).iter().map(row).collect();
-    format!("{before}\n| service | what for | endpoints | status |\n|---|---|---|---|\n{rows}\n{after}")
+    format!("{before}{BEGIN}| Service | Purpose | What it needs | Endpoints |\n|---|---|---|---|\n{rows}{END}{after}")
 }
 
-/// The status is what the service says of itself: endpoints that answer 501, and "Not yet" at the head of its `mod.rs`.
 fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
-    let names = |built: bool| {
-        let wanted = endpoints.iter().filter(|endpoint| endpoint.not_yet.is_empty() == built);
-        wanted.map(|endpoint| endpoint.name.as_str()).collect::<Vec<_>>().join(", ")
-    };
-    let source = format!("services/src/{name}/mod.rs");
-    let status = match names(false).as_str() {
-        "" if read(&source).contains("//! Not yet") => format!("works, with [gaps]({source})"),
-        "" => "works".into(),
-        missing => format!("[not yet]({source}): {missing}"),
-    };
-    format!("| `{name}` | {summary} | {} | {status} |\n", names(true))
+    let names = endpoints.iter().map(|endpoint| {
+        let note = if endpoint.not_yet.is_empty() { "" } else { " (not implemented)" };
+        format!("{}{note}", endpoint.name)
+    });
+    format!("| `{name}` | {summary} | {} | {} |\n", needs(name), names.collect::<Vec<_>>().join(", "))
+}
+
+/// Returns what a service needs besides a node. Its manifest says so in `[package.metadata.commons]`, as `needs = "…"`.
+fn needs(service: &str) -> String {
+    let path = format!("services/{service}/Cargo.toml");
+    let manifest: toml::Table = read(&path).parse().unwrap_or_else(|why| panic!("{path}: {why}"));
+    let needs =
+        manifest["package"].get("metadata").and_then(|metadata| metadata.get("commons")?.get("needs")?.as_str());
+    let needs = needs.unwrap_or_else(|| panic!("{path} has no `needs` in [package.metadata.commons]"));
+    let known = ["nothing", "a built-in data set", "a provider"];
+    assert!(known.iter().any(|start| needs.starts_with(start)), "{path}: `needs` must begin with one of {known:?}");
+    needs.into()
 }
 
 /// Every example as Rust: compiled by the client's tests, and compared with what it must send.

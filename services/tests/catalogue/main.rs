@@ -37,7 +37,7 @@ fn every_line_of_a_table_has_its_function() {
         // Those of the runtime's own, for a service with jobs, stand in no table.
         let built: Vec<_> = service.endpoints().filter(|endpoint| !endpoint.name.starts_with('~')).map(of).collect();
         let told: Vec<_> = table.iter().map(of).collect();
-        assert_eq!(built, told, "mod.rs of {} against the table in its api.rs, in order", service.name());
+        assert_eq!(built, told, "service.rs of {} against the table in its api.rs, in order", service.name());
     }
 }
 
@@ -59,7 +59,7 @@ fn every_endpoint_that_answers_shows_how() {
     for service in services::all() {
         for endpoint in service.endpoints().filter(|e| !e.internal && is_built(&service, e.name)) {
             let shown = service.examples().iter().any(|example| example.endpoint == endpoint.name);
-            assert!(shown, "{} has no example: add .example() in its mod.rs", endpoint.id());
+            assert!(shown, "{} has no example: add .example() in its service.rs", endpoint.id());
         }
     }
 }

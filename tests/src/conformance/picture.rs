@@ -4,7 +4,7 @@ use anyhow::Result;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpListener;
 
-const PICTURE: &[u8] = include_bytes!("../../../services/src/picture/tests/files/square.png");
+const PICTURE: &[u8] = include_bytes!("../../../services/support/picture/src/tests/files/square.png");
 
 /// An address that answers once.
 pub async fn serve() -> Result<String> {

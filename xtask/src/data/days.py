@@ -1,7 +1,7 @@
 """The tables of the service `holidays`, from the rules of the Python package of that name: days.py OUT.
 
 holidays.zst is zstd frames of JSON: the countries, then a calendar for each, so that a node decodes only those it is asked for.
-services/src/holidays/calendar.rs says what the fields mean.
+services/holidays/src/calendar.rs says what the fields mean.
 """
 
 import json
@@ -114,9 +114,9 @@ def main(out):
         years, name = years_of(rules), getattr(iso, "common_name", iso.name) if iso else type(rules).__base__.__name__
         countries.append({"code": code, "name": name, "first_year": years[0], "last_year": years[-1], "regions": regions_of(rules)})
         frames.append(frame(calendar(rules, years)))
-    (out / "holidays.zst").write_bytes(frame(countries) + b"".join(frames))
+    (out / "holidays/data/holidays.zst").write_bytes(frame(countries) + b"".join(frames))
     compared = [answer for code in COMPARED for answer in answers(holidays.country_holidays(code))]
-    (out / "holidays-source.zst").write_bytes(frame(compared))
+    (out / "holidays/data/holidays-source.zst").write_bytes(frame(compared))
 
 
 main(Path(sys.argv[1]))

@@ -55,7 +55,7 @@ def answers():
 
 
 out = Path(sys.argv[1])
-pack(out / "emoji-keywords.zst", keywords())
-pack(out / "pyjokes.zst", jokes())
-pack(out / "wordle-answers.zst", answers())
-pack(out / "wordle-guesses.zst", five_letters(["english", "american", "british", "variant_1"], 80))
+pack(out / "emoji/data/emoji-keywords.zst", keywords())
+pack(out / "joke/data/pyjokes.zst", jokes())
+pack(out / "wordle/data/wordle-answers.zst", answers())
+pack(out / "wordle/data/wordle-guesses.zst", five_letters(["english", "american", "british", "variant_1"], 80))

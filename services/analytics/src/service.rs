@@ -1,0 +1,53 @@
+//! The definition of the `analytics` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::{buckets, commands, top, uniques};
+use sdk::{Listing, Service, Time};
+
+/// What `commons services` lists as `analytics`.
+pub fn service() -> Service {
+    let name = || "click".to_string();
+    let event = || Event { name: name(), created: Time(0), value: 3 };
+    let properties = [("browser".into(), "firefox".into())].into();
+    let all = Listing::of(&commands::TOTAL, |name, total, _: &ListRequest| Some(total.of(name)));
+    Service::new("analytics", "Count named events, in all and over time")
+        .category("web")
+        .row(&commands::TOTAL)
+        .table(&buckets::BUCKETS)
+        .table(&top::PROPERTIES)
+        .table(&top::COUNTERS)
+        .table(&uniques::REGISTERS)
+        .command(commands::track)
+        .query(commands::read)
+        .command(commands::delete)
+        .gather(all.prefix(|req| &req.prefix))
+        .query(buckets::query)
+        .query(top::top)
+        .query(uniques::uniques)
+        .refuses::<TrackRequest>(&[MISSING_NAME, BAD_NAME, BAD_TIME, TOO_MANY_PROPERTIES])
+        .refuses::<ReadRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<DeleteRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<QueryRequest>(&[MISSING_NAME, BAD_TIME, NOT_FOUND])
+        .refuses::<TopRequest>(&[MISSING_NAME, NOT_FOUND])
+        .refuses::<UniquesRequest>(&[MISSING_NAME, NOT_FOUND])
+        .example("Count a click", TrackRequest { name: name(), ..Default::default() }, TrackResponse {})
+        .example(
+            "Two more, and whose",
+            TrackRequest { name: name(), value: 2, id: "ada".into(), properties, ..Default::default() },
+            TrackResponse {},
+        )
+        .example("How many", ReadRequest { name: name() }, ReadResponse { event: event() })
+        .example("All events", ListRequest::default(), ListResponse { events: vec![event()], cursor: String::new() })
+        .example(
+            "By the hour",
+            QueryRequest { name: name(), step: Step::Hour, ..Default::default() },
+            QueryResponse { points: vec![Point { time: Time(0), value: 3 }], cursor: String::new() },
+        )
+        .example(
+            "By browser",
+            TopRequest { name: name(), property: "browser".into() },
+            TopResponse { values: vec![Frequency { value: "firefox".into(), count: 2, error: 0 }] },
+        )
+        .example("How many people", UniquesRequest { name: name() }, UniquesResponse { count: 1 })
+        .example("Forget it", DeleteRequest { name: name() }, DeleteResponse { event: event() })
+}

@@ -1,0 +1,84 @@
+//! A whole query: steps in all parts that it concerns, merged to one page.
+
+use super::api::{inner::*, *};
+use super::step::add;
+use sdk::prelude::*;
+use service_support_common::inner::{as_own, call};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+const PAGE_BYTES: usize = 4 << 20;
+
+/// What a query found.
+#[derive(Default)]
+pub struct Merged {
+    /// By their keys.
+    pub hits: BTreeMap<Bytes, Hit>,
+    /// The first match that the page has no room for.
+    pub beyond: Option<Bytes>,
+    pub totals: AggregateResponse,
+    pub plan: ExplainResponse,
+    bytes: usize,
+}
+
+/// The first `limit` matches of what `first` asks a table's head; with a limit of 0, their totals.
+pub async fn run(cx: &Cx, first: StepRequest, limit: i32) -> Result<Merged> {
+    // One more tells whether there is another page.
+    let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
+    let head = call(cx, first.clone()).await?;
+    let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
+    let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
+    let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
+    let (mut merged, budget) = (Merged { plan, ..Default::default() }, head.scan_rows);
+    waiting.extend(merged.take(first, head, limit));
+    while i64::from(merged.plan.examined) <= budget {
+        if waiting.is_empty() {
+            return Ok(merged);
+        }
+        let asked = std::mem::take(&mut waiting);
+        if asked.iter().any(|request| request.way != 0) {
+            // tidy: sleep because a lone node answers steps on the spot: other calls, and this one's deadline, get their turn
+            cx.sleep(Duration::from_micros(1)).await;
+        }
+        for (answer, request) in cx.call_all(&asked).await.into_iter().zip(asked) {
+            let mut answer = answer.map_err(as_own)?;
+            while answer.behind {
+                answer = cx.follow(request.clone(), &answer).await.map_err(as_own)?;
+            }
+            waiting.extend(merged.take(request, answer, limit));
+        }
+    }
+    Err(NEEDS_INDEX
+        .because(format!("the query looks at over {budget} rows: narrow it, or make an index with CreateIndex")))
+}
+
+impl Merged {
+    /// Returns the part's next step, if that could still add something.
+    fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Option<StepRequest> {
+        add(&mut self.totals, &step.totals);
+        self.plan.examined += step.plan.examined;
+        let last = step.hits.last().map(|hit| hit.key.clone());
+        step.hits.into_iter().for_each(|hit| self.insert(hit, limit as usize));
+        let is_past_page = !step.plan.sorts && last.is_some_and(|last| self.is_beyond(&last));
+        let goes_on = !step.resume.0.is_empty() && !is_past_page;
+        goes_on.then_some(StepRequest { way: step.way, resume: step.resume, ..asked })
+    }
+
+    fn is_beyond(&self, key: &Bytes) -> bool {
+        self.beyond.as_ref().is_some_and(|beyond| key >= beyond)
+    }
+
+    fn insert(&mut self, mut hit: Hit, limit: usize) {
+        if self.is_beyond(&hit.key) {
+            return;
+        }
+        self.bytes += hit.json.len();
+        self.bytes -= self.hits.insert(std::mem::take(&mut hit.key), hit).map_or(0, |twice| twice.json.len());
+        while (self.hits.len() > limit || self.bytes > PAGE_BYTES)
+            && let Some((key, last)) = self.hits.pop_last()
+        {
+            self.bytes -= last.json.len();
+            self.beyond = Some(key);
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The planner: which rows of a part have to be read for a query. It may name too many, never too few: each is tested anyway.
+
+use super::api::INDEX_DROPPED;
+use super::index::{ENTRIES, FieldIndex, State};
+use super::part::{Part, place};
+use super::query::{Query, Test};
+use sdk::{Read, Result, View};
+use serde_json::Value;
+use service_support_query::sort_key::{SortKey, Span};
+use service_support_query::syntax::{Expr, spelled};
+use std::collections::BTreeSet;
+
+/// Where several indexes would do, so many entries of each are counted: there are no statistics to keep true.
+const PROBE_ROWS: usize = 256;
+
+/// A way to find all matches.
+pub struct Plan {
+    /// Names it among the ways of this query, from 1.
+    pub way: i64,
+    /// The field of its index; `None`: spans are of the records themselves.
+    pub index: Option<String>,
+    /// In order, and apart.
+    pub spans: Vec<Span>,
+    /// Rows come in the order that was asked for: their keys are this, then their place in that order.
+    pub ordered: Option<SortKey>,
+    reach: Reach,
+}
+
+/// How much a plan reads, by its looks.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Reach {
+    Points,
+    Ranges,
+    All,
+}
+
+/// The values that a field can have in a match.
+pub enum Values {
+    Points(BTreeSet<SortKey>),
+    Ranges(Vec<Span>),
+}
+
+/// The cheapest plan; or, once a query has begun on one, the plan of that `way`.
+pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, way: i64) -> Result<Plan> {
+    let ids = FieldIndex::of_ids();
+    let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.state == State::Ready);
+    let mut plans: Vec<Plan> = ready.filter_map(|index| by_index(index, query, order_by)).collect();
+    let (all, ordered) = (Span { from: place(0), to: place(i64::MAX) }, order_by.is_empty().then(SortKey::default));
+    plans.push(Plan { way: 1, index: None, spans: vec![all], ordered, reach: Reach::All });
+    if way != 0 {
+        let begun = plans.into_iter().find(|plan| plan.way == way);
+        return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: ask again"));
+    }
+    plans.sort_by_key(|plan| (plan.reach, plan.ordered.is_none()));
+    let narrow = plans.partition_point(|plan| plan.reach < Reach::All);
+    let mut best = (PROBE_ROWS, 0);
+    if narrow > 1 {
+        for (at, plan) in plans[..narrow].iter().enumerate() {
+            best = best.min((probe(view, plan, best.0)?, at));
+        }
+    }
+    Ok(plans.swap_remove(best.1))
+}
+
+fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
+    let add = |rows: usize, span: &Span| {
+        Ok(rows + view.scan(&ENTRIES).from(&span.from).before(&span.to).take(most - rows)?.len())
+    };
+    plan.spans.iter().try_fold(0, add)
+}
+
+/// `None`: the index helps neither to find nor to sort.
+fn by_index(index: &FieldIndex, query: &Query, order_by: &str) -> Option<Plan> {
+    let plan =
+        |spans, ordered, reach| Plan { way: index.number + 2, index: Some(index.field.clone()), spans, ordered, reach };
+    let ordered = (order_by == index.field).then(|| index.by_value());
+    let (spans, reach) = match values(query, &index.field) {
+        Some(Values::Points(points)) if points.len() == 1 && order_by.is_empty() && !index.unique => {
+            let prefix = index.by_creation().then(points.first()?);
+            return Some(plan(vec![Span::under(prefix.clone())], Some(prefix), Reach::Points));
+        }
+        Some(points @ Values::Points(_)) => (points.spans(), Reach::Points),
+        Some(Values::Ranges(spans)) => (spans, Reach::Ranges),
+        None if ordered.is_some() => (vec![Span::values()], Reach::All),
+        None => return None,
+    };
+    Some(plan(spans.iter().map(|span| span.within(&index.by_value())).collect(), ordered, reach))
+}
+
+/// `None`: any.
+pub fn values(query: &Query, field: &str) -> Option<Values> {
+    match query {
+        Expr::All(parts) => parts.iter().filter_map(|part| values(part, field)).reduce(Values::both),
+        Expr::Any(parts) => parts.iter().map(|part| values(part, field)).reduce(|a, b| Some(a?.either(b?)))?,
+        Expr::Is(comparison) if comparison.field == field => match &comparison.test {
+            Test::In(values) => {
+                let spelled: Vec<Value> = values.iter().filter_map(|value| spelled(value.as_str()?)).collect();
+                Some(Values::Points(values.iter().chain(&spelled).map(Some).map(SortKey::of).collect()))
+            }
+            Test::Beside(side, value) => Some(Values::Ranges(vec![Span::beside(SortKey::of(Some(value)), *side)])),
+            Test::StartsWith(start) => Some(Values::Ranges(vec![Span::beginning(start)])),
+            Test::Exists => {
+                Some(Values::Ranges(vec![Span { from: SortKey::of(Some(&Value::Null)).end(), to: SortKey::of(None) }]))
+            }
+            Test::Contains(_) => None,
+        },
+        Expr::Is(_) | Expr::Not(_) => None,
+    }
+}
+
+impl Values {
+    fn spans(self) -> Vec<Span> {
+        match self {
+            Values::Points(points) => points.into_iter().map(Span::under).collect(),
+            Values::Ranges(spans) => spans,
+        }
+    }
+
+    fn both(self, other: Values) -> Values {
+        match (self, other) {
+            (Values::Points(mut points), other) | (other, Values::Points(mut points)) => {
+                let spans = other.spans();
+                points.retain(|point| spans.iter().any(|span| (&span.from..&span.to).contains(&point)));
+                Values::Points(points)
+            }
+            (Values::Ranges(these), Values::Ranges(those)) => {
+                let pairs =
+                    these.iter().flat_map(|a| those.iter().map(move |b| ((&a.from).max(&b.from), (&a.to).min(&b.to))));
+                let shared = pairs.filter(|(from, to)| from < to);
+                Values::Ranges(shared.map(|(from, to)| Span { from: from.clone(), to: to.clone() }).collect())
+            }
+        }
+    }
+
+    fn either(self, other: Values) -> Values {
+        if let (Values::Points(these), Values::Points(those)) = (&self, &other) {
+            return Values::Points(these | those);
+        }
+        let mut spans = [self.spans(), other.spans()].concat();
+        spans.sort();
+        spans.dedup_by(|next, kept| {
+            let touches = next.from <= kept.to;
+            if touches && next.to > kept.to {
+                kept.to = next.to.clone();
+            }
+            touches
+        });
+        Values::Ranges(spans)
+    }
+}

@@ -1,0 +1,164 @@
+//! One step of a query in one part: a bounded number of rows of one moment, so that no scan holds a thread for long.
+
+use super::api::{inner::*, *};
+use super::head::{Ledger, STUBS};
+use super::index::ENTRIES;
+use super::part::{RECORDS, Record, place, record_at};
+use super::plan::{self, Plan, Values};
+use super::query::{self, Document, Query};
+use sdk::prelude::*;
+use service_support_query::sort_key::{Direction, SortKey, Span};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::ControlFlow;
+
+/// Few in tests, so that small tables take many steps.
+const STEP_ROWS: i32 = if cfg!(test) { 7 } else { 10_000 };
+const STEP_BYTES: usize = 4 << 20;
+const RECORDS_AT_ONCE: usize = 32;
+const ENTRIES_AT_ONCE: usize = 128;
+
+struct Step<'a> {
+    req: &'a StepRequest,
+    query: &'a Query,
+    plan: &'a Plan,
+    direction: Direction,
+    first: BTreeMap<SortKey, (Record, Document)>,
+    bytes: usize,
+    out: Stepped,
+}
+
+pub fn step(view: &View, req: StepRequest) -> Result<Stepped> {
+    let ledger = Ledger::load(view)?;
+    if ledger.own.mark < req.mark {
+        return Ok(Stepped { behind: true, ..Default::default() });
+    }
+    let (query, direction) = (query::parse(&req.id, &req.query)?, Direction::named(&req.order)?);
+    let plan = plan::choose(view, &ledger.own, &query, &req.order_by, req.way)?;
+    let others = if req.way == 0 && ledger.is_spread() { others(view, &ledger, &query)? } else { vec![] };
+    let out = Stepped { way: plan.way, others, scan_rows: ledger.head.scan_rows, ..Default::default() };
+    let mut step = Step { req: &req, query: &query, plan: &plan, direction, first: BTreeMap::new(), bytes: 0, out };
+    for span in step.spans() {
+        if step.walk(view, span)?.is_break() {
+            break;
+        }
+    }
+    Ok(step.finish())
+}
+
+/// A query that names ids goes only where they are.
+fn others(view: &View, ledger: &Ledger, query: &Query) -> Result<Vec<Other>> {
+    let Some(Values::Points(ids)) = plan::values(query, "id") else { return Ok(ledger.others()) };
+    let mut parts = BTreeSet::new();
+    for id in &ids {
+        parts.extend(view.get_at(&STUBS, id)?.map(|stub| stub.part));
+    }
+    Ok(parts.into_iter().map(|part| ledger.other(part)).collect())
+}
+
+impl Step<'_> {
+    /// What the pages and steps before have left of the plan.
+    fn spans(&self) -> Vec<Span> {
+        let given = |key: &Bytes| (!key.0.is_empty()).then(|| SortKey(key.0.clone()));
+        let paged = || Some(self.plan.ordered.as_ref()?.then(&given(&self.req.after)?.directed(self.direction)));
+        let mut spans = self.plan.spans.clone();
+        if let Some(last) = given(&self.req.resume).or_else(paged) {
+            spans.iter_mut().for_each(|span| span.pass(&last, self.direction));
+        }
+        if self.direction == Direction::Descending {
+            spans.reverse();
+        }
+        spans
+    }
+
+    fn walk(&mut self, view: &View, span: Span) -> Result<ControlFlow<()>> {
+        if self.plan.index.is_none() {
+            return span.walk(view, &RECORDS, self.direction, RECORDS_AT_ONCE, &mut |row, record| {
+                self.examine(record)?;
+                Ok(self.passed(row))
+            });
+        }
+        span.walk(view, &ENTRIES, self.direction, ENTRIES_AT_ONCE, &mut |row, created| {
+            // In the order of creation the entry alone tells that a record is not on the page.
+            if !self.req.order_by.is_empty() || self.has_room_for(&place(created).directed(self.direction)) {
+                self.examine(record_at(view, created)?)?;
+            }
+            Ok(self.passed(row))
+        })
+    }
+
+    fn is_full(&self) -> bool {
+        self.req.want > 0 && self.first.len() == self.req.want as usize
+    }
+
+    fn has_room_for(&self, key: &SortKey) -> bool {
+        key.0 > self.req.after.0 && !(self.is_full() && self.first.last_key_value().is_some_and(|(last, _)| key > last))
+    }
+
+    fn examine(&mut self, record: Record) -> Result<()> {
+        // A long list of values is as much work as a long record.
+        self.bytes += (record.json.len() * query::searches(self.query).max(1)).max(self.req.query.len());
+        let document = record.document()?;
+        if query::holds(self.query, &document) != Some(true) {
+            return Ok(());
+        }
+        if self.req.want == 0 {
+            self.total(&document);
+            return Ok(());
+        }
+        let key = match self.req.order_by.as_str() {
+            "" => place(record.created),
+            field => SortKey::of(document.get(field)).then(&SortKey::text(&record.id)),
+        };
+        let key = key.directed(self.direction);
+        if self.has_room_for(&key) {
+            if self.is_full() {
+                self.first.pop_last();
+            }
+            self.bytes += key.0.len() + record.id.len();
+            self.first.insert(key, (record, document));
+        }
+        Ok(())
+    }
+
+    fn total(&mut self, document: &Document) {
+        if self.req.total_of.is_empty() {
+            self.out.totals.count += 1;
+        } else if let Some(n) = document.get(&self.req.total_of).and_then(|value| value.as_f64()) {
+            add(&mut self.out.totals, &AggregateResponse { count: 1, sum: n, avg: n, min: n, max: n });
+        }
+    }
+
+    /// Whether to go on behind this row.
+    fn passed(&mut self, row: SortKey) -> ControlFlow<()> {
+        self.out.plan.examined += 1;
+        if self.is_full() && self.plan.ordered.is_some() {
+            return ControlFlow::Break(());
+        }
+        if self.out.plan.examined < STEP_ROWS && self.bytes < STEP_BYTES {
+            return ControlFlow::Continue(());
+        }
+        self.out.resume = Bytes(row.0);
+        ControlFlow::Break(())
+    }
+
+    fn finish(mut self) -> Stepped {
+        for (key, (Record { id, version, .. }, document)) in self.first {
+            let json = if self.req.keys_only { String::new() } else { document.shown(&self.req.fields).to_string() };
+            self.out.hits.push(Hit { key: Bytes(key.0), id, version, json });
+        }
+        self.out.plan.index = self.plan.index.clone().unwrap_or_default();
+        self.out.plan.sorts = self.plan.ordered.is_none();
+        self.out
+    }
+}
+
+/// Makes `totals` those of both.
+pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
+    if totals.count == 0 {
+        *totals = more.clone();
+    } else if more.count > 0 {
+        let (count, sum) = (totals.count + more.count, totals.sum + more.sum);
+        let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
+        *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
+    }
+}

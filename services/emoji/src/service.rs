@@ -1,0 +1,54 @@
+//! The definition of the `emoji` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::commands::{demojize, describe, find, flag, list, print, random, search, strip};
+use sdk::Service;
+
+/// What `commons services` lists as `emoji`.
+pub fn service() -> Service {
+    let text = |text: &str| TextResponse { text: text.into() };
+    let food = |emoji: &str, name: &str| Emoji {
+        emoji: emoji.into(),
+        name: name.into(),
+        aliases: vec![name.into()],
+        group: "food".into(),
+        version: "0.6".into(),
+    };
+    Service::new("emoji", "Emoji by alias, flags by country, and text with both")
+        .category("text")
+        .local(find)
+        .local(flag)
+        .local(print)
+        .handler(demojize)
+        .handler(strip)
+        .local(describe)
+        .local(search)
+        .local(random)
+        .local(list)
+        .refuses::<FindRequest>(&[NOT_FOUND])
+        .refuses::<FlagRequest>(&[INVALID_CODE])
+        .refuses::<DescribeRequest>(&[NOT_FOUND])
+        .refuses::<RandomRequest>(&[UNKNOWN_GROUP])
+        .refuses::<ListRequest>(&[UNKNOWN_GROUP, INVALID_CURSOR])
+        .example("Find a beer", FindRequest { alias: ":beer:".into(), tone: 0 }, FindResponse { emoji: "🍺".into() })
+        .example("The British flag", FlagRequest { code: "GB".into() }, FlagResponse { flag: "🇬🇧".into() })
+        .example("Aliases to emoji", PrintRequest { text: "grab a :beer:".into() }, text("grab a 🍺"))
+        .example("Emoji to aliases", DemojizeRequest { text: "grab a 🍺".into() }, text("grab a :beer:"))
+        .example("Only the words", StripRequest { text: "cheers🍺".into() }, text("cheers"))
+        .example(
+            "What is this?",
+            DescribeRequest { emoji: "🍕".into() },
+            DescribeResponse { emoji: food("🍕", "pizza") },
+        )
+        .example(
+            "By a keyword",
+            SearchRequest { query: "pepperoni".into(), limit: 1 },
+            SearchResponse { emojis: vec![food("🍕", "pizza")] },
+        )
+        .example("Something for the table", RandomRequest { group: "food".into() }, FindResponse { emoji: "🍡".into() })
+        .example(
+            "The first food",
+            ListRequest { group: "food".into(), limit: 1, ..Default::default() },
+            ListResponse { emojis: vec![food("🍇", "grapes")], cursor: "🍈".into() },
+        )
+}

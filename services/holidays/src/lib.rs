@@ -1,0 +1,21 @@
+//! Public holidays and working days of 250 countries and their regions, from tables in the binary.
+//!
+//! Not yet: a Nager.Date server as another source, school holidays.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod calendar;
+#[cfg(feature = "implementation")]
+mod commands;
+#[cfg(feature = "implementation")]
+mod icalendar;
+#[cfg(feature = "implementation")]
+mod place;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

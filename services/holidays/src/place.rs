@@ -1,0 +1,78 @@
+//! A country or one of its regions: which days are off there.
+
+use super::api::*;
+use super::calendar::{Calendar, Feast, NATIONWIDE, Shelved, Week};
+use jiff::civil::date;
+use sdk::Result;
+use service_support_common::day::Day;
+use std::ops::RangeInclusive;
+
+pub struct Place {
+    country: &'static Country,
+    pub calendar: &'static Calendar,
+    pub region: &'static str,
+    /// The days that there are tables for.
+    pub known: RangeInclusive<Day>,
+    week: &'static Week,
+}
+
+impl Place {
+    pub fn of(country_code: &str, region: &str) -> Result<Place> {
+        let shelved = Shelved::find(country_code)?;
+        let (country, calendar) = (&shelved.country, shelved.calendar());
+        let Some((region, week)) = calendar.weeks.get_key_value(&region.to_ascii_uppercase()) else {
+            return Err(
+                UNKNOWN_REGION.because(format!("region {region:?} is none that Countries lists for {}", country.code))
+            );
+        };
+        let known = ends(country.first_year.into()).0..=ends(country.last_year.into()).1;
+        Ok(Place { country, calendar, region, known, week })
+    }
+
+    /// Refuses a day beyond the tables: "no holiday" would be a guess there.
+    pub fn covered(&self, day: Day) -> Result<Day> {
+        if self.known.contains(&day) {
+            return Ok(day);
+        }
+        let Country { code, first_year, last_year, .. } = self.country;
+        Err(NOT_COVERED.because(format!("holidays of {code} are known for {first_year}-{last_year}, not for {day}")))
+    }
+
+    /// Its first and its last day.
+    pub fn year(&self, year: i64) -> Result<(Day, Day)> {
+        let (first, last) = ends(year);
+        Ok((self.covered(first)?, last))
+    }
+
+    /// The public holidays here.
+    pub fn public(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &Feast)> {
+        let is_kept =
+            |feast: &Feast| feast.kept_in.contains(self.region) && feast.types.iter().any(|of| of == "Public");
+        self.calendar.between(from, to).filter(move |(_, feast)| is_kept(feast))
+    }
+
+    pub fn works_on(&self, day: Day) -> bool {
+        !self.week.is_off(day) && self.public(day, day).next().is_none()
+    }
+
+    pub fn shown(&self, (day, feast): (Day, &Feast)) -> Holiday {
+        let (keep, keep_not) = self.country.regions.iter().cloned().partition(|region| feast.kept_in.contains(region));
+        let (regions, except_regions) =
+            if feast.kept_in.contains(NATIONWIDE) { (vec![], keep_not) } else { (keep, vec![]) };
+        Holiday {
+            date: day.to_string(),
+            name: feast.name.clone(),
+            local_name: feast.local_name.clone(),
+            country_code: self.country.code.clone(),
+            regions,
+            except_regions,
+            types: feast.types.clone(),
+            estimated: feast.name.contains("estimated"),
+        }
+    }
+}
+
+fn ends(year: i64) -> (Day, Day) {
+    let year = year.clamp(0, 9999) as i16;
+    (Day::of(date(year, 1, 1)), Day::of(date(year, 12, 31)))
+}

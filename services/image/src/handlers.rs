@@ -1,0 +1,130 @@
+//! From a source, through the CPU pool, to a reply or into rows. What can be refused without the picture is refused first.
+
+use super::api::*;
+use super::edit::{Edit, Encoded};
+use super::{detect, public};
+use sdk::blob::PIECE_BYTES;
+use sdk::fetch::{ANSWER_TOO_LARGE, Fetch};
+use sdk::prelude::*;
+use service_support_picture::{self as picture, BYTES_MAX, Format, Picture};
+
+/// As base64 it has to fit a frame.
+const INLINE_BYTES_MAX: usize = 6 << 20;
+
+enum Source {
+    File(Vec<u8>),
+    Base64(String),
+}
+
+impl Source {
+    async fn of(cx: &Cx, file: Bytes, base64: String, url: &str) -> Result<Source> {
+        match (file.0.is_empty(), base64.is_empty(), url.is_empty()) {
+            (false, ..) => Ok(Source::File(file.0)),
+            (_, false, _) => Ok(Source::Base64(base64)),
+            (.., false) => fetch(cx, url).await.map(Source::File),
+            _ => Err(MISSING_SOURCE.because("file, base64 or url param is required")),
+        }
+    }
+
+    /// For the pool.
+    fn bytes(self) -> Result<Vec<u8>> {
+        match self {
+            Source::File(file) => Ok(file),
+            Source::Base64(text) => picture::from_base64(&text),
+        }
+    }
+}
+
+async fn fetch(cx: &Cx, url: &str) -> Result<Vec<u8>> {
+    let has_scheme = url.split_once("://").is_some_and(|(front, _)| !front.contains(['/', '?']));
+    let url = if has_scheme { url.into() } else { format!("https://{url}") };
+    match cx.fetch(Fetch { max_body: BYTES_MAX, ..Fetch::get(url) }).await {
+        Ok(answer) if answer.status == 200 => Ok(answer.body),
+        Ok(answer) => Err(FETCH_FAILED.because(format!("failed to fetch url: {}", answer.status))),
+        Err(error) if error.is(&ANSWER_TOO_LARGE) => Err(TOO_LARGE.because("image over 10 MB")),
+        Err(error) if matches!(error.code, 502 | 504) => {
+            Err(FETCH_FAILED.because(format!("failed to fetch url: {}", error.detail)))
+        }
+        Err(error) => Err(error),
+    }
+}
+
+pub async fn upload(cx: Cx, req: UploadRequest) -> Result<UploadResponse> {
+    check_name(&req.name)?;
+    let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
+    let mut encoded = cx.compute(move || Encoded::checked(source.bytes()?)).await??;
+    (encoded.details.private, encoded.details.variants) = (req.private, req.variants);
+    Ok(UploadResponse { url: keep(&cx, req.name, encoded, req.ttl).await? })
+}
+
+pub async fn resize(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
+    if Edit::of(&req)? == Edit::default() {
+        return Err(BAD_EDIT.because("width: give it, a height, cropOptions or another change"));
+    }
+    change(cx, req).await
+}
+
+pub async fn convert(cx: Cx, req: ConvertRequest) -> Result<ConvertResponse> {
+    let ConvertRequest { file, base64, url, name, output_url, quality } = req;
+    let unchanged = ResizeRequest { file, base64, url, name, output_url, quality, ..Default::default() };
+    change(cx, unchanged).await.map(|ResizeResponse { base64, url }| ConvertResponse { base64, url })
+}
+
+async fn change(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
+    check_name(&req.name)?;
+    let format = req.name.rsplit_once('.').map(|(_, extension)| Format::parse("name", extension)).transpose()?;
+    let edit = Edit::of(&req)?;
+    let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
+    let encoded = cx.compute(move || edit.apply(&source.bytes()?, format)).await??;
+    if req.output_url {
+        return Ok(ResizeResponse { url: keep(&cx, req.name, encoded, 0).await?, base64: String::new() });
+    }
+    check_inline(&encoded)?;
+    // `jpg`, and the space, are what the original's clients cut off.
+    let url = picture::data_url(&encoded.details.content_type.replace("jpeg", "jpg"), &encoded.file);
+    Ok(ResizeResponse { base64: url.replacen(',', ", ", 1), url: String::new() })
+}
+
+pub fn check_inline(encoded: &Encoded) -> Result<()> {
+    if encoded.file.len() > INLINE_BYTES_MAX {
+        return Err(TOO_LARGE.because("result over 6 MB: ask for a smaller one, a jpeg, or outputURL"));
+    }
+    Ok(())
+}
+
+pub async fn detect(cx: Cx, req: DetectRequest) -> Result<DetectResponse> {
+    let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
+    cx.compute(move || {
+        Picture::decode(&source.bytes()?).and_then(|(picture, format)| detect::describe(picture, format))
+    })
+    .await?
+}
+
+/// Ids come from commands, so that a call that is tried again makes the same calls (P12).
+async fn keep(cx: &Cx, mut name: String, Encoded { file, details }: Encoded, ttl: i64) -> Result<String> {
+    picture::check_bytes(&file)?;
+    if name.is_empty() {
+        let id = cx.call(DrawRequest {}).await.map_err(own)?.id;
+        name = format!("{id}.{}", details.content_type.trim_start_matches("image/"));
+    }
+    let mut upload = String::new();
+    for (at, part) in (0..).step_by(PIECE_BYTES).zip(file.chunks(PIECE_BYTES)) {
+        let last = (at + part.len() == file.len()).then(|| details.clone());
+        let put = PutRequest { name: name.clone(), upload, at: at as i64, part: Bytes(part.into()), last, ttl };
+        upload = cx.call(put).await.map_err(own)?.id;
+    }
+    Ok(public::address(cx, &name, &details))
+}
+
+fn check_name(name: &str) -> Result<()> {
+    let is_fine = |byte: u8| byte.is_ascii_alphanumeric() || b"._-% ".contains(&byte);
+    if !name.bytes().all(is_fine) || name.contains("..") || name == "." {
+        return Err(BAD_NAME.because("name: only A–Z a–z 0–9 _ - %, spaces and single dots between them"));
+    }
+    Ok(())
+}
+
+/// Callers hear of the endpoint that they called.
+pub fn own(error: Error) -> Error {
+    Error { id: String::new(), ..error }
+}

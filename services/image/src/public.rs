@@ -1,0 +1,96 @@
+//! Addresses: `/images/ACCOUNT/NAME` for everybody, `/private-images/ACCOUNT/NAME` with a signature.
+
+use super::api::*;
+use super::edit::Edit;
+use super::handlers::{check_inline, own};
+use sdk::prelude::*;
+use sdk::public::{Links, Route, Served, Visit};
+use service_support_picture::Format;
+use std::time::Duration;
+
+pub static IMAGES: Route = Route::owned("images");
+pub static SIGNED: Route = Route::signed("private-images");
+
+const LINK_HOLDS: Duration = Duration::from_hours(1);
+
+/// The same for what is private as for what is not there.
+pub fn not_found() -> Error {
+    NOT_FOUND.because("not found")
+}
+
+pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
+    match details.private {
+        true => cx.links().signed(&SIGNED, name, cx.here().now().plus(LINK_HOLDS)),
+        false => cx.links().to(&IMAGES, name),
+    }
+}
+
+/// By the account in its path: the host is another at each node, unless they were given one.
+pub fn is_own(links: &Links, url: &str) -> bool {
+    fn account(url: &str) -> Option<&str> {
+        url.split(['?', '#']).next()?.rsplit('/').nth(1)
+    }
+    [&IMAGES, &SIGNED].iter().any(|route| account(&links.to(route, "")) == account(url))
+}
+
+pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<ListResponse> {
+    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(own)?;
+    page.images.iter_mut().for_each(|image| image.url = address(&cx, &image.name, &image.details));
+    Ok(page)
+}
+
+pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
+    piece(&cx, &req.name, i64::MAX).await?;
+    let holds = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_HOLDS };
+    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.here().now().plus(holds)) })
+}
+
+pub fn request(visit: &Visit) -> Result<ServeRequest> {
+    let side = |name| match visit.param(name) {
+        "" => Ok(0),
+        given => given.parse().map_err(|_| BAD_EDIT.because(format!("{name}: must be a number of pixels"))),
+    };
+    let fit = match visit.param("fit") {
+        "" => Fit::default(),
+        word => serde_json::from_value(word.into()).map_err(|_| BAD_EDIT.because("fit: fill, cover or contain"))?,
+    };
+    let (name, format) = (visit.path.clone(), visit.param("format").into());
+    Ok(ServeRequest { name, at: visit.at, w: side("w")?, h: side("h")?, fit, format })
+}
+
+pub async fn serve(cx: Cx, req: ServeRequest) -> Result<Served> {
+    let is_variant = req.w > 0 || req.h > 0 || !req.format.is_empty();
+    let Piece { served, details } = piece(&cx, &req.name, if is_variant { 0 } else { req.at }).await?;
+    match details {
+        Details { private: true, .. } => Err(not_found()),
+        _ if !is_variant => Ok(served),
+        Details { variants: true, .. } => variant(&cx, req, served).await,
+        _ => Err(BAD_EDIT.because("w, h, format: only for a picture that was uploaded with variants")),
+    }
+}
+
+pub async fn serve_signed(cx: Cx, req: ServeSignedRequest) -> Result<Served> {
+    Ok(piece(&cx, &req.name, req.at).await?.served.cached(0))
+}
+
+async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
+    let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
+    let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
+    // A full pool says so before megabytes are read for a stranger.
+    cx.compute(|| ()).await?;
+    let mut file = first.content.0;
+    while (file.len() as u64) < first.size {
+        let next = piece(cx, &req.name, file.len() as i64).await?.served;
+        if next.etag != first.etag {
+            return Err(REPLACED.because("the picture was replaced meanwhile"));
+        }
+        file.extend(next.content.0);
+    }
+    let encoded = cx.compute(move || edit.apply(&file, format)).await??;
+    check_inline(&encoded)?;
+    Ok(Served::content(&encoded.details.content_type, encoded.file).cached(first.max_age))
+}
+
+async fn piece(cx: &Cx, name: &str, at: i64) -> Result<Piece> {
+    cx.call(PieceRequest { name: name.into(), at }).await.map_err(own)
+}

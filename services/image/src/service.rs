@@ -1,0 +1,82 @@
+//! The definition of the `image` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::public::{IMAGES, SIGNED};
+use super::{commands, handlers, public};
+use sdk::{Listing, Reason, Service, Time};
+
+pub const DOT: &str = "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=";
+const OF_A_CHANGE: &[Reason] =
+    &[BAD_NAME, BAD_FORMAT, BAD_EDIT, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED];
+
+/// What `commons services` lists as `image`.
+pub fn service() -> Service {
+    let (name, url) =
+        (|| "dot.gif".to_string(), |name| format!("http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/{name}"));
+    let details = Details { content_type: "image/gif".into(), width: 1, height: 1, ..Default::default() };
+    let kept = Image { name: name(), url: url("dot.gif"), size: 35, created: Time(0), details };
+    let signed = "http://localhost:8080/private-images/GGpayLvhl1es7BfOLfmMIVNh6hPO/dot.gif\
+                  ?expires=60&signature=fkfA9p_QQ3jVXpoYj9V7CZVYRAbsu6ExD57VyIUCHyg";
+    Service::new("image", "Upload, resize, crop and convert pictures")
+        .category("media")
+        .row(&commands::KEPT)
+        .row(&commands::BLOB)
+        .blobs(&commands::CONTENT)
+        .handler(handlers::upload)
+        .handler(handlers::resize)
+        .handler(handlers::convert)
+        .command(commands::delete)
+        .handler(handlers::detect)
+        .handler(public::list)
+        .handler(public::link)
+        .handler(public::serve)
+        .handler(public::serve_signed)
+        .command(commands::draw)
+        .command(commands::put)
+        .query(commands::piece)
+        .gather(Listing::of(&commands::KEPT, commands::line))
+        .command(commands::sweep)
+        .route(&IMAGES, public::request)
+        .route(&SIGNED, |visit| Ok(ServeSignedRequest { name: visit.path.clone(), at: visit.at }))
+        .refuses::<UploadRequest>(&[BAD_NAME, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
+        .refuses::<ResizeRequest>(OF_A_CHANGE)
+        .refuses::<ConvertRequest>(OF_A_CHANGE)
+        .refuses::<DeleteRequest>(&[MISSING_URL, FOREIGN_URL])
+        .refuses::<DetectRequest>(&[MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
+        .refuses::<LinkRequest>(&[NOT_FOUND])
+        .example(
+            "Keep a picture",
+            UploadRequest { base64: DOT.into(), name: name(), ..Default::default() },
+            UploadResponse { url: url("dot.gif") },
+        )
+        .example("What is kept", ListRequest::default(), ListResponse { images: vec![kept], cursor: String::new() })
+        .example("A link for a minute", LinkRequest { name: name(), ttl: 60 }, LinkResponse { url: signed.into() })
+        .example(
+            "Make it 100 pixels wide",
+            ResizeRequest {
+                base64: DOT.into(),
+                width: 100,
+                name: "big.png".into(),
+                output_url: true,
+                ..Default::default()
+            },
+            ResizeResponse { url: url("big.png"), base64: String::new() },
+        )
+        .example(
+            "Make it a jpeg",
+            ConvertRequest { base64: DOT.into(), name: "dot.jpg".into(), output_url: true, ..Default::default() },
+            ConvertResponse { url: url("dot.jpg"), base64: String::new() },
+        )
+        .example(
+            "Ask what it is",
+            DetectRequest { base64: DOT.into(), ..Default::default() },
+            DetectResponse {
+                format: "gif".into(),
+                width: 1,
+                height: 1,
+                color: "#ff0000".into(),
+                blurhash: "L4TI:j|cfQ|c|cjtfQjtfQfQfQfQ".into(),
+            },
+        )
+        .example("Delete it", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
+}

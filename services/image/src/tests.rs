@@ -1,0 +1,211 @@
+use super::service::DOT;
+use super::*;
+use rand::{Rng, SeedableRng, rngs::SmallRng};
+use sdk::blob::PIECE_BYTES;
+use sdk::fetch::{ANSWER_TOO_LARGE, FORBIDDEN_ADDRESS, Fetched, UNREACHABLE};
+use sdk::public::Served;
+use sdk::{Bytes, Result, Sandbox, Service};
+use serde_json::{Value, json};
+use service_support_picture::{BYTES_MAX, Format, Picture, from_base64};
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// 12 × 6; a pixel says where it is.
+fn grid(format: Format) -> Bytes {
+    Bytes(Picture::from_fn(12, 6, &|x, y| [x as u8, y as u8, 200, 255]).encode(format, 75).unwrap())
+}
+
+fn upload(name: &str, padding: usize) -> UploadRequest {
+    let file = Bytes([grid(Format::Png).0, vec![padding as u8; padding]].concat());
+    UploadRequest { name: name.into(), file, ..Default::default() }
+}
+
+fn resize(request: &Value) -> Result<Picture> {
+    let request = ResizeRequest { file: grid(Format::Png), ..serde_json::from_value(request.clone()).unwrap() };
+    let made = Sandbox::new(service()).call(request)?;
+    Ok(Picture::decode(&from_base64(&made.base64).unwrap()).unwrap().0)
+}
+
+#[test]
+fn sizes_and_what_is_at_the_top_left() {
+    let crop = |anchor| json!({"cropOptions": {"width": 2, "height": 2, "anchor": anchor}});
+    for (request, size, corner) in [
+        (json!({"width": 24}), (24, 12), [0, 0]),
+        (json!({"height": 12}), (24, 12), [0, 0]),
+        (json!({"width": 24, "height": 24}), (24, 24), [0, 0]),
+        (json!({"width": 24, "height": 24, "fit": "contain"}), (24, 12), [0, 0]),
+        (json!({"width": 24, "height": 24, "fit": "cover"}), (24, 24), [3, 0]),
+        (json!({"width": 24, "cropOptions": {"width": 16, "height": 99}}), (16, 12), [2, 0]),
+        (crop("top left"), (2, 2), [0, 0]),
+        (crop("right"), (2, 2), [10, 2]),
+        (crop("bottom"), (2, 2), [5, 4]),
+        (crop("sideways"), (2, 2), [5, 2]),
+        (json!({"rotate": 90}), (6, 12), [0, 5]),
+        (json!({"rotate": 270, "flip": "horizontal"}), (6, 12), [11, 5]),
+        (json!({"flip": "vertical"}), (12, 6), [0, 5]),
+        (json!({"blur": 50}), (12, 6), [5, 2]),
+        (json!({"grayscale": true}), (12, 6), [14, 14]),
+    ] {
+        let made = resize(&request).unwrap();
+        assert_eq!(((made.width, made.height), &made.rgba[..2]), (size, &corner[..]), "{request}");
+    }
+}
+
+#[test]
+fn changes_that_cannot_be_made() {
+    for (request, reason, field) in [
+        (json!({"width": 10_001}), wire::error::reasons::BAD_FIELD, "width"),
+        (json!({}), BAD_EDIT, "width"),
+        (json!({"rotate": 45}), BAD_EDIT, "rotate"),
+        (json!({"width": 1, "name": "a/b.png"}), BAD_NAME, "name"),
+        (json!({"width": 1, "name": "..png"}), BAD_NAME, "name"),
+        (json!({"width": 1, "name": "a.avif"}), BAD_FORMAT, "name"),
+        (json!({"height": 5001}), BAD_EDIT, "height"),
+        (json!({"width": 10_000, "height": 5001}), TOO_LARGE, "megapixels"),
+    ] {
+        let error = resize(&request).unwrap_err();
+        assert!(error.is(&reason) && error.detail.contains(field), "{request}: {error}");
+    }
+}
+
+#[test]
+fn the_name_says_the_format_else_the_source() {
+    let convert = |from, name: &str, quality| {
+        let request = ConvertRequest { file: grid(from), name: name.into(), quality, ..Default::default() };
+        Sandbox::new(service()).call(request).unwrap().base64
+    };
+    assert!(convert(Format::Png, "a.JPG", 0).starts_with("data:image/jpg;base64, /9j/"));
+    assert!(convert(Format::Jpeg, "a", 0).starts_with("data:image/jpg;base64, /9j/"));
+    assert!(convert(Format::Webp, "", 0).starts_with("data:image/png;base64, iVBOR"));
+    assert!(convert(Format::Jpeg, "a.webp", 0).starts_with("data:image/webp;base64, UklGR"));
+    let [default, same, worse] = [0, 75, 5].map(|quality| convert(Format::Png, "a.jpg", quality));
+    assert!(default == same && same != worse);
+}
+
+#[test]
+fn sources_in_their_order_and_how_they_fail() {
+    let sandbox = Sandbox::new(service());
+    sandbox.answer_fetches(|fetch| match fetch.url.as_str() {
+        "https://a.example/cat.png" => Ok(Fetched { status: 200, body: grid(Format::Webp).0, ..Default::default() }),
+        "http://huge.example" => Err(ANSWER_TOO_LARGE.refuse("")),
+        "http://down.example" => Err(UNREACHABLE.refuse("")),
+        "http://10.0.0.1" => Err(FORBIDDEN_ADDRESS.refuse("")),
+        _ => Ok(Fetched { status: 404, ..Default::default() }),
+    });
+    let keep = |file: &[u8], base64: &str, url: &str| {
+        sandbox.call(UploadRequest {
+            file: Bytes(file.into()),
+            base64: base64.into(),
+            url: url.into(),
+            ..Default::default()
+        })
+    };
+    for (refused, reason) in [
+        (keep(b"", "", ""), MISSING_SOURCE),
+        (keep(b"", "data:image/png", ""), BAD_DATA_URL),
+        (keep(b"", "?", ""), BAD_DATA_URL),
+        (keep(b"<html>", "", ""), UNRECOGNISED),
+        (keep(&vec![0; BYTES_MAX + 1], "", ""), TOO_LARGE),
+        (keep(b"", "", "http://huge.example"), TOO_LARGE),
+        (keep(b"", "", "http://down.example"), FETCH_FAILED),
+        (keep(b"", "", "a.example/gone"), FETCH_FAILED),
+        (keep(b"", "", "http://10.0.0.1"), FORBIDDEN_ADDRESS),
+    ] {
+        assert!(refused.unwrap_err().is(&reason), "{reason:?}");
+    }
+    assert_eq!(sandbox.row_count(), 0);
+    let (bare, cat) = (DOT.split_once(',').unwrap().1.trim_end_matches('='), "a.example/cat.png");
+    assert!(keep(&grid(Format::Jpeg).0, bare, cat).unwrap().url.ends_with(".jpeg"));
+    assert!(keep(b"", bare, cat).unwrap().url.ends_with(".gif"));
+    assert!(keep(b"", "", cat).unwrap().url.ends_with(".webp"));
+}
+
+#[test]
+fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
+    let sandbox = Sandbox::new(service());
+    let public = sandbox.call(upload("a 100%.html", 0)).unwrap().url;
+    assert!(sandbox.account("other").call(DeleteRequest { url: public.clone() }).unwrap_err().is(&FOREIGN_URL));
+    assert!(sandbox.call(DeleteRequest::default()).unwrap_err().is(&MISSING_URL));
+    let served = sandbox.visit(&public).unwrap();
+    assert_eq!((&*served.content_type, served.max_age), ("image/png", 3600));
+
+    let signed = sandbox.call(UploadRequest { private: true, variants: true, ..upload("a 100%.html", 0) }).unwrap().url;
+    assert!(["", "?w=1"].iter().all(|query| sandbox.visit(&format!("{public}{query}")).unwrap_err().is(&NOT_FOUND)));
+    assert_eq!(sandbox.visit(&signed).unwrap().max_age, 0);
+    let link = LinkRequest { name: "a 100%.html".into(), ttl: 7200 };
+    let longer = sandbox.call(link.clone()).unwrap().url;
+    sandbox.advance(Duration::from_hours(1));
+    assert_eq!(
+        (sandbox.visit(&signed).unwrap_err().code, sandbox.visit(&longer).unwrap().content),
+        (403, served.content)
+    );
+    sandbox.call(DeleteRequest { url: signed.replace("localhost", "another.node") }).unwrap();
+    assert!(sandbox.call(link).unwrap_err().is(&NOT_FOUND));
+}
+
+#[test]
+fn variants_are_for_pictures_that_ask_for_them() {
+    let sandbox = Sandbox::new(service());
+    let url = sandbox.call(upload("a", 0)).unwrap().url;
+    let visit = |query: &str| sandbox.visit(&format!("{url}?{query}"));
+    assert!(visit("w=4").unwrap_err().is(&BAD_EDIT));
+    sandbox.call(UploadRequest { variants: true, ..upload("a", PIECE_BYTES) }).unwrap();
+    let (picture, format) = Picture::decode(&visit("w=4&h=4&fit=contain&format=webp").unwrap().content.0).unwrap();
+    assert_eq!((picture.width, picture.height, format), (4, 2, "webp"));
+    assert!(["w=x", "w=2049", "h=-1", "fit=x", "format=svg"].iter().all(|query| visit(query).unwrap_err().code == 400));
+}
+
+#[test]
+fn no_variant_is_made_of_pieces_of_two_pictures() {
+    /// As if an upload came between any two reads.
+    fn restless(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
+        let served = Served { size: 2, ..Served::content("image/png", vec![req.at as u8]) };
+        Ok(Piece { served, details: Details { variants: true, ..Default::default() } })
+    }
+    let rows = Sandbox::new(Service::new("image", "For tests").query(restless));
+    let variant = ServeRequest { name: "a".into(), w: 4, ..Default::default() };
+    let error = Sandbox::new(service()).beside(&rows).call(variant).unwrap_err();
+    assert!(error.is(&REPLACED) && error.code == 503, "{error}");
+}
+
+#[test]
+fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
+    for seed in 0..4 {
+        let (sandbox, mut random) = (Sandbox::new(service()), SmallRng::seed_from_u64(seed));
+        let urls = ["0", "1"].map(|name| sandbox.call(UploadRequest { ttl: 1, ..upload(name, 0) }).unwrap().url);
+        let mut model = BTreeMap::new();
+        for hour in 0..40 {
+            sandbox.advance(Duration::from_hours(1));
+            model.retain(|_, (_, end)| *end != hour);
+            let (n, hours) = (random.random_range(0..2), random.random_range(0..3));
+            assert_eq!(sandbox.call(ListRequest::default()).unwrap().images.len(), model.len());
+            let shown = sandbox.visit(&urls[n]).ok().map(|served| served.content);
+            assert!(shown.as_ref() == model.get(&n).map(|(file, _)| file), "seed {seed}, hour {hour}");
+            match random.random_range(0..4) {
+                0 => drop((sandbox.call(DeleteRequest { url: urls[n].clone() }).unwrap(), model.remove(&n))),
+                // One whose node died.
+                1 => drop(
+                    sandbox
+                        .call(PutRequest { name: n.to_string(), part: Bytes(vec![1]), ..Default::default() })
+                        .unwrap(),
+                ),
+                _ => {
+                    let request = upload(&n.to_string(), random.random_range(0..2 * PIECE_BYTES));
+                    model.insert(n, (request.file.clone(), hour + hours));
+                    sandbox.call(UploadRequest { ttl: hours * 3600, ..request }).unwrap();
+                }
+            }
+        }
+        model.keys().for_each(|n| assert!(sandbox.call(DeleteRequest { url: urls[*n].clone() }).is_ok()));
+        sandbox.advance(Duration::from_hours(25));
+        sandbox.sweep().unwrap();
+        assert_eq!(sandbox.row_count(), 0, "seed {seed}");
+    }
+}
+
+#[test]
+fn the_blurhash_is_that_of_pythons_package() {
+    let file = Bytes(include_bytes!("../../support/picture/src/tests/files/square.png").into());
+    let found = Sandbox::new(service()).call(DetectRequest { file, ..Default::default() }).unwrap();
+    assert_eq!(found.blurhash, "L~LN[Jl}jHpYoU[=o1J*o0o1fQa|");
+}

@@ -1,0 +1,46 @@
+//! The definition of the `joke` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::commands::{categories, daily, get, random, search};
+use sdk::Service;
+
+/// What `commons services` lists as `joke`.
+pub fn service() -> Service {
+    let animal = |id: &str, title: &str, body: &str| JokeInfo {
+        id: id.into(),
+        title: title.into(),
+        body: body.into(),
+        category: "animals".into(),
+        source: "traditional".into(),
+    };
+    let bear = || animal("1", "What do you call a bear with no teeth?", "A gummy bear.");
+    let all = ["animals", "food", "programming", "puns", "science", "work"];
+    Service::new("joke", "Short, clean jokes")
+        .category("fun")
+        .display_name("Jokes")
+        .local(random)
+        .local(get)
+        .local(daily)
+        .local(search)
+        .local(categories)
+        .refuses::<RandomRequest>(&[UNKNOWN_CATEGORY, NO_MATCH])
+        .refuses::<GetRequest>(&[NO_MATCH])
+        .refuses::<DailyRequest>(&[INVALID_DATE, NO_MATCH])
+        .example(
+            "One about animals",
+            RandomRequest { category: "animals".into(), ..Default::default() },
+            JokesResponse { jokes: vec![animal("4", "What do you call an alligator in a vest?", "An investigator.")] },
+        )
+        .example("By its id", GetRequest { id: "1".into() }, JokeResponse { joke: bear() })
+        .example("The joke of today", DailyRequest::default(), JokeResponse { joke: bear() })
+        .example(
+            "How did it go again?",
+            SearchRequest { query: "bear teeth".into(), ..Default::default() },
+            JokesResponse { jokes: vec![bear()] },
+        )
+        .example(
+            "What there is",
+            CategoriesRequest::default(),
+            CategoriesResponse { categories: all.map(String::from).into() },
+        )
+}

@@ -1,0 +1,59 @@
+//! The definition of the `otp` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::apps::{APP, NEXT, WRONG, enroll, unenroll, verify};
+use super::codes::{CODES, MADE, generate, validate};
+use sdk::Service;
+
+/// What `commons services` lists as `otp`.
+pub fn service() -> Service {
+    let id = || "asim@example.com".to_string();
+    let recovery = "HB5YS-SKY1K WF4B4-22YCF XBQXX-6238J N7Y8A-Z1PSZ KNVCH-CV2FE P22QT-0NKSD 6QFFP-CRDYY N0B7W-1B5BS \
+                    7ZD44-TQ2AX SSP1R-AQS8Q";
+    Service::new("otp", "One-time codes, made and checked")
+        .category("auth")
+        .display_name("OTP")
+        .table(&CODES)
+        .row(&MADE)
+        .row(&APP)
+        .row(&NEXT)
+        .row(&WRONG)
+        .command(generate)
+        .command(validate)
+        .command(enroll)
+        .command(verify)
+        .command(unenroll)
+        .example(
+            "Make a code",
+            GenerateRequest { id: id(), size: 6, expiry: 120, ..Default::default() },
+            GenerateResponse { code: "838534".into(), expires_at: wire::Rfc3339(120_000_000_000), attempts_left: 5 },
+        )
+        .example(
+            "Check it",
+            ValidateRequest { id: id(), code: "838534".into(), ..Default::default() },
+            ValidateResponse { success: true },
+        )
+        .example(
+            "Check it again",
+            ValidateRequest { id: id(), code: "838534".into(), ..Default::default() },
+            ValidateResponse { success: false },
+        )
+        .example(
+            "Prepare an authenticator app",
+            EnrollRequest { id: id(), issuer: "Example".into(), ..Default::default() },
+            EnrollResponse {
+                secret: "PPVMWEB6AEPE4YDJ5POINC7JJFEG62KF".into(),
+                uri: "otpauth://totp/Example:asim%40example.com?secret=PPVMWEB6AEPE4YDJ5POINC7JJFEG62KF&issuer=Example\
+                      &algorithm=SHA1&digits=6&period=30"
+                    .into(),
+                recovery_codes: recovery.split(' ').map(String::from).collect(),
+                expires_at: wire::Rfc3339(3_600_000_000_000),
+            },
+        )
+        .example(
+            "Check a code of the app",
+            VerifyRequest { id: id(), code: "392928".into() },
+            VerifyResponse { success: true, recovery: false, recovery_left: 10 },
+        )
+        .example("Forget the app", UnenrollRequest { id: id() }, UnenrollResponse {})
+}

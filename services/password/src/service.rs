@@ -1,0 +1,33 @@
+//! The definition of the `password` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::commands::{generate, strength};
+use sdk::Service;
+
+/// What `commons services` lists as `password`.
+pub fn service() -> Service {
+    Service::new("password", "Strong random passwords")
+        .category("auth")
+        .display_name("Passwords")
+        .local(generate)
+        .local(strength)
+        .example(
+            "Sixteen characters, none of them special",
+            GenerateRequest { length: 16, lowercase: true, uppercase: true, numbers: true, ..Default::default() },
+            GenerateResponse { password: "B30KnCuNdegvIuVd".into(), passwords: vec![], entropy_bits: 95 },
+        )
+        .example(
+            "A passphrase of six words",
+            GenerateRequest { words: 6, ..Default::default() },
+            GenerateResponse {
+                password: "canning-displace-conical-ideally-dioxide-oppressor".into(),
+                passwords: vec![],
+                entropy_bits: 77,
+            },
+        )
+        .example(
+            "A weak one",
+            StrengthRequest { password: "P@ssw0rd2024".into() },
+            StrengthResponse { score: 0, entropy_bits: 17, reasons: vec!["common".into(), "year".into()] },
+        )
+}

@@ -1,0 +1,151 @@
+use super::*;
+use rand::{Rng, SeedableRng, rngs::SmallRng};
+use sdk::{Result, Sandbox};
+use serde_json::{Value, json};
+use service_support_picture::{self as picture, Color, Picture, data_url, from_base64};
+use std::time::Duration;
+
+fn inline(request: Value) -> Result<String> {
+    let sandbox = Sandbox::new(service());
+    let made = sandbox.call(GenerateRequest { inline: true, ..serde_json::from_value(request).unwrap() });
+    assert_eq!(sandbox.row_count(), 0);
+    made.map(|made| made.data)
+}
+
+fn drawn(request: Value) -> Picture {
+    Picture::decode(&from_base64(&inline(request).unwrap()).unwrap()).unwrap().0
+}
+
+/// By somebody else's reader.
+fn scan(side: usize, is_dark: &dyn Fn(usize, usize) -> bool) -> String {
+    let mut seen = rqrr::PreparedImage::prepare_from_bitmap(side, side, is_dark);
+    seen.detect_grids().iter().find_map(|grid| grid.decode().ok()).expect("a code").1
+}
+
+fn read(picture: &Picture) -> String {
+    scan(picture.width as usize, &|x, y| Color::luma(picture.at(x as u32, y as u32)) < 128)
+}
+
+#[test]
+fn a_code_says_its_text() {
+    let mut random = SmallRng::seed_from_u64(0);
+    let any = [1, 5, 25].map(|length| (0..length).map(|_| random.random::<char>()).collect::<String>());
+    for (text, level) in
+        [" ", "007", "a\0b", "Grüße, 世界 🙂", &any[0], &any[1], &any[2]].iter().zip("LMQH".chars().cycle())
+    {
+        let size = random.random_range(250..300);
+        let picture = drawn(json!({"text": text, "level": level, "size": size}));
+        assert_eq!((&*read(&picture), picture.width, picture.height), (*text, size, size));
+    }
+}
+
+#[test]
+fn the_largest_codes_at_a_pixel_a_module() {
+    for (letter, most) in [("a", 2331), ("A", 3391), ("1", 5596)] {
+        let picture = drawn(json!({"text": letter.repeat(most), "size": 185}));
+        let modules = rqrr::SimpleGrid::from_func(177, |x, y| picture.at(x as u32 + 4, y as u32 + 4)[0] == 0);
+        assert_eq!(rqrr::Grid::new(modules).decode().unwrap().1, letter.repeat(most));
+        assert!(inline(json!({"text": letter.repeat(most + 1)})).unwrap_err().is(&TOO_LONG));
+    }
+}
+
+#[test]
+fn refusals() {
+    for (request, reason) in [
+        (json!({}), MISSING_TEXT),
+        (json!({"text": "a", "wifi": {"ssid": "b"}}), BAD_CONTENT),
+        (json!({"event": {"summary": "a"}}), BAD_CONTENT),
+        (json!({"payment": {"name": "a", "iban": "DE88370400440532013000"}}), BAD_CONTENT),
+        (json!({"payment": {"name": "a\nDE00", "iban": "DE89370400440532013000"}}), BAD_CONTENT),
+        (json!({"text": "a", "size": 63}), BAD_SIZE),
+        (json!({"text": "a", "size": 2049}), BAD_SIZE),
+        (json!({"text": "a".repeat(2331), "size": 184}), BAD_SIZE),
+        (json!({"text": "a", "color": "'><a>x"}), BAD_COLOR),
+        (json!({"text": "a", "logo": "AAAA", "format": "svg"}), BAD_CONTENT),
+        (json!({"text": "a", "logo": "AAAA"}), UNRECOGNISED),
+    ] {
+        assert!(inline(request.clone()).unwrap_err().is(&reason), "{request}");
+    }
+}
+
+#[test]
+fn colours_margin_and_logo() {
+    let logo = Picture::from_fn(2, 2, &|_, _| [255, 0, 0, 255]).encode(picture::Format::Png, 75).unwrap();
+    let picture = drawn(json!({"text": "https://example.com", "logo": data_url("image/png", &logo)}));
+    assert_eq!((&*read(&picture), picture.at(128, 128)), ("https://example.com", [255, 0, 0, 255]));
+    // 25 modules of 4 pixels, and 3 pixels more on each side.
+    let picture = drawn(json!({"text": "a", "size": 106, "margin": 2, "color": "#000080", "background": "ffff00"}));
+    assert_eq!([10, 11].map(|at| picture.at(at, at)), [0xffff00, 0x000080].map(|color| Color(color).rgba()));
+}
+
+#[test]
+fn svg_and_terminal_say_the_same() {
+    let blocks = inline(json!({"text": "hi", "format": "terminal"})).unwrap();
+    let lines: Vec<Vec<char>> = blocks.lines().map(|line| line.chars().collect()).collect();
+    assert_eq!(scan(29 * 4, &|x, y| [" ▄", " ▀"][y / 4 % 2].contains(lines[y / 8][x / 4])), "hi");
+    let svg =
+        String::from_utf8(from_base64(&inline(json!({"text": "hi", "format": "svg"})).unwrap()).unwrap()).unwrap();
+    let numbers = |run: &str| run.replace(".5h", " ").split([' ', '\'']).flat_map(str::parse).collect();
+    let runs: Vec<Vec<usize>> = svg.split('M').skip(1).map(numbers).collect();
+    assert_eq!(
+        scan(29 * 4, &|x, y| runs.iter().any(|run| run[1] == y / 4 && (run[0]..run[0] + run[2]).contains(&(x / 4)))),
+        "hi"
+    );
+}
+
+#[test]
+fn no_field_begins_another() {
+    let said = |request| content::of(&serde_json::from_value(request).unwrap()).unwrap();
+    assert_eq!(said(json!({"wifi": {"ssid": "a;b", "password": "c:\\"}})), r"WIFI:S:a\;b;T:WPA;P:c\:\\;;");
+    assert_eq!(
+        said(json!({"contact": {"name": "Ada", "phone": "1\r\nURL:x"}})),
+        "BEGIN:VCARD\r\nVERSION:3.0\r\nN:Ada\r\nFN:Ada\r\nTEL:1\\nURL:x\r\nEND:VCARD"
+    );
+    assert_eq!(
+        said(
+            json!({"event": {"summary": "a,b", "start": "2030-01-02T03:04:05.6Z", "end": "2030-01-03T01:00:00+01:00"}})
+        ),
+        "BEGIN:VEVENT\r\nSUMMARY:a\\,b\r\nDTSTART:20300102T030405Z\r\nDTEND:20300103T000000Z\r\nEND:VEVENT"
+    );
+    assert_eq!(
+        said(
+            json!({"payment": {"name": "Ada", "iban": "de89 3704 0044 0532 0130 00", "cents": 105, "reference": "tea"}})
+        ),
+        "BCD\n002\n1\nSCT\n\nAda\nDE89370400440532013000\nEUR1.05\n\n\ntea"
+    );
+}
+
+#[test]
+fn codes_are_listed_newest_first_and_served_until_deleted() {
+    let sandbox = Sandbox::new(service());
+    let made = [(); 3].map(|()| {
+        sandbox.advance(Duration::from_millis(1));
+        sandbox.call(GenerateRequest { text: "same".into(), size: -1, ..Default::default() }).unwrap()
+    });
+    let first = sandbox.call(CodesRequest { limit: 2, cursor: String::new() }).unwrap();
+    let rest = sandbox.call(CodesRequest { limit: 2, cursor: first.cursor }).unwrap();
+    assert!(first.codes.iter().chain(&rest.codes).map(|code| &code.file).eq(made.iter().rev().map(|made| &made.qr)));
+    for GenerateResponse { id, qr, .. } in made {
+        sandbox.account("other").call(DeleteRequest { id: id.clone() }).unwrap();
+        let served = sandbox.visit(&qr).unwrap();
+        let (picture, bits) = (Picture::decode(&served.content.0).unwrap().0, served.content.0[24]);
+        assert_eq!((&*read(&picture), picture.width, bits, served.immutable), ("same", 256, 1, true));
+        sandbox.call(DeleteRequest { id }).unwrap();
+        assert!(sandbox.visit(&qr).unwrap_err().is(&NOT_FOUND));
+    }
+    assert_eq!(sandbox.row_count(), 0);
+}
+
+#[test]
+fn a_dynamic_code_says_a_short_link_and_a_refused_one_leaves_none() {
+    let urls = Sandbox::new(service_url::service());
+    let sandbox = Sandbox::new(service()).beside(&urls);
+    let request = GenerateRequest { text: "https://example.com/a".into(), dynamic: true, ..Default::default() };
+    assert!(sandbox.call(GenerateRequest { text: "hi".into(), ..request.clone() }).unwrap_err().is(&BAD_CONTENT));
+    assert!(sandbox.call(GenerateRequest { logo: "?".into(), ..request.clone() }).unwrap_err().is(&BAD_DATA_URL));
+    assert_eq!(urls.row_count(), 0);
+    let made = sandbox.call(request).unwrap();
+    assert_eq!(read(&Picture::decode(&sandbox.visit(&made.qr).unwrap().content.0).unwrap().0), made.link);
+    let link = service_url::ResolveRequest { short_url: made.link, ..Default::default() };
+    assert_eq!(urls.call(link).unwrap().destination_url, "https://example.com/a");
+}

@@ -1,0 +1,70 @@
+//! The definition of the `search` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::commands::{HEAD, LENGTHS, POSTINGS, RECEIPTS, RECORDS};
+use super::{commands, page};
+use sdk::{Json, Service};
+
+/// What `commons services` lists as `search`.
+pub fn service() -> Service {
+    let index = || "customers".to_string();
+    let customer = |id: &str, name: &str| Record { id: id.into(), data: [("name".into(), Json(name.into()))].into() };
+    let john = || customer("1", "John Doe");
+    let found = Match { score: 0.980829253, highlights: [("name".into(), "<em>John</em> Doe".into())].into() };
+    const INDEXING: &[sdk::Reason] = &[MISSING, BAD_NAME, BAD_DATA, BAD_TYPE, TOO_MANY_TERMS, ALREADY_EXISTS, FULL];
+    Service::new("search", "Full-text indexes of JSON records")
+        .category("storage")
+        .row(&HEAD)
+        .table(&RECORDS)
+        .table(&RECEIPTS)
+        .table(&POSTINGS)
+        .table(&LENGTHS)
+        .command(commands::index)
+        .command(commands::delete)
+        .query(page::search)
+        .command(commands::create_index)
+        .command(commands::delete_index)
+        .command(commands::index_many)
+        .gather(commands::listing())
+        .refuses::<IndexRequest>(INDEXING)
+        .refuses::<DeleteRequest>(&[MISSING, NOT_FOUND])
+        .refuses::<SearchRequest>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
+        .refuses::<CreateIndexRequest>(&[MISSING, BAD_NAME, BAD_TYPE, ALREADY_EXISTS])
+        .refuses::<DeleteIndexRequest>(&[MISSING, NOT_FOUND])
+        .refuses::<IndexManyRequest>(INDEXING)
+        .example("Make an index", CreateIndexRequest { index: index(), fields: vec![] }, CreateIndexResponse {})
+        .example(
+            "Index a record",
+            IndexRequest { index: index(), data: john().data, id: john().id, replace: false },
+            IndexResponse { record: john() },
+        )
+        .example(
+            "Index two more",
+            IndexManyRequest {
+                index: index(),
+                records: vec![customer("2", "Jane Doe"), customer("3", "Mary Roe")],
+                replace: false,
+            },
+            IndexManyResponse { ids: vec!["2".into(), "3".into()] },
+        )
+        .example(
+            "Find a word",
+            SearchRequest {
+                index: index(),
+                query: "name == 'john'".into(),
+                highlight: vec!["name".into()],
+                ..Default::default()
+            },
+            SearchResponse { records: vec![john()], matches: vec![found], total: 1, ..Default::default() },
+        )
+        .example("Delete a record", DeleteRequest { id: john().id, index: index() }, DeleteResponse {})
+        .example(
+            "List your indexes",
+            ListIndexesRequest::default(),
+            ListIndexesResponse {
+                indexes: vec![IndexSize { name: index(), count: 2, bytes: 38 }],
+                cursor: String::new(),
+            },
+        )
+        .example("Delete the index", DeleteIndexRequest { index: index() }, DeleteIndexResponse {})
+}

@@ -1,0 +1,81 @@
+//! The definition of the `secret` service: its rows, endpoints, errors and examples.
+
+use super::api::*;
+use super::commands::{FLOOR, SECRET, delete, get, list, set};
+use sdk::Service;
+use wire::Rfc3339;
+
+/// What `commons services` lists as `secret`.
+pub fn service() -> Service {
+    let (key, path) = (|| "smtp".to_string(), || "login/password".to_string());
+    let (started, login) = (Rfc3339(0), r#"{"host":"mx.example.com","login":{"user":"ada","password":"s3cret"}}"#);
+    Service::new("secret", "Encrypted store for tokens, passwords and configuration")
+        .category("storage")
+        .display_name("Secrets")
+        .row(&SECRET)
+        .row(&FLOOR)
+        .query(get)
+        .command(set)
+        .command(delete)
+        .gather(list())
+        .refuses::<GetRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_FOUND])
+        .refuses::<SetRequest>(&[
+            MISSING_KEY,
+            BAD_KEY,
+            BAD_PATH,
+            CONTRADICTION,
+            NOT_ABSENT,
+            OTHER_VERSION,
+            NOT_AN_OBJECT,
+            VALUE_TOO_BIG,
+        ])
+        .refuses::<DeleteRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_AN_OBJECT])
+        .example(
+            "Keep a token",
+            SetRequest { key: "github/token".into(), value: "ghp_16C7e42F292c".into(), ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Keep JSON, for a day",
+            SetRequest { key: key(), value: login.into(), ttl: 86_400, ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Get one place inside of it",
+            GetRequest { key: key(), path: path() },
+            GetResponse {
+                key: key(),
+                path: path(),
+                value: "s3cret".into(),
+                created: started,
+                updated: started,
+                version: 1,
+                ttl: 86_400,
+            },
+        )
+        .example(
+            "Change that place, if nobody else has changed the secret",
+            SetRequest { key: key(), path: path(), value: "n3w".into(), if_version: 1, ..Default::default() },
+            SetResponse {},
+        )
+        .example(
+            "Get all of it",
+            GetRequest { key: key(), ..Default::default() },
+            GetResponse {
+                key: key(),
+                value: login.replace("s3cret", "n3w"),
+                created: started,
+                updated: started,
+                version: 2,
+                ttl: 86_400,
+                ..Default::default()
+            },
+        )
+        .example("Forget one place", DeleteRequest { key: key(), path: path() }, DeleteResponse {})
+        .example(
+            "List the keys",
+            ListRequest::default(),
+            ListResponse { keys: vec!["github/token".into(), key()], cursor: String::new() },
+        )
+        .example("Delete a secret", DeleteRequest { key: key(), ..Default::default() }, DeleteResponse {})
+}

@@ -1,0 +1,18 @@
+//! Code that several services share: change feeds, dates, lifetimes, record versions, embedded data sets and text.
+//!
+//! Modules with heavy dependencies need the feature `implementation`.
+
+pub mod changes;
+pub mod day;
+#[cfg(feature = "implementation")]
+pub mod embedded;
+mod hidden;
+pub mod inner;
+pub mod lifetime;
+#[cfg(feature = "implementation")]
+pub mod media;
+pub mod numbered;
+#[cfg(feature = "implementation")]
+pub mod prose;
+pub mod records;
+pub mod versions;

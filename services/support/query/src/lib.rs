@@ -1,0 +1,19 @@
+//! Query syntax, sort keys and cursors, shared by `db` and `search`.
+//!
+//! The error reasons are always compiled. The rest needs the feature `implementation`.
+
+#[cfg(feature = "implementation")]
+pub mod by_json;
+#[cfg(feature = "implementation")]
+pub mod sort_key;
+#[cfg(feature = "implementation")]
+pub mod syntax;
+
+use sdk::Reason;
+
+/// The query is not understood; the detail says where, and what was expected there.
+pub const BAD_QUERY: Reason = Reason::bad_request("bad_query");
+/// The cursor is not one that a page in this order gave.
+pub const BAD_CURSOR: Reason = Reason::bad_request("bad_cursor");
+/// `order` is neither `asc` nor `desc`, or what is to be sorted by is no field.
+pub const BAD_ORDER: Reason = Reason::bad_request("bad_order");

@@ -1,0 +1,251 @@
+//! JSON values as bytes that sort as the values do, and spans of such keys: what the indexes of `db` and `search` are made of.
+//!
+//! The order is null, strings, numbers, false, true, arrays, objects, and last a value that is missing. No value's key begins
+//! with another's, so keys can be joined. Rows lie under these bytes: they never change.
+
+use crate::syntax::Side;
+use crate::{BAD_CURSOR, BAD_ORDER};
+use base64::{Engine, engine::general_purpose::URL_SAFE_NO_PAD};
+use sdk::{Read, Result, Stored, Table, TableKey};
+use serde::{Deserialize, Serialize};
+use serde_json::{Number, Value};
+use sha2::{Digest, Sha256};
+use std::ops::ControlFlow;
+
+/// Texts sort by so many bytes. A digest tells longer ones apart.
+const TEXT_BYTES_MAX: usize = 512;
+
+const NULL: u8 = 1;
+const STRING: u8 = 2;
+const NUMBER: u8 = 3;
+const BOOL: u8 = 4;
+const ARRAY: u8 = 5;
+const OBJECT: u8 = 6;
+const MISSING: u8 = 7;
+const MOMENT: u8 = 8;
+
+/// The whole key of a row, or a part of one.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct SortKey(pub Vec<u8>);
+
+impl TableKey for SortKey {
+    fn write(&self, out: &mut Vec<u8>) {
+        out.extend_from_slice(&self.0);
+    }
+    fn read(bytes: &[u8]) -> Option<(SortKey, &[u8])> {
+        Some((SortKey(bytes.to_vec()), &[]))
+    }
+}
+
+impl SortKey {
+    pub fn of(value: Option<&Value>) -> SortKey {
+        match value {
+            None => SortKey(vec![MISSING]),
+            Some(Value::Null) => SortKey(vec![NULL]),
+            Some(Value::String(text)) => SortKey::text(text),
+            Some(Value::Number(number)) => SortKey::number(number),
+            Some(Value::Bool(yes)) => SortKey(vec![BOOL, u8::from(*yes)]),
+            Some(array @ Value::Array(_)) => SortKey::closed(ARRAY, &array.to_string()),
+            Some(object @ Value::Object(_)) => {
+                let mut object = object.clone();
+                object.sort_all_objects();
+                SortKey::closed(OBJECT, &object.to_string())
+            }
+        }
+    }
+
+    pub fn text(text: &str) -> SortKey {
+        SortKey::closed(STRING, text)
+    }
+
+    /// The nearest double, then how far a whole number lies from it: exact for all of i64, u64 and f64 among each other.
+    pub fn number(number: &Number) -> SortKey {
+        // Adding zero turns -0 into 0.
+        let near = number.as_f64().unwrap_or_default() + 0.0;
+        let off = number.as_i128().map_or(0, |whole| whole - near as i128);
+        let bits = if near < 0.0 { !near.to_bits() } else { near.to_bits() | 1 << 63 };
+        SortKey([&[NUMBER][..], &bits.to_be_bytes(), &((off + 0x8000) as u16).to_be_bytes()].concat())
+    }
+
+    /// Nanoseconds since 1970: a type of its own, which no JSON value has.
+    pub fn moment(ns: i128) -> SortKey {
+        SortKey([&[MOMENT][..], &(ns ^ i128::MIN).to_be_bytes()].concat())
+    }
+
+    /// UTF-8 has no byte above `f4`: one up leaves `00` and `fe` free to end a text with.
+    fn open(tag: u8, text: &str) -> SortKey {
+        SortKey([tag].into_iter().chain(text.bytes().take(TEXT_BYTES_MAX).map(|byte| byte + 1)).collect())
+    }
+
+    fn closed(tag: u8, text: &str) -> SortKey {
+        let mut key = SortKey::open(tag, text);
+        if text.len() <= TEXT_BYTES_MAX {
+            key.0.push(0);
+        } else {
+            key.0.push(0xfe);
+            key.0.extend(&Sha256::digest(text)[..16]);
+        }
+        key
+    }
+
+    /// Null, or no value at all.
+    pub fn is_nothing(&self) -> bool {
+        matches!(self.0[..], [NULL | MISSING])
+    }
+
+    pub fn then(&self, next: &SortKey) -> SortKey {
+        SortKey([&self.0[..], &next.0].concat())
+    }
+
+    /// A key that sorts the other way round if `direction` is descending. Done twice, it is the first key again.
+    pub fn directed(mut self, direction: Direction) -> SortKey {
+        if direction == Direction::Descending {
+            self.0.iter_mut().for_each(|byte| *byte = !*byte);
+        }
+        self
+    }
+
+    /// The first key behind all that begin with this one.
+    pub fn end(&self) -> SortKey {
+        let last = self.0.iter().rposition(|byte| *byte < 0xff).expect("every key has a tag, which is below ff");
+        SortKey([&self.0[..last], &[self.0[last] + 1]].concat())
+    }
+
+    /// The cursor of a page that is sorted by `field` and ends with this key.
+    pub fn cursor(&self, field: &str, direction: Direction) -> String {
+        URL_SAFE_NO_PAD.encode(stamp(field, direction).then(self).0)
+    }
+
+    /// The key in a cursor; of an empty cursor the empty key, which is before all others.
+    pub fn behind(cursor: &str, field: &str, direction: Direction) -> Result<SortKey> {
+        if cursor.is_empty() {
+            return Ok(SortKey::default());
+        }
+        let bytes = URL_SAFE_NO_PAD.decode(cursor).unwrap_or_default();
+        let key = bytes.strip_prefix(&stamp(field, direction).0[..]).map(|key| SortKey(key.to_vec()));
+        key.ok_or_else(|| BAD_CURSOR.because("cursor: not one that a page in this order gave"))
+    }
+}
+
+fn stamp(field: &str, direction: Direction) -> SortKey {
+    SortKey(Sha256::digest(field)[..4].to_vec()).directed(direction)
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Direction {
+    Ascending,
+    Descending,
+}
+
+impl Direction {
+    /// Of a request's `order`.
+    pub fn named(order: &str) -> Result<Direction> {
+        match order.to_ascii_lowercase().as_str() {
+            "" | "asc" => Ok(Direction::Ascending),
+            "desc" => Ok(Direction::Descending),
+            _ => Err(BAD_ORDER.because(format!("invalid ordering: {order}"))),
+        }
+    }
+}
+
+/// The keys with `from ≤ key < to`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Span {
+    pub from: SortKey,
+    pub to: SortKey,
+}
+
+impl Span {
+    /// All that begins with `key`.
+    pub fn under(key: SortKey) -> Span {
+        Span { to: key.end(), from: key }
+    }
+
+    /// Every JSON value, the missing one too.
+    pub fn values() -> Span {
+        Span { from: SortKey(vec![NULL]), to: SortKey(vec![MISSING + 1]) }
+    }
+
+    /// The strings that begin with `text`, as far as keys tell.
+    pub fn beginning(text: &str) -> Span {
+        Span::under(SortKey::open(STRING, text))
+    }
+
+    /// The values of `key`'s type on this side of it. Long texts that keys cannot put in order with it are on both sides.
+    pub fn beside(mut key: SortKey, side: Side) -> Span {
+        let is_long = key.0.len() > TEXT_BYTES_MAX + 2;
+        if is_long {
+            key.0.truncate(TEXT_BYTES_MAX + 2);
+        }
+        let all = Span::under(SortKey(key.0[..1].to_vec()));
+        match side {
+            Side::Below if !is_long => Span { to: key, ..all },
+            Side::Above if !is_long => Span { from: key.end(), ..all },
+            Side::Below | Side::AtMost => Span { to: key.end(), ..all },
+            Side::Above | Side::AtLeast => Span { from: key, ..all },
+        }
+    }
+
+    /// The same keys with `prefix` in front.
+    pub fn within(&self, prefix: &SortKey) -> Span {
+        Span { from: prefix.then(&self.from), to: prefix.then(&self.to) }
+    }
+
+    /// Leaves out `key` and all that comes before it.
+    pub fn pass(&mut self, key: &SortKey, direction: Direction) {
+        match direction {
+            Direction::Ascending if *key >= self.from => self.from = key.then(&SortKey(vec![0])),
+            Direction::Descending if *key < self.to => self.to = key.clone(),
+            _ => {}
+        }
+    }
+
+    /// Shows `visit` the rows until it breaks off; `portion` of them are in memory at a time.
+    pub fn walk<V: Stored>(
+        mut self,
+        rows: &impl Read,
+        table: &Table<SortKey, V>,
+        direction: Direction,
+        portion: usize,
+        visit: &mut dyn FnMut(SortKey, V) -> Result<ControlFlow<()>>,
+    ) -> Result<ControlFlow<()>> {
+        loop {
+            let scan = rows.scan(table).from(&self.from).before(&self.to);
+            let found = if direction == Direction::Descending { scan.backwards() } else { scan }.take(portion)?;
+            let last = found.get(portion - 1).map(|(key, _)| key.clone());
+            for (key, value) in found {
+                if visit(key, value)?.is_break() {
+                    return Ok(ControlFlow::Break(()));
+                }
+            }
+            let Some(last) = last else { return Ok(ControlFlow::Continue(())) };
+            self.pass(&last, direction);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn keys_sort_as_their_values_and_none_begins_with_another() {
+        let texts = json!([null, "", "\0", "a", "a".repeat(512), "a".repeat(513), "b", "\u{10ffff}"]);
+        let below = json!([-1e300, i64::MIN, i64::MIN + 1, -1.5, -1, 0, 1e-300, 42, 42.4]);
+        let above =
+            json!([1_u64 << 53, (1_u64 << 53) + 1, u64::MAX - 1, u64::MAX, 2_f64.powi(64), false, true, [], {}]);
+        let values = [&texts, &below, &above].into_iter().flat_map(|list| list.as_array().unwrap());
+        let keys: Vec<_> = values.map(Some).chain([None]).map(SortKey::of).collect();
+        keys.windows(2).for_each(|pair| assert!(pair[0].end() <= pair[1], "{pair:?}"));
+    }
+
+    #[test]
+    fn the_encoding_is_frozen() {
+        let key = |value: Value| SortKey::of(Some(&value)).0;
+        assert_eq!(key(json!("ab")), b"\x02bc\0");
+        assert_eq!(key(json!(1)), [3, 0xbf, 0xf0, 0, 0, 0, 0, 0, 0, 0x80, 0]);
+        assert_eq!((key(json!(1.0)), key(json!(-0.0))), (key(json!(1)), key(json!(0))));
+        assert_eq!(key(json!({"a": 1, "b": 2})), key(json!({"b": 2, "a": 1})));
+    }
+}

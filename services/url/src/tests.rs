@@ -1,0 +1,168 @@
+//! The rules in a table; then whose a link is, its end, its visits and its list.
+
+use super::*;
+use sdk::{Reason, Sandbox};
+use std::time::Duration;
+use wire::{Outcome, Rfc3339};
+
+const LONG: &str = "https://example.com/a?b=c#d";
+
+fn links() -> Sandbox {
+    Sandbox::new(service())
+}
+
+fn create(links: &Sandbox, id: &str) -> sdk::Result<URLPair> {
+    create_to(links, id, LONG)
+}
+
+fn create_to(links: &Sandbox, id: &str, to: &str) -> sdk::Result<URLPair> {
+    let request = CreateRequest { id: id.into(), destination_url: to.into(), ..Default::default() };
+    links.call(request).map(|made| made.url)
+}
+
+fn resolve(links: &Sandbox, id: &str) -> sdk::Result<String> {
+    links.call(ResolveRequest { id: id.into(), ..Default::default() }).map(|found| found.destination_url)
+}
+
+fn update(links: &Sandbox, id: &str, to: &str) -> sdk::Result<UpdateResponse> {
+    links.call(UpdateRequest { id: id.into(), destination_url: to.into(), ..Default::default() })
+}
+
+fn delete(links: &Sandbox, id: &str) {
+    links.call(DeleteRequest { id: id.into(), ..Default::default() }).unwrap();
+}
+
+/// Ids and visits.
+fn list(links: &Sandbox) -> Vec<(String, i64)> {
+    let pairs = links.call(ListRequest::default()).unwrap().url_pairs;
+    pairs.into_iter().map(|pair| (pair.id, pair.hit_count)).collect()
+}
+
+#[track_caller]
+fn refused<T: std::fmt::Debug>(what: sdk::Result<T>, id: &str, reason: Reason, detail: &str) {
+    let error = what.unwrap_err();
+    assert!(error.is(&reason), "{error:?}");
+    assert_eq!((error.id.as_str(), error.detail.as_str(), error.outcome), (id, detail, Outcome::Ran));
+}
+
+#[test]
+fn each_refusal_names_what_is_wrong() {
+    let links = links();
+    create(&links, "mine").unwrap();
+    let bad = |what, why: &str| refused(what, "url.create", BAD_DESTINATION, &format!("destinationURL: {why}"));
+    bad(create_to(&links, "x", "javascript:alert(1)"), "must begin with http:// or https://");
+    bad(create_to(&links, "x", "data://text"), "must begin with http:// or https://");
+    bad(create_to(&links, "x", "https://ann:pw@example.com/"), "must not contain credentials");
+    bad(create_to(&links, "x", "http://LOCALHOST:8080/u/mine"), "is a short link itself");
+    create_to(&links, "elsewhere", "http://localhost:8080/v1").unwrap();
+    refused(create(&links, "mine"), "url.create", ALREADY_EXISTS, "id already exists");
+    refused(create(&links, "a/b"), "url.create", BAD_ID, "id: only A–Z a–z 0–9 _ - may be in it");
+    refused(create(&links, "API"), "url.create", BAD_ID, "id: API is reserved");
+    let over = CreateRequest { destination_url: LONG.into(), expires_at: Rfc3339(-1), ..Default::default() };
+    refused(links.call(over), "url.create", BAD_EXPIRY, "expiresAt: is over already");
+    refused(resolve(&links, ""), "url.resolve", MISSING_ID, "missing id or short url");
+    refused(resolve(&links, "nobodys"), "url.resolve", NOT_FOUND, "not found");
+    refused(update(&links, "", LONG), "url.update", MISSING_ID, "missing id or short url");
+    refused(update(&links, "nobodys", LONG), "url.update", NOT_FOUND, "not found");
+    refused(links.call(DeleteRequest::default()), "url.delete", MISSING_ID, "missing id or short url");
+    let error = create_to(&links, "x", "").unwrap_err();
+    assert_eq!((error.detail.as_str(), error.outcome), ("missing destination url", Outcome::NotRun));
+    assert_eq!(list(&links).len(), 2, "what was refused is not there");
+}
+
+#[test]
+fn a_link_is_found_by_whatever_ends_in_its_id() {
+    let links = links();
+    create(&links, "mine").unwrap();
+    for short in ["mine", "/u/mine", "https://m3o.one/url/mine", "http://localhost:8080/u/mine/?x=/y#z"] {
+        let found = links.call(ResolveRequest { short_url: short.into(), ..Default::default() }).unwrap();
+        assert_eq!(found.destination_url, LONG, "{short}");
+    }
+    let both = ResolveRequest { id: "mine".into(), short_url: "https://x.org/u/other".into() };
+    assert_eq!(links.call(both).unwrap().destination_url, LONG, "the id wins");
+}
+
+#[test]
+fn an_id_is_one_link_of_the_whole_cluster_and_only_its_owner_sees_more_than_where_it_leads() {
+    let ann = links();
+    let bob = ann.account("bob");
+    create(&ann, "mine").unwrap();
+    refused(create(&bob, "mine"), "url.create", ALREADY_EXISTS, "id already exists");
+    assert_eq!(resolve(&bob, "mine").unwrap(), LONG);
+    refused(update(&bob, "mine", "https://evil.example/"), "url.update", NOT_FOUND, "not found");
+    delete(&bob, "mine");
+    let one = ListRequest { short_url: "mine".into(), ..Default::default() };
+    assert_eq!((list(&bob), bob.call(one.clone()).unwrap().url_pairs), (vec![], vec![]));
+    assert_eq!(ann.call(one).unwrap().url_pairs.len(), 1);
+    assert_eq!((list(&ann), resolve(&ann, "mine").unwrap()), (vec![("mine".into(), 1)], LONG.into()));
+    delete(&ann, "mine");
+    assert_eq!((list(&ann), ann.row_count()), (vec![], 0), "nothing is left behind");
+    create(&bob, "mine").unwrap();
+}
+
+#[test]
+fn new_ids_are_short_and_each_another() {
+    let links = links();
+    let mut all = std::collections::BTreeSet::new();
+    for _ in 0..100 {
+        let made = links.call(ShortenRequest { destination_url: LONG.into() }).unwrap().short_url;
+        let id = made.strip_prefix("http://localhost:8080/u/").unwrap().to_string();
+        assert_eq!(id.len(), 9, "{id}");
+        assert_eq!(resolve(&links, &id).unwrap(), LONG);
+        all.insert(id);
+    }
+    assert_eq!(all.len(), 100);
+}
+
+#[test]
+fn a_link_ends_when_it_should_and_its_id_is_free_again() {
+    let links = links();
+    let soon = CreateRequest {
+        id: "soon".into(),
+        destination_url: LONG.into(),
+        expires_at: Rfc3339(60_000_000_000),
+        ..Default::default()
+    };
+    links.call(soon).unwrap();
+    update(&links, "soon", "https://example.com/").unwrap();
+    links.advance(Duration::from_secs(59));
+    assert_eq!(resolve(&links, "soon").unwrap(), "https://example.com/");
+    links.advance(Duration::from_secs(1));
+    refused(resolve(&links, "soon"), "url.resolve", NOT_FOUND, "not found");
+    assert_eq!(list(&links), []);
+    links.sweep().unwrap();
+    assert_eq!(links.row_count(), 0);
+    create(&links, "soon").unwrap();
+}
+
+#[test]
+fn a_link_leads_there_as_often_as_it_should() {
+    let links = links();
+    let twice = CreateRequest { id: "twice".into(), destination_url: LONG.into(), max_hits: 2, ..Default::default() };
+    links.call(twice).unwrap();
+    resolve(&links, "twice").unwrap();
+    resolve(&links, "twice").unwrap();
+    let detail = "not found: it has led there as often as it should";
+    refused(resolve(&links, "twice"), "url.resolve", NOT_FOUND, detail);
+    assert_eq!(list(&links), [("twice".to_string(), 2)], "its owner still sees it");
+}
+
+#[test]
+fn the_list_begins_with_the_newest_and_comes_in_pages() {
+    let links = links();
+    for n in 0..5 {
+        create(&links, &format!("link-{n}")).unwrap();
+        links.advance(Duration::from_nanos(1));
+    }
+    let (mut seen, mut cursor) = (vec![], String::new());
+    loop {
+        let page = links.call(ListRequest { limit: 2, cursor, ..Default::default() }).unwrap();
+        assert!(page.url_pairs.len() <= 2);
+        seen.extend(page.url_pairs.into_iter().map(|pair| pair.id));
+        cursor = page.cursor;
+        if cursor.is_empty() {
+            break;
+        }
+    }
+    assert_eq!(seen, ["link-4", "link-3", "link-2", "link-1", "link-0"]);
+}

@@ -1,0 +1,114 @@
+//! What the world sees of `user`.
+
+mod accounts;
+pub(super) mod internal;
+mod mails;
+mod sessions;
+
+pub use accounts::*;
+pub use mails::*;
+pub use service_otp::{EnrollResponse, VerifyResponse};
+pub use service_support_common::changes::{BAD_POSITION, POSITION_EXPIRED};
+pub use sessions::*;
+
+use super::keys::{of_id, of_token};
+use internal::*;
+use sdk::public::Served;
+use wire::limits::Bound;
+use wire::{Reason, endpoints};
+
+endpoints! { user:
+    sensitive Handler Create(CreateRequest) -> AccountResponse;
+    reads Handler Read(ReadRequest) -> AccountResponse;
+    settles Command Update(UpdateRequest) -> Done, key(|r: &UpdateRequest| of_id(&r.id), "id");
+    frees settles Command Delete(DeleteRequest) -> Done, key(|r: &DeleteRequest| of_id(&r.id), "id");
+    Gather List(ListRequest) -> ListResponse, page(users: Account, 25..1000, offset);
+    Command Suspend(SuspendRequest) -> Done, key(|r: &SuspendRequest| of_id(&r.user_id), "user_id");
+    reads Stream Events(EventsRequest) -> EventsResponse;
+
+    sensitive Handler UpdatePassword(UpdatePasswordRequest) -> Done;
+    sensitive Handler Login(LoginRequest) -> LoginResponse;
+    frees sensitive Command Logout(LogoutRequest) -> Done, key(|r: &LogoutRequest| of_token(&r.session_id), "the session's user");
+    frees Command LogoutAll(LogoutAllRequest) -> Done, key(|r: &LogoutAllRequest| of_id(&r.user_id), "user_id");
+    sensitive Query ReadSession(ReadSessionRequest) -> ReadSessionResponse, key(|r: &ReadSessionRequest| of_token(&r.session_id), "the session's user");
+    Query ListSessions(ListSessionsRequest) -> ListSessionsResponse, key(|r: &ListSessionsRequest| of_id(&r.user_id), "user_id");
+    frees Command RevokeSession(RevokeSessionRequest) -> Done, key(|r: &RevokeSessionRequest| of_id(&r.user_id), "user_id");
+    sensitive Command EnrollTotp(EnrollTotpRequest) -> EnrollResponse, key(|r: &EnrollTotpRequest| of_id(&r.user_id), "user_id");
+    sensitive Command VerifyTotp(VerifyTotpRequest) -> VerifyResponse, key(|r: &VerifyTotpRequest| of_id(&r.user_id), "user_id");
+    frees Command DisableTotp(DisableTotpRequest) -> Done, key(|r: &DisableTotpRequest| of_id(&r.user_id), "user_id");
+
+    Handler SendVerificationEmail(SendVerificationEmailRequest) -> Done;
+    sensitive Command VerifyEmail(VerifyEmailRequest) -> Done, key(|r: &VerifyEmailRequest| of_token(&r.token), "the token's user");
+    Handler SendPasswordResetEmail(SendPasswordResetEmailRequest) -> Done;
+    sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
+    Handler SendMagicLink(SendMagicLinkRequest) -> Done;
+    sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
+    // No query: its mails hold reset codes, which a token that may only read must not get.
+    sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
+
+    internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
+    internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
+    internal           Query   Find(FindRequest)           -> Found,           key name;
+    internal           Query   Show(ShowRequest)           -> AccountResponse, key key;
+    internal sensitive Command Challenge(ChallengeRequest) -> Challenge,       key key;
+    internal sensitive Command Admit(AdmitRequest)         -> Admitted,        key key;
+    internal sensitive Command Rekey(RekeyRequest)         -> Verdict,         key key;
+    internal sensitive Command Reset(ResetRequest)         -> Verdict,         key key;
+    internal           Command Allow(AllowRequest)         -> Found,           key name;
+    internal sensitive Command Issue(IssueRequest)         -> Issued,          key key;
+    internal           Query   Delivery(DeliveryRequest)   -> Delivery,        key key;
+    internal sensitive Command Posted(PostedRequest)       -> Done,            key key;
+    internal sensitive Command Keep(KeepRequest)           -> Done,            key(|_| OUTBOX.into(), "the outbox");
+    internal sensitive Command Click(ClickRequest)         -> Served,          key(|r: &ClickRequest| of_token(&r.token), "the token's user");
+}
+
+const OUTBOX: &str = "outbox";
+
+/// A field that has to be given is empty; the detail names it.
+pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
+pub const BAD_EMAIL: Reason = Reason::bad_request("bad_email");
+pub const BAD_USERNAME: Reason = Reason::bad_request("bad_username");
+pub const SHORT_PASSWORD: Reason = Reason::bad_request("short_password");
+/// `confirm_password` is not `new_password`.
+pub const PASSWORDS_DIFFER: Reason = Reason::bad_request("passwords_differ");
+/// `password_hash` is of no known form, costs too much to check, or came together with a password.
+pub const BAD_HASH: Reason = Reason::bad_request("bad_hash");
+pub const ID_TAKEN: Reason = Reason::bad_request("id_taken");
+pub const EMAIL_TAKEN: Reason = Reason::bad_request("email_taken");
+pub const USERNAME_TAKEN: Reason = Reason::bad_request("username_taken");
+/// Another call is getting this user an email or username just now: try again.
+pub const IN_FLIGHT: Reason = Reason::conflict("in_flight");
+pub const NOT_FOUND: Reason = Reason::not_found("not_found");
+/// The password is wrong, or there is no such user: nobody is told which.
+pub const WRONG_CREDENTIALS: Reason = Reason::unauthorized("wrong_credentials");
+/// The password is right, and the code of the user's authenticator app is missing or wrong.
+pub const SECOND_FACTOR: Reason = Reason::unauthorized("second_factor");
+pub const SUSPENDED: Reason = Reason::forbidden("user_suspended");
+/// Five failures within a minute.
+pub const TOO_MANY_LOGINS: Reason = Reason::too_many("too_many_logins");
+/// Five mails to this address within an hour.
+pub const TOO_MANY_MAILS: Reason = Reason::too_many("too_many_mails");
+pub const UNKNOWN_EMAIL: Reason = Reason::bad_request("unknown_email");
+/// A token or reset code is wrong, used or expired.
+pub const BAD_TOKEN: Reason = Reason::bad_request("bad_token");
+/// A header, the text or a URL of a mail cannot be sent; the detail names the field.
+pub const BAD_MAIL: Reason = Reason::bad_request("bad_mail");
+/// The node was started without `--mail`.
+pub const MAIL_NOT_CONFIGURED: Reason = Reason::unavailable("mail_not_configured");
+/// The provider did not take the mail; the token in it is void.
+pub const MAIL_NOT_SENT: Reason = Reason { code: 502, word: "mail_not_sent" };
+
+const fn given(bytes: usize, detail: &'static str) -> Bound {
+    Bound::bytes(1, bytes).missing(MISSING_FIELD, detail)
+}
+
+const ID: Bound = given(256, "missing user id");
+const EMAIL: Bound = given(320, "missing email");
+const TOKEN: Bound = given(512, "missing token");
+const NEW_PASSWORD: Bound = given(256, "missing new_password");
+const CONFIRM_PASSWORD: Bound = given(256, "missing confirm_password");
+const ANY_EMAIL: Bound = Bound::bytes(0, 320);
+const SHORT: Bound = Bound::bytes(0, 256);
+const CODE: Bound = Bound::bytes(0, 64);
+const URL: Bound = Bound::bytes(0, 1024);
+const PROFILE: Bound = Bound::entries(0, 64).names(&Bound::chars(0, 64)).each(&Bound::bytes(0, 1024));

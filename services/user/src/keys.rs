@@ -1,0 +1,87 @@
+//! Which entity an id, a name or a token belongs to, and what names may look like.
+
+use super::api::{BAD_EMAIL, BAD_USERNAME, MISSING_FIELD};
+use sdk::{Read, Result, Tx};
+
+use sha2::{Digest, Sha256};
+
+pub const ALPHANUMERIC: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
+pub const EMAIL_PREFIX: &str = "email:";
+/// 128 bits in base 62.
+const KEY_CHARS: usize = 22;
+
+/// A user's entity. Tokens begin with it: they find their user, and do not spell out the id.
+pub fn of_id(id: &str) -> String {
+    let hash = Sha256::digest(id.trim());
+    let number = u128::from_be_bytes(std::array::from_fn(|at| hash[at]));
+    let digit = |place: usize| char::from(ALPHANUMERIC[(number / 62_u128.pow(place as u32) % 62) as usize]);
+    (0..KEY_CHARS).rev().map(digit).collect()
+}
+
+pub fn of_token(token: &str) -> String {
+    token.chars().take(KEY_CHARS).collect()
+}
+
+pub fn of_email(email: &str) -> String {
+    format!("{EMAIL_PREFIX}{}", normal(email))
+}
+
+pub fn of_username(username: &str) -> String {
+    format!("username:{}", normal(username))
+}
+
+/// Of the username if there is one, else of the email.
+pub fn of_either(username: &str, email: &str) -> Option<String> {
+    match (username.trim(), email.trim()) {
+        ("", "") => None,
+        ("", email) => Some(of_email(email)),
+        (username, _) => Some(of_username(username)),
+    }
+}
+
+/// A new token of this user's.
+#[cfg(feature = "implementation")]
+pub fn token(tx: &mut Tx, chars: usize) -> String {
+    let secret = service_otp::draw::code(tx, ALPHANUMERIC, chars - KEY_CHARS);
+    format!("{}{secret}", tx.key())
+}
+
+/// What a token is stored under. How long a look-up by it takes tells nothing of any token.
+pub fn digest(token: &str) -> String {
+    sdk::hex(&Sha256::digest(token))
+}
+
+/// ASCII only: in Unicode's lower case the Kelvin sign is a `k`, and one address would stand for another.
+pub fn normal(name: &str) -> String {
+    name.trim().to_ascii_lowercase()
+}
+
+/// The address as it is stored.
+pub fn email(given: &str) -> Result<String> {
+    let email = not_blank(given, "missing email")?;
+    let (local, domain) = email.split_once('@').unwrap_or_default();
+    let (labels, top) = domain.rsplit_once('.').unwrap_or_default();
+    let is_address = email.len() <= 254
+        && is_word(local, "_-.+")
+        && labels.split('.').all(|label| is_word(label, "_-"))
+        && (2..=63).contains(&top.len())
+        && top.bytes().all(|sign| sign.is_ascii_alphabetic());
+    if is_address { Ok(email) } else { Err(BAD_EMAIL.because("email has wrong format: must be like joe@example.com")) }
+}
+
+/// The username as it is stored.
+pub fn username(given: &str) -> Result<String> {
+    let username = not_blank(given, "missing username")?;
+    if username.len() > 64 || !is_word(&username, "._-") {
+        return Err(BAD_USERNAME.because("username must be 1 to 64 of a-z, 0-9, '.', '_' and '-'"));
+    }
+    Ok(username)
+}
+
+fn not_blank(given: &str, detail: &str) -> Result<String> {
+    Some(normal(given)).filter(|name| !name.is_empty()).ok_or_else(|| MISSING_FIELD.because(detail))
+}
+
+fn is_word(text: &str, others: &str) -> bool {
+    !text.is_empty() && text.chars().all(|sign| sign.is_ascii_alphanumeric() || others.contains(sign))
+}

@@ -1,0 +1,130 @@
+//! The three mails: a token is issued, filled into the caller's text, and sent.
+//!
+//! A call that is repeated under its request id hears what became of its mail and sends no other. Only when a node dies between
+//! sending and noting that, or the repetition overlaps the first call, the same mail goes out twice.
+
+use super::api::{internal::*, *};
+use super::limits::Rate;
+use super::provider::MailProvider;
+use super::{keys, tokens};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use sdk::fetch::Url;
+use sdk::prelude::*;
+use sdk::public::Route;
+use service_support_common::inner;
+use std::time::Duration;
+
+const LINK: &str = "$micro_verification_link";
+/// A link may be 7 KiB long.
+const LINKS_MAX: usize = 5;
+/// As long as request ids are.
+const DELIVERIES_KEPT: Duration = Duration::from_secs(86_400);
+
+/// Where verification links lead.
+pub static VERIFY: Route = Route::owned("verify");
+/// Whether the provider took it, by the mail's id.
+pub static DELIVERIES: Table<String, bool> = Table::new("deliveries").expiring();
+/// On the address's entity, so that signing up anew does not begin a new count.
+pub static MAILS: Rate = Rate {
+    row: Row::new("mails").expiring(),
+    most: 5,
+    window: Duration::from_secs(3600),
+    refusal: (TOO_MANY_MAILS, "too many mails to this address: at most 5 an hour"),
+};
+
+pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerificationEmailRequest) -> Result<Done> {
+    let SendVerificationEmailRequest { email, subject, text_content, redirect_url, failure_redirect_url, from_name } =
+        req;
+    let mail = draft(&email, from_name, subject, text_content)?;
+    check_url("redirect_url", &redirect_url)?;
+    check_url("failure_redirect_url", &failure_redirect_url)?;
+    let [success, failure] =
+        [&redirect_url, &failure_redirect_url].map(|url| utf8_percent_encode(url, NON_ALPHANUMERIC).to_string());
+    let page = cx.links().to(&VERIFY, "");
+    let fill = |text: &str, token: &str| {
+        text.replace(LINK, &format!("{page}?token={token}&redirectUrl={success}&failureRedirectUrl={failure}"))
+    };
+    let issue = IssueRequest { redirect_url, failure_redirect_url, ..token_for(Purpose::Verification, 86_400) };
+    send(&cx, provider, mail, issue, &fill).await
+}
+
+pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailRequest) -> Result<Done> {
+    let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
+    let lifetime_secs = u32::try_from(req.expiration).ok().filter(|secs| *secs > 0).unwrap_or(1800);
+    send(&cx, provider, mail, token_for(Purpose::Reset, lifetime_secs), &|text, code| text.replace("$code", code)).await
+}
+
+pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkRequest) -> Result<Done> {
+    let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
+    let scheme = if req.address.contains("://") { "" } else { "https://" };
+    let page = format!("{scheme}{}/{}", req.address.trim_end_matches('/'), req.endpoint.trim_start_matches('/'));
+    check_url("address and endpoint", &page)?;
+    let fill = |text: &str, token: &str| text.replace(LINK, &format!("{}/{token}", page.trim_end_matches('/')));
+    send(&cx, provider, mail, token_for(Purpose::MagicLink, 15 * 60), &fill).await
+}
+
+fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {
+    IssueRequest { purpose, lifetime_secs, ..IssueRequest::default() }
+}
+
+fn draft(email: &str, from_name: String, subject: String, text: String) -> Result<Mail> {
+    let to = keys::email(email)?;
+    for (field, header) in [("from_name", &from_name), ("subject", &subject)] {
+        if header.contains(char::is_control) {
+            return Err(BAD_MAIL.because(format!("{field}: must be one line without control characters")));
+        }
+    }
+    if text.matches(LINK).count() > LINKS_MAX {
+        return Err(BAD_MAIL.because(format!("text_content: at most {LINKS_MAX} times {LINK}")));
+    }
+    Ok(Mail { to, from_name, subject, text, ..Mail::default() })
+}
+
+fn check_url(field: &str, url: &str) -> Result<()> {
+    let is_fine = url.is_empty() || (url.bytes().all(|sign| sign.is_ascii_graphic()) && Url::parse(url).is_ok());
+    if is_fine { Ok(()) } else { Err(BAD_MAIL.because(format!("{field}: must be an http or https URL, in ASCII"))) }
+}
+
+/// Puts a token into a text.
+type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
+
+async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
+    provider.check()?;
+    let name = keys::of_email(&mail.to);
+    let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
+    let Issued { token, mail_id } = inner::call(cx, IssueRequest { key: key.clone(), name, ..issue }).await?;
+    match inner::call(cx, DeliveryRequest { key: key.clone(), mail_id: mail_id.clone() }).await?.sent {
+        Some(true) => return Ok(Done {}),
+        Some(false) => return Err(MAIL_NOT_SENT.because("mail not sent: try again under a new request id")),
+        None => {}
+    }
+    let sent = match provider.send(cx, Mail { text: fill(&mail.text, &token), ..mail }).await {
+        Err(error) if !error.is(&MAIL_NOT_SENT) => return Err(error),
+        sent => sent,
+    };
+    let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;
+    match sent {
+        // It is out, noted or not: an error would have it sent again.
+        Ok(()) => Ok(Done {}),
+        Err(error) => posted.and(Err(error)),
+    }
+}
+
+pub fn allow(tx: &mut Tx, _: AllowRequest) -> Result<Found> {
+    let key = sdk::names::holder(tx)?.ok_or_else(tokens::unknown_email)?;
+    MAILS.check(tx)?;
+    MAILS.count(tx)?;
+    Ok(Found { key })
+}
+
+pub fn delivery(view: &View, req: DeliveryRequest) -> Result<Delivery> {
+    Ok(Delivery { sent: view.get_at(&DELIVERIES, &req.mail_id)? })
+}
+
+pub fn posted(tx: &mut Tx, req: PostedRequest) -> Result<Done> {
+    if !req.sent {
+        tokens::void(tx, &req.token)?;
+    }
+    tx.put_at_until(&DELIVERIES, &req.mail_id, &req.sent, tx.now().plus(DELIVERIES_KEPT))?;
+    Ok(Done {})
+}

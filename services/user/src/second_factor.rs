@@ -1,0 +1,38 @@
+//! Authenticator apps: the rows and rules of `otp`, its limit of wrong codes included, on the user's own entity. So a code is used
+//! up in the commit that opens the session, and the app goes with its user.
+
+use super::accounts;
+use super::api::*;
+use sdk::prelude::*;
+use service_otp::{self as otp, apps};
+
+pub const NEEDED: &str = "code: must be the current one of the user's authenticator app, or a recovery code";
+
+pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
+    let account = accounts::need(tx)?.username;
+    apps::enroll(tx, otp::EnrollRequest { id: req.user_id, issuer: req.issuer, account })
+}
+
+pub fn verify(tx: &mut Tx, req: VerifyTotpRequest) -> Result<VerifyResponse> {
+    accounts::need(tx)?;
+    check(tx, req.code)
+}
+
+pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {
+    accounts::need(tx)?;
+    apps::unenroll(tx, otp::UnenrollRequest { id: req.user_id })?;
+    Ok(Done {})
+}
+
+/// The user has no app, or this is a good code.
+pub fn passes(tx: &mut Tx, code: String) -> Result<bool> {
+    Ok(tx.get(&apps::APP)?.is_none() || check(tx, code)?.success)
+}
+
+/// No code is not a wrong one: a login without it is how an application learns that it needs one.
+fn check(tx: &mut Tx, code: String) -> Result<VerifyResponse> {
+    if code.trim().is_empty() {
+        return Ok(VerifyResponse::default());
+    }
+    apps::verify(tx, otp::VerifyRequest { id: tx.key().into(), code })
+}

@@ -1,0 +1,143 @@
+//! The definition of the `user` service: its rows, endpoints, errors and examples.
+
+use super::api::internal::ClickRequest;
+use super::api::*;
+use super::provider::MailProvider;
+use super::{accounts, examples, mails, passwords, provider, second_factor, sessions, tokens};
+use sdk::{Reason, Service};
+use service_otp::apps;
+use service_support_common::changes;
+
+/// What `commons services` lists as `user`; its mails stay in the outbox.
+pub fn service() -> Service {
+    mailing_by(&MailProvider::Outbox)
+}
+
+/// The catalogue as a node runs it: its `user` mails by the operator's provider, which is kept as long as the process lives.
+pub fn with_mail(mut catalogue: Vec<Service>, provider: MailProvider) -> Vec<Service> {
+    if let Some(user) = catalogue.iter_mut().find(|service| service.name() == "user") {
+        *user = mailing_by(Box::leak(Box::new(provider)));
+    }
+    catalogue
+}
+
+pub fn mailing_by(provider: &'static MailProvider) -> Service {
+    let service = rows(Service::new("user", "Accounts for your users: sign-up, login, sessions, password reset"))
+        .category("auth")
+        .handler(accounts::create)
+        .handler(accounts::read)
+        .command(accounts::update)
+        .command(accounts::delete)
+        .gather(accounts::list())
+        .command(accounts::suspend)
+        .stream(accounts::events)
+        .handler(passwords::update_password)
+        .handler(passwords::login)
+        .command(sessions::logout)
+        .command(sessions::logout_all)
+        .query(sessions::read)
+        .query(sessions::list)
+        .command(sessions::revoke)
+        .command(second_factor::enroll)
+        .command(second_factor::verify)
+        .command(second_factor::disable)
+        .handler(move |cx, req: SendVerificationEmailRequest| mails::verification(cx, provider, req))
+        .command(tokens::verify_email)
+        .handler(move |cx, req: SendPasswordResetEmailRequest| mails::password_reset(cx, provider, req))
+        .handler(passwords::reset_password)
+        .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
+        .command(tokens::verify_token)
+        .command(provider::outbox);
+    examples::add(refusals(internal(service)))
+}
+
+fn rows(service: Service) -> Service {
+    service
+        .row(&accounts::ACCOUNT)
+        .row(&accounts::PENDING)
+        .row(&passwords::PASSWORD)
+        .row(&passwords::FAILURES.row)
+        .table(&sessions::SESSIONS)
+        .row(&apps::APP)
+        .row(&apps::NEXT)
+        .row(&apps::WRONG)
+        .table(&tokens::VERIFICATIONS)
+        .table(&tokens::MAGIC_LINKS)
+        .row(&tokens::RESET_CODE)
+        .row(&mails::MAILS.row)
+        .table(&mails::DELIVERIES)
+        .table(&provider::OUTBOX)
+}
+
+fn internal(service: Service) -> Service {
+    changes::add::<Account>(service)
+        .names::<accounts::UserNames>()
+        .command(passwords::draw)
+        .command(accounts::insert)
+        .query(accounts::find)
+        .query(accounts::show)
+        .command(passwords::challenge)
+        .command(passwords::admit)
+        .command(passwords::rekey)
+        .command(passwords::reset)
+        .command(mails::allow)
+        .command(tokens::issue)
+        .query(mails::delivery)
+        .command(mails::posted)
+        .command(provider::keep)
+        .command(tokens::click)
+        .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
+}
+
+fn refusals(service: Service) -> Service {
+    const NO_USER: &[Reason] = &[MISSING_FIELD, NOT_FOUND];
+    const NO_MAIL: &[Reason] =
+        &[MISSING_FIELD, BAD_EMAIL, BAD_MAIL, MAIL_NOT_CONFIGURED, UNKNOWN_EMAIL, TOO_MANY_MAILS, MAIL_NOT_SENT];
+    service
+        .refuses::<CreateRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            SHORT_PASSWORD,
+            BAD_HASH,
+            ID_TAKEN,
+            IN_FLIGHT,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+        ])
+        .refuses::<ReadRequest>(NO_USER)
+        .refuses::<UpdateRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            NOT_FOUND,
+            IN_FLIGHT,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+        ])
+        .refuses::<DeleteRequest>(NO_USER)
+        .refuses::<SuspendRequest>(NO_USER)
+        .refuses::<EventsRequest>(&[BAD_POSITION, POSITION_EXPIRED])
+        .refuses::<UpdatePasswordRequest>(&[
+            MISSING_FIELD,
+            PASSWORDS_DIFFER,
+            SHORT_PASSWORD,
+            TOO_MANY_LOGINS,
+            WRONG_CREDENTIALS,
+        ])
+        .refuses::<LoginRequest>(&[MISSING_FIELD, TOO_MANY_LOGINS, WRONG_CREDENTIALS, SUSPENDED, SECOND_FACTOR])
+        .refuses::<LogoutRequest>(&[MISSING_FIELD])
+        .refuses::<LogoutAllRequest>(&[MISSING_FIELD])
+        .refuses::<ReadSessionRequest>(NO_USER)
+        .refuses::<ListSessionsRequest>(NO_USER)
+        .refuses::<RevokeSessionRequest>(&[MISSING_FIELD])
+        .refuses::<EnrollTotpRequest>(NO_USER)
+        .refuses::<VerifyTotpRequest>(NO_USER)
+        .refuses::<DisableTotpRequest>(NO_USER)
+        .refuses::<SendVerificationEmailRequest>(NO_MAIL)
+        .refuses::<VerifyEmailRequest>(&[MISSING_FIELD, BAD_TOKEN])
+        .refuses::<SendPasswordResetEmailRequest>(NO_MAIL)
+        .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, BAD_TOKEN])
+        .refuses::<SendMagicLinkRequest>(NO_MAIL)
+        .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
+}

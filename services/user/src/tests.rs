@@ -1,0 +1,84 @@
+mod accounts;
+mod logins;
+mod mails;
+mod races;
+
+use super::*;
+use sdk::{Read, Result, Sandbox, Service};
+use service_support_common::records::testing::refused;
+use std::time::Duration;
+
+const PASSWORD: &str = "Password1";
+/// Of `U*U`, from Openwall's test vectors. Importing it costs no hash.
+const BCRYPT: &str = "$2a$05$CCCCCCCCCCCCCCCCCCCCC.E5YPO9kmyuRGyh0XouQYb4YMJKvyOeW";
+const JOE: &str = "joe@example.com";
+
+fn secs(secs: u64) -> Duration {
+    Duration::from_secs(secs)
+}
+
+fn imported(id: &str, username: &str, email: &str) -> CreateRequest {
+    CreateRequest {
+        id: id.into(),
+        username: username.into(),
+        email: email.into(),
+        password_hash: BCRYPT.into(),
+        ..Default::default()
+    }
+}
+
+/// With the user `1`, `joe`.
+fn with_joe(service: Service) -> Sandbox {
+    let on = Sandbox::new(service);
+    on.call(CreateRequest { password: PASSWORD.into(), password_hash: String::new(), ..imported("1", "joe", JOE) })
+        .unwrap();
+    on
+}
+
+fn read(on: &Sandbox, id: &str, username: &str, email: &str) -> Result<Account> {
+    on.call(ReadRequest { id: id.into(), username: username.into(), email: email.into() }).map(|read| read.account)
+}
+
+fn update(on: &Sandbox, id: &str, username: &str, email: &str) -> Result<Done> {
+    on.call(UpdateRequest { id: id.into(), username: username.into(), email: email.into(), ..Default::default() })
+}
+
+fn login(on: &Sandbox, username: &str, password: &str) -> Result<Session> {
+    Ok(on.call(LoginRequest { username: username.into(), password: password.into(), ..Default::default() })?.session)
+}
+
+fn is_alive(on: &Sandbox, session: &Session) -> bool {
+    let read = on.call(ReadSessionRequest { session_id: session.id.clone() });
+    read.inspect_err(|error| assert!(error.is(&NOT_FOUND))).is_ok()
+}
+
+fn change_password(on: &Sandbox, old: &str, new: &str, again: &str) -> Result<Done> {
+    let [user_id, old_password, new_password, confirm_password] = ["1", old, new, again].map(String::from);
+    on.call(UpdatePasswordRequest { user_id, old_password, new_password, confirm_password })
+}
+
+fn last_mail(on: &Sandbox) -> String {
+    on.call(OutboxRequest::default()).unwrap().mails.remove(0).text
+}
+
+fn magic_link() -> SendMagicLinkRequest {
+    SendMagicLinkRequest {
+        email: JOE.into(),
+        subject: "Hi".into(),
+        text_content: "$micro_verification_link".into(),
+        from_name: "Us".into(),
+        address: "example.com".into(),
+        endpoint: "in".into(),
+    }
+}
+
+fn magic_token(on: &Sandbox) -> String {
+    on.call(magic_link()).unwrap();
+    last_mail(on).strip_prefix("https://example.com/in/").unwrap().into()
+}
+
+fn redeem(on: &Sandbox, token: &str, code: &str) -> Option<Session> {
+    let answer = on.call(VerifyTokenRequest { token: token.into(), code: code.into() }).unwrap();
+    assert_eq!((answer.is_valid, answer.is_valid), (answer.session.is_some(), answer.message.is_empty()));
+    answer.session
+}
