@@ -1,21 +1,13 @@
-//! CONTRIBUTING's first service, followed to the letter in a copy of the clone: commands run, blocks put where the text says.
+//! Carries out the walk-through of `docs/writing-a-service.md` in a copy of the repository: it runs the commands and puts each code
+//! block where the text says.
 //!
-//! Left out is its last sentence (a node): that would compile RocksDB's bindings and the whole node a second time.
+//! It does not start the node of the last paragraph, because that would compile the whole node a second time.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const SECTION: &str = "## A first service in ten minutes";
-
-/// A configuration counts for more than `Cargo.toml`.
-const QUICKLY: &str = r#"
-[profile.release]
-opt-level = 1
-debug = false
-[profile.release.package."*"]
-opt-level = 1
-"#;
 
 /// What a block of the section asks for.
 #[derive(Debug, PartialEq)]
@@ -28,16 +20,16 @@ enum Step {
 }
 
 #[test]
-fn the_first_service_of_contributing_works_as_written() {
-    // It compiles for minutes, and is a step of its own in `cargo xtask test`.
+fn the_first_service_works_as_written() {
+    // Of this run: clones share a target folder, and may have been built elsewhere.
+    let xtask = std::env::var("CARGO_MANIFEST_DIR").unwrap();
+    let root = Path::new(&xtask).parent().unwrap();
+    let steps = steps(&fs::read_to_string(root.join("docs/writing-a-service.md")).unwrap());
+    assert_eq!(steps.len(), 11, "{steps:#?}");
+    // The rest compiles for minutes, so it is a separate step of `cargo xtask test --full`.
     if std::env::var_os("FIRST_SERVICE").is_none() {
         return;
     }
-    // Of this run: clones share a target folder, and may have been built elsewhere.
-    let room = std::env::var("CARGO_MANIFEST_DIR").unwrap();
-    let root = Path::new(&room).parent().unwrap();
-    let steps = steps(&fs::read_to_string(root.join("CONTRIBUTING.md")).unwrap());
-    assert_eq!(steps.len(), 10, "{steps:#?}");
     let copy = Copy::of(root);
     for step in steps {
         match step {
@@ -55,7 +47,6 @@ fn the_first_service_of_contributing_works_as_written() {
 /// The indented blocks of the section with what stands before each.
 fn steps(text: &str) -> Vec<Step> {
     let section = text.split(SECTION).nth(1).expect("the section is there").split("\n## ").next().unwrap();
-    let section = section.split("\n| you want").next().unwrap();
     let (mut steps, mut said, mut block) = (Vec::new(), String::new(), String::new());
     for line in section.lines().chain(["end"]) {
         // Text within the list is indented by three, blocks by seven; outside of it by none and four.
@@ -121,11 +112,12 @@ impl Copy {
                 fs::copy(from.join(file), to).unwrap();
             }
         }
-        // Whether it works is asked, not how fast, and there is much to compile.
-        let config = root.join(".cargo/config.toml");
-        fs::write(&config, fs::read_to_string(&config).unwrap() + QUICKLY).unwrap();
-        // Two clones in one target folder would mix their artifacts.
-        let target = Path::new(env!("CARGO_BIN_EXE_xtask")).parent().unwrap().parent().unwrap().join("first-service");
+        // Cargo would confuse the crates of two checkouts in one target folder, so the copy has its own.
+        let built = Path::new(env!("CARGO_BIN_EXE_xtask")).parent().unwrap().parent().unwrap();
+        let target = built.join("first-service");
+        if !target.exists() {
+            reuse_dependencies(&workspace_crates(from), &built.join("debug"), &target.join("debug"));
+        }
         Copy { root, target }
     }
 
@@ -144,11 +136,63 @@ impl Copy {
         };
         let mut command = Command::new(program);
         command.args(args).current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
+        // Build scripts such as ring's watch these variables, so inheriting them would cause a rebuild.
+        for (name, _) in std::env::vars_os() {
+            if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {
+                command.env_remove(name);
+            }
+        }
         // As cargo sets it for `cargo xtask`.
-        command.env("CARGO_MANIFEST_DIR", self.root.join("xtask"));
+        if program != "cargo" {
+            command.env("CARGO_MANIFEST_DIR", self.root.join("xtask"));
+        }
         let ran = command.output().unwrap();
         let said = [ran.stdout, ran.stderr].concat();
         assert!(ran.status.success(), "{words:?}: {}", String::from_utf8_lossy(&said));
+    }
+}
+
+/// Returns the names of the workspace's own packages, with underscores for hyphens.
+fn workspace_crates(root: &Path) -> Vec<String> {
+    let args = ["metadata", "--no-deps", "--format-version", "1"];
+    let output = Command::new("cargo").args(args).current_dir(root).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let metadata: serde_json::Value = serde_json::from_slice(&output.stdout).unwrap();
+    let packages = metadata["packages"].as_array().unwrap();
+    packages.iter().map(|package| package["name"].as_str().unwrap().replace('-', "_")).collect()
+}
+
+/// Copies the compiled third-party crates to a new target folder. Cargo reuses those whose features and flags match.
+fn reuse_dependencies(own: &[String], from: &Path, to: &Path) {
+    // Fingerprints come last, so that an interrupted copy never marks a partial file as up to date.
+    for folder in ["deps", "build", ".fingerprint"] {
+        let Ok(entries) = fs::read_dir(from.join(folder)) else { continue };
+        fs::create_dir_all(to.join(folder)).unwrap();
+        for entry in entries {
+            let entry = entry.unwrap();
+            let file = entry.file_name().into_string().unwrap();
+            let name = file.rsplit_once('-').map_or(file.as_str(), |(name, _hash)| name).replace('-', "_");
+            let is_own = own.iter().any(|own| name == *own || name == format!("lib{own}"));
+            let is_program = folder == "deps" && !file.contains('.');
+            // No service links RocksDB, and it is large.
+            if !is_own && !is_program && !name.contains("rocksdb") {
+                copy_with_times(&entry.path(), &to.join(folder).join(file));
+            }
+        }
+    }
+}
+
+/// Copies a file or folder. Modification times are kept, because cargo compares them.
+fn copy_with_times(from: &Path, to: &Path) {
+    if from.is_dir() {
+        fs::create_dir_all(to).unwrap();
+        for entry in fs::read_dir(from).unwrap() {
+            let name = entry.unwrap().file_name();
+            copy_with_times(&from.join(&name), &to.join(&name));
+        }
+    } else if from.is_file() {
+        fs::copy(from, to).unwrap();
+        fs::File::open(to).unwrap().set_modified(fs::metadata(from).unwrap().modified().unwrap()).unwrap();
     }
 }
 

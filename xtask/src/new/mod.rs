@@ -1,53 +1,86 @@
-//! `cargo xtask new service NAME`: the folder that CONTRIBUTING describes, working and tested, ready to be changed.
+//! `cargo xtask new service NAME` writes a working, tested service crate and registers it. See `docs/writing-a-service.md`.
 
 use crate::house;
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
 use std::path::Path;
 
-/// File and text; `NAME` stands for the service's name.
+/// The path and text of each file of the crate. `NAME` stands for the service's name.
 const FILES: &[(&str, &str)] = &[
-    ("mod.rs", include_str!("template/mod.rs.txt")),
-    ("api.rs", include_str!("template/api.rs.txt")),
-    ("commands.rs", include_str!("template/commands.rs.txt")),
-    ("tests.rs", include_str!("template/tests.rs.txt")),
+    ("Cargo.toml", include_str!("template/Cargo.toml.txt")),
+    ("src/lib.rs", include_str!("template/lib.rs.txt")),
+    ("src/api.rs", include_str!("template/api.rs.txt")),
+    ("src/commands.rs", include_str!("template/commands.rs.txt")),
+    ("src/service.rs", include_str!("template/service.rs.txt")),
+    ("src/tests.rs", include_str!("template/tests.rs.txt")),
+];
+
+/// The files that list the services, each with the lines that it has for every service.
+const REGISTRATION: &[(&str, &[&str])] = &[
+    ("Cargo.toml", &[r#"service-NAME = { path = "services/NAME", version = "VERSION", default-features = false }"#]),
+    (
+        "services/Cargo.toml",
+        &[
+            r#"    "NAME","#,
+            r#"    "service-NAME?/implementation","#,
+            r#"NAME = ["dep:service-NAME"]"#,
+            "service-NAME = { workspace = true, optional = true }",
+        ],
+    ),
+    ("services/src/lib.rs", &[r#"    "NAME" => service_NAME as NAME,"#]),
 ];
 
 pub fn run(args: &[String]) -> Result<()> {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let ["service", name] = args[..] else { bail!("usage: cargo xtask new service NAME") };
-    check(name)?;
-    let root = house::root();
-    let folder = root.join("services/src").join(name);
-    ensure!(!folder.exists(), "there is a service {name}: {}", folder.display());
-    let list = root.join("services/src/lib.rs");
-    let listed = list_it(&fs::read_to_string(&list).with_context(|| list.display().to_string())?, name)?;
-    fs::create_dir_all(&folder)?;
-    for (file, text) in FILES {
-        fs::write(folder.join(file), text.replace("NAME", name))?;
-    }
-    fs::write(&list, listed)?;
-    tell(name, &folder, root);
-    Ok(())
-}
-
-fn tell(name: &str, folder: &Path, root: &Path) {
-    let short = folder.strip_prefix(root).unwrap_or(folder);
-    eprintln!("{}: mod.rs, api.rs, commands.rs, tests.rs; and {name} stands in services/src/lib.rs\n", short.display());
-    eprintln!("    cargo test --release -p services {name}");
+    create(house::root(), name)?;
+    eprintln!("Wrote services/{name} and registered it in Cargo.toml, services/Cargo.toml and services/src/lib.rs.\n");
+    eprintln!("    cargo test -p service-{name}");
     eprintln!("    cargo xtask openapi");
     eprintln!("    cargo xtask dev");
     eprintln!("    curl localhost:8080/v1/{name}/Add -d '{{\"id\":\"apples\",\"amount\":5}}'");
+    Ok(())
 }
 
-/// A name is a path's part, a module and a word people type.
+/// Writes and registers the crate. Nothing is written until all checks have passed.
+fn create(root: &Path, name: &str) -> Result<()> {
+    check(name)?;
+    let folder = root.join("services").join(name);
+    ensure!(!folder.exists(), "{} already exists", folder.display());
+    let mut lists = Vec::new();
+    for (file, patterns) in REGISTRATION {
+        let mut text = fs::read_to_string(root.join(file)).with_context(|| format!("cannot read {file}"))?;
+        for pattern in *patterns {
+            let pattern = pattern.replace("VERSION", env!("CARGO_PKG_VERSION"));
+            text = insert(&text, &pattern, name).with_context(|| format!("cannot register {name} in {file}"))?;
+        }
+        lists.push((file, text));
+    }
+    fs::create_dir_all(folder.join("src"))?;
+    for (file, text) in FILES {
+        fs::write(folder.join(file), text.replace("NAME", name))?;
+    }
+    for file in ["LICENSE", "NOTICE"] {
+        std::os::unix::fs::symlink(Path::new("../..").join(file), folder.join(file))?;
+    }
+    for (file, text) in lists {
+        fs::write(root.join(file), text).with_context(|| format!("cannot write {file}"))?;
+    }
+    Ok(())
+}
+
+/// Checks that the name can be a URL segment, a folder, a module and a feature.
 fn check(name: &str) -> Result<()> {
     let letters = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit());
     let right = letters && name.starts_with(|first: char| first.is_ascii_lowercase()) && (2..=30).contains(&name.len());
-    ensure!(right, "a service's name is 2 to 30 small letters and digits, a letter first: not {name:?}");
-    ensure!(!KEYWORDS.contains(&name), "{name} is a word of Rust and cannot be a module's name");
+    ensure!(right, "a service's name is 2 to 30 lowercase letters and digits and starts with a letter: not {name:?}");
+    ensure!(!KEYWORDS.contains(&name), "{name} is a Rust keyword and cannot be a module's name");
+    ensure!(!RESERVED.contains(&name), "the package `services` already uses the name {name}");
     Ok(())
 }
+
+/// Folders, features and dependencies of the package `services`.
+const RESERVED: &[&str] = &["benches", "default", "examples", "implementation", "sdk", "src", "support", "tests"];
 
 const KEYWORDS: &[&str] = &[
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "crate", "do", "dyn", "else",
@@ -56,29 +89,24 @@ const KEYWORDS: &[&str] = &[
     "try", "type", "typeof", "unsafe", "unsized", "use", "virtual", "where", "while", "yield",
 ];
 
-/// `services/src/lib.rs` with the service in its two places, in the order of the alphabet.
-fn list_it(text: &str, name: &str) -> Result<String> {
-    let mut lines: Vec<String> = text.lines().map(str::to_string).collect();
-    let module = format!("pub mod {name};");
-    insert(&mut lines, |line| line.starts_with("pub mod "), &module)?;
-    let catalogue = lines.iter().position(|line| line == "catalogue! {").context("no `catalogue! {` in lib.rs")?;
-    let mut tail = lines.split_off(catalogue + 1);
-    insert(
-        &mut tail,
-        |line| line.starts_with("    ") && line.trim().chars().all(char::is_alphanumeric),
-        &format!("    {name}"),
-    )?;
-    lines.extend(tail);
+/// Adds the service's line, in alphabetical order, to the lines of `text` that match `pattern`.
+fn insert(text: &str, pattern: &str, name: &str) -> Result<String> {
+    let mut lines: Vec<&str> = text.lines().collect();
+    let listed: Vec<(usize, &str)> =
+        lines.iter().enumerate().filter_map(|(at, line)| Some((at, service_in(line, pattern)?))).collect();
+    ensure!(listed.iter().all(|(_, other)| *other != name), "it is already listed");
+    let (last, _) = listed.last().with_context(|| format!("no line has the form `{}`", pattern.trim()))?;
+    let at = listed.iter().find(|(_, other)| *other > name).map_or(last + 1, |(at, _)| *at);
+    let line = pattern.replace("NAME", name);
+    lines.insert(at, &line);
     Ok(lines.join("\n") + "\n")
 }
 
-/// Puts `line` among those that `is_one`, where it sorts.
-fn insert(lines: &mut Vec<String>, is_one: impl Fn(&str) -> bool, line: &str) -> Result<()> {
-    ensure!(!lines.iter().any(|known| known == line), "services/src/lib.rs has {line:?} already");
-    let last = lines.iter().rposition(|known| is_one(known)).context("services/src/lib.rs has no list to put it in")?;
-    let at = lines.iter().position(|known| is_one(known) && known.as_str() > line).unwrap_or(last + 1);
-    lines.insert(at, line.to_string());
-    Ok(())
+/// Returns the service that `line` registers, if the line matches `pattern`.
+fn service_in<'a>(line: &'a str, pattern: &str) -> Option<&'a str> {
+    let rest = line.strip_prefix(pattern.split_once("NAME")?.0)?;
+    let name = rest.split(|c: char| !c.is_ascii_alphanumeric()).next()?;
+    (check(name).is_ok() && line == pattern.replace("NAME", name)).then_some(name)
 }
 
 #[cfg(test)]
@@ -86,30 +114,35 @@ mod tests {
     use super::*;
 
     #[test]
-    fn it_is_listed_where_it_sorts() {
-        let text = "use x;\n\npub mod cache;\npub mod wallet;\n\ncatalogue! {\n    cache\n    wallet\n}\n";
-        let want = |a: &str| format!("use x;\n\n{a}\n}}\n");
-        assert_eq!(
-            list_it(text, "tally").unwrap(),
-            want("pub mod cache;\npub mod tally;\npub mod wallet;\n\ncatalogue! {\n    cache\n    tally\n    wallet")
-        );
-        assert_eq!(
-            list_it(text, "zebra").unwrap(),
-            want("pub mod cache;\npub mod wallet;\npub mod zebra;\n\ncatalogue! {\n    cache\n    wallet\n    zebra")
-        );
-        assert!(list_it(text, "cache").is_err());
+    fn a_service_is_listed_in_alphabetical_order() {
+        let list = |names: &str| names.split(' ').map(|name| format!("    \"{name}\",\n")).collect::<String>() + "]\n";
+        let add = |name| insert(&list("implementation cache wallet"), "    \"NAME\",", name);
+        assert_eq!(add("abacus").unwrap(), list("implementation abacus cache wallet"));
+        assert_eq!(add("tally").unwrap(), list("implementation cache tally wallet"));
+        assert_eq!(add("zebra").unwrap(), list("implementation cache wallet zebra"));
+        assert!(add("cache").is_err());
+        assert!(insert("[features]\n", "    \"NAME\",", "tally").is_err());
     }
 
     #[test]
-    fn the_real_list_takes_one_more() {
-        let text = fs::read_to_string(house::root().join("services/src/lib.rs")).unwrap();
-        let listed = list_it(&text, "tally").unwrap();
-        assert_eq!(listed.lines().count(), text.lines().count() + 2);
+    fn the_real_lists_take_one_more() {
+        for (file, patterns) in REGISTRATION {
+            let text = fs::read_to_string(house::root().join(file)).unwrap();
+            for pattern in *patterns {
+                let pattern = pattern.replace("VERSION", env!("CARGO_PKG_VERSION"));
+                let listed = insert(&text, &pattern, "wallet2").unwrap();
+                let neighbours = ["wallet", "wallet2"].map(|name| pattern.replace("NAME", name)).join("\n");
+                assert!(listed.contains(&neighbours), "{file}: {pattern}");
+                assert_eq!(listed.lines().count(), text.lines().count() + 1);
+            }
+        }
     }
 
     #[test]
     fn names_that_could_not_be_one() {
-        for wrong in ["", "a", "Tally", "my-tally", "my_tally", "1st", "type", "../x", &"x".repeat(31)] {
+        for wrong in
+            ["", "a", "Tally", "my-tally", "my_tally", "1st", "type", "support", "default", "../x", &"x".repeat(31)]
+        {
             assert!(check(wrong).is_err(), "{wrong}");
         }
         check("tally2").unwrap();
