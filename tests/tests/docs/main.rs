@@ -1,0 +1,85 @@
+//! Runs the examples of the README and the manual against real nodes, and compares their output.
+//!
+//! In a `console` block, `$ ` starts a command and the lines after it are its output; blocks that cannot run use `sh`.
+//! `…` matches any text, white space is ignored, and a last line `^C` marks a command that does not end by itself.
+//! Each page gets one bash and a fresh `commons dev` of one node, or of N (0 for none) with `<!-- test nodes: N -->`.
+//!
+//! Set `DOCS_PAGE` to a part of a file name to run only that page.
+
+mod page;
+mod shell;
+
+use anyhow::{Context, Result, ensure};
+use page::Page;
+use shell::Shell;
+use std::path::{Path, PathBuf};
+
+/// These pages show commands that build or measure the source tree, which the test cannot run.
+const ABOUT_THE_SOURCE: [&str; 3] = ["performance.md", "reliability.md", "writing-a-service.md"];
+
+#[tokio::test]
+async fn readme() -> Result<()> {
+    check(vec![root().join("README.md")]).await
+}
+
+#[tokio::test]
+async fn introduction() -> Result<()> {
+    check(pages_in("docs")?).await
+}
+
+#[tokio::test]
+async fn guides() -> Result<()> {
+    check(pages_in("docs/guides")?).await
+}
+
+#[tokio::test]
+async fn operations() -> Result<()> {
+    check(pages_in("docs/operations")?).await
+}
+
+fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
+}
+
+fn pages_in(folder: &str) -> Result<Vec<PathBuf>> {
+    let mut pages = Vec::new();
+    for entry in std::fs::read_dir(root().join(folder))? {
+        let path = entry?.path();
+        let is_markdown = path.extension().is_some_and(|extension| extension == "md");
+        if is_markdown && !ABOUT_THE_SOURCE.iter().any(|name| path.ends_with(name)) {
+            pages.push(path);
+        }
+    }
+    pages.sort();
+    Ok(pages)
+}
+
+/// Runs the pages one after another, and reports every difference on all of them.
+async fn check(paths: Vec<PathBuf>) -> Result<()> {
+    let only = std::env::var("DOCS_PAGE").unwrap_or_default();
+    let (mut examples, mut failures) = (0, Vec::new());
+    for path in paths {
+        let name = path.strip_prefix(root())?.display().to_string();
+        let page = Page::parse(&std::fs::read_to_string(&path)?).with_context(|| name.clone())?;
+        examples += page.examples.len();
+        if page.examples.is_empty() || !name.contains(&only) {
+            continue;
+        }
+        let mut shell = Shell::start(page.nodes).await.with_context(|| format!("{name}: starting the nodes"))?;
+        for example in &page.examples {
+            let at = format!("{name}:{}\n$ {}", example.line, example.command);
+            match shell.run(example).await {
+                Ok(None) => {}
+                Ok(Some(actual)) => failures.push(format!("{at}\nexpected:\n{}actual:\n{actual}", example.output)),
+                Err(error) => {
+                    // The shell is stuck or gone, so the rest of the page cannot run.
+                    failures.push(format!("{at}\n{error:#}"));
+                    break;
+                }
+            }
+        }
+    }
+    ensure!(examples > 0, "no examples were found");
+    ensure!(failures.is_empty(), "the manual differs from what happens:\n\n{}", failures.join("\n\n"));
+    Ok(())
+}

@@ -1,0 +1,122 @@
+//! The reader's terminal: one bash for a page, with an empty home directory and a loopback address of its own.
+//!
+//! `commons dev` needs consecutive ports, and the harness reserves single ones. So the shell derives a private
+//! address in 127.0.0.0/8 from one reserved port, and uses the ports from that one upwards on this address.
+
+use crate::page::{self, Example};
+use anyhow::{Context, Result, ensure};
+use std::fs;
+use std::io::Write;
+use std::net::Ipv4Addr;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+use tests::place::Place;
+use tests::port::Port;
+use tests::{binary, wait};
+
+/// The longest that one command may take on a slow, busy machine.
+const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
+/// Where `cargo xtask dev` keeps its nodes.
+const DEV_DATA: &str = "~/.cache/commons/dev";
+
+/// A running bash. Dropping it kills everything that its commands started.
+pub struct Shell {
+    bash: Child,
+    home: Place,
+    ip: Ipv4Addr,
+    port: Port,
+    commands_run: usize,
+}
+
+impl Shell {
+    /// Starts bash and a development cluster of `nodes` nodes, and waits until all of them are ready.
+    pub async fn start(nodes: u16) -> Result<Shell> {
+        let home = Place::new()?;
+        let bin = home.path().join(".bin");
+        fs::create_dir(&bin)?;
+        std::os::unix::fs::symlink(fs::canonicalize(binary::commons()?)?, bin.join("commons"))?;
+        let port = Port::take()?;
+        let [high, low] = port.number.to_be_bytes();
+        let ip = Ipv4Addr::new(127, high, low, 1);
+        // On a terminal curl shows no progress meter for these calls. Links that a node generates say `localhost`.
+        fs::write(home.path().join(".curlrc"), format!("no-progress-meter\nconnect-to localhost::{ip}:\n"))?;
+        // With setpriv the kernel signals bash when the test is killed, and the trap below ends the nodes.
+        let words: &[&str] =
+            if binary::on_path("setpriv") { &["setpriv", "--pdeathsig", "TERM", "bash"] } else { &["bash"] };
+        let mut bash = Command::new(words[0]);
+        bash.args(&words[1..]).current_dir(home.path()).process_group(0).stdin(Stdio::piped());
+        bash.env_clear().env("HOME", home.path()).env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?));
+        let mut shell = Shell { bash: bash.spawn().context("cannot start bash")?, home, ip, port, commands_run: 0 };
+        shell.send("trap 'kill -KILL 0' EXIT; export COMMONS_NODE=127.0.0.1:7070")?;
+        if nodes > 0 {
+            shell.start_cluster(nodes).await?;
+        }
+        Ok(shell)
+    }
+
+    async fn start_cluster(&mut self, nodes: u16) -> Result<()> {
+        let addresses = "--http 127.0.0.1:8080 --listen 127.0.0.1:7070";
+        let mut command = format!("commons dev --nodes {nodes} --data {DEV_DATA} {addresses} >.dev.log 2>&1 & disown");
+        for port in 8080..8080 + nodes {
+            command += &format!("\nuntil curl -f localhost:{port}/readyz &>/dev/null; do sleep 0.1; done");
+        }
+        let started = self.run(&Example { line: 0, command, output: String::new(), is_endless: false }).await;
+        let difference = started.with_context(|| self.read(".dev.log"))?;
+        ensure!(difference.is_none(), "unexpected output: {difference:?}");
+        Ok(())
+    }
+
+    /// Runs an example. Returns what it printed if that differs from the page, and an error if it timed out.
+    pub async fn run(&mut self, example: &Example) -> Result<Option<String>> {
+        self.commands_run += 1;
+        let (output, status) = (format!(".output-{}", self.commands_run), format!(".status-{}", self.commands_run));
+        let ending = if example.is_endless { "& disown".into() } else { format!("; echo $? >~/{status}") };
+        self.send(&format!("{{ {}\n}} </dev/null >~/{output} 2>&1 {ending}", example.command))?;
+        let is_done = || match example.is_endless {
+            true => page::matches(&example.output, &self.read(&output)),
+            false => self.read(&status).ends_with('\n'),
+        };
+        let done = wait::until("end of the command", COMMAND_TIMEOUT, || async { Ok(is_done().then_some(())) });
+        done.await.with_context(|| format!("it printed: {}", self.read(&output)))?;
+        if example.is_endless {
+            return Ok(None);
+        }
+        let (output, status) = (self.read(&output), self.read(&status));
+        // A page may show a failure, but a command for which it shows nothing has to succeed.
+        let failed_silently = example.output.is_empty() && status.trim() != "0";
+        let differs = failed_silently || !page::matches(&example.output, &output);
+        Ok(differs.then(|| format!("{output}\n(exit code {})", status.trim())))
+    }
+
+    /// Types a command, with the page's addresses replaced by this shell's.
+    fn send(&mut self, command: &str) -> Result<()> {
+        let mut command = command.to_string();
+        for (shown, real) in self.addresses() {
+            for host in ["localhost", "127.0.0.1"] {
+                command = command.replace(&format!("{host}:{shown}"), &real);
+            }
+        }
+        Ok(writeln!(self.bash.stdin.as_mut().context("stdin is piped")?, "{command}")?)
+    }
+
+    /// Reads a file in the home directory, with this shell's addresses replaced by the page's.
+    fn read(&self, name: &str) -> String {
+        let text = String::from_utf8_lossy(&fs::read(self.home.path().join(name)).unwrap_or_default()).into_owned();
+        self.addresses().fold(text, |text, (shown, real)| text.replace(&real, &format!("127.0.0.1:{shown}")))
+    }
+
+    /// The ports that pages may use (HTTP, RPC, and the reader's application), each with its real address.
+    fn addresses(&self) -> impl Iterator<Item = (u16, String)> + use<> {
+        let (ip, shown) = (self.ip, (8080..8090).chain(7070..7080).chain([3000]));
+        shown.zip(self.port.number..).map(move |(shown, real)| (shown, format!("{ip}:{real}")))
+    }
+}
+
+impl Drop for Shell {
+    fn drop(&mut self) {
+        let group = format!("-{}", self.bash.id());
+        let _ = Command::new("kill").args(["-s", "KILL", "--", &group]).status();
+        let _ = self.bash.wait();
+    }
+}
