@@ -1,4 +1,7 @@
-//! How many retries a client may make, and when: 10 % of its calls, and a few beside for the quiet ones.
+//! The retry budget and the backoff between retries.
+//!
+//! The budget is a token bucket. A client may retry 10% of its calls, plus ten calls a second so that a client with
+//! little traffic can still retry.
 
 use rand::{Rng, TryRngCore, rngs::OsRng};
 use std::sync::{Mutex, PoisonError};
@@ -6,14 +9,14 @@ use std::time::{Duration, Instant};
 
 /// Each call earns a tenth of a retry.
 const PER_CALL: f64 = 0.1;
-/// A client that calls little earns these all the same.
+/// The retries that a client earns each second, however few calls it makes.
 const PER_SECOND: f64 = 10.0;
 const HELD_MAX: f64 = 100.0;
 
 const FIRST_WAIT: Duration = Duration::from_millis(20);
 const LONGEST_WAIT: Duration = Duration::from_secs(1);
 
-/// Shared by all calls of a client: a cluster in trouble is not drowned in retries.
+/// The retry budget. All calls of a client share it, so that retries do not overload a struggling cluster.
 pub struct Budget {
     held: Mutex<(f64, Instant)>,
 }
@@ -23,7 +26,7 @@ impl Budget {
         Budget { held: Mutex::new((HELD_MAX, Instant::now())) }
     }
 
-    /// A call was made.
+    /// Adds the share of a retry that one call earns.
     pub fn earn(&self) {
         self.change(Instant::now(), |held| {
             *held = (*held + PER_CALL).min(HELD_MAX);
@@ -31,7 +34,7 @@ impl Budget {
         });
     }
 
-    /// May a retry be made?
+    /// Takes one retry from the budget. Returns false if there is none.
     pub fn spend(&self) -> bool {
         self.spend_at(Instant::now())
     }
@@ -56,8 +59,8 @@ impl Budget {
     }
 }
 
-/// The wait before retry `n` (0, 1, …): doubled each time, and anywhere below that, so that clients do not come back in step.
-/// Never less than the node asked for.
+/// Returns the delay before retry `n`, counted from 0. The backoff doubles with each retry and has jitter, so that
+/// clients do not retry in step. It is added to `asked`, the delay that the node requested.
 pub fn wait(n: u32, asked: Duration) -> Duration {
     let most = FIRST_WAIT.saturating_mul(1 << n.min(10)).min(LONGEST_WAIT);
     asked + most.mul_f64(OsRng.unwrap_err().random_range(0.5..1.0))

@@ -1,16 +1,16 @@
-//! How a client finds its nodes and shows who it is.
+//! The [`Builder`], which configures a client's node addresses, credentials and deadline.
 
 use crate::pool::Pool;
 use crate::tls::Tls;
 use crate::{Client, Error};
 use std::time::Duration;
 
-/// Where a node listens when nobody says otherwise.
+/// The address that a node listens on by default.
 pub const NODE_DEFAULT: &str = "127.0.0.1:7070";
-/// How long a call may take when it does not say.
+/// The default time limit of a call.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
 
-/// Made by [`Client::builder`].
+/// Configures and connects a [`Client`]. Create one with [`Client::builder`].
 #[derive(Clone, Debug, Default)]
 pub struct Builder {
     nodes: Vec<String>,
@@ -21,40 +21,44 @@ pub struct Builder {
 }
 
 impl Builder {
-    /// `HOST:PORT` of a node's RPC door. Several may be given: the first that answers is taken. Without any:
-    /// `COMMONS_NODE`, else 127.0.0.1:7070.
+    /// Adds the `HOST:PORT` of a node's RPC listener. If you add several, the client uses the first that answers. The
+    /// default is the value of `COMMONS_NODE`, or else `127.0.0.1:7070`.
     pub fn node(mut self, address: impl Into<String>) -> Builder {
         self.nodes.push(address.into());
         self
     }
 
-    /// The key to show. Without one: `COMMONS_TOKEN`, else none (a node in dev mode asks for none).
+    /// Sets the API token. The default is the value of `COMMONS_TOKEN`, or else no token, which a node in dev mode
+    /// accepts.
     pub fn token(mut self, token: impl Into<String>) -> Builder {
         self.token = Some(token.into());
         self
     }
 
-    /// How long each call may take; 10 s when not said, and 60 s at most. [`Client::with_deadline`] changes it for one call.
+    /// Sets the time limit of each call, including its retries. The default is 10 s, and longer values than 60 s are
+    /// reduced to 60 s. [`Client::with_deadline`] overrides it for individual calls.
     pub fn deadline(mut self, deadline: Duration) -> Builder {
         self.deadline = Some(deadline);
         self
     }
 
-    /// Program and version, for the node's log.
+    /// Sets the program name and version that appear in the node's log.
     pub fn agent(mut self, agent: impl Into<String>) -> Builder {
         self.agent = Some(agent.into());
         self
     }
 
-    /// The cluster's CA certificate, as `commons secret ca` prints it: the connection is TLS then, and nobody but a node of
-    /// that cluster is spoken to. Without it: the file that `COMMONS_CA` names; without that no TLS, which nodes accept
-    /// from their own machine only.
+    /// Sets the cluster's CA certificate, in the PEM form that `commons secret ca` prints. The client then uses TLS and
+    /// talks only to nodes of that cluster.
+    ///
+    /// The default is the file that `COMMONS_CA` names. Without either, the client does not use TLS, and nodes accept
+    /// such connections only from their own machine.
     pub fn ca(mut self, pem: impl Into<String>) -> Builder {
         self.ca = Some(pem.into());
         self
     }
 
-    /// Connects to the first node that answers, and shows the token.
+    /// Connects to the first node that answers and authenticates with the token.
     pub async fn connect(self) -> Result<Client, Error> {
         let env = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
         let nodes = match self.nodes.is_empty() {

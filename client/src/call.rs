@@ -1,4 +1,4 @@
-//! Calls: one request id, as many tries as are safe, one answer.
+//! The [`Client`] and its retry loop. A call has one request id, as many attempts as are safe, and one result.
 
 use crate::budget::{self, Budget};
 use crate::direct::{Direct, Place};
@@ -19,10 +19,10 @@ use wire::frame::{Frame, Kind, Trace};
 use wire::rpc::{Body, Call, Reply, RequestId};
 use wire::{Endpoint, Key, Outcome, Request, Source, codec};
 
-/// Nodes wait no longer than this.
+/// The longest deadline that a node honours.
 const DEADLINE_MAX: Duration = Duration::from_secs(60);
 
-/// A client of one cluster. Cheap to clone; clones share connection, session and retry budget.
+/// A client of one cluster. It is cheap to clone, and clones share their connections, session and retry budget.
 #[derive(Clone)]
 pub struct Client {
     pub(crate) inner: Arc<Inner>,
@@ -32,11 +32,14 @@ pub struct Client {
     pub(crate) trace: Trace,
 }
 
-/// A reply, and what is to be known of it.
+/// An endpoint's response, together with whether it may be stale. [`Client::call_detailed`] and
+/// [`Client::call_json_detailed`] return it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Told<T> {
+    /// The response of the endpoint.
     pub reply: T,
-    /// It is of rows that may be behind: only if [`Client::stale_ok`] was said.
+    /// Whether the response was read from a replica that may lag the leader. This can be true only for a client from
+    /// [`Client::stale_ok`].
     pub stale: bool,
 }
 
@@ -45,40 +48,42 @@ pub(crate) struct Inner {
     pub direct: Arc<Direct>,
     session: Arc<Session>,
     budget: Budget,
-    /// A schema's hash costs a schema: computed once a type.
+    /// The schema hash of each request type. It is cached because computing it builds the whole schema.
     hashes: RwLock<BTreeMap<TypeId, u64>>,
 }
 
-/// What travels, and in which codec.
+/// An encoded request and the endpoint that it is addressed to.
 pub(crate) struct Envelope {
     pub service: String,
     pub endpoint: String,
     pub request: Sent,
-    /// The entity, where it is of use to know it.
+    /// The call's routing target, if knowing it helps to choose a node.
     pub place: Option<Place>,
     pub stale_ok: bool,
 }
 
-/// A request in the codecs it can travel in.
+/// A request body. A typed request is sent in binary, or as JSON if the node has a different schema for it.
 pub(crate) enum Sent {
     Typed { kind: TypeId, schema: u64, binary: Vec<u8>, json: fn(&[u8]) -> Result<Value, wire::Error> },
     Json(Vec<u8>),
 }
 
-/// Under which id a call is made.
+/// The source of a call's request id.
 enum Name {
-    /// A read: nothing to do twice.
+    /// A read needs no id, because repeating it is harmless.
     None,
     Caller(String),
     Session(Ticket),
 }
 
 impl Client {
+    /// Returns a builder, with which you can set several nodes, a token, a CA certificate or a deadline.
     pub fn builder() -> Builder {
         Builder::default()
     }
 
-    /// A client of the node at `HOST:PORT`, with the key in `COMMONS_TOKEN` if there is one.
+    /// Connects to the node at `HOST:PORT`. The token comes from `COMMONS_TOKEN` and the CA certificate from the file
+    /// that `COMMONS_CA` names, if those variables are set.
     pub async fn connect(node: impl Into<String>) -> Result<Client, Error> {
         Client::builder().node(node).connect().await
     }
@@ -96,33 +101,36 @@ impl Client {
         }
     }
 
-    /// Makes its calls under this id: the same id again, from any client and within 24 hours, gets the same reply.
+    /// Returns a client whose calls use this request id. Repeating a call with the same id within 24 hours, from any
+    /// client, returns the first reply and does not run the call again. Use one id for one operation.
     pub fn with_request_id(&self, id: impl Into<String>) -> Client {
         Client { request_id: Some(id.into()), ..self.clone() }
     }
 
-    /// Has its calls traced, as children of this span (W3C Trace Context): `commons trace ID` shows their way.
+    /// Returns a client whose calls are traced as children of this span (W3C Trace Context). `commons trace ID` shows
+    /// the trace.
     pub fn with_trace(&self, trace: Trace) -> Client {
         Client { trace, ..self.clone() }
     }
 
-    /// Gives its calls so long, retries included.
+    /// Returns a client whose calls have this time limit, including retries. The limit is at most 60 s.
     pub fn with_deadline(&self, deadline: Duration) -> Client {
         Client { deadline: deadline.min(DEADLINE_MAX), ..self.clone() }
     }
 
-    /// Takes for its reads what the node that is asked has, though it may be behind: also while that node is cut off from
-    /// the others. [`Client::call_told`] tells whether it was.
+    /// Returns a client that allows stale reads. The node that receives a read may answer from its own replica, even if
+    /// that lags the leader or the node is cut off from the cluster. [`Client::call_detailed`] reports whether a
+    /// response may be stale.
     pub fn stale_ok(&self) -> Client {
         Client { stale_ok: true, ..self.clone() }
     }
 
-    /// Calls an endpoint by its request type.
+    /// Calls the endpoint that the request's type belongs to, and returns its response.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         self.call_told(request).await.map(|told| told.reply)
     }
 
-    /// As [`Client::call`], and tells whether the reply may be behind.
+    /// Works like [`Client::call`], and also reports whether the response may be stale.
     pub async fn call_told<R: Request>(&self, request: R) -> Result<Told<R::Response>, Error> {
         let envelope = self.envelope(&request)?;
         let is_read = matches!(R::Kind::KIND, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);
@@ -131,12 +139,12 @@ impl Client {
         decode::<R>(reply).map(|reply| Told { reply, stale })
     }
 
-    /// Calls an endpoint by name, in JSON as it is over HTTP.
+    /// Calls an endpoint by name. The request and the response are the same JSON as over HTTP.
     pub async fn call_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
         self.call_json_told(service, endpoint, request).await.map(|told| told.reply)
     }
 
-    /// As [`Client::call_json`], and tells whether the reply may be behind.
+    /// Works like [`Client::call_json`], and also reports whether the response may be stale.
     pub async fn call_json_told(&self, service: &str, endpoint: &str, request: &Value) -> Result<Told<Value>, Error> {
         let envelope = self.by_name(service, endpoint, request);
         let is_read = service == "_";
@@ -145,7 +153,7 @@ impl Client {
         decode_json(reply).map(|reply| Told { reply, stale })
     }
 
-    /// Opens a stream by its request type. Items come as fast as they are taken.
+    /// Opens the stream that the request's type belongs to. The node sends items only as fast as you read them.
     pub async fn stream<R: Request<Kind = wire::endpoint::kind::Stream>>(
         &self,
         request: R,
@@ -153,7 +161,7 @@ impl Client {
         Items::open(self.clone(), self.envelope(&request)?, decode::<R>).await
     }
 
-    /// Opens a stream by name, in JSON as it is over HTTP.
+    /// Opens a stream by name. The request and the items are the same JSON as over HTTP.
     pub async fn stream_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Items<Value>, Error> {
         let envelope = self.by_name(service, endpoint, request);
         Items::open(self.clone(), envelope, decode_json).await
@@ -187,7 +195,7 @@ impl Client {
         let key = (one && self.inner.direct.wants_keys()).then(|| request.key())?;
         match key {
             Key::Entity(key) => Some(Place { shared: R::SHARED, service: R::SERVICE, key: Some(key) }),
-            // A new one is named by the node that takes the call.
+            // The node that receives the call chooses the id of a new entity.
             Key::New | Key::None => None,
         }
     }
@@ -205,7 +213,7 @@ impl Client {
     async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<Reply, Error> {
         let started = Instant::now();
         let deadline = started + self.deadline;
-        // Made before the first try, kept for all of them.
+        // The id is chosen before the first attempt and used for all of them.
         let name = match &self.request_id {
             Some(id) => Name::Caller(id.clone()),
             None if is_read => Name::None,
@@ -221,19 +229,20 @@ impl Client {
                 Tried::Final(error) => return Err(error.after_unknown(maybe_ran)),
                 Tried::Again(error, asked) => (error, asked),
             };
-            // Told so by every node there is to ask, who asks again hears nothing else soon.
+            // After as many `no_quorum` errors as there are known nodes, another retry is unlikely to succeed soon.
             cut_off += usize::from(error.answer().is_some_and(|error| error.is(&reasons::NO_QUORUM)));
             if cut_off >= self.inner.pool.count() {
                 return Err(error.after_unknown(maybe_ran));
             }
             maybe_ran |= error.outcome() == Outcome::Unknown && !is_read;
-            // A node that goes says so to each call that was on its way: trying those again elsewhere burdens nobody twice.
+            // A stopping node rejects every call in flight. Those calls did not run, so an immediate retry on another
+            // node adds no load.
             if tries == 0 && error.outcome() == Outcome::NotRun && leaves(&error) {
                 tries += 1;
                 continue;
             }
             let at = Instant::now() + budget::wait(tries, asked);
-            // A node that dies takes all calls on their way with it, which may be more than any budget holds.
+            // A node that dies loses all its calls in flight, which may be more than the budget allows to retry.
             let is_free = tries == 0 && matches!(error, Error::Lost { .. });
             if at >= deadline || !(is_free || self.inner.budget.spend()) {
                 return Err(error.after_unknown(maybe_ran));
@@ -292,18 +301,19 @@ impl Client {
 
 enum Tried {
     Answered(Reply),
-    /// The same once more, as JSON: nothing was begun.
+    /// The node rejected the schema before it ran anything. Repeat the attempt as JSON.
     InOtherCodec,
     Again(Error, Duration),
     Final(Error),
 }
 
-/// The cluster, not the service, said "not now": the same id may be tried again, whether it ran or not.
+/// Returns whether the error is a temporary one from the cluster rather than from the service. The call may then be
+/// retried under the same id, whether or not it ran.
 fn may_pass(error: &wire::Error) -> bool {
     error.source == Source::Cluster && error.outcome != Outcome::Ran && matches!(error.code, 429 | 503)
 }
 
-/// The node went, and did not take the call with it.
+/// Returns whether the node is stopping or its connection was lost.
 fn leaves(error: &Error) -> bool {
     match error {
         Error::Lost { .. } => true,
@@ -354,7 +364,8 @@ impl Envelope {
     }
 }
 
-/// Binary when both sides have the same types, else JSON fitted to ours: a field the other side lacks is its zero value.
+/// Decodes a response. It is binary if both sides have the same schema. Otherwise it is JSON, which is coerced to our
+/// type, and a field that the node does not know gets its zero value.
 fn decode<R: Request>(reply: Reply) -> Result<R::Response, Error> {
     let unreadable = |why: String| Error::Unreadable(why);
     match reply.body {

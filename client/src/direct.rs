@@ -1,7 +1,7 @@
-//! Which node leads what, and connections straight there: a typed call to an entity takes no hop.
+//! The cached cluster topology and the direct connections to group leaders, which save a typed call one hop.
 //!
-//! What is known here only saves time. Any node answers any call, so whatever is old, wrong or out of reach costs a hop
-//! more and nothing else.
+//! The cache is only an optimisation. Any node answers any call, so an outdated entry or an unreachable leader costs
+//! one extra hop and nothing else.
 
 use crate::link::Link;
 use crate::pool::Pool;
@@ -13,45 +13,45 @@ use std::time::Duration;
 use tokio::time::Instant;
 use wire::slot::owner;
 
-/// What is known is asked for again after this long, if calls are made.
+/// How often the topology is refreshed while calls are being made.
 const FRESH: Duration = Duration::from_secs(5);
-/// And after this long by who knows so few nodes that all of them could go in between.
+/// The refresh interval when the client knows so few nodes that all of them could leave between two refreshes.
 const FRESH_OF_FEW: Duration = Duration::from_secs(1);
 const FEW: usize = 3;
-/// And after this long when it seems to be wrong.
+/// The refresh delay when the topology seems to be outdated.
 const DOUBTED: Duration = Duration::from_millis(200);
-/// A node that cannot be reached directly is left alone for this long.
+/// How long the client avoids a node that it could not reach directly.
 const DOWN: Duration = Duration::from_secs(5);
 
-/// Where a call belongs: its entity, or its service alone.
+/// What a call is routed by: its entity, or only its service.
 pub struct Place {
-    /// Of the whole cluster, not of the caller's account.
+    /// Whether the entity belongs to the whole cluster rather than to the caller's account.
     pub shared: bool,
     pub service: &'static str,
-    /// `None`: it belongs to none, and any node that runs the service will do.
+    /// The entity's id. It is `None` for a call without an entity, which any node that runs the service can take.
     pub key: Option<String>,
 }
 
-/// Who leads which group, and where the nodes are.
+/// The leader of each group and the address of each node.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Topology {
-    /// Rises with every change.
+    /// Increases with every change.
     version: u64,
-    /// The node that said so.
+    /// The node that reported this topology.
     node: u64,
     groups: u16,
     account: String,
     leaders: BTreeMap<u64, u64>,
     listen: BTreeMap<u64, String>,
-    /// Where nodes are that this one hears of; some may have joined a moment ago.
+    /// The addresses that the reporting node knows from gossip, including nodes that have only just joined.
     heard: BTreeSet<String>,
-    /// Nodes that run only these services; others run all.
+    /// The services of each node that runs only some. A node that is not listed runs all of them.
     only: BTreeMap<u64, BTreeSet<String>>,
 }
 
 enum Way {
     Up(Arc<Link>),
-    /// Somebody is connecting.
+    /// A task is connecting.
     Making,
     Down(Instant),
 }
@@ -59,13 +59,13 @@ enum Way {
 struct State {
     known: Option<Topology>,
     ways: BTreeMap<u64, Way>,
-    /// When it is asked for next.
+    /// When the next refresh is due.
     due: Instant,
     asking: bool,
 }
 
 pub struct Direct {
-    /// There is one node, as far as anybody knows: nothing to choose.
+    /// Whether the cluster is known to have only one node, so that there is no route to choose.
     single: AtomicBool,
     /// Counts calls.
     nth: AtomicUsize,
@@ -73,7 +73,7 @@ pub struct Direct {
 }
 
 impl Topology {
-    /// What `_.Topology` says.
+    /// Parses a reply of `_.Topology`.
     pub fn of(told: &Value) -> Option<Topology> {
         let pairs = |list: &str, from: &str| told[list].as_array().map(|all| (all.clone(), from.to_string()));
         let (leaders, group) = pairs("leaders", "group")?;
@@ -95,7 +95,8 @@ impl Topology {
         })
     }
 
-    /// The node to go to; `None`: any will do, or nobody knows. `nth`: so that calls of no entity are spread.
+    /// Returns the node to send a call to, or `None` if any node will do or the leader is unknown. `nth` spreads calls
+    /// without an entity over the nodes that run the service.
     fn node(&self, place: &Place, nth: usize) -> Option<u64> {
         let Some(key) = &place.key else { return self.runner(place.service, nth) };
         let account = if place.shared { "" } else { &self.account };
@@ -120,34 +121,34 @@ impl Direct {
         Direct { single: AtomicBool::new(false), nth: AtomicUsize::new(0), state: Mutex::new(state) }
     }
 
-    /// Is it of use to know a call's key?
+    /// Returns whether routing needs a call's entity id.
     pub fn wants_keys(&self) -> bool {
         !self.single.load(Ordering::Relaxed) || self.lock().due <= Instant::now()
     }
 
-    /// Shall the caller ask a node for the topology? Then it must end with [`Direct::learn`].
+    /// Returns whether the caller should fetch the topology. If so, it must then call [`Direct::learn`].
     pub fn is_due(&self) -> bool {
         let mut state = self.lock();
         let now = Instant::now();
-        // A node that went while nobody called it: others may go before anything else tells of it.
+        // An idle connection has closed. Refresh soon, because more nodes may leave before any call notices.
         let gone = |way: &&mut Way| matches!(way, Way::Up(link) if !link.is_alive());
         if state.ways.values_mut().filter(gone).map(|way| *way = Way::Down(now)).count() > 0 {
             state.due = state.due.min(now + DOUBTED);
         }
         let due = !state.asking && state.due <= now;
         if due {
-            // Before it is asked: a doubt that comes meanwhile counts.
+            // Set the next refresh before the request, so that a `refresh_soon` during the request is not lost.
             (state.asking, state.due) = (true, now + FRESH);
         }
         due
     }
 
-    /// What the node at the other end of `link` said; `None` = nothing of use.
+    /// Records the topology that was fetched over `link`. `None` means that the fetch failed.
     pub fn learn(&self, told: Option<Topology>, link: Option<Arc<Link>>) {
         let mut state = self.lock();
         state.asking = false;
         let Some(topology) = told else {
-            // Whoever was asked may be on its way out, and with it all that is known.
+            // The node may be leaving, and it may be the only one that the client knows.
             state.due = state.due.min(Instant::now() + DOUBTED);
             return;
         };
@@ -169,14 +170,15 @@ impl Direct {
         state.known = Some(topology);
     }
 
-    /// It may be wrong: ask soon.
+    /// Schedules an early refresh, because the topology may be outdated.
     pub fn doubt(&self) {
         let soon = Instant::now() + DOUBTED;
         let mut state = self.lock();
         state.due = state.due.min(soon);
     }
 
-    /// The connection to the node that leads the place's group, if there is one; else it is made meanwhile.
+    /// Returns the connection to the target's node. If there is none, it starts connecting in the background and
+    /// returns `None`.
     pub fn to(self: &Arc<Direct>, place: &Place, pool: &Arc<Pool>) -> Option<Arc<Link>> {
         if self.single.load(Ordering::Relaxed) {
             return None;
@@ -202,7 +204,7 @@ impl Direct {
         None
     }
 
-    /// Any connection that works.
+    /// Returns any live direct connection.
     pub fn any(&self) -> Option<Arc<Link>> {
         let state = self.lock();
         state.ways.values().find_map(|way| match way {
@@ -211,7 +213,7 @@ impl Direct {
         })
     }
 
-    /// The node at the other end of `link` wants no calls just now.
+    /// Stops routing calls over `link` for a while.
     pub fn avoid(&self, link: &Arc<Link>) {
         let mut state = self.lock();
         for way in state.ways.values_mut() {

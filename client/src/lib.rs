@@ -1,18 +1,37 @@
-//! The Rust client: typed calls, retries that never do a thing twice, streams.
+//! The Rust client for Commons. It makes typed calls, retries them safely and reads streams.
+//!
+//! This example needs a running node, which `commons dev` starts:
 //!
 //! ```no_run
-//! # async fn example() -> Result<(), client::Error> {
+//! use client::{Client, Error};
 //! use services::wallet;
-//! let client = client::Client::connect("127.0.0.1:7070").await?;
-//! let request = wallet::CreditRequest { amount: 5, reference: "tip".into(), ..Default::default() };
-//! let balance = client.call(request).await?.balance;
-//! # Ok(()) }
+//!
+//! #[tokio::main]
+//! async fn main() -> Result<(), Error> {
+//!     let client = Client::connect("127.0.0.1:7070").await?;
+//!
+//!     let tip = wallet::CreditRequest { amount: 5, reference: "tip".into(), ..Default::default() };
+//!     println!("the balance is {}", client.call(tip).await?.balance);
+//!
+//!     // Match an error by its reason, not by its text.
+//!     let rent = wallet::DebitRequest { amount: 900, reference: "rent".into(), ..Default::default() };
+//!     match client.call(rent).await {
+//!         Ok(paid) => println!("the balance is {}", paid.balance),
+//!         Err(error) if error.is(&wallet::INSUFFICIENT_CREDIT) => println!("not enough credit"),
+//!         Err(error) => return Err(error),
+//!     }
+//!     Ok(())
+//! }
 //! ```
 //!
-//! A call gets its request id before its first try and keeps it: a retry after a lost connection finds the reply of the
-//! first try instead of doing it again (P5). When that fails too, [`Error::outcome`] tells *did not run* from *unknown*.
+//! # Retries
 //!
-//! Absent on purpose: types of services (they come with the service), and any way to retry under a new id.
+//! A call that can change state gets a request id before its first attempt and keeps it for every retry. A retry after
+//! a lost connection therefore returns the reply of the first attempt instead of running the call again (P5). If the
+//! retries fail too, [`Error::outcome`] says whether the call did not run or its outcome is unknown. To retry from your
+//! own code or from another process, choose the id with [`Client::with_request_id`].
+//!
+//! The client never retries under a new id. It also defines no request types: those come with each service.
 
 mod budget;
 mod builder;

@@ -1,4 +1,6 @@
-//! The connection of a client: made when needed, shared by all calls, made again when it broke.
+//! The client's default connection and the node addresses that it can be made to.
+//!
+//! All calls share the connection. It is opened on demand and reopened after it breaks.
 
 use crate::Error;
 use crate::budget;
@@ -16,33 +18,34 @@ use wire::rpc::Hello;
 /// How long the first connection may take.
 const FIRST_WITHIN: Duration = Duration::from_secs(5);
 
-/// A node that was just started should not wait long for its clients; one caller tries for all of a client's calls.
+/// The longest delay between connection attempts. It is short so that clients return soon to a restarted node, and that
+/// is cheap because one caller connects on behalf of all calls.
 const RECONNECT_WITHIN: Duration = Duration::from_millis(250);
 
-/// Addresses nobody tells of any more that are kept.
+/// How many former addresses, which the topology no longer lists, are remembered.
 const BEFORE_MAX: usize = 32;
-/// One of those at a time is tried, and not for long: most of them are nobody's by now.
+/// The time limit for connecting to a former address. Only one is tried per round, because most are no longer in use.
 const BEFORE_WITHIN: Duration = Duration::from_millis(500);
 
-/// Addresses and the one connection to them.
+/// The known node addresses and the one shared connection.
 pub struct Pool {
     nodes: Vec<String>,
     tls: Option<Tls>,
     hello: Hello,
-    /// Tried after those that were given.
+    /// Addresses from the topology. They are tried after the configured ones.
     learned: RwLock<Learned>,
-    /// Known since the first connection; no other cluster is spoken to from then on.
+    /// The cluster's id, set by the first connection. The client talks to no other cluster after that.
     cluster: OnceLock<ClusterId>,
     current: RwLock<Option<Arc<Link>>>,
     /// One caller connects, the others wait for it.
     making: Mutex<Making>,
 }
 
-/// Addresses that nodes told of.
+/// The addresses that nodes have reported.
 #[derive(Default)]
 struct Learned {
     now: Vec<String>,
-    /// Told of before, and no more: they may have left, or whoever told last is behind.
+    /// Addresses that are no longer reported. Either the nodes have left, or the latest report was outdated.
     before: Vec<String>,
 }
 
@@ -75,13 +78,13 @@ impl Pool {
         self.nodes.join(", ")
     }
 
-    /// One try at each address: who cannot connect at all hears it at once.
+    /// Makes the first connection. Each address is tried once, so that a wrong address fails at once.
     pub async fn first(&self) -> Result<(), Error> {
         let mut making = self.making.lock().await;
         self.make(&mut making, Instant::now() + FIRST_WITHIN).await.map(drop)
     }
 
-    /// The connection; a broken one is made again until `deadline`.
+    /// Returns the connection. If it is broken, this tries to reconnect until `deadline`.
     pub async fn link(&self, deadline: Instant) -> Result<Arc<Link>, Error> {
         if let Some(link) = self.alive() {
             return Ok(link);
@@ -91,7 +94,7 @@ impl Pool {
         };
         let connected = timeout_at(deadline, async {
             loop {
-                // Whoever had the lock before may have made it.
+                // The previous holder of the lock may have connected.
                 if let Some(link) = self.alive() {
                     return Ok(link);
                 }
@@ -99,7 +102,7 @@ impl Pool {
                 match self.make(&mut making, deadline).await {
                     // A node that is starting or stopping says so, and answers soon.
                     Err(Error::Answered(error)) if error.code == 503 => {}
-                    // One that answers "no" is not asked again and again.
+                    // Retrying does not change a rejection.
                     Err(error @ (Error::Answered(_) | Error::Untrusted { .. })) => return Err(error),
                     Err(_) => {}
                     Ok(link) => return Ok(link),
@@ -148,26 +151,26 @@ impl Pool {
         link
     }
 
-    /// Given, and told of just now.
+    /// Returns the configured addresses, followed by those in the latest topology.
     fn likely(&self) -> Vec<String> {
         let learned = self.learned.read().unwrap_or_else(PoisonError::into_inner);
         let learned = learned.now.iter().filter(|address| !self.nodes.contains(address));
         self.nodes.iter().chain(learned).cloned().collect()
     }
 
-    /// One of those that were told of before, another for each `turn`.
+    /// Returns one former address, a different one for each `turn`.
     fn before(&self, turn: u32) -> Option<String> {
         let learned = self.learned.read().unwrap_or_else(PoisonError::into_inner);
         let at = (turn as usize).checked_rem(learned.before.len())?;
         learned.before.get(at).cloned()
     }
 
-    /// How many nodes there are to ask.
+    /// Returns the number of known nodes.
     pub fn count(&self) -> usize {
         self.likely().len()
     }
 
-    /// Where nodes say that they are.
+    /// Records the addresses in the latest topology.
     pub fn learn(&self, addresses: Vec<String>) {
         let mut learned = self.learned.write().unwrap_or_else(PoisonError::into_inner);
         let Learned { now, before } = std::mem::take(&mut *learned);
@@ -176,19 +179,19 @@ impl Pool {
         *learned = Learned { now: addresses, before };
     }
 
-    /// A connection of its own to one node.
+    /// Opens a separate connection to one node.
     pub async fn connect_to(&self, address: &str) -> Result<Arc<Link>, Error> {
         self.connect(address, Instant::now() + FIRST_WITHIN).await
     }
 
     async fn connect(&self, address: &str, deadline: Instant) -> Result<Arc<Link>, Error> {
         if self.tls.is_none() && !self.nodes.iter().any(|given| given == address) && !is_here(address) {
-            // The token would travel in clear, perhaps to somebody who is no node any more.
+            // The token would be sent unencrypted, possibly to a host that is no longer a node.
             return Err(unreachable(address, "without the cluster's CA certificate only this machine is asked"));
         }
         let hello = Hello { cluster: self.cluster.get().copied(), ..self.hello.clone() };
         let (link, cluster) = link::connect(address, self.tls.as_ref(), &hello, deadline).await?;
-        // Of two at once, both first, the second is checked by its node only from the next on.
+        // If two first connections race, both omit the cluster id. Nodes check it from the next connection on.
         let _ = self.cluster.set(cluster);
         Ok(Arc::new(link))
     }
@@ -198,9 +201,9 @@ impl Pool {
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = Some(link);
     }
 
-    /// The node at the other end of `link` wants no calls just now: the next connection is to another, if there is one.
+    /// Drops `link` as the shared connection, so that the next one goes to another node if there is one.
     pub fn avoid(&self, link: &Arc<Link>) {
-        // Whoever has the lock makes another already.
+        // The holder of the lock is already making another connection.
         let Ok(mut making) = self.making.try_lock() else { return };
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         if current.as_ref().is_some_and(|current| Arc::ptr_eq(current, link)) {
@@ -223,8 +226,9 @@ fn is_here(address: &str) -> bool {
     host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
-/// What a caller hears when no address would do: what a node said of the caller, which the others would say too; else where it
-/// was tried and what came of it. An address that is a stranger's by now says nothing of a node that cannot be reached.
+/// Chooses the error to report when every address failed. An authentication error comes first, because every node would
+/// return it. Next comes an unreachable node, with the other failures appended: an address that another host has taken
+/// over must not hide that.
 fn told(mut failures: Vec<Error>) -> Option<Error> {
     let of_the_caller = |error: &Error| matches!(error, Error::Answered(error) if error.code == 401);
     let unreachable = |error: &Error| matches!(error, Error::Unreachable { .. });

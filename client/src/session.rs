@@ -1,4 +1,6 @@
-//! Request ids of a client: a random name, then 1, 2, 3 …, made before the first try (P5).
+//! Session request ids (P5).
+//!
+//! A session has a random id and numbers its calls 1, 2, 3 and so on. A call gets its number before its first attempt.
 
 use rand::TryRngCore;
 use std::collections::BTreeSet;
@@ -6,7 +8,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use wire::rpc::RequestId;
 
-/// Nodes forget a session after 10 idle minutes. Half of that leaves room for clocks that run apart.
+/// The idle time after which the client starts a new session. Nodes forget a session after 10 idle minutes, and half of
+/// that leaves a margin for clock drift.
 const IDLE: Duration = Duration::from_secs(300);
 
 /// Numbers the calls of one client.
@@ -21,7 +24,7 @@ struct State {
     used: Instant,
 }
 
-/// A call's place in its session, until it has its answer.
+/// A call's number in its session. The number is outstanding until the ticket is dropped.
 pub struct Ticket {
     session: Arc<Session>,
     client: u128,
@@ -64,7 +67,7 @@ impl State {
 }
 
 impl Ticket {
-    /// The id to send now: the lowest outstanding number moves on between tries.
+    /// Returns the request id for the next attempt. Its lowest outstanding number can advance between attempts.
     pub fn id(&self) -> RequestId {
         let low = self.session.lock().outstanding.first().copied().unwrap_or(self.n);
         RequestId::Session { client: self.client, n: self.n, low: low.min(self.n) }
@@ -111,7 +114,7 @@ mod tests {
         let later = Instant::now() + IDLE + Duration::from_secs(1);
         let held = session.ticket_at(later);
         assert_eq!((parts(&held).1, parts(&held).0 == before), (1, false));
-        // A call that is under way keeps its session.
+        // A call in flight keeps its session.
         let client = parts(&held).0;
         assert_eq!(parts(&session.ticket_at(later + IDLE * 2)).0, client);
     }

@@ -1,4 +1,4 @@
-//! Streams: items come as fast as they are taken, and no faster.
+//! Reading a stream, with credit-based flow control: the node sends items only as fast as the reader consumes them.
 
 use crate::call::Envelope;
 use crate::link::{Event, Link};
@@ -11,26 +11,28 @@ use wire::Outcome;
 use wire::error::reasons;
 use wire::rpc::{Body, Reply};
 
-/// Items that may be under way to a reader.
+/// How many items may be in flight to a reader.
 const WINDOW: u32 = 64;
-/// Room for others is told when so many bytes were taken, few items or many: the node sends no more than twice that ahead.
+/// The reader returns credit after consuming this many bytes, however few items that is. The node sends at most twice
+/// as much ahead.
 const TAKEN_BYTES: usize = 512 << 10;
 
-/// A node says itself that a stream did not begin in time; this much later it is not there.
+/// The node itself reports a stream that did not start before the deadline. If that report is this late, the node
+/// counts as lost.
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
 
-/// A reader that waits asks so often where the nodes are.
+/// How often a waiting reader checks whether the topology needs a refresh.
 const LOOKS_EVERY: Duration = Duration::from_secs(5);
 
-/// The items of a stream. Dropped, it ends the stream.
+/// An open stream. Read it with [`Items::next`], and drop it to cancel the stream.
 pub struct Items<T> {
     client: Client,
     envelope: Envelope,
     decode: fn(Reply) -> Result<T, Error>,
     open: Open,
-    /// The size of the item that the reader has: done with when it asks for another.
+    /// The size of the item that was returned last. It counts as consumed when the reader asks for the next.
     given: Option<usize>,
-    /// Taken since credit was last given, and their bytes.
+    /// The number and size of the items consumed since credit was last returned.
     taken: u32,
     taken_bytes: usize,
     first: Option<Event>,
@@ -60,7 +62,7 @@ impl<T> Items<T> {
         }
     }
 
-    /// Returns once the stream is live: its reader misses nothing from now on.
+    /// Waits until the stream is live, after which the reader misses no item.
     async fn begin(&mut self) -> Result<(), Error> {
         loop {
             match self.open.events.recv().await.unwrap_or(Event::Lost) {
@@ -72,7 +74,7 @@ impl<T> Items<T> {
                 }
                 Event::Failed(error) => return Err(Error::Answered(error)),
                 Event::Lost => return Err(self.lost()),
-                // Of a node that does not say so.
+                // The node sent no `Live` frame before its first event.
                 first => {
                     self.first = Some(first);
                     return Ok(());
@@ -81,8 +83,10 @@ impl<T> Items<T> {
         }
     }
 
-    /// The next item; `None` at the end. After an error there are no more: a stream is not opened again by itself, since
-    /// only its reader knows where to go on. An item counts as taken once this is called again.
+    /// Returns the next item, or `None` at the end of the stream. An item counts as consumed when you call this again.
+    ///
+    /// An error from the node or the connection ends the stream. The client does not reopen it, because only the reader
+    /// knows where to resume.
     pub async fn next(&mut self) -> Option<Result<T, Error>> {
         if self.over {
             return None;
@@ -110,7 +114,8 @@ impl<T> Items<T> {
         Some(Err(error))
     }
 
-    /// The next one. Who only reads must know as well where to go on, should all nodes that it knew leave meanwhile.
+    /// Waits for the next event. It refreshes the topology meanwhile, so that a client that only reads a stream can
+    /// still reconnect after all the nodes that it first knew have left.
     async fn event(&mut self) -> Event {
         loop {
             if self.open.events.is_empty() {
@@ -123,7 +128,8 @@ impl<T> Items<T> {
         }
     }
 
-    /// Tells the node what was taken: half a window at a time, while the other half is on its way, or before a wait.
+    /// Returns credit for consumed items. It does so after half a window, while the other half is in flight, or before
+    /// the reader waits.
     fn take(&mut self) {
         if let Some(bytes) = self.given.take() {
             self.taken += 1;
@@ -140,7 +146,7 @@ impl<T> Items<T> {
         Error::Lost { node: self.client.inner.pool.name(), outcome: Outcome::Unknown }
     }
 
-    /// False: it was JSON already.
+    /// Reopens the stream with a JSON request. Returns false if the request was already JSON.
     async fn reopen_as_json(&mut self) -> Result<bool, Error> {
         let Some(kind) = self.envelope.request.type_id() else { return Ok(false) };
         if self.open.link.takes_json(kind) {
@@ -179,7 +185,7 @@ impl Open {
 }
 
 impl<T> Drop for Items<T> {
-    /// What was taken counts, though no more is wanted.
+    /// Acknowledges the items that were consumed before the stream is cancelled.
     fn drop(&mut self) {
         if self.taken > 0 {
             self.open.link.credit(self.open.stream, self.taken);

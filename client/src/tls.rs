@@ -1,4 +1,4 @@
-//! TLS to a cluster whose CA certificate the caller has.
+//! TLS connections to a cluster, verified against the cluster's CA certificate.
 
 use crate::Error;
 use rustls::client::WebPkiServerVerifier;
@@ -12,17 +12,17 @@ use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 
-/// What is spoken inside, told in the handshake.
+/// The ALPN name of the RPC protocol.
 const PROTOCOL: &[u8] = b"commons-rpc/1";
-/// The name in every node's certificate: the cluster is what is proved, never the host.
+/// The server name in every node's certificate. A certificate proves membership of the cluster, not a host name.
 const SERVER: &str = "commons";
 
-/// Tells nodes of one cluster from strangers.
+/// A TLS connector that accepts only the nodes of one cluster.
 #[derive(Clone)]
 pub struct Tls(TlsConnector);
 
 impl Tls {
-    /// `pem`: what `commons secret ca` prints; several certificates while a cluster changes its secret.
+    /// `pem` is the output of `commons secret ca`. It holds several certificates while the cluster rotates its secret.
     pub fn new(pem: &str) -> Result<Tls, Error> {
         let bad = |why: String| Error::Unsendable(format!("the cluster's CA certificate cannot be used: {why}"));
         let mut roots = RootCertStore::empty();
@@ -46,21 +46,21 @@ impl Tls {
         Ok(Tls(TlsConnector::from(Arc::new(config))))
     }
 
-    /// Makes sure that a node of the cluster is at the other end.
+    /// Performs the handshake, which verifies that the peer is a node of the cluster.
     pub async fn secure(&self, stream: TcpStream) -> io::Result<TlsStream<TcpStream>> {
         let name = ServerName::try_from(SERVER).map_err(io::Error::other)?;
         self.0.connect(name, stream).await
     }
 }
 
-/// Is it the certificate that was wrong?
+/// Returns whether a handshake failed because of the peer's certificate.
 pub fn is_distrust(error: &io::Error) -> bool {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
 
-/// The usual verifier; it also tells the node which authorities are trusted here, which the usual one does not: while a
-/// cluster changes its secret a node has certificates of two.
+/// The standard verifier, extended to send the node the names of the trusted CAs. While the cluster rotates its secret,
+/// a node has certificates from two CAs and must choose one.
 #[derive(Debug)]
 struct Hinting {
     verifier: Arc<WebPkiServerVerifier>,

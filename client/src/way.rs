@@ -1,4 +1,6 @@
-//! Which connection a call goes over: straight to who leads its entity's group, else to any node.
+//! Routing: chooses the connection for a call, and keeps the topology up to date.
+//!
+//! A call goes directly to the leader of its entity's group if that is known and connected, and otherwise to any node.
 
 use crate::Error;
 use crate::call::{Envelope, Inner, Sent};
@@ -10,11 +12,11 @@ use tokio::time::{Instant, timeout_at};
 use wire::error::reasons;
 use wire::rpc::{Body, RequestId};
 
-/// A node that does not tell the topology in this time is of no help.
+/// The time limit of a topology request.
 const ASK_WITHIN: Duration = Duration::from_secs(2);
 
 impl Inner {
-    /// A connection that works; one is made until `deadline` if there is none.
+    /// Returns a live connection for the target. If there is none, it tries to connect until `deadline`.
     pub async fn way(self: &Arc<Inner>, place: Option<&Place>, deadline: Instant) -> Result<Arc<Link>, Error> {
         if let Some(place) = place {
             self.look();
@@ -25,19 +27,20 @@ impl Inner {
         if let Some(link) = self.pool.alive() {
             return Ok(link);
         }
-        // Whoever was connected has gone, and others may have.
+        // The connected node is gone, and other nodes may be gone too.
         self.direct.doubt();
         match self.direct.any() {
             Some(link) => {
                 self.pool.adopt(link.clone());
                 Ok(link)
             }
-            // Boxed, or every call would carry room for a TLS handshake.
+            // The future is boxed so that every call's future does not have to be large enough for a TLS handshake.
             None => Box::pin(self.pool.link(deadline)).await,
         }
     }
 
-    /// `error` came over `link`: is it a sign that who leads is not who was thought to?
+    /// Updates the routing state if `error`, received on `link`, shows that the node is unavailable or a leader has
+    /// changed.
     pub fn heard(&self, error: &wire::Error, link: &Arc<Link>) {
         let away = error.is(&reasons::NO_QUORUM) || error.is(&reasons::STOPPING);
         if away {
@@ -49,7 +52,7 @@ impl Inner {
         }
     }
 
-    /// Asks for the topology, now and then, beside the calls and streams.
+    /// Fetches the topology in a background task if a refresh is due.
     pub fn look(self: &Arc<Inner>) {
         if self.direct.is_due() {
             let inner = self.clone();

@@ -1,4 +1,4 @@
-//! Straight to the node that leads: nodes played by the test, which say who they are.
+//! Tests of direct routing to group leaders. They use mock nodes that reply with their own id.
 
 use bytes::BytesMut;
 use client::Client;
@@ -39,7 +39,7 @@ struct Scene(Arc<Mutex<Said>>);
 
 struct Said {
     topology: Value,
-    /// Nodes that say `no_leader`, and one that says it is cut off.
+    /// The nodes that reject calls, each with the reason that it gives.
     refuse: Vec<(u64, wire::Reason)>,
 }
 
@@ -48,7 +48,7 @@ impl Scene {
         Scene(Arc::new(Mutex::new(Said { topology: Value::Null, refuse: vec![] })))
     }
 
-    /// Groups 1 and 2 are led by these.
+    /// Sets the leaders of groups 1 and 2.
     fn led(&self, leaders: [u64; 2], nodes: &[(u64, String)]) {
         let nodes: Vec<_> = nodes.iter().map(|(id, listen)| json!({"id": id, "listen": listen})).collect();
         let leaders = [json!({"group": 1, "node": leaders[0]}), json!({"group": 2, "node": leaders[1]})];
@@ -60,7 +60,7 @@ impl Scene {
         self.0.lock().unwrap().refuse = refuse.to_vec();
     }
 
-    /// A node that answers with its number; told to stop, it closes its connections and its port.
+    /// Starts a node that replies with its id. Aborting its task closes its connections and its port.
     async fn node(&self, id: u64) -> (String, tokio::task::JoinHandle<()>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();

@@ -1,4 +1,4 @@
-//! The task that owns a connection's socket.
+//! The task that owns a connection's socket. It writes queued requests and delivers each response to its caller.
 
 use super::socket::{Socket, push};
 use super::{Control, Event, Fate, Order, credit_frame};
@@ -11,11 +11,12 @@ use wire::codec;
 use wire::error::reasons::{BAD_BODY, STOPPING};
 use wire::frame::{Frame, Kind};
 
-/// Bytes written ahead of the socket; beyond it no calls are taken from the queue.
+/// The limit of the output buffer. While the buffer is this full, no calls are taken from the queue.
 const UNSENT_MAX: usize = 1 << 20;
-/// Calls taken from the queue at once: they leave in one write.
+/// How many calls are taken from the queue at once and sent in one write.
 const BATCH: usize = 256;
-/// A caller gave up after this long and nothing came in meanwhile: the connection is dead, whatever TCP thinks.
+/// If a caller gives up after this long and nothing was received meanwhile, the connection counts as dead, even if TCP
+/// has not noticed.
 const DEAF_AFTER: Duration = Duration::from_secs(3);
 
 enum Waiting {
@@ -30,7 +31,7 @@ pub struct Driver {
     /// TLS may still hold back the end of what was written.
     unflushed: bool,
     heard: Instant,
-    /// The node goes: what it was sent it still answers, and nothing else is sent to it.
+    /// Whether the node is shutting down. It still answers the calls that it has, but is sent no new ones.
     leaving: bool,
 }
 
@@ -46,7 +47,7 @@ impl Driver {
         }
     }
 
-    /// Runs until the connection or its last caller is gone. Whoever still waits hears that the connection is lost.
+    /// Runs until the connection closes or its last handle is dropped, then reports the loss to every waiting caller.
     pub async fn run(
         mut self,
         stream: impl Socket,
@@ -55,7 +56,7 @@ impl Driver {
     ) {
         let why = self.drive(stream, &mut orders, control).await;
         tracing::debug!(why, waiting = self.waiting.len(), "a connection ended");
-        // First no new ones, or one could slip in and wait for ever.
+        // Close the queue first. Otherwise a call could enter it now and wait forever.
         orders.close();
         for (_, waiting) in std::mem::take(&mut self.waiting) {
             match waiting {
@@ -75,7 +76,7 @@ impl Driver {
         let mut batch = Vec::with_capacity(BATCH);
         loop {
             if self.leaving {
-                // First no new ones; those that wait here are told that they were never sent.
+                // Close the queue, then drop the queued calls, which tells their callers that they were not sent.
                 orders.close();
                 while orders.try_recv().is_ok() {}
                 if self.waiting.is_empty() {
@@ -120,7 +121,7 @@ impl Driver {
 
     fn take(&mut self, order: Order, now: Instant) {
         match order {
-            // Who does not wait any more need not be sent.
+            // The caller has stopped waiting, so the call need not be sent.
             Order::Call { answer, .. } if answer.is_closed() => {}
             Order::Call { frame, answer } => {
                 frame.encode(&mut self.out);
@@ -135,7 +136,7 @@ impl Driver {
         }
     }
 
-    /// False: the connection is given up.
+    /// Handles a cancellation or a credit. Returns false if the connection is dead.
     fn obey(&mut self, control: Control) -> bool {
         match control {
             Control::Cancel(stream) => {
@@ -155,20 +156,20 @@ impl Driver {
         true
     }
 
-    /// None: the node broke the protocol.
+    /// Delivers a frame to its caller. Returns `None` if the node violated the protocol.
     fn deliver(&mut self, frame: Frame) -> Option<()> {
         let stream = frame.stream;
         match (frame.kind, self.waiting.get(&stream)) {
             (Kind::Reply | Kind::Item | Kind::End | Kind::Error, None) => {
-                // An answer to what was cancelled meanwhile; 0 is the connection itself: the node says why it ends it, or
-                // that it soon will.
+                // This answers a cancelled call, unless the id is 0. Stream 0 is the connection itself, on which the
+                // node says why it is closing or that it soon will.
                 let error = || codec::decode::<wire::Error>(&frame.payload).ok();
                 self.leaving |= stream == 0 && error().is_some_and(|error| error.is(&STOPPING));
                 return (stream != 0 || self.leaving).then_some(());
             }
             (Kind::Live, None) => return Some(()),
             (Kind::Live, Some(Waiting::Call(..))) => {
-                // Its caller takes one reply, and this endpoint has none: that is no other caller's trouble.
+                // The caller expects one reply, but the endpoint is a stream. Fail only this call.
                 Frame::new(Kind::Cancel, stream, Bytes::new()).encode(&mut self.out);
                 if let Some(Waiting::Call(answer, _)) = self.waiting.remove(&stream) {
                     let detail = "it is a stream, which has items and no reply: open it as one";
@@ -181,7 +182,7 @@ impl Driver {
             }
             (Kind::Item, Some(Waiting::Stream(items))) => {
                 let item = codec::decode(&frame.payload).ok()?;
-                // More than it has credit for: not a reader's fault.
+                // A full channel means that the node exceeded its credit. A closed one means that the reader has left.
                 return items.try_send(Event::Item(item)).ok().or_else(|| items.is_closed().then_some(()));
             }
             (Kind::Reply | Kind::End | Kind::Error, Some(_)) => {}

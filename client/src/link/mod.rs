@@ -1,4 +1,5 @@
-//! One connection to a node: many calls at a time, written together, answered in any order.
+//! A link is one connection to a node. It multiplexes many calls, which are written in batches and answered in any
+//! order.
 
 mod driver;
 mod socket;
@@ -24,26 +25,26 @@ use wire::ids::ClusterId;
 use wire::rpc::{Credit, Hello, Reply, Welcome};
 use wire::{Outcome, frame};
 
-/// Calls handed over and not written yet; beyond it callers wait, within their deadlines.
+/// How many calls may wait to be written. Further callers block, up to their deadlines.
 const QUEUE: usize = 1_024;
-/// A single address gets this long, so that the others have their turn.
+/// The time limit for connecting to one address, which leaves time to try the others.
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 
-/// What became of a call on this connection.
+/// The result of a call on one connection.
 #[derive(Debug)]
 pub enum Fate {
     Reply(Reply),
     Failed(wire::Error),
-    /// The connection broke. Not `sent`: the node never heard of the call.
+    /// The connection broke. If `sent` is false, the node never received the call.
     Lost {
         sent: bool,
     },
 }
 
-/// What comes over a stream.
+/// An event on a stream.
 #[derive(Debug)]
 pub enum Event {
-    /// Nothing is missed from now on.
+    /// The stream has started, and misses no item from now on.
     Live,
     Item(Reply),
     End,
@@ -61,13 +62,14 @@ enum Control {
     Credit(u64, u32),
 }
 
-/// The callers' end of a connection.
+/// The handle through which callers use a connection.
 pub struct Link {
     orders: mpsc::Sender<Order>,
-    /// Little, and at most a few a call: never waits behind calls.
+    /// Cancellations and credits. They have their own channel so that they never wait for queued calls. It is unbounded
+    /// because each call sends only a few small messages.
     control: mpsc::UnboundedSender<Control>,
     next: AtomicU64,
-    /// Requests whose types this node has in another version: they travel as JSON.
+    /// The request types for which this node has a different schema. They are sent as JSON.
     json: Mutex<BTreeSet<TypeId>>,
 }
 
@@ -76,7 +78,7 @@ impl Link {
         !self.orders.is_closed()
     }
 
-    /// Sends a call and waits for what becomes of it. Dropped before that, it cancels the call.
+    /// Sends a call and waits for its result. Dropping the future cancels the call.
     pub async fn call(&self, mut frame: Frame) -> Fate {
         frame.stream = self.next.fetch_add(1, Ordering::Relaxed);
         let mut cancel = Cancel { link: self, stream: frame.stream, armed: true };
@@ -85,7 +87,7 @@ impl Link {
             cancel.armed = false;
             return Fate::Lost { sent: false };
         }
-        // Gone without a word: it was still in the queue.
+        // If the sender was dropped, the call was still in the queue.
         let fate = answered.await.unwrap_or(Fate::Lost { sent: false });
         cancel.armed = false;
         fate
@@ -95,7 +97,7 @@ impl Link {
     pub async fn open(&self, mut frame: Frame, window: u32) -> Option<(u64, mpsc::Receiver<Event>)> {
         let stream = self.next.fetch_add(1, Ordering::Relaxed);
         frame.stream = stream;
-        // Two places more than the credit: for beginning and end.
+        // The two extra slots are for the events that start and end the stream.
         let (items, events) = mpsc::channel(window as usize + 2);
         self.orders.send(Order::Open { frame, items, credit: window }).await.ok()?;
         Some((stream, events))
@@ -118,7 +120,7 @@ impl Link {
     }
 }
 
-/// Tells the node when a caller stops waiting.
+/// A guard that cancels a call on the node when its caller stops waiting.
 struct Cancel<'a> {
     link: &'a Link,
     stream: u64,
@@ -133,7 +135,7 @@ impl Drop for Cancel<'_> {
     }
 }
 
-/// Connects and shakes hands.
+/// Connects to a node and performs the protocol handshake.
 pub async fn connect(
     node: &str,
     tls: Option<&Tls>,
@@ -201,7 +203,7 @@ fn odd(why: frame::FrameError) -> io::Error {
     io::Error::other(format!("it does not speak our protocol ({why}); is this a node's RPC port?"))
 }
 
-/// A credit as it travels.
+/// Builds a frame that grants credit for `items` more items.
 fn credit_frame(stream: u64, items: u32) -> Frame {
     let payload = codec::encode(&Credit { items }).expect("a number encodes");
     Frame::new(Kind::Credit, stream, payload)

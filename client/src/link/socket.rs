@@ -1,4 +1,4 @@
-//! A connection to a node, plain or TLS.
+//! The [`Socket`] trait, which lets a connection run over plain TCP or TLS.
 
 use bytes::BytesMut;
 use std::io;
@@ -6,9 +6,9 @@ use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
-/// What a connection runs over.
+/// The byte stream of a connection.
 pub trait Socket: AsyncRead + AsyncWrite + Unpin + Send + 'static {
-    /// Both ways apart; a plain one needs no lock for it.
+    /// Splits the socket into its read and write halves. A plain TCP socket needs no lock for this.
     fn halves(&mut self) -> (impl AsyncRead + Unpin + Send, impl AsyncWrite + Unpin + Send);
 }
 
@@ -24,7 +24,8 @@ impl Socket for TlsStream<TcpStream> {
     }
 }
 
-/// Writes what of `out` the socket takes now; once all is written, waits until TLS holds back nothing of it: then 0.
+/// Writes as much of `out` as the socket accepts and returns the byte count. If `out` is empty, it flushes what TLS has
+/// buffered and returns 0.
 pub async fn push(writer: &mut (impl AsyncWrite + Unpin), out: &mut BytesMut) -> io::Result<usize> {
     if out.is_empty() {
         return writer.flush().await.map(|()| 0);
