@@ -1,8 +1,8 @@
 //! The [`Client`] and its retry loop. A call has one request id, as many attempts as are safe, and one result.
 
 use crate::budget::{self, Budget};
-use crate::direct::{Direct, Place};
-use crate::link::Fate;
+use crate::direct::{Direct, Target};
+use crate::link::CallResult;
 use crate::pool::Pool;
 use crate::session::{Session, Ticket};
 use crate::{Builder, Error, Items};
@@ -16,7 +16,7 @@ use wire::endpoint::kind::EndpointKind;
 use wire::error::reasons;
 use wire::fit::{Fit, Origin};
 use wire::frame::{Frame, Kind, Trace};
-use wire::rpc::{Body, Call, Reply, RequestId};
+use wire::rpc::{self, Body, Call, RequestId};
 use wire::{Endpoint, Key, Outcome, Request, Source, codec};
 
 /// The longest deadline that a node honours.
@@ -35,7 +35,7 @@ pub struct Client {
 /// An endpoint's response, together with whether it may be stale. [`Client::call_detailed`] and
 /// [`Client::call_json_detailed`] return it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Told<T> {
+pub struct Reply<T> {
     /// The response of the endpoint.
     pub reply: T,
     /// Whether the response was read from a replica that may lag the leader. This can be true only for a client from
@@ -56,20 +56,20 @@ pub(crate) struct Inner {
 pub(crate) struct Envelope {
     pub service: String,
     pub endpoint: String,
-    pub request: Sent,
+    pub request: Payload,
     /// The call's routing target, if knowing it helps to choose a node.
-    pub place: Option<Place>,
+    pub target: Option<Target>,
     pub stale_ok: bool,
 }
 
 /// A request body. A typed request is sent in binary, or as JSON if the node has a different schema for it.
-pub(crate) enum Sent {
+pub(crate) enum Payload {
     Typed { kind: TypeId, schema: u64, binary: Vec<u8>, json: fn(&[u8]) -> Result<Value, wire::Error> },
     Json(Vec<u8>),
 }
 
 /// The source of a call's request id.
-enum Name {
+enum IdSource {
     /// A read needs no id, because repeating it is harmless.
     None,
     Caller(String),
@@ -127,30 +127,47 @@ impl Client {
 
     /// Calls the endpoint that the request's type belongs to, and returns its response.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
-        self.call_told(request).await.map(|told| told.reply)
+        self.call_detailed(request).await.map(|detailed| detailed.reply)
     }
 
     /// Works like [`Client::call`], and also reports whether the response may be stale.
-    pub async fn call_told<R: Request>(&self, request: R) -> Result<Told<R::Response>, Error> {
+    pub async fn call_detailed<R: Request>(&self, request: R) -> Result<Reply<R::Response>, Error> {
         let envelope = self.envelope(&request)?;
         let is_read = matches!(R::Kind::KIND, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);
         let reply = self.run(&envelope, is_read).await?;
         let stale = reply.stale;
-        decode::<R>(reply).map(|reply| Told { reply, stale })
+        decode::<R>(reply).map(|reply| Reply { reply, stale })
     }
 
     /// Calls an endpoint by name. The request and the response are the same JSON as over HTTP.
     pub async fn call_json(&self, service: &str, endpoint: &str, request: &Value) -> Result<Value, Error> {
-        self.call_json_told(service, endpoint, request).await.map(|told| told.reply)
+        self.call_json_detailed(service, endpoint, request).await.map(|detailed| detailed.reply)
     }
 
     /// Works like [`Client::call_json`], and also reports whether the response may be stale.
-    pub async fn call_json_told(&self, service: &str, endpoint: &str, request: &Value) -> Result<Told<Value>, Error> {
+    pub async fn call_json_detailed(
+        &self,
+        service: &str,
+        endpoint: &str,
+        request: &Value,
+    ) -> Result<Reply<Value>, Error> {
         let envelope = self.by_name(service, endpoint, request);
         let is_read = service == "_";
         let reply = self.run(&envelope, is_read).await?;
         let stale = reply.stale;
-        decode_json(reply).map(|reply| Told { reply, stale })
+        decode_json(reply).map(|reply| Reply { reply, stale })
+    }
+
+    /// The former name of [`Client::call_detailed`].
+    #[deprecated(note = "renamed to `call_detailed`")]
+    pub async fn call_told<R: Request>(&self, request: R) -> Result<Reply<R::Response>, Error> {
+        self.call_detailed(request).await
+    }
+
+    /// The former name of [`Client::call_json_detailed`].
+    #[deprecated(note = "renamed to `call_json_detailed`")]
+    pub async fn call_json_told(&self, service: &str, endpoint: &str, request: &Value) -> Result<Reply<Value>, Error> {
+        self.call_json_detailed(service, endpoint, request).await
     }
 
     /// Opens the stream that the request's type belongs to. The node sends items only as fast as you read them.
@@ -168,33 +185,33 @@ impl Client {
     }
 
     fn by_name(&self, service: &str, endpoint: &str, request: &Value) -> Envelope {
-        let request = Sent::Json(request.to_string().into_bytes());
+        let request = Payload::Json(request.to_string().into_bytes());
         let (service, endpoint) = (service.into(), endpoint.into());
-        Envelope { service, endpoint, request, place: None, stale_ok: self.stale_ok }
+        Envelope { service, endpoint, request, target: None, stale_ok: self.stale_ok }
     }
 
     fn envelope<R: Request>(&self, request: &R) -> Result<Envelope, Error> {
-        let place = self.place(request);
+        let target = self.target(request);
         let binary =
             codec::encode(request).map_err(|why| Error::Unsendable(format!("the request does not encode: {why}")))?;
-        let request = Sent::Typed {
+        let request = Payload::Typed {
             kind: TypeId::of::<R>(),
             schema: self.schema::<R>(),
             binary,
             json: Endpoint::of::<R>().request_to_json,
         };
         let (service, endpoint) = (R::SERVICE.into(), R::ENDPOINT.into());
-        Ok(Envelope { service, endpoint, request, place, stale_ok: self.stale_ok })
+        Ok(Envelope { service, endpoint, request, target, stale_ok: self.stale_ok })
     }
 
-    fn place<R: Request>(&self, request: &R) -> Option<Place> {
+    fn target<R: Request>(&self, request: &R) -> Option<Target> {
         let one = matches!(R::Kind::KIND, wire::Kind::Command | wire::Kind::Query);
         if matches!(R::Kind::KIND, wire::Kind::Local | wire::Kind::Handler) {
-            return Some(Place { shared: R::SHARED, service: R::SERVICE, key: None });
+            return Some(Target { shared: R::SHARED, service: R::SERVICE, key: None });
         }
         let key = (one && self.inner.direct.wants_keys()).then(|| request.key())?;
         match key {
-            Key::Entity(key) => Some(Place { shared: R::SHARED, service: R::SERVICE, key: Some(key) }),
+            Key::Entity(key) => Some(Target { shared: R::SHARED, service: R::SERVICE, key: Some(key) }),
             // The node that receives the call chooses the id of a new entity.
             Key::New | Key::None => None,
         }
@@ -210,24 +227,24 @@ impl Client {
         hash
     }
 
-    async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<Reply, Error> {
+    async fn run(&self, envelope: &Envelope, is_read: bool) -> Result<rpc::Reply, Error> {
         let started = Instant::now();
         let deadline = started + self.deadline;
         // The id is chosen before the first attempt and used for all of them.
-        let name = match &self.request_id {
-            Some(id) => Name::Caller(id.clone()),
-            None if is_read => Name::None,
-            None => Name::Session(self.inner.session.ticket()),
+        let id_source = match &self.request_id {
+            Some(id) => IdSource::Caller(id.clone()),
+            None if is_read => IdSource::None,
+            None => IdSource::Session(self.inner.session.ticket()),
         };
         self.inner.budget.earn();
         let mut maybe_ran = false;
         let (mut tries, mut cut_off) = (0, 0);
         loop {
-            let (error, asked) = match self.attempt(envelope, &name, deadline).await {
-                Tried::Answered(reply) => return Ok(reply),
-                Tried::InOtherCodec => continue,
-                Tried::Final(error) => return Err(error.after_unknown(maybe_ran)),
-                Tried::Again(error, asked) => (error, asked),
+            let (error, asked) = match self.attempt(envelope, &id_source, deadline).await {
+                Attempt::Answered(reply) => return Ok(reply),
+                Attempt::RetryAsJson => continue,
+                Attempt::Final(error) => return Err(error.after_unknown(maybe_ran)),
+                Attempt::Retry(error, asked) => (error, asked),
             };
             // After as many `no_quorum` errors as there are known nodes, another retry is unlikely to succeed soon.
             cut_off += usize::from(error.answer().is_some_and(|error| error.is(&reasons::NO_QUORUM)));
@@ -237,7 +254,7 @@ impl Client {
             maybe_ran |= error.outcome() == Outcome::Unknown && !is_read;
             // A stopping node rejects every call in flight. Those calls did not run, so an immediate retry on another
             // node adds no load.
-            if tries == 0 && error.outcome() == Outcome::NotRun && leaves(&error) {
+            if tries == 0 && error.outcome() == Outcome::NotRun && is_node_gone(&error) {
                 tries += 1;
                 continue;
             }
@@ -252,40 +269,42 @@ impl Client {
         }
     }
 
-    async fn attempt(&self, envelope: &Envelope, name: &Name, deadline: Instant) -> Tried {
-        let link = match self.inner.way(envelope.place.as_ref(), deadline).await {
+    async fn attempt(&self, envelope: &Envelope, id_source: &IdSource, deadline: Instant) -> Attempt {
+        let link = match self.inner.route(envelope.target.as_ref(), deadline).await {
             Ok(link) => link,
-            Err(error) => return Tried::Final(error),
+            Err(error) => return Attempt::Final(error),
         };
         let as_json = envelope.request.type_id().is_some_and(|kind| link.takes_json(kind));
-        let frame = match envelope.frame(name.id(), deadline, as_json) {
+        let frame = match envelope.frame(id_source.id(), deadline, as_json) {
             Ok(frame) => Frame { trace: self.trace, ..frame },
-            Err(error) => return Tried::Final(error),
+            Err(error) => return Attempt::Final(error),
         };
-        let is_read = matches!(name, Name::None);
-        let Ok(fate) = timeout_at(deadline, link.call(frame)).await else {
+        let is_read = matches!(id_source, IdSource::None);
+        let Ok(result) = timeout_at(deadline, link.call(frame)).await else {
             let outcome = if is_read { Outcome::NotRun } else { Outcome::Unknown };
-            return Tried::Final(Error::TimedOut { after: self.deadline, outcome });
+            return Attempt::Final(Error::TimedOut { after: self.deadline, outcome });
         };
-        match fate {
-            Fate::Reply(reply) => Tried::Answered(reply),
-            Fate::Failed(error) if error.is(&reasons::OTHER_SCHEMA) && !as_json => match envelope.request.type_id() {
-                Some(kind) => {
-                    link.send_json_from_now_on(kind);
-                    Tried::InOtherCodec
+        match result {
+            CallResult::Reply(reply) => Attempt::Answered(reply),
+            CallResult::Failed(error) if error.is(&reasons::OTHER_SCHEMA) && !as_json => {
+                match envelope.request.type_id() {
+                    Some(kind) => {
+                        link.send_json_from_now_on(kind);
+                        Attempt::RetryAsJson
+                    }
+                    None => Attempt::Final(Error::Answered(error)),
                 }
-                None => Tried::Final(Error::Answered(error)),
-            },
-            Fate::Failed(error) if may_pass(&error) => {
-                self.inner.heard(&error, &link);
-                let asked = Duration::from_millis(error.retry_after_ms.into());
-                Tried::Again(Error::Answered(error), asked)
             }
-            Fate::Failed(error) => Tried::Final(Error::Answered(error)),
-            Fate::Lost { sent } => {
-                self.inner.direct.doubt();
+            CallResult::Failed(error) if is_retryable(&error) => {
+                self.inner.on_error(&error, &link);
+                let asked = Duration::from_millis(error.retry_after_ms.into());
+                Attempt::Retry(Error::Answered(error), asked)
+            }
+            CallResult::Failed(error) => Attempt::Final(Error::Answered(error)),
+            CallResult::Lost { sent } => {
+                self.inner.direct.refresh_soon();
                 let outcome = if sent && !is_read { Outcome::Unknown } else { Outcome::NotRun };
-                Tried::Again(Error::Lost { node: self.inner.pool.name(), outcome }, Duration::ZERO)
+                Attempt::Retry(Error::Lost { node: self.inner.pool.name(), outcome }, Duration::ZERO)
             }
         }
     }
@@ -299,43 +318,43 @@ impl Client {
     }
 }
 
-enum Tried {
-    Answered(Reply),
+enum Attempt {
+    Answered(rpc::Reply),
     /// The node rejected the schema before it ran anything. Repeat the attempt as JSON.
-    InOtherCodec,
-    Again(Error, Duration),
+    RetryAsJson,
+    Retry(Error, Duration),
     Final(Error),
 }
 
 /// Returns whether the error is a temporary one from the cluster rather than from the service. The call may then be
 /// retried under the same id, whether or not it ran.
-fn may_pass(error: &wire::Error) -> bool {
+fn is_retryable(error: &wire::Error) -> bool {
     error.source == Source::Cluster && error.outcome != Outcome::Ran && matches!(error.code, 429 | 503)
 }
 
 /// Returns whether the node is stopping or its connection was lost.
-fn leaves(error: &Error) -> bool {
+fn is_node_gone(error: &Error) -> bool {
     match error {
         Error::Lost { .. } => true,
         error => error.answer().is_some_and(|error| error.is(&reasons::STOPPING)),
     }
 }
 
-impl Name {
+impl IdSource {
     fn id(&self) -> RequestId {
         match self {
-            Name::None => RequestId::None,
-            Name::Caller(id) => RequestId::Caller(id.clone()),
-            Name::Session(ticket) => ticket.id(),
+            IdSource::None => RequestId::None,
+            IdSource::Caller(id) => RequestId::Caller(id.clone()),
+            IdSource::Session(ticket) => ticket.id(),
         }
     }
 }
 
-impl Sent {
+impl Payload {
     pub fn type_id(&self) -> Option<TypeId> {
         match self {
-            Sent::Typed { kind, .. } => Some(*kind),
-            Sent::Json(_) => None,
+            Payload::Typed { kind, .. } => Some(*kind),
+            Payload::Json(_) => None,
         }
     }
 }
@@ -344,12 +363,14 @@ impl Envelope {
     pub fn frame(&self, request_id: RequestId, deadline: Instant, as_json: bool) -> Result<Frame, Error> {
         let unsendable = |why: String| Error::Unsendable(format!("the request does not encode: {why}"));
         let body = match &self.request {
-            Sent::Json(text) => Body::Json(wire::Bytes(text.clone())),
-            Sent::Typed { binary, json, .. } if as_json => {
+            Payload::Json(text) => Body::Json(wire::Bytes(text.clone())),
+            Payload::Typed { binary, json, .. } if as_json => {
                 let value = json(binary).map_err(|why| unsendable(why.detail))?;
                 Body::Json(wire::Bytes(value.to_string().into_bytes()))
             }
-            Sent::Typed { schema, binary, .. } => Body::Binary { schema: *schema, bytes: wire::Bytes(binary.clone()) },
+            Payload::Typed { schema, binary, .. } => {
+                Body::Binary { schema: *schema, bytes: wire::Bytes(binary.clone()) }
+            }
         };
         let call = Call {
             service: self.service.clone(),
@@ -366,7 +387,7 @@ impl Envelope {
 
 /// Decodes a response. It is binary if both sides have the same schema. Otherwise it is JSON, which is coerced to our
 /// type, and a field that the node does not know gets its zero value.
-fn decode<R: Request>(reply: Reply) -> Result<R::Response, Error> {
+fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
     let unreadable = |why: String| Error::Unreadable(why);
     match reply.body {
         Body::Binary { bytes, .. } => codec::decode(&bytes.0).map_err(|why| unreadable(why.to_string())),
@@ -379,7 +400,7 @@ fn decode<R: Request>(reply: Reply) -> Result<R::Response, Error> {
     }
 }
 
-fn decode_json(reply: Reply) -> Result<Value, Error> {
+fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
     match reply.body {
         Body::Json(text) => serde_json::from_slice(&text.0).map_err(|why| Error::Unreadable(why.to_string())),
         Body::Binary { .. } => Err(Error::Unreadable("binary, although it was asked in JSON".into())),

@@ -14,17 +14,17 @@ use tokio::time::Instant;
 use wire::slot::owner;
 
 /// How often the topology is refreshed while calls are being made.
-const FRESH: Duration = Duration::from_secs(5);
+const REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 /// The refresh interval when the client knows so few nodes that all of them could leave between two refreshes.
-const FRESH_OF_FEW: Duration = Duration::from_secs(1);
-const FEW: usize = 3;
+const SMALL_CLUSTER_REFRESH_INTERVAL: Duration = Duration::from_secs(1);
+const SMALL_CLUSTER_BELOW: usize = 3;
 /// The refresh delay when the topology seems to be outdated.
-const DOUBTED: Duration = Duration::from_millis(200);
+const EARLY_REFRESH_DELAY: Duration = Duration::from_millis(200);
 /// How long the client avoids a node that it could not reach directly.
-const DOWN: Duration = Duration::from_secs(5);
+const AVOID_FOR: Duration = Duration::from_secs(5);
 
 /// What a call is routed by: its entity, or only its service.
-pub struct Place {
+pub struct Target {
     /// Whether the entity belongs to the whole cluster rather than to the caller's account.
     pub shared: bool,
     pub service: &'static str,
@@ -44,24 +44,24 @@ pub struct Topology {
     leaders: BTreeMap<u64, u64>,
     listen: BTreeMap<u64, String>,
     /// The addresses that the reporting node knows from gossip, including nodes that have only just joined.
-    heard: BTreeSet<String>,
+    gossiped: BTreeSet<String>,
     /// The services of each node that runs only some. A node that is not listed runs all of them.
     only: BTreeMap<u64, BTreeSet<String>>,
 }
 
-enum Way {
+enum LinkState {
     Up(Arc<Link>),
     /// A task is connecting.
-    Making,
+    Connecting,
     Down(Instant),
 }
 
 struct State {
     known: Option<Topology>,
-    ways: BTreeMap<u64, Way>,
+    links: BTreeMap<u64, LinkState>,
     /// When the next refresh is due.
     due: Instant,
-    asking: bool,
+    fetching: bool,
 }
 
 pub struct Direct {
@@ -74,8 +74,8 @@ pub struct Direct {
 
 impl Topology {
     /// Parses a reply of `_.Topology`.
-    pub fn of(told: &Value) -> Option<Topology> {
-        let pairs = |list: &str, from: &str| told[list].as_array().map(|all| (all.clone(), from.to_string()));
+    pub fn of(reply: &Value) -> Option<Topology> {
+        let pairs = |list: &str, from: &str| reply[list].as_array().map(|all| (all.clone(), from.to_string()));
         let (leaders, group) = pairs("leaders", "group")?;
         let (nodes, id) = pairs("nodes", "id")?;
         let leaders = leaders.iter().filter_map(|one| Some((one[&group].as_u64()?, one["node"].as_u64()?)));
@@ -84,26 +84,26 @@ impl Topology {
         let only: BTreeMap<u64, BTreeSet<String>> = only.collect();
         let listen = nodes.iter().filter_map(|one| Some((one[&id].as_u64()?, one["listen"].as_str()?.to_string())));
         Some(Topology {
-            version: told["version"].as_u64().unwrap_or_default(),
-            node: told["node"].as_u64()?,
-            groups: u16::try_from(told["groups"].as_u64()?).ok().filter(|groups| *groups > 0)?,
-            account: told["account"].as_str()?.to_string(),
+            version: reply["version"].as_u64().unwrap_or_default(),
+            node: reply["node"].as_u64()?,
+            groups: u16::try_from(reply["groups"].as_u64()?).ok().filter(|groups| *groups > 0)?,
+            account: reply["account"].as_str()?.to_string(),
             only,
             leaders: leaders.collect(),
-            heard: told["heard"].as_array().map(names).unwrap_or_default(),
+            gossiped: reply["heard"].as_array().map(names).unwrap_or_default(),
             listen: listen.filter(|(_, address)| !address.is_empty()).collect(),
         })
     }
 
     /// Returns the node to send a call to, or `None` if any node will do or the leader is unknown. `nth` spreads calls
     /// without an entity over the nodes that run the service.
-    fn node(&self, place: &Place, nth: usize) -> Option<u64> {
-        let Some(key) = &place.key else { return self.runner(place.service, nth) };
-        let account = if place.shared { "" } else { &self.account };
-        self.leaders.get(&owner(self.groups, account, place.service, key).0).copied()
+    fn node(&self, target: &Target, nth: usize) -> Option<u64> {
+        let Some(key) = &target.key else { return self.node_running(target.service, nth) };
+        let account = if target.shared { "" } else { &self.account };
+        self.leaders.get(&owner(self.groups, account, target.service, key).0).copied()
     }
 
-    fn runner(&self, service: &str, nth: usize) -> Option<u64> {
+    fn node_running(&self, service: &str, nth: usize) -> Option<u64> {
         let runs = |node: &u64| self.only.get(node).is_none_or(|those| those.contains(service));
         let able: Vec<u64> = self.listen.keys().copied().filter(runs).collect();
         let all = able.len() == self.listen.len();
@@ -111,13 +111,13 @@ impl Topology {
     }
 
     pub fn addresses(&self) -> Vec<String> {
-        self.listen.values().chain(&self.heard).cloned().collect::<BTreeSet<_>>().into_iter().collect()
+        self.listen.values().chain(&self.gossiped).cloned().collect::<BTreeSet<_>>().into_iter().collect()
     }
 }
 
 impl Direct {
     pub fn new() -> Direct {
-        let state = State { known: None, ways: BTreeMap::new(), due: Instant::now(), asking: false };
+        let state = State { known: None, links: BTreeMap::new(), due: Instant::now(), fetching: false };
         Direct { single: AtomicBool::new(false), nth: AtomicUsize::new(0), state: Mutex::new(state) }
     }
 
@@ -131,39 +131,39 @@ impl Direct {
         let mut state = self.lock();
         let now = Instant::now();
         // An idle connection has closed. Refresh soon, because more nodes may leave before any call notices.
-        let gone = |way: &&mut Way| matches!(way, Way::Up(link) if !link.is_alive());
-        if state.ways.values_mut().filter(gone).map(|way| *way = Way::Down(now)).count() > 0 {
-            state.due = state.due.min(now + DOUBTED);
+        let gone = |entry: &&mut LinkState| matches!(entry, LinkState::Up(link) if !link.is_alive());
+        if state.links.values_mut().filter(gone).map(|entry| *entry = LinkState::Down(now)).count() > 0 {
+            state.due = state.due.min(now + EARLY_REFRESH_DELAY);
         }
-        let due = !state.asking && state.due <= now;
+        let due = !state.fetching && state.due <= now;
         if due {
             // Set the next refresh before the request, so that a `refresh_soon` during the request is not lost.
-            (state.asking, state.due) = (true, now + FRESH);
+            (state.fetching, state.due) = (true, now + REFRESH_INTERVAL);
         }
         due
     }
 
     /// Records the topology that was fetched over `link`. `None` means that the fetch failed.
-    pub fn learn(&self, told: Option<Topology>, link: Option<Arc<Link>>) {
+    pub fn learn(&self, reply: Option<Topology>, link: Option<Arc<Link>>) {
         let mut state = self.lock();
-        state.asking = false;
-        let Some(topology) = told else {
+        state.fetching = false;
+        let Some(topology) = reply else {
             // The node may be leaving, and it may be the only one that the client knows.
-            state.due = state.due.min(Instant::now() + DOUBTED);
+            state.due = state.due.min(Instant::now() + EARLY_REFRESH_DELAY);
             return;
         };
         let is_old = state.known.as_ref().is_some_and(|known| known.version > topology.version);
-        if is_old || topology.listen.len() < FEW {
-            state.due = state.due.min(Instant::now() + FRESH_OF_FEW);
+        if is_old || topology.listen.len() < SMALL_CLUSTER_BELOW {
+            state.due = state.due.min(Instant::now() + SMALL_CLUSTER_REFRESH_INTERVAL);
         }
         if is_old {
             return;
         }
-        state.ways.retain(|node, _| topology.listen.contains_key(node));
+        state.links.retain(|node, _| topology.listen.contains_key(node));
         if let Some(link) = link {
-            let way = state.ways.entry(topology.node).or_insert(Way::Making);
-            if !matches!(way, Way::Up(link) if link.is_alive()) {
-                *way = Way::Up(link);
+            let entry = state.links.entry(topology.node).or_insert(LinkState::Connecting);
+            if !matches!(entry, LinkState::Up(link) if link.is_alive()) {
+                *entry = LinkState::Up(link);
             }
         }
         self.single.store(topology.listen.len() < 2, Ordering::Relaxed);
@@ -171,35 +171,35 @@ impl Direct {
     }
 
     /// Schedules an early refresh, because the topology may be outdated.
-    pub fn doubt(&self) {
-        let soon = Instant::now() + DOUBTED;
+    pub fn refresh_soon(&self) {
+        let soon = Instant::now() + EARLY_REFRESH_DELAY;
         let mut state = self.lock();
         state.due = state.due.min(soon);
     }
 
     /// Returns the connection to the target's node. If there is none, it starts connecting in the background and
     /// returns `None`.
-    pub fn to(self: &Arc<Direct>, place: &Place, pool: &Arc<Pool>) -> Option<Arc<Link>> {
+    pub fn to(self: &Arc<Direct>, target: &Target, pool: &Arc<Pool>) -> Option<Arc<Link>> {
         if self.single.load(Ordering::Relaxed) {
             return None;
         }
         let mut state = self.lock();
         let known = state.known.as_ref()?;
-        let node = known.node(place, self.nth.fetch_add(1, Ordering::Relaxed))?;
+        let node = known.node(target, self.nth.fetch_add(1, Ordering::Relaxed))?;
         let address = known.listen.get(&node)?.clone();
-        match state.ways.get(&node) {
-            Some(Way::Up(link)) if link.is_alive() => return Some(link.clone()),
-            Some(Way::Making) => return None,
-            Some(Way::Down(until)) if Instant::now() < *until => return None,
-            Some(Way::Up(_) | Way::Down(_)) | None => {}
+        match state.links.get(&node) {
+            Some(LinkState::Up(link)) if link.is_alive() => return Some(link.clone()),
+            Some(LinkState::Connecting) => return None,
+            Some(LinkState::Down(until)) if Instant::now() < *until => return None,
+            Some(LinkState::Up(_) | LinkState::Down(_)) | None => {}
         }
-        state.ways.insert(node, Way::Making);
+        state.links.insert(node, LinkState::Connecting);
         drop(state);
         let (direct, pool) = (self.clone(), pool.clone());
         tokio::spawn(async move {
             let made = pool.connect_to(&address).await;
-            let way = made.map_or_else(|_| Way::Down(Instant::now() + DOWN), Way::Up);
-            direct.lock().ways.insert(node, way);
+            let entry = made.map_or_else(|_| LinkState::Down(Instant::now() + AVOID_FOR), LinkState::Up);
+            direct.lock().links.insert(node, entry);
         });
         None
     }
@@ -207,8 +207,8 @@ impl Direct {
     /// Returns any live direct connection.
     pub fn any(&self) -> Option<Arc<Link>> {
         let state = self.lock();
-        state.ways.values().find_map(|way| match way {
-            Way::Up(link) if link.is_alive() => Some(link.clone()),
+        state.links.values().find_map(|entry| match entry {
+            LinkState::Up(link) if link.is_alive() => Some(link.clone()),
             _ => None,
         })
     }
@@ -216,9 +216,9 @@ impl Direct {
     /// Stops routing calls over `link` for a while.
     pub fn avoid(&self, link: &Arc<Link>) {
         let mut state = self.lock();
-        for way in state.ways.values_mut() {
-            if matches!(way, Way::Up(there) if Arc::ptr_eq(there, link)) {
-                *way = Way::Down(Instant::now() + DOWN);
+        for entry in state.links.values_mut() {
+            if matches!(entry, LinkState::Up(there) if Arc::ptr_eq(there, link)) {
+                *entry = LinkState::Down(Instant::now() + AVOID_FOR);
             }
         }
     }
@@ -234,7 +234,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn who_knows_few_nodes_asks_again_soon() {
+    fn a_small_topology_is_refreshed_sooner() {
         let of = |nodes: u64| {
             let nodes: Vec<_> = (1..=nodes).map(|id| json!({"id": id, "listen": format!("n:{id}")})).collect();
             Topology::of(&json!({"groups": 2, "node": 1, "account": "local", "leaders": [], "nodes": nodes}))
@@ -243,33 +243,33 @@ mod tests {
             let direct = Direct::new();
             assert!(direct.is_due());
             direct.learn(of(nodes), None);
-            assert_eq!(direct.lock().due <= Instant::now() + FRESH_OF_FEW, soon, "{nodes}");
+            assert_eq!(direct.lock().due <= Instant::now() + SMALL_CLUSTER_REFRESH_INTERVAL, soon, "{nodes}");
             assert!(!direct.is_due());
         }
     }
 
     #[test]
-    fn a_topology_is_read_as_far_as_it_goes() {
-        let told = json!({
+    fn an_incomplete_topology_is_still_used() {
+        let reply = json!({
             "version": 4, "groups": 2, "node": 1, "account": "local",
             "leaders": [{"group": 1, "node": 2}, {"group": 2, "node": null}],
             "nodes": [{"id": 1, "listen": "a:1"}, {"id": 2, "listen": "b:2"}, {"id": 3, "listen": ""}],
         });
-        let topology = Topology::of(&told).unwrap();
+        let topology = Topology::of(&reply).unwrap();
         assert_eq!(topology.addresses(), ["a:1", "b:2"]);
-        let place = |key: &str| Place { shared: false, service: "cache", key: Some(key.into()) };
+        let target = |key: &str| Target { shared: false, service: "cache", key: Some(key.into()) };
         // Slot 578 of 16,384 is the first group's, and nobody is known to lead the second.
-        assert_eq!(topology.node(&place("k"), 0), Some(2));
+        assert_eq!(topology.node(&target("k"), 0), Some(2));
         let second = (0..).map(|n| n.to_string()).find(|key| owner(2, "local", "cache", key).0 == 2).unwrap();
-        assert_eq!(topology.node(&place(&second), 0), None);
-        let of = |service| Place { shared: false, service, key: None };
+        assert_eq!(topology.node(&target(&second), 0), None);
+        let of = |service| Target { shared: false, service, key: None };
         assert_eq!(topology.node(&of("cache"), 0), None, "all run it: any will do");
-        let told = json!({
+        let reply = json!({
             "version": 4, "groups": 2, "node": 1, "account": "local", "leaders": [],
             "nodes": [{"id": 1, "listen": "a:1", "services": []}, {"id": 2, "listen": "b:2", "services": ["cache"]},
                       {"id": 3, "listen": "c:3", "services": "all"}],
         });
-        let topology = Topology::of(&told).unwrap();
+        let topology = Topology::of(&reply).unwrap();
         let nodes = |service| [0, 1, 2].map(|nth| topology.node(&of(service), nth));
         assert_eq!(nodes("cache"), [Some(2), Some(3), Some(2)]);
         assert_eq!(nodes("id"), [Some(3); 3]);

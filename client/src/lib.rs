@@ -40,14 +40,18 @@ mod direct;
 mod error;
 mod link;
 mod pool;
+mod routing;
 mod session;
 mod stream;
 mod tls;
-mod way;
 
 pub use builder::Builder;
-pub use call::{Client, Told};
+pub use call::{Client, Reply};
 pub use error::Error;
 pub use stream::Items;
 pub use wire::frame::Trace;
 pub use wire::{Outcome, Reason, Request};
+
+/// The former name of [`Reply`].
+#[deprecated(note = "renamed to `Reply`")]
+pub type Told<T> = Reply<T>;

@@ -16,16 +16,16 @@ use wire::ids::ClusterId;
 use wire::rpc::Hello;
 
 /// How long the first connection may take.
-const FIRST_WITHIN: Duration = Duration::from_secs(5);
+const FIRST_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The longest delay between connection attempts. It is short so that clients return soon to a restarted node, and that
 /// is cheap because one caller connects on behalf of all calls.
-const RECONNECT_WITHIN: Duration = Duration::from_millis(250);
+const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(250);
 
 /// How many former addresses, which the topology no longer lists, are remembered.
-const BEFORE_MAX: usize = 32;
+const FORMER_MAX: usize = 32;
 /// The time limit for connecting to a former address. Only one is tried per round, because most are no longer in use.
-const BEFORE_WITHIN: Duration = Duration::from_millis(500);
+const FORMER_TIMEOUT: Duration = Duration::from_millis(500);
 
 /// The known node addresses and the one shared connection.
 pub struct Pool {
@@ -38,7 +38,7 @@ pub struct Pool {
     cluster: OnceLock<ClusterId>,
     current: RwLock<Option<Arc<Link>>>,
     /// One caller connects, the others wait for it.
-    making: Mutex<Making>,
+    reconnect: Mutex<Reconnect>,
 }
 
 /// The addresses that nodes have reported.
@@ -46,10 +46,10 @@ pub struct Pool {
 struct Learned {
     now: Vec<String>,
     /// Addresses that are no longer reported. Either the nodes have left, or the latest report was outdated.
-    before: Vec<String>,
+    former: Vec<String>,
 }
 
-struct Making {
+struct Reconnect {
     /// Which address is tried first: the one that answered last.
     first: usize,
     failures: u32,
@@ -60,7 +60,7 @@ struct Making {
 
 impl Pool {
     pub fn new(nodes: Vec<String>, tls: Option<Tls>, token: String, agent: String) -> Pool {
-        let making = Making { first: 0, failures: 0, not_before: Instant::now(), why: None };
+        let reconnect = Reconnect { first: 0, failures: 0, not_before: Instant::now(), why: None };
         let hello = Hello { token, cluster: None, agent };
         Pool {
             nodes,
@@ -69,7 +69,7 @@ impl Pool {
             learned: RwLock::default(),
             cluster: OnceLock::new(),
             current: RwLock::default(),
-            making: Mutex::new(making),
+            reconnect: Mutex::new(reconnect),
         }
     }
 
@@ -80,8 +80,8 @@ impl Pool {
 
     /// Makes the first connection. Each address is tried once, so that a wrong address fails at once.
     pub async fn first(&self) -> Result<(), Error> {
-        let mut making = self.making.lock().await;
-        self.make(&mut making, Instant::now() + FIRST_WITHIN).await.map(drop)
+        let mut reconnect = self.reconnect.lock().await;
+        self.connect_any(&mut reconnect, Instant::now() + FIRST_TIMEOUT).await.map(drop)
     }
 
     /// Returns the connection. If it is broken, this tries to reconnect until `deadline`.
@@ -89,7 +89,7 @@ impl Pool {
         if let Some(link) = self.alive() {
             return Ok(link);
         }
-        let Ok(mut making) = timeout_at(deadline, self.making.lock()).await else {
+        let Ok(mut reconnect) = timeout_at(deadline, self.reconnect.lock()).await else {
             return Err(self.unreachable("another call was still connecting"));
         };
         let connected = timeout_at(deadline, async {
@@ -98,8 +98,8 @@ impl Pool {
                 if let Some(link) = self.alive() {
                     return Ok(link);
                 }
-                sleep_until(making.not_before).await;
-                match self.make(&mut making, deadline).await {
+                sleep_until(reconnect.not_before).await;
+                match self.connect_any(&mut reconnect, deadline).await {
                     // A node that is starting or stopping says so, and answers soon.
                     Err(Error::Answered(error)) if error.code == 503 => {}
                     // Retrying does not change a rejection.
@@ -111,7 +111,7 @@ impl Pool {
         });
         match connected.await {
             Ok(connected) => connected,
-            Err(_) => Err(making.why.clone().unwrap_or_else(|| self.unreachable("no answer in time"))),
+            Err(_) => Err(reconnect.why.clone().unwrap_or_else(|| self.unreachable("no answer in time"))),
         }
     }
 
@@ -121,71 +121,71 @@ impl Pool {
         current.as_ref().filter(|link| link.is_alive()).cloned()
     }
 
-    async fn make(&self, making: &mut Making, deadline: Instant) -> Result<Arc<Link>, Error> {
+    async fn connect_any(&self, reconnect: &mut Reconnect, deadline: Instant) -> Result<Arc<Link>, Error> {
         let mut failures = vec![];
-        let nodes = self.likely();
+        let nodes = self.addresses();
         for turn in 0..nodes.len() {
-            let at = (making.first + turn) % nodes.len();
+            let at = (reconnect.first + turn) % nodes.len();
             match self.connect(&nodes[at], deadline).await {
-                Ok(link) => return Ok(self.made(making, at, link)),
+                Ok(link) => return Ok(self.on_connected(reconnect, at, link)),
                 Err(error) => failures.push(error),
             }
         }
-        if let Some(node) = self.before(making.failures) {
-            match self.connect(&node, deadline.min(Instant::now() + BEFORE_WITHIN)).await {
-                Ok(link) => return Ok(self.made(making, 0, link)),
+        if let Some(node) = self.former(reconnect.failures) {
+            match self.connect(&node, deadline.min(Instant::now() + FORMER_TIMEOUT)).await {
+                Ok(link) => return Ok(self.on_connected(reconnect, 0, link)),
                 Err(error) => failures.push(error),
             }
         }
-        let wait = budget::wait(making.failures, Duration::ZERO).min(RECONNECT_WITHIN);
-        making.not_before = Instant::now() + wait;
-        making.failures = making.failures.saturating_add(1);
-        let error = told(failures).unwrap_or_else(|| self.unreachable("no address was given"));
-        making.why = Some(error.clone());
+        let wait = budget::wait(reconnect.failures, Duration::ZERO).min(RECONNECT_DELAY_MAX);
+        reconnect.not_before = Instant::now() + wait;
+        reconnect.failures = reconnect.failures.saturating_add(1);
+        let error = error_to_report(failures).unwrap_or_else(|| self.unreachable("no address was given"));
+        reconnect.why = Some(error.clone());
         Err(error)
     }
 
-    fn made(&self, making: &mut Making, first: usize, link: Arc<Link>) -> Arc<Link> {
-        *making = Making { first, failures: 0, not_before: Instant::now(), why: None };
+    fn on_connected(&self, reconnect: &mut Reconnect, first: usize, link: Arc<Link>) -> Arc<Link> {
+        *reconnect = Reconnect { first, failures: 0, not_before: Instant::now(), why: None };
         self.adopt(link.clone());
         link
     }
 
     /// Returns the configured addresses, followed by those in the latest topology.
-    fn likely(&self) -> Vec<String> {
+    fn addresses(&self) -> Vec<String> {
         let learned = self.learned.read().unwrap_or_else(PoisonError::into_inner);
         let learned = learned.now.iter().filter(|address| !self.nodes.contains(address));
         self.nodes.iter().chain(learned).cloned().collect()
     }
 
     /// Returns one former address, a different one for each `turn`.
-    fn before(&self, turn: u32) -> Option<String> {
+    fn former(&self, turn: u32) -> Option<String> {
         let learned = self.learned.read().unwrap_or_else(PoisonError::into_inner);
-        let at = (turn as usize).checked_rem(learned.before.len())?;
-        learned.before.get(at).cloned()
+        let at = (turn as usize).checked_rem(learned.former.len())?;
+        learned.former.get(at).cloned()
     }
 
     /// Returns the number of known nodes.
     pub fn count(&self) -> usize {
-        self.likely().len()
+        self.addresses().len()
     }
 
     /// Records the addresses in the latest topology.
     pub fn learn(&self, addresses: Vec<String>) {
         let mut learned = self.learned.write().unwrap_or_else(PoisonError::into_inner);
-        let Learned { now, before } = std::mem::take(&mut *learned);
-        let mut before: Vec<_> = now.into_iter().chain(before).filter(|address| !addresses.contains(address)).collect();
-        before.truncate(BEFORE_MAX);
-        *learned = Learned { now: addresses, before };
+        let Learned { now, former } = std::mem::take(&mut *learned);
+        let mut former: Vec<_> = now.into_iter().chain(former).filter(|address| !addresses.contains(address)).collect();
+        former.truncate(FORMER_MAX);
+        *learned = Learned { now: addresses, former };
     }
 
     /// Opens a separate connection to one node.
     pub async fn connect_to(&self, address: &str) -> Result<Arc<Link>, Error> {
-        self.connect(address, Instant::now() + FIRST_WITHIN).await
+        self.connect(address, Instant::now() + FIRST_TIMEOUT).await
     }
 
     async fn connect(&self, address: &str, deadline: Instant) -> Result<Arc<Link>, Error> {
-        if self.tls.is_none() && !self.nodes.iter().any(|given| given == address) && !is_here(address) {
+        if self.tls.is_none() && !self.nodes.iter().any(|given| given == address) && !is_loopback(address) {
             // The token would be sent unencrypted, possibly to a host that is no longer a node.
             return Err(unreachable(address, "without the cluster's CA certificate only this machine is asked"));
         }
@@ -204,11 +204,11 @@ impl Pool {
     /// Drops `link` as the shared connection, so that the next one goes to another node if there is one.
     pub fn avoid(&self, link: &Arc<Link>) {
         // The holder of the lock is already making another connection.
-        let Ok(mut making) = self.making.try_lock() else { return };
+        let Ok(mut reconnect) = self.reconnect.try_lock() else { return };
         let mut current = self.current.write().unwrap_or_else(PoisonError::into_inner);
         if current.as_ref().is_some_and(|current| Arc::ptr_eq(current, link)) {
             *current = None;
-            making.first += 1;
+            reconnect.first += 1;
         }
     }
 
@@ -221,7 +221,7 @@ fn unreachable(node: &str, why: &str) -> Error {
     Error::Unreachable { node: node.into(), why: why.into(), outcome: Outcome::NotRun }
 }
 
-fn is_here(address: &str) -> bool {
+fn is_loopback(address: &str) -> bool {
     let host = address.rsplit_once(':').map_or(address, |(host, _)| host);
     host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
@@ -229,10 +229,11 @@ fn is_here(address: &str) -> bool {
 /// Chooses the error to report when every address failed. An authentication error comes first, because every node would
 /// return it. Next comes an unreachable node, with the other failures appended: an address that another host has taken
 /// over must not hide that.
-fn told(mut failures: Vec<Error>) -> Option<Error> {
-    let of_the_caller = |error: &Error| matches!(error, Error::Answered(error) if error.code == 401);
+fn error_to_report(mut failures: Vec<Error>) -> Option<Error> {
+    let is_unauthenticated = |error: &Error| matches!(error, Error::Answered(error) if error.code == 401);
     let unreachable = |error: &Error| matches!(error, Error::Unreachable { .. });
-    let at = failures.iter().position(of_the_caller).or_else(|| failures.iter().position(unreachable)).unwrap_or(0);
+    let at =
+        failures.iter().position(is_unauthenticated).or_else(|| failures.iter().position(unreachable)).unwrap_or(0);
     if at >= failures.len() {
         return None;
     }
@@ -252,37 +253,37 @@ mod tests {
     }
 
     #[test]
-    fn an_address_that_is_told_of_no_more_is_tried_now_and_then() {
+    fn former_addresses_are_tried_in_turn() {
         let pool = pool();
         pool.learn(vec!["b:1".into(), "c:1".into()]);
         pool.learn(vec!["a:1".into(), "d:1".into(), "c:1".into()]);
-        assert_eq!(pool.likely(), ["a:1", "d:1", "c:1"]);
-        assert_eq!((pool.before(0).as_deref(), pool.count()), (Some("b:1"), 3));
+        assert_eq!(pool.addresses(), ["a:1", "d:1", "c:1"]);
+        assert_eq!((pool.former(0).as_deref(), pool.count()), (Some("b:1"), 3));
         (0..100).for_each(|n| pool.learn(vec![format!("n:{n}")]));
-        let before: std::collections::BTreeSet<_> = (0..100).map(|turn| pool.before(turn)).collect();
-        assert_eq!((pool.count(), before.len()), (2, BEFORE_MAX));
-        assert_eq!(Pool::new(vec![], None, String::new(), String::new()).before(3), None);
+        let former: std::collections::BTreeSet<_> = (0..100).map(|turn| pool.former(turn)).collect();
+        assert_eq!((pool.count(), former.len()), (2, FORMER_MAX));
+        assert_eq!(Pool::new(vec![], None, String::new(), String::new()).former(3), None);
     }
 
     #[tokio::test]
     async fn a_token_goes_to_other_machines_only_under_tls() {
-        let told = pool().connect("192.0.2.1:7070", Instant::now()).await.err().unwrap().to_string();
-        assert!(told.contains("only this machine is asked"), "{told}");
-        let here = ["127.0.0.1:1", "[::1]:1", "localhost:1"].map(is_here);
-        assert_eq!((here, is_here("10.0.0.1:1")), ([true; 3], false));
+        let text = pool().connect("192.0.2.1:7070", Instant::now()).await.err().unwrap().to_string();
+        assert!(text.contains("only this machine is asked"), "{text}");
+        let here = ["127.0.0.1:1", "[::1]:1", "localhost:1"].map(is_loopback);
+        assert_eq!((here, is_loopback("10.0.0.1:1")), ([true; 3], false));
     }
 
     #[test]
-    fn all_tries_are_told_and_a_nodes_word_comes_first() {
+    fn all_failures_are_reported_and_authentication_errors_come_first() {
         let unreachable = |why: &str| pool().unreachable(why);
         let refused = |code| Error::Answered(wire::Error { code, ..wire::error::reasons::NO_QUORUM.refuse("no") });
-        let stranger = || Error::Untrusted { node: "c:1".into() };
-        assert!(told(vec![]).is_none());
-        let all = told(vec![stranger(), unreachable("shut"), unreachable("silent")]).unwrap().to_string();
+        let untrusted = || Error::Untrusted { node: "c:1".into() };
+        assert!(error_to_report(vec![]).is_none());
+        let all = error_to_report(vec![untrusted(), unreachable("shut"), unreachable("silent")]).unwrap().to_string();
         assert!(all.starts_with("cannot reach a:1: shut; c:1 is no node") && all.ends_with("silent"), "{all}");
-        let of = |failures| told(failures).unwrap();
-        assert!(matches!(of(vec![unreachable("shut"), stranger(), refused(401)]), Error::Answered(_)));
+        let of = |failures| error_to_report(failures).unwrap();
+        assert!(matches!(of(vec![unreachable("shut"), untrusted(), refused(401)]), Error::Answered(_)));
         assert!(matches!(of(vec![unreachable("shut"), refused(503)]), Error::Unreachable { .. }));
-        assert!(matches!(of(vec![stranger(), refused(503)]), Error::Untrusted { .. }));
+        assert!(matches!(of(vec![untrusted(), refused(503)]), Error::Untrusted { .. }));
     }
 }

@@ -22,7 +22,7 @@ const TAKEN_BYTES: usize = 512 << 10;
 const ANSWER_GRACE: Duration = Duration::from_secs(1);
 
 /// How often a waiting reader checks whether the topology needs a refresh.
-const LOOKS_EVERY: Duration = Duration::from_secs(5);
+const TOPOLOGY_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// An open stream. Read it with [`Items::next`], and drop it to cancel the stream.
 pub struct Items<T> {
@@ -51,7 +51,7 @@ impl<T> Items<T> {
         envelope: Envelope,
         decode: fn(Reply) -> Result<T, Error>,
     ) -> Result<Items<T>, Error> {
-        client.inner.look();
+        client.inner.refresh_topology();
         let open = Open::new(&client, &envelope).await?;
         let (given, first) = (None, None);
         let mut items = Items { client, envelope, decode, open, given, taken: 0, taken_bytes: 0, first, over: false };
@@ -119,9 +119,9 @@ impl<T> Items<T> {
     async fn event(&mut self) -> Event {
         loop {
             if self.open.events.is_empty() {
-                self.client.inner.look();
+                self.client.inner.refresh_topology();
             }
-            match timeout(LOOKS_EVERY, self.open.events.recv()).await {
+            match timeout(TOPOLOGY_CHECK_INTERVAL, self.open.events.recv()).await {
                 Ok(event) => return event.unwrap_or(Event::Lost),
                 Err(_) => continue,
             }
@@ -162,7 +162,7 @@ impl Open {
     async fn new(client: &Client, envelope: &Envelope) -> Result<Open, Error> {
         let deadline = client.deadline();
         loop {
-            let link = client.inner.way(None, deadline).await?;
+            let link = client.inner.route(None, deadline).await?;
             let as_json = envelope.request.type_id().is_some_and(|kind| link.takes_json(kind));
             let mut frame = envelope.frame(client.caller_id(), deadline, as_json)?;
             frame.trace = client.trace;

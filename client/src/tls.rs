@@ -40,7 +40,8 @@ impl Tls {
         let config = ClientConfig::builder_with_provider(provider)
             .with_protocol_versions(&[&rustls::version::TLS13])
             .map_err(|why| bad(why.to_string()))?;
-        let checking = config.dangerous().with_custom_certificate_verifier(Arc::new(Hinting { verifier, trusted }));
+        let checking =
+            config.dangerous().with_custom_certificate_verifier(Arc::new(CaHintVerifier { verifier, trusted }));
         let mut config = checking.with_no_client_auth();
         config.alpn_protocols = vec![PROTOCOL.to_vec()];
         Ok(Tls(TlsConnector::from(Arc::new(config))))
@@ -54,7 +55,7 @@ impl Tls {
 }
 
 /// Returns whether a handshake failed because of the peer's certificate.
-pub fn is_distrust(error: &io::Error) -> bool {
+pub fn is_certificate_error(error: &io::Error) -> bool {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref::<rustls::Error>());
     matches!(cause, Some(rustls::Error::InvalidCertificate(_)))
 }
@@ -62,12 +63,12 @@ pub fn is_distrust(error: &io::Error) -> bool {
 /// The standard verifier, extended to send the node the names of the trusted CAs. While the cluster rotates its secret,
 /// a node has certificates from two CAs and must choose one.
 #[derive(Debug)]
-struct Hinting {
+struct CaHintVerifier {
     verifier: Arc<WebPkiServerVerifier>,
     trusted: Vec<DistinguishedName>,
 }
 
-impl ServerCertVerifier for Hinting {
+impl ServerCertVerifier for CaHintVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,
@@ -112,14 +113,14 @@ mod tests {
 
     #[test]
     fn what_is_no_certificate_is_named_before_anything_is_sent() {
-        for (pem, told) in [
+        for (pem, expected) in [
             ("", "begins with"),
             ("cms_0123", "begins with"),
             ("-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n", "cannot be used"),
             ("-----BEGIN CERTIFICATE-----\nAAAA", "cannot be used"),
         ] {
             match Tls::new(pem) {
-                Err(Error::Unsendable(why)) => assert!(why.contains(told), "{why}"),
+                Err(Error::Unsendable(why)) => assert!(why.contains(expected), "{why}"),
                 _ => panic!("{pem}"),
             }
         }

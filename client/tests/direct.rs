@@ -33,23 +33,23 @@ struct LeadsResponse {
     node: u64,
 }
 
-/// What the nodes of the cluster say.
+/// A mock cluster.
 #[derive(Clone)]
-struct Scene(Arc<Mutex<Said>>);
+struct MockCluster(Arc<Mutex<MockState>>);
 
-struct Said {
+struct MockState {
     topology: Value,
     /// The nodes that reject calls, each with the reason that it gives.
     refuse: Vec<(u64, wire::Reason)>,
 }
 
-impl Scene {
-    fn new() -> Scene {
-        Scene(Arc::new(Mutex::new(Said { topology: Value::Null, refuse: vec![] })))
+impl MockCluster {
+    fn new() -> MockCluster {
+        MockCluster(Arc::new(Mutex::new(MockState { topology: Value::Null, refuse: vec![] })))
     }
 
     /// Sets the leaders of groups 1 and 2.
-    fn led(&self, leaders: [u64; 2], nodes: &[(u64, String)]) {
+    fn set_leaders(&self, leaders: [u64; 2], nodes: &[(u64, String)]) {
         let nodes: Vec<_> = nodes.iter().map(|(id, listen)| json!({"id": id, "listen": listen})).collect();
         let leaders = [json!({"group": 1, "node": leaders[0]}), json!({"group": 2, "node": leaders[1]})];
         self.0.lock().unwrap().topology =
@@ -64,11 +64,11 @@ impl Scene {
     async fn node(&self, id: u64) -> (String, tokio::task::JoinHandle<()>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap().to_string();
-        let scene = self.clone();
+        let cluster = self.clone();
         let serving = tokio::spawn(async move {
             let mut connections = tokio::task::JoinSet::new();
             while let Ok((stream, _)) = listener.accept().await {
-                connections.spawn(scene.clone().serve(id, stream));
+                connections.spawn(cluster.clone().serve(id, stream));
             }
         });
         (address, serving)
@@ -99,13 +99,13 @@ impl Scene {
     }
 
     fn answer(&self, id: u64, call: &Call) -> Result<Body, wire::Error> {
-        let said = self.0.lock().unwrap();
+        let state = self.0.lock().unwrap();
         if call.service == "_" {
-            let mut topology = said.topology.clone();
+            let mut topology = state.topology.clone();
             topology["node"] = id.into();
             return Ok(Body::Json(wire::Bytes(topology.to_string().into_bytes())));
         }
-        if let Some((_, reason)) = said.refuse.iter().find(|(node, _)| *node == id) {
+        if let Some((_, reason)) = state.refuse.iter().find(|(node, _)| *node == id) {
             return Err(reason.refuse("as the test has it"));
         }
         let bytes = codec::encode(&LeadsResponse { node: id }).unwrap();
@@ -133,35 +133,35 @@ async fn until(client: &Client, nodes: [u64; 2]) {
 
 #[tokio::test]
 async fn a_typed_call_goes_to_the_leader_and_follows_it() {
-    let scene = Scene::new();
-    let (one, _) = scene.node(1).await;
-    let (two, _) = scene.node(2).await;
+    let cluster = MockCluster::new();
+    let (one, _) = cluster.node(1).await;
+    let (two, _) = cluster.node(2).await;
     let nodes = [(1, one.clone()), (2, two)];
-    scene.led([1, 2], &nodes);
+    cluster.set_leaders([1, 2], &nodes);
     let client = Client::connect(one).await.unwrap();
     until(&client, [1, 2]).await;
     for _ in 0..20 {
         assert_eq!([ask(&client, 1).await, ask(&client, 2).await], [1, 2], "it stays so");
     }
-    // The lead moves; who had it says so.
-    scene.led([2, 1], &nodes);
-    scene.refuse(&[(2, reasons::NO_LEADER)]);
+    // The leadership moves, and the old leader rejects calls.
+    cluster.set_leaders([2, 1], &nodes);
+    cluster.refuse(&[(2, reasons::NO_LEADER)]);
     let moved = tokio::spawn({
         let client = client.clone();
         async move { ask(&client, 2).await }
     });
     assert_eq!(moved.await.unwrap(), 1, "the same call, elsewhere");
-    scene.refuse(&[]);
+    cluster.refuse(&[]);
     until(&client, [2, 1]).await;
 }
 
 #[tokio::test]
 async fn a_leader_out_of_reach_costs_a_hop_and_no_call() {
-    let scene = Scene::new();
-    let (one, _) = scene.node(1).await;
+    let cluster = MockCluster::new();
+    let (one, _) = cluster.node(1).await;
     // Bound and given back: nobody listens there.
     let gone = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().to_string();
-    scene.led([2, 2], &[(1, one.clone()), (2, gone)]);
+    cluster.set_leaders([2, 2], &[(1, one.clone()), (2, gone)]);
     let client = Client::connect(one).await.unwrap();
     for _ in 0..50 {
         assert_eq!([ask(&client, 1).await, ask(&client, 2).await], [1, 1]);
@@ -170,10 +170,10 @@ async fn a_leader_out_of_reach_costs_a_hop_and_no_call() {
 
 #[tokio::test]
 async fn the_cluster_is_reached_when_the_node_that_was_named_is_gone() {
-    let scene = Scene::new();
-    let (one, named) = scene.node(1).await;
-    let (two, _) = scene.node(2).await;
-    scene.led([1, 2], &[(1, one.clone()), (2, two)]);
+    let cluster = MockCluster::new();
+    let (one, named) = cluster.node(1).await;
+    let (two, _) = cluster.node(2).await;
+    cluster.set_leaders([1, 2], &[(1, one.clone()), (2, two)]);
     let client = Client::connect(one).await.unwrap();
     until(&client, [1, 2]).await;
     named.abort();
@@ -182,21 +182,21 @@ async fn the_cluster_is_reached_when_the_node_that_was_named_is_gone() {
 
 #[tokio::test]
 async fn a_node_that_is_cut_off_is_left() {
-    let scene = Scene::new();
-    let (one, _) = scene.node(1).await;
-    let (two, _) = scene.node(2).await;
-    scene.led([1, 1], &[(1, one.clone()), (2, two)]);
+    let cluster = MockCluster::new();
+    let (one, _) = cluster.node(1).await;
+    let (two, _) = cluster.node(2).await;
+    cluster.set_leaders([1, 1], &[(1, one.clone()), (2, two)]);
     let client = Client::connect(one).await.unwrap();
     until(&client, [1, 1]).await;
-    scene.refuse(&[(1, reasons::NO_QUORUM)]);
+    cluster.refuse(&[(1, reasons::NO_QUORUM)]);
     assert_eq!(ask(&client, 1).await, 2);
 }
 
 #[tokio::test]
-async fn who_hears_from_all_nodes_that_they_are_cut_off_says_so() {
-    let scene = Scene::new();
-    let (one, _) = scene.node(1).await;
-    scene.refuse(&[(1, reasons::NO_QUORUM)]);
+async fn no_quorum_from_every_node_ends_the_retries() {
+    let cluster = MockCluster::new();
+    let (one, _) = cluster.node(1).await;
+    cluster.refuse(&[(1, reasons::NO_QUORUM)]);
     let client = Client::connect(one).await.unwrap().with_deadline(Duration::from_secs(60));
     let error = client.call(LeadsRequest::default()).await.unwrap_err();
     assert!(error.is(&reasons::NO_QUORUM), "{error:?}");

@@ -1,7 +1,7 @@
 //! The task that owns a connection's socket. It writes queued requests and delivers each response to its caller.
 
 use super::socket::{Socket, push};
-use super::{Control, Event, Fate, Order, credit_frame};
+use super::{CallResult, Control, Event, Outgoing, credit_frame};
 use bytes::{Bytes, BytesMut};
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
@@ -17,10 +17,10 @@ const UNSENT_MAX: usize = 1 << 20;
 const BATCH: usize = 256;
 /// If a caller gives up after this long and nothing was received meanwhile, the connection counts as dead, even if TCP
 /// has not noticed.
-const DEAF_AFTER: Duration = Duration::from_secs(3);
+const DEAD_AFTER: Duration = Duration::from_secs(3);
 
 enum Waiting {
-    Call(oneshot::Sender<Fate>, Instant),
+    Call(oneshot::Sender<CallResult>, Instant),
     Stream(mpsc::Sender<Event>),
 }
 
@@ -30,9 +30,9 @@ pub struct Driver {
     out: BytesMut,
     /// TLS may still hold back the end of what was written.
     unflushed: bool,
-    heard: Instant,
+    last_received: Instant,
     /// Whether the node is shutting down. It still answers the calls that it has, but is sent no new ones.
-    leaving: bool,
+    stopping: bool,
 }
 
 impl Driver {
@@ -42,8 +42,8 @@ impl Driver {
             input,
             out: BytesMut::new(),
             unflushed: false,
-            heard: Instant::now(),
-            leaving: false,
+            last_received: Instant::now(),
+            stopping: false,
         }
     }
 
@@ -51,16 +51,16 @@ impl Driver {
     pub async fn run(
         mut self,
         stream: impl Socket,
-        mut orders: mpsc::Receiver<Order>,
+        mut outgoing: mpsc::Receiver<Outgoing>,
         control: mpsc::UnboundedReceiver<Control>,
     ) {
-        let why = self.drive(stream, &mut orders, control).await;
+        let why = self.drive(stream, &mut outgoing, control).await;
         tracing::debug!(why, waiting = self.waiting.len(), "a connection ended");
         // Close the queue first. Otherwise a call could enter it now and wait forever.
-        orders.close();
+        outgoing.close();
         for (_, waiting) in std::mem::take(&mut self.waiting) {
             match waiting {
-                Waiting::Call(answer, _) => drop(answer.send(Fate::Lost { sent: true })),
+                Waiting::Call(answer, _) => drop(answer.send(CallResult::Lost { sent: true })),
                 Waiting::Stream(items) => drop(items.try_send(Event::Lost)),
             }
         }
@@ -69,16 +69,16 @@ impl Driver {
     async fn drive(
         &mut self,
         mut stream: impl Socket,
-        orders: &mut mpsc::Receiver<Order>,
+        outgoing: &mut mpsc::Receiver<Outgoing>,
         mut control: mpsc::UnboundedReceiver<Control>,
     ) -> &'static str {
         let (mut reader, mut writer) = stream.halves();
         let mut batch = Vec::with_capacity(BATCH);
         loop {
-            if self.leaving {
+            if self.stopping {
                 // Close the queue, then drop the queued calls, which tells their callers that they were not sent.
-                orders.close();
-                while orders.try_recv().is_ok() {}
+                outgoing.close();
+                while outgoing.try_recv().is_ok() {}
                 if self.waiting.is_empty() {
                     return "the node is stopping";
                 }
@@ -86,16 +86,16 @@ impl Driver {
             tokio::select! {
                 biased;
                 Some(control) = control.recv() => {
-                    if !self.obey(control) {
-                        return "nothing comes in any more";
+                    if !self.handle_control(control) {
+                        return "the node stopped responding";
                     }
                 }
-                taken = orders.recv_many(&mut batch, BATCH), if self.out.len() < UNSENT_MAX && !self.leaving => {
+                taken = outgoing.recv_many(&mut batch, BATCH), if self.out.len() < UNSENT_MAX && !self.stopping => {
                     if taken == 0 {
                         return "no caller is left";
                     }
                     let now = Instant::now();
-                    batch.drain(..).for_each(|order| self.take(order, now));
+                    batch.drain(..).for_each(|request| self.take(request, now));
                 }
                 wrote = push(&mut writer, &mut self.out), if self.unflushed || !self.out.is_empty() => {
                     let Ok(written) = wrote else { return "cannot write" };
@@ -103,15 +103,15 @@ impl Driver {
                 }
                 read = reader.read_buf(&mut self.input) => {
                     let Ok(1..) = read else { return "the node closed it" };
-                    self.heard = Instant::now();
+                    self.last_received = Instant::now();
                     loop {
                         match Frame::decode(&mut self.input) {
                             Ok(Some(frame)) => match self.deliver(frame) {
                                 Some(()) => {}
-                                None => return "the node speaks nonsense",
+                                None => return "the node violated the protocol",
                             },
                             Ok(None) => break,
-                            Err(_) => return "the node speaks nonsense",
+                            Err(_) => return "the node violated the protocol",
                         }
                     }
                 }
@@ -119,16 +119,16 @@ impl Driver {
         }
     }
 
-    fn take(&mut self, order: Order, now: Instant) {
-        match order {
+    fn take(&mut self, request: Outgoing, now: Instant) {
+        match request {
             // The caller has stopped waiting, so the call need not be sent.
-            Order::Call { answer, .. } if answer.is_closed() => {}
-            Order::Call { frame, answer } => {
+            Outgoing::Call { answer, .. } if answer.is_closed() => {}
+            Outgoing::Call { frame, answer } => {
                 frame.encode(&mut self.out);
                 self.waiting.insert(frame.stream, Waiting::Call(answer, now));
             }
-            Order::Open { items, .. } if items.is_closed() => {}
-            Order::Open { frame, items, credit } => {
+            Outgoing::Open { items, .. } if items.is_closed() => {}
+            Outgoing::Open { frame, items, credit } => {
                 frame.encode(&mut self.out);
                 credit_frame(frame.stream, credit).encode(&mut self.out);
                 self.waiting.insert(frame.stream, Waiting::Stream(items));
@@ -137,13 +137,13 @@ impl Driver {
     }
 
     /// Handles a cancellation or a credit. Returns false if the connection is dead.
-    fn obey(&mut self, control: Control) -> bool {
+    fn handle_control(&mut self, control: Control) -> bool {
         match control {
             Control::Cancel(stream) => {
                 if let Some(waiting) = self.waiting.remove(&stream) {
                     Frame::new(Kind::Cancel, stream, Bytes::new()).encode(&mut self.out);
                     if let Waiting::Call(_, sent) = waiting {
-                        return self.heard > sent || sent.elapsed() < DEAF_AFTER;
+                        return self.last_received > sent || sent.elapsed() < DEAD_AFTER;
                     }
                 }
             }
@@ -164,8 +164,8 @@ impl Driver {
                 // This answers a cancelled call, unless the id is 0. Stream 0 is the connection itself, on which the
                 // node says why it is closing or that it soon will.
                 let error = || codec::decode::<wire::Error>(&frame.payload).ok();
-                self.leaving |= stream == 0 && error().is_some_and(|error| error.is(&STOPPING));
-                return (stream != 0 || self.leaving).then_some(());
+                self.stopping |= stream == 0 && error().is_some_and(|error| error.is(&STOPPING));
+                return (stream != 0 || self.stopping).then_some(());
             }
             (Kind::Live, None) => return Some(()),
             (Kind::Live, Some(Waiting::Call(..))) => {
@@ -173,7 +173,7 @@ impl Driver {
                 Frame::new(Kind::Cancel, stream, Bytes::new()).encode(&mut self.out);
                 if let Some(Waiting::Call(answer, _)) = self.waiting.remove(&stream) {
                     let detail = "it is a stream, which has items and no reply: open it as one";
-                    drop(answer.send(Fate::Failed(BAD_BODY.refuse(detail))));
+                    drop(answer.send(CallResult::Failed(BAD_BODY.refuse(detail))));
                 }
                 return Some(());
             }
@@ -190,10 +190,10 @@ impl Driver {
         }
         match (frame.kind, self.waiting.remove(&stream)?) {
             (Kind::Reply, Waiting::Call(answer, _)) => {
-                drop(answer.send(Fate::Reply(codec::decode(&frame.payload).ok()?)))
+                drop(answer.send(CallResult::Reply(codec::decode(&frame.payload).ok()?)))
             }
             (Kind::Error, Waiting::Call(answer, _)) => {
-                drop(answer.send(Fate::Failed(codec::decode(&frame.payload).ok()?)))
+                drop(answer.send(CallResult::Failed(codec::decode(&frame.payload).ok()?)))
             }
             (Kind::Error, Waiting::Stream(items)) => {
                 drop(items.try_send(Event::Failed(codec::decode(&frame.payload).ok()?)))

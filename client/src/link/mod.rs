@@ -28,11 +28,11 @@ use wire::{Outcome, frame};
 /// How many calls may wait to be written. Further callers block, up to their deadlines.
 const QUEUE: usize = 1_024;
 /// The time limit for connecting to one address, which leaves time to try the others.
-const CONNECT_WITHIN: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The result of a call on one connection.
 #[derive(Debug)]
-pub enum Fate {
+pub enum CallResult {
     Reply(Reply),
     Failed(wire::Error),
     /// The connection broke. If `sent` is false, the node never received the call.
@@ -52,8 +52,8 @@ pub enum Event {
     Lost,
 }
 
-enum Order {
-    Call { frame: Frame, answer: oneshot::Sender<Fate> },
+enum Outgoing {
+    Call { frame: Frame, answer: oneshot::Sender<CallResult> },
     Open { frame: Frame, items: mpsc::Sender<Event>, credit: u32 },
 }
 
@@ -64,7 +64,7 @@ enum Control {
 
 /// The handle through which callers use a connection.
 pub struct Link {
-    orders: mpsc::Sender<Order>,
+    outgoing: mpsc::Sender<Outgoing>,
     /// Cancellations and credits. They have their own channel so that they never wait for queued calls. It is unbounded
     /// because each call sends only a few small messages.
     control: mpsc::UnboundedSender<Control>,
@@ -75,22 +75,22 @@ pub struct Link {
 
 impl Link {
     pub fn is_alive(&self) -> bool {
-        !self.orders.is_closed()
+        !self.outgoing.is_closed()
     }
 
     /// Sends a call and waits for its result. Dropping the future cancels the call.
-    pub async fn call(&self, mut frame: Frame) -> Fate {
+    pub async fn call(&self, mut frame: Frame) -> CallResult {
         frame.stream = self.next.fetch_add(1, Ordering::Relaxed);
         let mut cancel = Cancel { link: self, stream: frame.stream, armed: true };
         let (answer, answered) = oneshot::channel();
-        if self.orders.send(Order::Call { frame, answer }).await.is_err() {
+        if self.outgoing.send(Outgoing::Call { frame, answer }).await.is_err() {
             cancel.armed = false;
-            return Fate::Lost { sent: false };
+            return CallResult::Lost { sent: false };
         }
         // If the sender was dropped, the call was still in the queue.
-        let fate = answered.await.unwrap_or(Fate::Lost { sent: false });
+        let result = answered.await.unwrap_or(CallResult::Lost { sent: false });
         cancel.armed = false;
-        fate
+        result
     }
 
     /// Opens a stream with credit for as many items as `window`.
@@ -99,7 +99,7 @@ impl Link {
         frame.stream = stream;
         // The two extra slots are for the events that start and end the stream.
         let (items, events) = mpsc::channel(window as usize + 2);
-        self.orders.send(Order::Open { frame, items, credit: window }).await.ok()?;
+        self.outgoing.send(Outgoing::Open { frame, items, credit: window }).await.ok()?;
         Some((stream, events))
     }
 
@@ -142,21 +142,21 @@ pub async fn connect(
     hello: &Hello,
     deadline: Instant,
 ) -> Result<(Link, ClusterId), Error> {
-    let deadline = deadline.min(Instant::now() + CONNECT_WITHIN);
+    let deadline = deadline.min(Instant::now() + CONNECT_TIMEOUT);
     let connecting = async {
         let stream = dial(node).await?;
         match tls {
-            None => shake_hands(stream, hello).await,
-            Some(tls) => shake_hands(tls.secure(stream).await?, hello).await,
+            None => handshake(stream, hello).await,
+            Some(tls) => handshake(tls.secure(stream).await?, hello).await,
         }
     };
     let failed = |why: String| Error::Unreachable { node: node.into(), why, outcome: Outcome::NotRun };
     match timeout_at(deadline, connecting).await {
         Err(_) => Err(failed("no answer in time".into())),
-        Ok(Err(broken)) if tls::is_distrust(&broken) => Err(Error::Untrusted { node: node.into() }),
+        Ok(Err(broken)) if tls::is_certificate_error(&broken) => Err(Error::Untrusted { node: node.into() }),
         Ok(Err(broken)) => Err(failed(broken.to_string())),
         Ok(Ok(Err(refused))) => Err(Error::Answered(refused)),
-        Ok(Ok(Ok(shaken))) => Ok(shaken),
+        Ok(Ok(Ok(connected))) => Ok(connected),
     }
 }
 
@@ -168,14 +168,14 @@ async fn dial(node: &str) -> io::Result<TcpStream> {
     Ok(stream)
 }
 
-async fn shake_hands(mut stream: impl Socket, hello: &Hello) -> io::Result<Result<(Link, ClusterId), wire::Error>> {
+async fn handshake(mut stream: impl Socket, hello: &Hello) -> io::Result<Result<(Link, ClusterId), wire::Error>> {
     let mut out = BytesMut::new();
     Frame::new(Kind::Hello, 0, codec::encode(hello).map_err(io::Error::other)?).encode(&mut out);
     stream.write_all(&out).await?;
     stream.flush().await?;
     let mut input = BytesMut::with_capacity(4 << 10);
     let frame = loop {
-        if let Some(frame) = Frame::decode(&mut input).map_err(odd)? {
+        if let Some(frame) = Frame::decode(&mut input).map_err(protocol_error)? {
             break frame;
         }
         if stream.read_buf(&mut input).await? == 0 {
@@ -188,10 +188,10 @@ async fn shake_hands(mut stream: impl Socket, hello: &Hello) -> io::Result<Resul
     match frame.kind {
         Kind::Welcome => {
             let welcome: Welcome = codec::decode(&frame.payload).map_err(io::Error::other)?;
-            let (orders, queue) = mpsc::channel(QUEUE);
+            let (outgoing, queue) = mpsc::channel(QUEUE);
             let (control, controls) = mpsc::unbounded_channel();
             tokio::spawn(Driver::new(input).run(stream, queue, controls));
-            let link = Link { orders, control, next: AtomicU64::new(1), json: Mutex::default() };
+            let link = Link { outgoing, control, next: AtomicU64::new(1), json: Mutex::default() };
             Ok(Ok((link, welcome.cluster)))
         }
         Kind::Error => Ok(Err(codec::decode(&frame.payload).map_err(io::Error::other)?)),
@@ -199,7 +199,7 @@ async fn shake_hands(mut stream: impl Socket, hello: &Hello) -> io::Result<Resul
     }
 }
 
-fn odd(why: frame::FrameError) -> io::Error {
+fn protocol_error(why: frame::FrameError) -> io::Error {
     io::Error::other(format!("it does not speak our protocol ({why}); is this a node's RPC port?"))
 }
 

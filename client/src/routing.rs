@@ -3,9 +3,9 @@
 //! A call goes directly to the leader of its entity's group if that is known and connected, and otherwise to any node.
 
 use crate::Error;
-use crate::call::{Envelope, Inner, Sent};
-use crate::direct::{Place, Topology};
-use crate::link::{Fate, Link};
+use crate::call::{Envelope, Inner, Payload};
+use crate::direct::{Target, Topology};
+use crate::link::{CallResult, Link};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
@@ -13,14 +13,14 @@ use wire::error::reasons;
 use wire::rpc::{Body, RequestId};
 
 /// The time limit of a topology request.
-const ASK_WITHIN: Duration = Duration::from_secs(2);
+const TOPOLOGY_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Inner {
     /// Returns a live connection for the target. If there is none, it tries to connect until `deadline`.
-    pub async fn way(self: &Arc<Inner>, place: Option<&Place>, deadline: Instant) -> Result<Arc<Link>, Error> {
-        if let Some(place) = place {
-            self.look();
-            if let Some(link) = self.direct.to(place, &self.pool) {
+    pub async fn route(self: &Arc<Inner>, target: Option<&Target>, deadline: Instant) -> Result<Arc<Link>, Error> {
+        if let Some(target) = target {
+            self.refresh_topology();
+            if let Some(link) = self.direct.to(target, &self.pool) {
                 return Ok(link);
             }
         }
@@ -28,7 +28,7 @@ impl Inner {
             return Ok(link);
         }
         // The connected node is gone, and other nodes may be gone too.
-        self.direct.doubt();
+        self.direct.refresh_soon();
         match self.direct.any() {
             Some(link) => {
                 self.pool.adopt(link.clone());
@@ -41,39 +41,40 @@ impl Inner {
 
     /// Updates the routing state if `error`, received on `link`, shows that the node is unavailable or a leader has
     /// changed.
-    pub fn heard(&self, error: &wire::Error, link: &Arc<Link>) {
+    pub fn on_error(&self, error: &wire::Error, link: &Arc<Link>) {
         let away = error.is(&reasons::NO_QUORUM) || error.is(&reasons::STOPPING);
         if away {
             self.direct.avoid(link);
             self.pool.avoid(link);
         }
         if away || error.is(&reasons::NO_LEADER) || error.is(&reasons::LEADER_LOST) {
-            self.direct.doubt();
+            self.direct.refresh_soon();
         }
     }
 
     /// Fetches the topology in a background task if a refresh is due.
-    pub fn look(self: &Arc<Inner>) {
+    pub fn refresh_topology(self: &Arc<Inner>) {
         if self.direct.is_due() {
             let inner = self.clone();
             tokio::spawn(async move {
-                let (told, link) = inner.ask().await.map_or((None, None), |(told, link)| (Some(told), Some(link)));
-                if let Some(topology) = &told {
+                let (fetched, link) =
+                    inner.fetch_topology().await.map_or((None, None), |(fetched, link)| (Some(fetched), Some(link)));
+                if let Some(topology) = &fetched {
                     inner.pool.learn(topology.addresses());
                 }
-                inner.direct.learn(told, link);
+                inner.direct.learn(fetched, link);
             });
         }
     }
 
-    async fn ask(self: &Arc<Inner>) -> Option<(Topology, Arc<Link>)> {
-        let deadline = Instant::now() + ASK_WITHIN;
-        let request = Sent::Json(b"{}".to_vec());
+    async fn fetch_topology(self: &Arc<Inner>) -> Option<(Topology, Arc<Link>)> {
+        let deadline = Instant::now() + TOPOLOGY_TIMEOUT;
+        let request = Payload::Json(b"{}".to_vec());
         let envelope =
-            Envelope { service: "_".into(), endpoint: "Topology".into(), request, place: None, stale_ok: false };
-        let link = self.way(None, deadline).await.ok()?;
+            Envelope { service: "_".into(), endpoint: "Topology".into(), request, target: None, stale_ok: false };
+        let link = self.route(None, deadline).await.ok()?;
         let frame = envelope.frame(RequestId::None, deadline, true).ok()?;
-        let Ok(Fate::Reply(reply)) = timeout_at(deadline, link.call(frame)).await else { return None };
+        let Ok(CallResult::Reply(reply)) = timeout_at(deadline, link.call(frame)).await else { return None };
         let Body::Json(text) = reply.body else { return None };
         Some((Topology::of(&serde_json::from_slice(&text.0).ok()?)?, link))
     }
