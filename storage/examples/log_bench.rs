@@ -1,8 +1,10 @@
-//! How fast the log takes entries on this machine's disk: `cargo run --release -p storage --example log_bench [FOLDER]`.
+//! Measures how fast the log appends on this machine's disk: `cargo run --release -p storage --example log_bench
+//! [DIR]`.
 //!
-//! One thread appends batches one after the other, each one write and one fsync, 200 B an entry over 64 replicas; purging
-//! keeps the log at a few segments. `floor` is a bare write + fdatasync of as many pages into a zeroed file, right before:
-//! what the disk gives at that moment. What it leaves out: consensus, the queue in front of the writer, other work on the disk.
+//! One thread appends batches in sequence, each with one write and one fsync. Entries are 200 bytes and spread over 64
+//! replicas, and purging keeps the log at a few segments. `floor` is a plain write and fdatasync of the same number of
+//! pages into a zeroed file, measured just before, so it shows what the disk can do at that time. The benchmark leaves
+//! out consensus, the queue in front of the writer and other load on the disk.
 
 use bytes::Bytes;
 use std::sync::Arc;

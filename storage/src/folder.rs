@@ -1,19 +1,19 @@
-//! A node's data folder: whose it is, and that nobody else is in it.
+//! A node's data directory. This module records which node owns it and locks it against other processes.
 //!
-//! | in the folder | |
+//! | entry | content |
 //! |---|---|
-//! | `identity` | cluster, node, incarnation, format ([`identity`]): written whole or not at all |
-//! | `lock` | held while a process uses the folder |
-//! | `log/`, `state/` | the two engines' own |
-//! | `ballast` | room kept for deletes on a full disk; not read here |
-//! | `pid`, `token`, `secret`, `meta` | the node's; not read here |
-//! | `recovered.new/`, `recovered/`, `before-recovery-N/` | a new node in the old one's place ([`recovery`]) |
+//! | `identity` | the cluster, node, incarnation and format ([`Identity`]), written atomically |
+//! | `lock` | a lock that is held while a process uses the directory |
+//! | `log/`, `state/` | the files of the two engines |
+//! | `ballast` | disk space reserved for deletes on a full disk; not read here |
+//! | `pid`, `token`, `secret`, `meta` | files of the `node` crate; not read here |
+//! | `recovered.new/`, `recovered/`, `before-recovery-N/` | the stages of replacing the node by a recovered one |
 //!
-//! The folder's *format* ([`wire::format`]) stands for everything below it, both engines included: it is raised before an
-//! older program could misread any of that. A folder is *complete* once both engines have been made and are on disk: from then on a missing one
-//! is a loss, never a beginning.
+//! The directory's *format* ([`wire::format`]) covers everything in it, including both engines. It is raised before
+//! anything is written that an older binary could misread. A directory is *complete* once both engines have been
+//! created and are durable. From then on, a missing engine means lost data and is never created again silently.
 //!
-//! Absent on purpose: repair. Nothing here makes up what it does not find, or deletes anything but drafts.
+//! This module deliberately does no repair. It never recreates what is missing, and deletes nothing but drafts.
 
 mod atomic;
 mod error;
@@ -37,7 +37,7 @@ const IDENTITY: &str = "identity";
 const LOCK: &str = "lock";
 const LOG: &str = "log";
 const STATE: &str = "state";
-/// What may lie in a folder that has no identity yet.
+/// The entries that a directory may contain before it has an identity.
 const BEFORE_IDENTITY: [&str; 15] = [
     LOCK,
     LOG,
@@ -56,7 +56,7 @@ const BEFORE_IDENTITY: [&str; 15] = [
     "lost+found",
 ];
 
-/// A data folder that this process holds. Dropping it lets others in.
+/// A data directory that this process has locked. Dropping it releases the lock.
 #[derive(Debug)]
 pub struct Folder {
     dir: PathBuf,
@@ -67,9 +67,10 @@ pub struct Folder {
 }
 
 impl Folder {
-    /// Takes `dir`, which is made if need be. If a node lives there its incarnation is raised, durably, before this returns.
+    /// Locks `dir`, creating it if necessary. If it belongs to a node, the node's incarnation is durably incremented
+    /// before this returns.
     ///
-    /// `known`: a folder of another format is refused, untouched.
+    /// A directory whose format is not in `known` is rejected and left unchanged.
     pub fn open(dir: &Path, known: Formats) -> Result<Folder, FolderError> {
         if !dir.is_dir() {
             atomic::make_dir(dir).map_err(|error| FolderError::unusable(dir, "making it", error))?;
@@ -82,7 +83,7 @@ impl Folder {
         let lock = lock(dir)?;
         let recovered = recovery::finish(dir, known)?;
         let mut folder = Folder { dir: dir.into(), identity: None, recovered, lock };
-        // Looked for again: another process may just have made it and gone.
+        // Read it again, because another process may have created it and exited in the meantime.
         if let Some(text) =
             atomic::read(&dir.join(IDENTITY)).map_err(|error| FolderError::unusable(dir, "reading identity", error))?
         {
@@ -97,10 +98,10 @@ impl Folder {
         Ok(folder)
     }
 
-    /// Makes this folder the home of a node, in its first life. Only in a folder without identity.
+    /// Gives the directory an identity, which makes it the data directory of a node in its first incarnation.
     ///
     /// # Panics
-    /// If the folder has one: an identity is never replaced.
+    /// If the directory already has an identity. An identity is never replaced.
     pub fn settle(&mut self, format: Format, cluster: ClusterId, node: NodeId) -> Result<&Identity, FolderError> {
         assert!(self.identity.is_none(), "{} is the home of a node already", self.dir.display());
         for engine in [LOG, STATE] {
@@ -110,10 +111,10 @@ impl Folder {
         self.write(Identity { format, cluster, node, incarnation: Incarnation(1), complete: false })
     }
 
-    /// Notes that both engines are made and on disk: from now on the folder is refused without them.
+    /// Records that both engines exist and are durable. From now on the directory does not open without them.
     ///
     /// # Panics
-    /// If nobody has settled here.
+    /// If the directory has no identity.
     pub fn complete(&mut self) -> Result<(), FolderError> {
         let identity = self.identity.clone().expect("a node has settled");
         if !identity.complete {
@@ -122,16 +123,17 @@ impl Folder {
         Ok(())
     }
 
-    /// Puts both engines aside and begins anew, as the same node: what was in them is lost to it. Where they are now.
+    /// Moves both engines aside, so that the same node starts again without their data. Returns their new paths.
     ///
-    /// A crash on the way leaves a folder that is set aside again, and never one whose engines are of two beginnings.
+    /// After a crash part of the way through, the directory is set aside again. It never ends up with one old engine
+    /// and one new one.
     ///
     /// # Panics
-    /// If nobody has settled here.
+    /// If the directory has no identity.
     pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, FolderError> {
         let identity = self.identity.clone().expect("a node has settled");
         let life = identity.incarnation;
-        // First: from now on a missing engine is a beginning.
+        // This comes first, so that a missing engine no longer counts as lost data.
         self.write(Identity { complete: false, ..identity })?;
         let mut aside = Vec::new();
         for engine in [LOG, STATE] {
@@ -147,18 +149,19 @@ impl Folder {
         Ok(aside)
     }
 
-    /// Begins a folder inside this one that may take its place: [`Folder::succeed`].
+    /// Creates a draft directory inside this one, which can replace it through [`Folder::succeed`].
     pub fn draft(&self) -> Result<Draft, FolderError> {
         Draft::begin(&self.dir)
     }
 
-    /// Makes a draft whose engines are whole and closed the home of a new node, in this one's place: on disk when it returns.
-    /// Where the old one's engines are now.
+    /// Durably replaces this node by a new one that uses the draft's engines, which must be complete and closed.
+    /// Returns the path that the old engines were moved to.
     ///
-    /// After a crash on the way the next open finds the old node as it was, or finishes.
+    /// After a crash part of the way through, the next open either finds the old node unchanged or finishes the
+    /// replacement.
     ///
     /// # Panics
-    /// If nobody has settled here.
+    /// If the directory has no identity.
     pub fn succeed(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, FolderError> {
         let old = self.identity.clone().expect("a node has settled");
         assert_ne!(old.node, node, "a recovery makes another node");
@@ -170,17 +173,17 @@ impl Folder {
         Ok(aside.expect("it was decided just now"))
     }
 
-    /// Where the node before is that a recovery, finished as this was opened, put another in the place of.
+    /// If opening the directory finished an interrupted recovery, returns the path that the previous node was moved to.
     pub fn recovered(&self) -> Option<&Path> {
         self.recovered.as_deref()
     }
 
-    /// Who lives here; `None` in a folder that is still nobody's.
+    /// Returns the identity of the owning node, or `None` if the directory has no owner yet.
     pub fn identity(&self) -> Option<&Identity> {
         self.identity.as_ref()
     }
 
-    /// Refuses if another cluster's node lives here.
+    /// Fails if the directory belongs to a node of another cluster.
     pub fn expect_cluster(&self, wanted: ClusterId) -> Result<(), FolderError> {
         match &self.identity {
             Some(identity) if identity.cluster != wanted => {
@@ -221,7 +224,8 @@ impl Folder {
     }
 }
 
-/// From now on something of this format may be in the folder, which is on disk when this returns. For whoever holds it.
+/// Durably records that the directory may contain data of this format from now on. The caller must hold the directory's
+/// lock.
 pub fn raise(dir: &Path, format: Format) -> Result<(), FolderError> {
     let path = dir.join(IDENTITY);
     let unusable = |error| FolderError::unusable(dir, "raising its format", error);
@@ -237,7 +241,7 @@ fn exists(path: &Path) -> Result<bool, FolderError> {
     path.try_exists().map_err(|error| FolderError::unusable(path, "looking at it", error))
 }
 
-/// Also if it is not there.
+/// Returns whether `dir` is empty or missing.
 fn is_empty(dir: &Path) -> Result<bool, FolderError> {
     match fs::read_dir(dir) {
         Ok(mut entries) => Ok(entries.next().is_none()),
@@ -264,7 +268,7 @@ fn nothing_foreign(dir: &Path) -> Result<(), FolderError> {
     Ok(())
 }
 
-/// Keeps every other process out; the file says who is in.
+/// Locks the directory against other processes. The lock file names the holder.
 fn lock(dir: &Path) -> Result<File, FolderError> {
     let unusable = |error| FolderError::unusable(dir, "locking it", error);
     let path = dir.join(LOCK);

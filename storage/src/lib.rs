@@ -1,6 +1,10 @@
-//! Two engines a node: the [`log`] all groups share, and the [`state`] their entries are applied to.
+//! The storage of a node, which consists of two engines.
 //!
-//! They are apart because an apply must never queue behind an fsync (one engine for both is 5 × slower).
+//! - The write-ahead [`log`] holds the Raft entries of all the node's groups.
+//! - The [`state`] engine holds the rows that those entries are applied to. [`replica`] divides it among the replicas.
+//!
+//! Both live in the node's [`data_dir`], and the log reaches its files through [`disk`]. The engines are separate
+//! because an apply must never wait for an fsync: a single engine for both was five times slower.
 
 pub mod disk;
 pub mod folder;

@@ -1,4 +1,5 @@
-//! A real process on a real disk, killed with SIGKILL while it appends: all it said is there.
+//! Kills a real process with SIGKILL while it appends to a real disk, then checks that every acknowledged entry is in
+//! the log.
 
 use bytes::Bytes;
 use std::collections::BTreeMap;

@@ -1,15 +1,16 @@
-//! What a crash leaves.
+//! The ways in which a simulated crash can treat unsynced data.
 
-/// How much of the unsynced a crash lets live. Synced bytes and names always live.
+/// How much unsynced data survives a crash. Synced bytes and file names always survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// The process was killed: what was written is there.
+    /// Only the process was killed, so everything that was written survives.
     Kept,
-    /// Nothing that was not synced is there.
+    /// Nothing unsynced survives.
     Lost,
-    /// By seed, each 4 KiB page and each change of a name by itself: what file systems and today's disks do.
+    /// The seed decides separately for each 4 KiB page and each directory change, as on current file systems and disks.
     Pages,
-    /// By seed, each 512 B sector by itself, in any of the versions written since the last sync: the worst a disk may do.
-    /// The log calls a page torn in itself damage, the safe side: under this fate most nodes end so, soon.
+    /// The seed decides separately for each 512-byte sector, which may hold any version written since the last sync.
+    /// This is the worst that a disk may do. The log errs on the safe side and reports a partly written page as damage,
+    /// so in this mode most nodes soon end up damaged.
     Sectors,
 }

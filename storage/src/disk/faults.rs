@@ -1,8 +1,8 @@
-//! What can go wrong, by script or by chance.
+//! The faults that a [`super::MemoryDisk`] can inject, either from a script or at random.
 
 use std::time::Duration;
 
-/// What a rule looks at.
+/// The kind of disk operation that a rule matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Op {
     Read,
@@ -15,21 +15,21 @@ pub enum Op {
     SyncDir,
 }
 
-/// What happens instead.
+/// What happens to an operation that a fault hits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The device says no. A failed sync leaves any part of the unsynced bytes durable, and *forgets the rest*: they stay
-    /// readable until the crash, and the next sync says Ok.
+    /// The device reports an I/O error. A failed sync makes an arbitrary part of the unsynced bytes durable and
+    /// *forgets the rest*: those stay readable until the next crash, and the next sync succeeds.
     Eio,
     /// No space left.
     Full,
     /// The machine stops here: every later call fails until [`super::MemoryDisk::crash`].
     Die,
-    /// Reads come from, writes go to, so many pages further on. Nobody is told.
+    /// The read or write silently happens this many pages further on.
     Misdirect { pages: u64 },
-    /// One bit (by seed) of what is read or written is wrong. Nobody is told.
+    /// One bit of the data, chosen by the seed, is silently flipped.
     FlipBit,
-    /// A write is dropped. Nobody is told.
+    /// The write is silently dropped.
     LoseWrite,
     /// The call works and takes so long: see [`super::MemoryDisk::take_delay`].
     Slow(Duration),
@@ -39,20 +39,20 @@ pub enum Fault {
 #[derive(Clone, Debug)]
 pub struct Rule {
     pub on: Op,
-    /// Only for files whose name begins so; empty = all.
+    /// The rule applies only to files whose name has this prefix. An empty prefix matches all files.
     pub file: &'static str,
-    /// So many matching calls go well first.
+    /// The number of matching calls that succeed before the fault happens.
     pub skip: u32,
     pub fault: Fault,
 }
 
-/// Faults by seed, in parts of 10,000 calls.
+/// The rates of random faults, per 10,000 calls.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Chances {
     pub read_flips: u64,
     pub write_fails: u64,
     pub sync_fails: u64,
     pub sync_is_slow: u64,
-    /// A slow sync takes up to so long.
+    /// The longest time that a slow sync takes.
     pub slow_max: Duration,
 }

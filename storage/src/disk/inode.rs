@@ -1,4 +1,4 @@
-//! One file in memory: what is durable, and what is only written.
+//! One file of the in-memory disk. It tracks which bytes are durable and which are written but not yet synced.
 
 use super::{Fate, Rng};
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub(super) struct Inode {
     len: u64,
     /// Written since the last sync: every version of each sector, newest last.
     dirty: BTreeMap<u64, Vec<Sector>>,
-    /// A failed sync forgot them: readable, never to become durable by themselves.
+    /// Sectors that a failed sync dropped. They are readable, but no later sync makes them durable.
     forgotten: BTreeMap<u64, Sector>,
 }
 
@@ -147,7 +147,7 @@ impl Inode {
         pages
     }
 
-    /// Whether the length written lives on, or the durable one; the file system decides that apart from the bytes.
+    /// Keeps either the new length or the durable one. A file system persists the length independently of the data.
     fn keep_length(&mut self, grown: bool) {
         if grown {
             self.durable.resize(self.len as usize, 0);

@@ -1,4 +1,4 @@
-//! A disk in memory that breaks as told: deterministic by seed, no clock, no threads.
+//! An in-memory disk with injectable faults. A seed determines its behaviour, and it uses no clock or threads.
 
 use super::faults::{Chances, Fault, Op, Rule};
 use super::inode::{Inode, PAGE};
@@ -7,7 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-/// A handle on a disk in memory. Clones share the disk; [`MemoryDisk::crash`] ends all of them and hands out the next.
+/// A handle to an in-memory disk. Clones share the disk. [`MemoryDisk::crash`] invalidates all of them and returns a
+/// new handle.
 #[derive(Clone, Debug)]
 pub struct MemoryDisk {
     state: Arc<Mutex<State>>,
@@ -69,7 +70,7 @@ impl MemoryDisk {
         MemoryDisk { life: state.life, state: Arc::new(Mutex::new(state)) }
     }
 
-    /// The machine stops. What of the unsynced lives is up to `fate`; every handle from before is dead.
+    /// Simulates a crash. `fate` decides which unsynced data survives, and every earlier handle stops working.
     pub fn crash(&self, fate: Fate) -> MemoryDisk {
         let mut guard = self.lock_state();
         let state = &mut *guard;
@@ -88,7 +89,7 @@ impl MemoryDisk {
         self.begin_again(guard)
     }
 
-    /// A crash in which exactly the unsynced pages the caller names live: `keep(file, page)`. Names all live.
+    /// Simulates a crash in which an unsynced page survives only if `keep(file, page)` is true. All file names survive.
     pub fn crash_keeping(&self, keep: impl Fn(&str, u64) -> bool) -> MemoryDisk {
         let mut guard = self.lock_state();
         let state = &mut *guard;
@@ -150,12 +151,14 @@ impl MemoryDisk {
         self.lock_state().dies_at = Some(call);
     }
 
-    /// How long the calls since the last question took: the simulation lets that much virtual time pass.
+    /// Returns the simulated time that operations took since this was last called. The simulation advances its clock by
+    /// that much.
     pub fn take_delay(&self) -> Duration {
         std::mem::take(&mut self.lock_state().delay)
     }
 
-    /// Damages a file at rest: `change` gets all its bytes, durable at once. For tests that play the failing medium.
+    /// Damages a stored file, as a failing medium would. `change` receives all its bytes, and the result is durable at
+    /// once.
     pub fn damage(&self, name: &str, change: impl FnOnce(&mut Vec<u8>)) {
         let mut state = self.lock_state();
         let Some(inode) = state.names.get(name).copied() else { panic!("no file {name}") };

@@ -1,4 +1,5 @@
-//! The calls of [`MemoryDisk`]: each asks first whether the machine is up, and whether a fault waits for it.
+//! The [`Disk`] and [`File`] operations of [`MemoryDisk`]. Each first checks that the machine is up and whether a fault
+//! is due.
 
 use super::faults::{Fault, Op};
 use super::inode::{Inode, PAGE};

@@ -1,8 +1,9 @@
-//! The disk as the log sees it: a flat folder of files, injected so that a simulation can break it.
+//! The disk interface of the log: a flat directory of files. It is a trait so that a simulation can inject faults.
 //!
-//! Two of them: [`RealDisk`] over `std::fs`, and [`MemoryDisk`], deterministic by seed, which loses unsynced writes at a
-//! crash, tears, flips, misdirects and fails. What neither promises is what a real disk does not promise: a write is on
-//! disk only after `sync`, a name only after `sync_dir`, and unsynced pages land in any order or not at all.
+//! [`RealDisk`] implements it over `std::fs`. [`MemoryDisk`] is deterministic for a seed, and can lose unsynced writes
+//! in a crash, tear pages, flip bits, misdirect I/O and return errors. Neither promises more than a real disk does: a
+//! write is durable only after `sync`, a file name only after `sync_dir`, and unsynced pages reach the disk in any
+//! order or not at all.
 
 mod fate;
 mod faults;
@@ -33,11 +34,12 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Makes a file that does not exist yet; `AlreadyExists` if it does. The name lasts only after `sync_dir`.
     fn create(&self, name: &str) -> io::Result<Box<dyn File>>;
     fn remove(&self, name: &str) -> io::Result<()>;
-    /// Takes the place of `to` if there is one.
+    /// Renames a file, replacing `to` if it exists.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
     /// Makes names (created, removed, renamed) durable.
     fn sync_dir(&self) -> io::Result<()>;
-    /// Keeps other processes out until the guard is dropped; `WouldBlock` if one is in already.
+    /// Locks the directory against other processes until the guard is dropped. Fails with `WouldBlock` if it is already
+    /// locked.
     fn lock(&self) -> io::Result<Lock>;
 }
 
@@ -48,7 +50,8 @@ pub trait File: Send + Sync + fmt::Debug {
     /// Writes all of it or fails, in which case any part may have been written.
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<()>;
     fn set_len(&self, len: u64) -> io::Result<()>;
-    /// Makes the bytes and the length durable. After an error nobody knows which of them are (the kernel forgets).
+    /// Makes the data and the length durable. After an error it is unknown which parts are, because the kernel discards
+    /// that information.
     fn sync(&self) -> io::Result<()>;
     fn len(&self) -> io::Result<u64>;
 
@@ -69,7 +72,7 @@ pub trait File: Send + Sync + fmt::Debug {
     }
 }
 
-/// Held while the folder is ours.
+/// A guard that holds the directory's lock.
 pub struct Lock(#[allow(dead_code, reason = "dropping it is its use")] pub(crate) Box<dyn Any + Send + Sync>);
 
 impl fmt::Debug for Lock {
@@ -78,5 +81,5 @@ impl fmt::Debug for Lock {
     }
 }
 
-/// The kernel's word for a failing device.
+/// The error number for a failing device.
 const EIO: i32 = 5;

@@ -1,4 +1,4 @@
-//! The disk over `std::fs`.
+//! The [`Disk`] implementation over `std::fs`.
 
 use super::{Disk, File, Lock};
 use rustix::fs::OFlags;
@@ -15,7 +15,7 @@ pub struct RealDisk {
     folder: PathBuf,
 }
 
-/// What `O_DIRECT` wants of address, offset and length, on all but rare disks.
+/// The alignment of address, offset and length that `O_DIRECT` requires on almost all disks.
 const BLOCK: usize = 4096;
 /// Zeroed with one write.
 const ZEROS_MAX: u64 = 1 << 20;
@@ -23,8 +23,8 @@ const ZEROS_MAX: u64 = 1 << 20;
 #[derive(Debug)]
 struct RealFile {
     file: fs::File,
-    /// The same with `O_DIRECT`, where the file system has that. Whole blocks go past the page cache: nobody reads them before
-    /// the next start, and to fill and write back its pages is a third of what an append costs the processor.
+    /// The same file opened with `O_DIRECT`, if the file system supports it. Whole blocks bypass the page cache: they
+    /// are not read until the next start, and filling and writing back cache pages is a third of an append's CPU cost.
     direct: Option<fs::File>,
 }
 
@@ -107,7 +107,7 @@ impl File for RealFile {
             aligned.resize(start, 0);
             aligned.extend_from_slice(bytes);
             match direct.write_all_at(&aligned[start..], offset) {
-                // Its blocks are larger.
+                // This disk needs a larger alignment.
                 Err(error) if error.kind() == io::ErrorKind::InvalidInput => {}
                 written => return written,
             }
@@ -150,7 +150,7 @@ mod tests {
 
     #[test]
     fn a_write_that_o_direct_does_not_take_goes_the_usual_way_and_one_that_fails_does_not() {
-        // It takes numbers only, and says of all else what a disk with larger blocks says.
+        // This file accepts only numbers, and rejects other data with the same error as a disk with larger blocks.
         assert_eq!(written("/proc/self/oom_score_adj").unwrap(), [b'x'; BLOCK]);
         assert_eq!(written("/dev/full").unwrap_err().kind(), io::ErrorKind::StorageFull);
     }

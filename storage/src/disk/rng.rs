@@ -1,4 +1,4 @@
-//! Numbers from a seed.
+//! The seeded random number generator of the in-memory disk.
 
 /// SplitMix64: small, fast, the same on every machine and in every version.
 #[derive(Clone, Debug)]

@@ -1,4 +1,4 @@
-//! Files that are there whole or not at all, and folders that are still there after a power cut.
+//! Atomic file replacement and durable directory creation. Both survive a power failure.
 
 use std::fs::{self, DirBuilder, File, OpenOptions};
 use std::io::{self, ErrorKind, Write};
@@ -15,7 +15,7 @@ pub fn write(path: &Path, content: &[u8]) -> io::Result<()> {
     sync_dir(&parent(path))
 }
 
-/// The content, or `None` if there is no such file. What is no text comes out with replacement marks.
+/// Returns the file's content, or `None` if it does not exist. Invalid UTF-8 becomes replacement characters.
 pub fn read(path: &Path) -> io::Result<Option<String>> {
     match fs::read(path) {
         Ok(content) => Ok(Some(String::from_utf8_lossy(&content).into_owned())),

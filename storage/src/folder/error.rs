@@ -1,11 +1,11 @@
-//! Why a folder is refused: each a sentence that says what to do.
+//! The reasons why a data directory cannot be used. Each message tells the operator what to do.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use wire::ids::ClusterId;
 use wire::{Format, Formats};
 
-/// Nothing in the folder was changed, but for the lock file.
+/// Why a data directory was rejected. Nothing in it was changed except the lock file.
 #[derive(Debug, thiserror::Error)]
 pub enum FolderError {
     #[error("{} is in use by another Commons process{}: stop that one, or give this node a folder of its own with --data", dir.display(), of(*pid))]

@@ -1,4 +1,5 @@
-//! Who lives in a folder, as text that an operator can read and a checksum can vouch for.
+//! The `identity` file, which says which node owns a data directory. It is text that an operator can read, with a
+//! checksum.
 //!
 //! ```text
 //! commons node folder
@@ -9,8 +10,10 @@
 //! complete yes
 //! crc 1a2b3c4d
 //! ```
-//! The first two lines and the last are the same in every format, so that an older binary tells *newer* from *damaged*.
-//! The format is the cluster's ([`wire::format`]): nothing of a newer one is in the folder.
+//!
+//! The first two lines and the last have the same form in every format, so that an older binary can distinguish a newer
+//! file from a damaged one. The format is the cluster's ([`wire::format`]), and the directory contains no data of a
+//! newer format.
 
 use super::FolderError;
 use std::path::Path;
@@ -22,13 +25,13 @@ const FIRST: &str = "commons node folder";
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Identity {
-    /// The newest that may be in the folder.
+    /// The newest format of any data in the directory.
     pub format: Format,
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// Which life of the node this is; one higher at every start.
+    /// Counts the starts of the node.
     pub incarnation: Incarnation,
-    /// Both engines were made and are on disk: not to find one is a loss.
+    /// Whether both engines were created and are durable. If so, a missing engine means lost data.
     pub complete: bool,
 }
 

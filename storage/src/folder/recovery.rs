@@ -1,13 +1,13 @@
-//! A new node made out of what an old one holds: beside it, then in its place, whole or not at all.
+//! Atomic replacement of a node by a new one that was built from its data, inside the same data directory.
 //!
-//! | in the folder | |
+//! | entry | content |
 //! |---|---|
-//! | `recovered.new/` | the new one while it is being made: a draft, which goes when the folder is opened |
-//! | `recovered/` | the new one, whole and on disk: whoever opens the folder puts it in place |
-//! | `before-recovery-N/` | what was in its place, N the node that lived here |
+//! | `recovered.new/` | the new node while it is being built: a *draft*, which the next open deletes |
+//! | `recovered/` | the new node, complete and durable; the next open moves it into place |
+//! | `before-recovery-N/` | the data that was replaced, where N is the id of the old node |
 //!
-//! That `recovered.new/` is called `recovered/` is the one step that decides. All that follows is renames, which are gone on with
-//! however often they are interrupted; the identity comes last.
+//! Renaming `recovered.new/` to `recovered/` is the commit point. The remaining steps are renames, which resume however
+//! often they are interrupted. The identity is moved last.
 
 use super::{FolderError, IDENTITY, Identity, LOG, STATE, atomic, exists};
 use std::fs::{self, File};
@@ -18,7 +18,7 @@ use wire::Formats;
 const DRAFT: &str = "recovered.new";
 const WHOLE: &str = "recovered";
 const ASIDE: &str = "before-recovery";
-/// What is of one node and one cluster, the identity aside. Anything else in the folder stays where it is.
+/// The entries that belong to one node of one cluster, apart from the identity. All others stay where they are.
 const PARTS: [&str; 4] = [LOG, STATE, "meta", "secret"];
 
 /// A node's folder that is being made inside another's.
@@ -28,7 +28,7 @@ pub struct Draft {
 }
 
 impl Draft {
-    /// Begins it; what an earlier one left goes.
+    /// Creates the draft directory, deleting any earlier draft.
     pub(super) fn begin(folder: &Path) -> Result<Draft, FolderError> {
         sweep(folder)?;
         let dir = folder.join(DRAFT);
@@ -52,7 +52,7 @@ impl Draft {
         self.dir.join(STATE)
     }
 
-    /// Decides: from here on the folder is this node's.
+    /// Commits the draft. From here on the data directory belongs to the new node.
     pub(super) fn decide(self, folder: &Path, new: &Identity) -> Result<(), FolderError> {
         let failed = |error| FolderError::unusable(folder, "putting the recovered node on disk", error);
         atomic::write(&self.dir.join(IDENTITY), new.text().as_bytes()).map_err(failed)?;
@@ -62,7 +62,7 @@ impl Draft {
     }
 }
 
-/// Deletes a draft that was not decided on.
+/// Deletes a draft that was not committed.
 pub(super) fn sweep(folder: &Path) -> Result<(), FolderError> {
     let draft = folder.join(DRAFT);
     if !exists(&draft)? {
@@ -72,8 +72,8 @@ pub(super) fn sweep(folder: &Path) -> Result<(), FolderError> {
         .map_err(|error| FolderError::unusable(&draft, "deleting a recovery that was cut off", error))
 }
 
-/// Puts a recovered node in place, from wherever that was interrupted. Where the one before it is now; `None`: there was
-/// nothing to do.
+/// Moves a recovered node into place, resuming if that was interrupted. Returns the path of the old node's data, or
+/// `None` if there was nothing to do.
 pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, FolderError> {
     let new = folder.join(WHOLE);
     if !exists(&new)? {
@@ -95,16 +95,16 @@ fn swap(folder: &Path, new: &Path, known: Formats) -> Result<PathBuf, FolderErro
     let path = folder.join(IDENTITY);
     let text = fs::read_to_string(&path).map_err(failed)?;
     let old = Identity::read(&text, &path, known)?;
-    // Each recovery makes another node, so the name is free; and it is the same when this is gone through again.
+    // Each recovery creates a new node id, so this name is unused, and it is the same when the step is repeated.
     let aside = folder.join(format!("{ASIDE}-{}", old.node.0));
     atomic::make_dir(&aside).map_err(failed)?;
     for part in PARTS {
-        // In the place of one that has come already there is nothing of the old node any more.
+        // If the new part has already been moved, the entry in its place no longer belongs to the old node.
         if exists(&new.join(part))? && exists(&folder.join(part))? && !exists(&aside.join(part))? {
             fs::rename(folder.join(part), aside.join(part)).map_err(failed)?;
         }
     }
-    // On disk before anything comes: what was here must not be lost to what takes its place.
+    // The old parts must be durable in their new place before the new parts take their names.
     atomic::sync_dir(&aside).and_then(|()| atomic::sync_dir(folder)).map_err(failed)?;
     for part in PARTS {
         if exists(&new.join(part))? {
@@ -118,7 +118,7 @@ fn swap(folder: &Path, new: &Path, known: Formats) -> Result<PathBuf, FolderErro
     Ok(aside)
 }
 
-/// Every file and folder below, to the disk.
+/// Syncs every file and directory under `dir`.
 fn sync_all(dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let entry = entry?;

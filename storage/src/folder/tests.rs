@@ -1,4 +1,4 @@
-//! A folder over real files: one owner, one identity, and a sentence for everything else.
+//! Tests of the data directory on real files: locking, identity, and the message for each rejection.
 
 use super::*;
 use std::os::unix::fs::PermissionsExt;

@@ -1,12 +1,12 @@
-//! What one turn of the ready loop asks the log to write.
+//! The input of an append: what one iteration of the Raft ready loop asks the log to write.
 
 use bytes::Bytes;
 use wire::ids::{Index, ReplicaId, Term};
 
-/// Everything one turn writes: durable together, with one fsync, or not at all.
+/// The writes of one iteration. They become durable together, with one fsync, or not at all.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LogBatch {
-    /// At most one element a replica.
+    /// At most one element for each replica.
     pub appends: Vec<ReplicaAppend>,
 }
 
@@ -14,12 +14,14 @@ pub struct LogBatch {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReplicaAppend {
     pub replica: ReplicaId,
-    /// Forget every entry and begin again right behind this point (bootstrap, snapshot); the hard state stays unless given.
+    /// Discards every entry and restarts the log after this point, for a bootstrap or a snapshot. The hard state stays
+    /// unless a new one is given.
     pub reset: Option<Start>,
-    /// Entries with dense indexes; whatever the log holds at or behind the first of them is cut away first.
+    /// Entries with consecutive indexes. Any stored entries from the first of these indexes on are removed first.
     pub entries: Vec<Entry>,
     pub hard_state: Option<HardState>,
-    /// Forget entries up to and with this point (purge): it becomes the log's start and stays answerable.
+    /// Discards the entries up to and including this point. It becomes the log's start, whose term can still be looked
+    /// up.
     pub purge: Option<Start>,
     /// The replica is gone: forget all of it.
     pub destroy: bool,
@@ -51,7 +53,8 @@ pub enum EntryKind {
     ChangeV2,
 }
 
-/// Never kept apart from the entries of the same turn, never forgotten (RAFT.md §2).
+/// A replica's Raft hard state. It is written atomically with the entries of the same batch and is never lost (Raft
+/// §2).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     pub term: Term,

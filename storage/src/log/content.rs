@@ -1,9 +1,10 @@
-//! The entries themselves, while a recovery replays.
+//! The entries of one replica, collected in memory while the log is replayed.
 
 use super::batch::{Entry, ReplicaAppend};
 use std::collections::VecDeque;
 
-/// A replica's entries; `None` = its segment is gone (it must be moved, purged or cut before the end).
+/// A replica's entries. `None` stands for an entry whose segment was freed; a later record must move, purge or truncate
+/// it.
 #[derive(Debug, Default)]
 pub(super) struct Content {
     first: u64,

@@ -1,6 +1,6 @@
-//! What the log has done since it was opened.
+//! Counters of what the log has done since it was opened.
 
-/// Group commit is seen here: `batches / syncs`, `entries / syncs`.
+/// The log's counters. `batches / syncs` and `entries / syncs` show how well group commit works.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Every fsync, housekeeping included.

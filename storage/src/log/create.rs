@@ -1,4 +1,4 @@
-//! Making a log where there is none; a crash in between leaves nothing, or a log.
+//! Creation of a new log. A crash part of the way through leaves either no log or a complete one.
 
 use super::damage::Found;
 use super::error::{OpenError, io_error};
@@ -54,7 +54,7 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
     Ok(true)
 }
 
-/// Whether a file holds any page that its being made does not explain.
+/// Returns whether a file holds any page that creating it would not have written.
 pub(super) fn holds_something(disk: &dyn Disk, manifest: &Manifest, number: u64) -> Result<bool, OpenError> {
     let Some(loaded) = segment::load(disk, number, manifest.segment_pages)? else { return Ok(false) };
     let mut pages = loaded.bytes.chunks_exact(PAGE).zip(0..);

@@ -1,4 +1,5 @@
-//! Cutting: decided and written down first, then done. A crash in between finds the decision and finishes it.
+//! Cutting off the end of the log. The cut is recorded in the manifest before it is carried out, so that the next open
+//! finishes a cut that a crash interrupted.
 
 use super::error::{OpenError, io_error};
 use super::manifest::{ManifestFile, Mark};
@@ -7,10 +8,11 @@ use super::segment;
 use crate::disk::Disk;
 use std::io;
 
-/// Writes down that everything from the mark on is cut, then cuts it.
+/// Records that everything from the given position on is cut, then cuts it.
 ///
-/// The order is the point: after the cut nothing else tells that there was one, so a node that crashed in between would
-/// find a clean log and vote as if nothing had been lost. (`tests::cut` fails if the two are swapped.)
+/// The order matters. Nothing else shows afterwards that there was a cut, so with the opposite order a node that
+/// crashed in between would find a clean log and vote as if nothing had been lost. `tests::cut` fails if the two steps
+/// are swapped.
 pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: Mark) -> Result<(), OpenError> {
     manifest.now.mark(mark);
     manifest.now.pending = Some(mark.place);

@@ -1,4 +1,4 @@
-//! Damage: what it is, where, and what may be lost with it.
+//! The description of damage in a log: its kind, its position and the entries that may be lost with it.
 
 use super::manifest::Place;
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use wire::ids::{Index, ReplicaId};
 /// The operator's command for a cluster of one; [`super::Log::repair`] is what it runs.
 pub const REPAIR_COMMAND: &str = "commons repair --data DIR";
 
-/// What was found that no crash explains.
+/// A kind of damage: something found on disk that no crash can explain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Found {
     /// A page that is neither new nor old.

@@ -1,4 +1,4 @@
-//! What can keep a log from opening or from writing: each a sentence that says what to do.
+//! The errors of opening a log and of appending to it. Each message tells the operator what to do.
 
 use super::damage::Damage;
 use super::ledger::Broken;
@@ -79,7 +79,7 @@ pub enum LogError {
     /// Nothing was written.
     #[error("a batch of {bytes} bytes is more than the {max} a segment holds")]
     TooLarge { bytes: usize, max: usize },
-    /// The caller asked for what a log never does: a bug above. Nothing was written.
+    /// The append violates the log's rules, which is a bug in the caller. Nothing was written.
     #[error("the log refuses an append that breaks its rules: {0}")]
     Broken(#[from] Broken),
     /// An old segment, read again to move its entries, is damaged. The handle is dead.

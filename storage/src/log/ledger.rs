@@ -1,7 +1,8 @@
-//! What the log knows of each replica without its entries: where it starts and ends, its terms, and where they lie.
+//! The ledger is the log's in-memory index. For each replica it holds the first and last index, the terms and the
+//! segments that contain the entries, but not the entries themselves.
 //!
-//! One set of rules for both ways in: an append that breaks one is refused before a byte is written, and a recovery that
-//! meets one broken calls it damage.
+//! Appends and replay check the same rules. An append that breaks one is rejected before any byte is written, and a
+//! replay that finds one broken reports damage.
 
 use super::batch::{Entry, HardState, ReplicaAppend, Start};
 use std::collections::BTreeMap;
@@ -43,7 +44,8 @@ pub struct Broken {
 }
 
 impl ReplicaLog {
-    /// A log as a checkpoint tells it: its entries lie in segments that are gone, until records say otherwise.
+    /// Builds a replica's log from a checkpoint. Its entries count as being in freed segments until later records say
+    /// otherwise.
     pub(super) fn told(start: Start, hard: HardState, last: u64, runs: Vec<Run>) -> ReplicaLog {
         let gone = Extent { first: start.index.0 + 1, last, segment: GONE };
         let extents = if last > start.index.0 { vec![gone] } else { Vec::new() };
@@ -79,7 +81,7 @@ impl ReplicaLog {
         after.checked_sub(1).map(|at| self.runs[at].term)
     }
 
-    /// Takes over what an append says, its entries lying in `segment`. On an error the value is worthless.
+    /// Applies an append whose entries are stored in `segment`. After an error, `self` must be discarded.
     pub(super) fn apply(&mut self, append: &ReplicaAppend, segment: u64) -> Result<(), String> {
         if let Some(start) = append.reset {
             self.start = start;

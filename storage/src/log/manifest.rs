@@ -1,7 +1,8 @@
-//! `MANIFEST`: which segments there are, whose log this is, and what was ever cut from it.
+//! The `MANIFEST` file, which lists the segments, names the log's owner and records the cuts.
 //!
-//! Two pages with the same words. Each change is written and synced to one, then to the other, before anything relies on
-//! it: so a crash leaves one whole page, and a page that goes bad at rest is read from its twin.
+//! It consists of two pages with the same content. Each change is written and synced to one page and then to the other
+//! before anything relies on it. A crash therefore leaves at least one intact page, and a page that is damaged later is
+//! read from its copy.
 
 use super::error::{OpenError, io_error};
 use super::page::{PAGE, array};
@@ -10,7 +11,7 @@ use std::fmt;
 use wire::ids::{ClusterId, NodeId};
 
 pub(super) const NAME: &str = "MANIFEST";
-/// A manifest in the making; it has no meaning yet.
+/// The name of a manifest that is still being created. Such a file is ignored.
 pub(super) const DRAFT: &str = "MANIFEST.new";
 /// The format of everything in the folder.
 pub const FORMAT: u16 = 1;
@@ -42,7 +43,7 @@ pub enum Why {
     Repaired,
 }
 
-/// Written before the cut it tells of, and kept.
+/// The record of a cut. It is written before the cut and kept afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Mark {
     pub why: Why,
@@ -168,7 +169,7 @@ pub(super) struct ManifestFile {
     pub syncs: u64,
 }
 
-/// The file does not say anything that can be believed.
+/// The error for a manifest without any valid page.
 pub(super) struct BadManifest(pub String);
 
 impl ManifestFile {

@@ -1,20 +1,27 @@
-//! The write-ahead log of a node: every group's entries and hard state, one fsync for all of them.
+//! The write-ahead log of a node. It holds the entries and hard state of every Raft group, with one fsync for all of
+//! them.
 //!
 //! ```text
-//! MANIFEST             two pages, the same words: whose log, which segments, what was ever cut
-//! 0000000000000007.seg checkpoint | batch | batch | … | seal      oldest: holds the oldest live entry
-//! 0000000000000008.seg checkpoint | batch | batch | zeros …       newest: appended to
+//! MANIFEST             two identical pages: the log's owner, its segments, and the record of cuts
+//! 0000000000000007.seg checkpoint | batch | batch | … | end marker    oldest: holds the oldest live entry
+//! 0000000000000008.seg checkpoint | batch | batch | zeros …           newest: appended to
 //! spare-…              dead segments, zeroed before they are written again
 //! ```
 //!
-//! Everything is written in *units*: one or more 4 KiB pages, numbered through all segments without a hole, written together
-//! and synced before the next one begins. So at most one unit, the last, may be incomplete after a crash, and what lies behind
-//! the last whole unit is either *torn* (only parts of that one unit, and pages never written: cut, and written down that it
-//! was) or *damage* (anything else: the log does not open). The rules by page are in `scan`, why they are so in
-//! `DEPENDENCIES.md`, "The log engine".
+//! Everything is written in *write groups*. A write group is one or more 4 KiB pages that are written together and
+//! synced before the next write group begins. Write groups are numbered through all segments without a gap. So only the
+//! last one can be incomplete after a crash, and whatever follows the last complete one is either:
 //!
-//! Deliberately absent: reading entries after the start (the consensus core keeps its window in memory), threads, clocks, and
-//! any way to append without syncing.
+//! - *torn*: only parts of that one write group, and pages that were never written. The log cuts it off and records the
+//!   cut.
+//! - *damage*: anything else. The log does not open.
+//!
+//! The rules for each page are in `scan`. This distinction (P17) is why the log is not a library: neither RocksDB nor
+//! raft-engine 0.4.2 can distinguish a torn write that was never acknowledged from a damaged one that was, in any
+//! recovery mode.
+//!
+//! The log deliberately has no threads, no clock, no way to append without syncing, and no way to read entries after it
+//! has been opened (the consensus core keeps its window in memory).
 
 mod batch;
 mod content;

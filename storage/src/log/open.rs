@@ -1,4 +1,5 @@
-//! Opening: whose log is it, is a cut unfinished, what do the segments say, and only then the first write.
+//! Opening a log. It checks the owner, finishes an interrupted cut and replays the segments before it accepts the first
+//! append.
 
 use super::batch::{Entry, HardState, Start};
 use super::counters::Counters;
@@ -125,11 +126,12 @@ pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<Manife
     Ok(file)
 }
 
-/// Reads everything, and looks for what the manifest should know and does not.
+/// Replays the log, and checks for segments that are missing from the manifest.
 pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::Trouble> {
     let replayed = replay(disk, &manifest.now)?;
     for name in list(disk)? {
-        // Such a file is named before the manifest says so, and written to only after: until then it is all zero.
+        // A segment file gets its name before the manifest lists it, and is written only afterwards. Until then it is
+        // all zeros.
         if let Some(number) = segment::number(&name).filter(|&number| number > manifest.now.last)
             && holds_something(disk, &manifest.now, number)?
         {
@@ -154,7 +156,7 @@ fn refuse_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenEr
     Err(OpenError::Damaged(damage))
 }
 
-/// Cuts a torn tail away; that it was there is durable before.
+/// Cuts off a torn tail, after durably recording the cut.
 fn cut_torn(disk: &dyn Disk, manifest: &mut ManifestFile, replayed: &mut Replay) -> Result<Option<Mark>, OpenError> {
     let Some(End::Torn { page }) = replayed.end else { return Ok(None) };
     let place = Place { segment: manifest.now.last, page };
@@ -164,9 +166,9 @@ fn cut_torn(disk: &dyn Disk, manifest: &mut ManifestFile, replayed: &mut Replay)
     Ok(Some(mark))
 }
 
-/// Whatever was read may be in the kernel's memory alone: written before a kill, or forgotten by a failed fsync, which leaves
-/// pages readable and clean that are not on disk. Only the last unit, the manifest and names can be in that state. So they
-/// are written again, the same bytes, and synced, before anything is built on them.
+/// Rewrites and syncs the data that may exist only in the page cache, before anything is built on it. Such data was
+/// written just before a kill, or was dropped by a failed fsync, which leaves pages readable and clean although they
+/// are not on disk. Only the last unit, the manifest and file names can be in that state.
 fn settle(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> Result<(), OpenError> {
     let failed = || io_error("make what was read durable");
     if let Some((page, _, bytes)) = &tail.last_unit {

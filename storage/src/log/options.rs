@@ -1,4 +1,4 @@
-//! Whose log it is and how big its pieces are.
+//! The options for opening a log: its owner, and the size and number of its segments.
 
 use super::page::PAGE;
 use wire::ids::{ClusterId, NodeId};
@@ -20,14 +20,14 @@ impl Options {
         Options { cluster, node, create: None, segment_pages: 4096, segments_max: 8, spares_max: 4 }
     }
 
-    /// Makes the log if the folder has none. Only for a node that never had one: a log made anew has forgotten its votes.
-    /// `log_id` is random, used once.
+    /// Creates the log if the directory has none. Use this only for a node that never had a log, because a new log has
+    /// no record of the node's votes. `log_id` must be random and never reused.
     pub fn create(self, log_id: u64) -> Options {
         Options { create: Some(log_id), ..self }
     }
 
-    /// The size of the segments of a log that is made now (16 MiB unless said); one that exists keeps its own. A batch must
-    /// fit into one: see [`super::Log::batch_bytes_max`].
+    /// Sets the segment size of a new log. The default is 16 MiB, and an existing log keeps its own size. A batch must
+    /// fit into one segment: see [`super::Log::batch_bytes_max`].
     pub fn segment_bytes(self, bytes: u32) -> Options {
         let pages = (bytes / PAGE as u32).clamp(4, u32::from(u16::MAX));
         Options { segment_pages: pages, ..self }

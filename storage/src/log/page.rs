@@ -1,4 +1,4 @@
-//! One page: the unit a disk writes whole or not at all, and the unit that is judged.
+//! The format of a page. The log assumes that a disk writes a page atomically, and validates each page separately.
 
 /// Every page has this size on disk, its header included.
 pub(super) const PAGE: usize = 4096;
@@ -8,7 +8,7 @@ pub(super) const ROOM: usize = PAGE - HEADER;
 
 static ZERO: [u8; PAGE] = [0; PAGE];
 
-/// What a unit (pages written together, whole or void) is there for.
+/// The purpose of a unit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum UnitKind {
     /// What callers appended, or entries moved out of an old segment.
@@ -21,7 +21,7 @@ pub(super) enum UnitKind {
     Seal,
 }
 
-/// The words on top of each page. All of them are under the checksum.
+/// The header of each page. The checksum covers all its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
     pub kind: UnitKind,
@@ -30,7 +30,7 @@ pub(super) struct Header {
     pub segment: u64,
     /// Units are numbered through all segments, without a hole.
     pub unit: u64,
-    /// Which page of the segment this is: a misdirected write gives itself away.
+    /// The page's number in its segment, which reveals a misdirected write.
     pub place: u32,
     /// This is page `part` of `parts`, from 1.
     pub part: u16,
@@ -39,7 +39,7 @@ pub(super) struct Header {
     pub len: u16,
 }
 
-/// What a page on disk is, seen from the place it was read from.
+/// The state of a page, given the position that it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Judged {
     /// Written for this place in this segment.
@@ -70,7 +70,7 @@ pub(super) fn stamp(page: &mut [u8], header: &Header) {
     page[..4].copy_from_slice(&sum.to_le_bytes());
 }
 
-/// Judges the page read from `place` of `segment`.
+/// Classifies the page that was read from `place` in `segment`.
 pub(super) fn judge(page: &[u8], log: u64, segment: u64, place: u32) -> Judged {
     if page == ZERO {
         return Judged::Old;

@@ -1,4 +1,4 @@
-//! Pages being filled: records go straight into the buffer that is written, headers are stamped at the end.
+//! The buffer in which pages are built. Records are encoded directly into it, and the page headers are filled in last.
 
 use super::page::{HEADER, Header, PAGE, ROOM, UnitKind, stamp};
 

@@ -1,5 +1,5 @@
-//! An idle group's pin: a few old entries that keep a whole segment, and all behind it, from being freed. They are written
-//! again at the tail.
+//! Compaction of a pinned segment. A few old entries of an idle group can keep a segment, and all later ones, from
+//! being freed. This module rewrites those entries at the tail of the log.
 
 use super::batch::Entry;
 use super::damage::{Damage, Found};
@@ -58,7 +58,7 @@ impl Log {
             if let Some(log) = self.ledger.replicas.get_mut(&replica)
                 && let Err(what) = log.moved(now, number)
             {
-                // The entries were chosen by this very ledger.
+                // These entries were selected from this same ledger.
                 unreachable!("{replica}: {what}");
             }
             self.count_entries(now.len() as u64);

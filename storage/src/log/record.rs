@@ -1,4 +1,4 @@
-//! What a unit says: a version byte, then records until its end. Little of it is anything but the entries' own bytes.
+//! The encoding of a unit's payload: a version byte followed by records. It adds little to the entries' own bytes.
 
 use super::batch::{Entry, EntryKind, HardState, ReplicaAppend, Start};
 use super::ledger::{ReplicaLog, Run};
@@ -108,7 +108,7 @@ fn put_entries(out: &mut PageBuffer, entries: &[Entry]) {
     put(out, entries.first().map_or(0, |entry| entry.index.0));
     let mut term = 0;
     for entry in entries {
-        // As a step from the last one: one byte, and a falling term cannot even be said.
+        // A term is stored as the difference from the previous one. That takes one byte and cannot express a decrease.
         put(out, entry.term.0 - term);
         term = entry.term.0;
         let kind = match entry.kind {
@@ -126,7 +126,7 @@ fn put_entries(out: &mut PageBuffer, entries: &[Entry]) {
     }
 }
 
-/// At most so many bytes does an append take; for cutting a drain into units, not exact.
+/// Returns an upper bound on an append's encoded size, for splitting a drained queue into units.
 pub(super) fn upper_bound(append: &ReplicaAppend) -> usize {
     let entries: usize = append.entries.iter().map(|entry| 32 + entry.data.len() + entry.context.len()).sum();
     128 + entries

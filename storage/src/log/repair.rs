@@ -1,4 +1,5 @@
-//! For a cluster of one after damage: nobody else has what is lost, so an operator decides to go on without it (P17).
+//! Repair of a damaged log in a single-node cluster. No other node has the lost data, so an operator decides to
+//! continue without it (P17).
 
 use super::batch::{HardState, LogBatch, ReplicaAppend, Start};
 use super::cut;
@@ -29,7 +30,7 @@ pub struct Repaired {
     pub kept: BTreeMap<ReplicaId, Index>,
 }
 
-/// Each cut leaves less; one more than a manifest that is too old needs.
+/// The limit on cuts in one repair. Each cut shortens the log, and this is one more than an outdated manifest needs.
 const CUTS_MAX: usize = 4;
 
 impl Log {
@@ -65,7 +66,7 @@ impl Log {
             replayed.end = Some(End::Open { page });
         }
         let mut log = Log::start(disk, lock, options, manifest, replayed)?;
-        // Their older entries had been purged behind the cut; what is left of them hangs in the air.
+        // The record that purged their older entries was cut away, so their remaining entries have a gap before them.
         let mut batch = LogBatch::default();
         for replica in holed {
             let Some(known) = log.ledger.replicas.get(&replica) else { continue };

@@ -1,4 +1,4 @@
-//! All segments, oldest first, unit by unit: what the log holds.
+//! Replay, which reads every unit of every segment, oldest first, to rebuild the log's content.
 
 use super::batch::ReplicaAppend;
 use super::content::Content;
@@ -41,7 +41,7 @@ pub(super) struct Tail {
     pub last_unit: Option<(u32, UnitKind, Vec<u8>)>,
 }
 
-/// Why there is no replay.
+/// Why a replay failed.
 pub(super) enum Trouble {
     Damage { damage: Box<Damage>, unit: u64 },
     Open(OpenError),
@@ -183,7 +183,8 @@ impl Replay {
         }
     }
 
-    /// In the oldest segment a checkpoint says where to begin; in the others it must say what the replay came to.
+    /// Applies a checkpoint. In the oldest segment it sets the initial state, and in later ones it must match the
+    /// replayed state.
     fn checkpoint(&mut self, payload: &[u8], oldest: bool) -> Result<(), Refused> {
         let mut told = BTreeMap::new();
         for record in record::read(payload)? {

@@ -1,4 +1,4 @@
-//! Segments: the next one begins, dead ones go.
+//! Segment rotation: starting the next segment and freeing those that have no live entries.
 
 use super::error::LogError;
 use super::page::{ROOM, UnitKind};
@@ -31,8 +31,9 @@ impl Log {
         Ok(Room::InNewSegment)
     }
 
-    /// The order matters. First the space, the only thing that may be refused: nothing has been written then, and the call
-    /// can be made again. Then the seal, the name, the manifest; only then may a unit be written into the new segment.
+    /// Starts a new segment. The space is allocated first, because only that step can fail recoverably: nothing has
+    /// been written yet, so the call can be repeated. The seal, the file name and the manifest follow in that order,
+    /// and only then may a unit be written into the new segment.
     fn begin_segment(&mut self) -> Result<(), LogError> {
         let spare = self.take_spare()?;
         if !self.tail.sealed {
@@ -75,7 +76,7 @@ impl Log {
         if keep <= first {
             return Ok(());
         }
-        // Nobody may miss them before they go.
+        // The manifest must stop listing the segments before their files are removed.
         self.manifest.now.first = keep;
         self.manifest.now.first_unit = self.segments[&keep].first_unit;
         let noted = self.manifest.write();

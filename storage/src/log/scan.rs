@@ -1,4 +1,5 @@
-//! One segment, page by page: whole units, then how it ends. Here torn is told from damaged.
+//! Scanning one segment page by page. The scan returns the complete units and decides whether the segment's end is
+//! clean, torn or damaged.
 
 use super::damage::Found;
 use super::page::{HEADER, Header, Judged, PAGE, UnitKind, judge};
@@ -71,8 +72,9 @@ pub(super) fn scan(
             _ => damage(page, Found::NoSeal),
         };
     }
-    // The first unit that is not whole. Only it may be unsynced: the next is written after it was synced. So whatever is new
-    // from here on must be a part of it, in its place; anything else proves that it was acknowledged, or is no page of ours.
+    // This is the first incomplete unit. Only it can be unsynced, because the next one is written after its sync. So
+    // every new page from here on must be part of it, at the right position. Any other page proves that the unit was
+    // acknowledged, or is foreign.
     if page == pages {
         // The writer keeps a page for the seal, always.
         return damage(page, Found::NoSeal);

@@ -1,4 +1,4 @@
-//! Segment files: their names, and how one is read.
+//! The names of segment files, and loading a segment into memory.
 
 use super::damage::Found;
 use super::error::{OpenError, io_error};
@@ -48,8 +48,8 @@ pub(super) fn load(disk: &dyn Disk, segment: u64, pages: u32) -> Result<Option<L
     let mut bytes = vec![0; expected as usize];
     let there = len.min(expected) as usize;
     if let Err(source) = file.read_at(&mut bytes[..there], 0) {
-        // A page the medium cannot give back is damage of that page: it is judged like the others. If it gives none, it is
-        // the machine that fails, and nothing can be said of the log.
+        // An unreadable page is damage to that page and is classified like any other. If no page is readable, the
+        // machine is failing and the state of the log is unknown.
         let mut readable = false;
         for (at, page) in bytes[..there].chunks_mut(PAGE).enumerate() {
             match file.read_at(page, at as u64 * PAGE as u64) {

@@ -1,5 +1,5 @@
-//! The next segment's file, made ready ahead of its use: zeroed and synced, so that an append allocates nothing and whatever
-//! lies behind the tail is zero.
+//! Preallocation of the next segment. A *spare* is a new or recycled file that is zeroed and synced before its use, so
+//! that an append allocates no blocks and everything after the tail is zero.
 
 use super::error::{LogError, is_full};
 use super::page::PAGE;
@@ -43,7 +43,7 @@ impl Log {
         u64::from(self.manifest.now.segment_pages) * PAGE as u64
     }
 
-    /// A step ahead of each append: the spare is ready when the segment is half full.
+    /// Zeroes part of the spare before each append, so that it is ready when the current segment is half full.
     pub(super) fn prepare_spare(&mut self) -> Result<(), LogError> {
         let due = (u64::from(self.tail.page) * PAGE as u64 * 2).min(self.segment_len());
         if self.spares.blocked || self.spares.ready.as_ref().is_some_and(|spare| spare.zeroed >= due) {
@@ -59,7 +59,7 @@ impl Log {
         }
     }
 
-    /// A file that is ready, whatever it takes.
+    /// Returns a fully zeroed spare, finishing the work now if necessary.
     pub(super) fn take_spare(&mut self) -> Result<Spare, LogError> {
         self.spares.blocked = false;
         loop {
@@ -121,7 +121,8 @@ impl Log {
     /// The file of a segment that is no longer named anywhere: kept for later, or removed.
     pub(super) fn retire(&mut self, number: u64) -> Result<(), LogError> {
         let (name, spare) = (segment::name(number), segment::spare_name(number));
-        // A spare made ready for this number, and not taken for it, has the name still: renamed over, it would be counted twice.
+        // A spare that was prepared for this number but not used still has this name. Renaming over it would count it
+        // twice.
         let is_taken = self.spares.used.contains(&spare) || self.spares.ready.as_ref().is_some_and(|r| r.name == spare);
         if self.spares.used.len() < self.spares.max && !is_taken {
             let renamed = self.disk.rename(&name, &spare);

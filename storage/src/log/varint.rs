@@ -1,8 +1,8 @@
-//! Numbers in as few bytes as they need, and a reader that never goes past the end.
+//! Variable-length integers, and a bounds-checked cursor for reading them.
 
 use super::payload::PageBuffer;
 
-/// Bytes that do not say what a record says. With a checksum that holds, this is a bug or a forgery: never skipped.
+/// Bytes that are not a valid record. If the checksum is correct, this is a bug or a forgery, so it is never skipped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a record is malformed: {0}")]
 pub(super) struct Malformed(pub &'static str);

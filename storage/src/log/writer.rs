@@ -1,4 +1,4 @@
-//! Appending: check, encode, write, sync, and only then change what is known.
+//! The append path. It validates, encodes, writes and syncs a batch, and only then updates the ledger.
 
 use super::batch::{LogBatch, ReplicaAppend};
 use super::counters::Counters;
@@ -39,7 +39,7 @@ pub(super) struct Tail {
     pub file: Box<dyn File>,
     pub page: u32,
     pub sealed: bool,
-    /// The last unit is an idle mark (or a seal): there is nothing behind which one is needed.
+    /// Whether the last unit is an idle marker or a seal, in which case no further idle marker is needed.
     pub idle: bool,
 }
 
@@ -68,7 +68,7 @@ impl Log {
             let (unit, later) = rest.split_at(fits.count().max(1));
             let done = self.append_unit(unit);
             if written && done.is_err() {
-                // Part of the call is durable: no one may take it for "nothing happened".
+                // Part of the call is durable, so the caller must not treat the error as if nothing was written.
                 self.dead.get_or_insert("finish a call of several steps");
             }
             done?;
@@ -105,15 +105,15 @@ impl Log {
         Ok(())
     }
 
-    /// Marks the end of what is acknowledged with an empty unit, so that a disk losing the last batch whole is found out.
-    /// For when the queue is empty; does nothing if there is a mark already.
+    /// Appends an empty unit after the acknowledged ones, so that the loss of the entire last batch can be detected.
+    /// Call it when the queue is empty. It does nothing if there is such a marker already.
     pub fn seal_idle(&mut self) -> Result<(), LogError> {
         self.alive()?;
         if self.tail.idle {
             return Ok(());
         }
         if self.make_room(1)? == Room::InNewSegment {
-            // Behind the old segment's seal nothing can get lost unseen, and the checkpoint is behind that.
+            // The old segment's seal and the new checkpoint follow the last batch, so its loss would be detected.
             return Ok(());
         }
         record::begin(&mut self.buffer);

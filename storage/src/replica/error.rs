@@ -1,4 +1,4 @@
-//! Why a replica's state cannot be used, or a snapshot not be taken.
+//! The errors of opening, reading or updating a replica's state, and of transferring a snapshot.
 
 use super::Generation;
 use crate::state;

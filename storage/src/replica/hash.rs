@@ -1,4 +1,4 @@
-//! Rows in one number, to compare replicas and to end a snapshot with.
+//! A hash of a replica's rows. It is used to compare replicas and to verify a snapshot.
 
 use super::{Error, Rows};
 use std::fmt;

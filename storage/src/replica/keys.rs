@@ -1,4 +1,4 @@
-//! Where things lie in the node's key space; the table is at the head of [`crate::replica`].
+//! Builds the keys and key ranges of the layout that [`crate::replica`] describes.
 
 use super::Generation;
 use bytes::{BufMut, Bytes, BytesMut};

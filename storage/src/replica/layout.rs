@@ -1,7 +1,8 @@
-//! The bytes of a state row, and the reading of any hand-written layout here: version byte first.
+//! The encoding of a state row, and a reader for this module's binary layouts, which all begin with a version byte.
 //!
-//! `version 1 ‖ kind (0 live, 1 destroyed)`, and for a live one `‖ generation ‖ applied ‖ its term ‖ conf state to the end`.
-//! Numbers are big-endian. A changed layout is a new version, read beside the old ones.
+//! A state row is `version 1 ‖ kind (0 live, 1 destroyed)`. For a live replica it continues with `‖ generation ‖
+//! applied index ‖ applied term ‖ conf state`, and the conf state extends to the end. Numbers are big-endian. A changed
+//! layout gets a new version, and the old versions stay readable.
 
 use super::{Error, Generation, ReplicaState};
 use bytes::{Buf, BufMut, Bytes, BytesMut};

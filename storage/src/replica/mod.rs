@@ -1,22 +1,25 @@
-//! The state of a node's replicas, in one state engine.
+//! The state of all of a node's replicas, stored in one state engine.
 //!
 //! | key | value |
 //! |---|---|
-//! | `00` | whose state it is ([`claim`]) |
-//! | `01` ‖ replica | the replica's [`ReplicaState`], or that it was destroyed |
-//! | `02` ‖ replica ‖ generation ‖ row key | a row: the row key and the value belong to whoever writes them |
+//! | `00` | the node that owns the state ([`claim`]) |
+//! | `01` ‖ replica | the *state row*: the replica's [`ReplicaState`], or a record that it was destroyed |
+//! | `02` ‖ replica ‖ generation ‖ row key | a row, whose key and value are opaque to this module |
 //!
-//! Replica ids are `u64`, generations `u32`, both big-endian; the values of state rows begin with a version byte ([`layout`]).
+//! A *generation* is one complete set of a replica's rows, and each installed snapshot starts a new one. Replica ids
+//! are `u64` and generations are `u32`, both big-endian. The value of a state row begins with a version byte (see
+//! `layout`).
 //!
-//! - **A state row is written in the batch of the rows it covers** ([`Round`]): rows, applied index, its term and the
-//!   membership of that moment come back from a crash together (P18, RAFT §2).
-//! - **A replica reads through its state row**: [`ReplicaStore::view`] takes generation and rows from one moment, so that a
-//!   reader never meets a generation that an installed snapshot has just replaced (P4).
-//! - **A snapshot is staged into a new generation and flipped to in one batch** that also drops every older one (P16); what
-//!   is newer than the current generation is a staging that did not end, swept when the replica is opened.
-//! - **A destroyed replica stays destroyed**: its state row says so for ever, since its id is never used again (RAFT §4).
+//! - **A state row is written in the same batch as the rows that it covers** ([`Round`]). The rows, the applied index,
+//!   its term and the membership at that index therefore survive a crash together (P18, Raft §2).
+//! - **A replica is read through its state row.** [`ReplicaStore::view`] takes the generation and the rows from one
+//!   consistent view, so a reader never sees a generation that a snapshot has just replaced (P4).
+//! - **A snapshot is staged in a new generation, which one batch makes current** while it drops all older ones (P16). A
+//!   generation newer than the current one is an unfinished staging, and is deleted when the replica is opened.
+//! - **A destroyed replica stays destroyed.** Its state row is kept forever, because its id must never be reused (Raft
+//!   §4).
 //!
-//! Absent on purpose: Raft itself, and what rows mean.
+//! This module deliberately knows nothing about Raft itself or about the meaning of rows.
 
 mod error;
 mod hash;
@@ -42,7 +45,7 @@ use bytes::Bytes;
 use std::fmt;
 use wire::ids::{Index, Term};
 
-/// Which of the sets of rows of a replica: one more with every snapshot installed.
+/// The number of a set of a replica's rows. It increases with every installed snapshot.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Generation(pub u32);
 
@@ -52,7 +55,7 @@ impl fmt::Display for Generation {
     }
 }
 
-/// How far a replica's rows are, and where they lie.
+/// A replica's applied position and the generation that holds its rows.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ReplicaState {
     pub generation: Generation,
@@ -60,6 +63,6 @@ pub struct ReplicaState {
     pub applied: Index,
     /// That entry's term.
     pub applied_term: Term,
-    /// The membership after that entry, in the words of `cluster::consensus`.
+    /// The membership after that entry, as `cluster::consensus` encodes it.
     pub conf_state: Bytes,
 }

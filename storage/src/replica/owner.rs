@@ -1,5 +1,5 @@
-//! Whose state it is. The folder's identity and the log say it of themselves; without this row the state of another node,
-//! put in place of its own, would be taken for it.
+//! The row that names the node that owns the state. The data directory and the log each record their owner too. Without
+//! this row, another node's state that was copied into the directory would be accepted.
 
 use super::{Error, layout};
 use crate::state::{Batch, Engine, Op};
@@ -22,8 +22,8 @@ pub enum OwnerError {
     Rows(#[from] Error),
 }
 
-/// Checks that the state is this node's. One that is `new` becomes it: the row is written first of all, so that whatever
-/// of a founding is on disk, it is there, and on disk when this returns.
+/// Checks that the state belongs to this node. If it is `new`, this durably writes the owner row. That row is written
+/// before any other, so it is present whenever any part of a bootstrap is.
 pub fn claim(engine: &dyn Engine, cluster: ClusterId, node: NodeId, new: bool) -> Result<(), OwnerError> {
     match read(engine)? {
         Some((found, _)) if found != cluster => Err(OwnerError::WrongCluster { found, expected: cluster }),

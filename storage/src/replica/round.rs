@@ -1,4 +1,4 @@
-//! One apply round: what several replicas apply becomes one batch of the engine.
+//! An apply round, which combines the writes of several replicas into one batch of the engine.
 
 use super::{ReplicaState, ReplicaStore, keys, layout};
 use crate::state::{self, Batch, Op};
@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::ids::{Index, ReplicaId, Term};
 
-/// How far a replica is once some operations are in its rows.
+/// A replica's applied position after a set of operations.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Applied {
     pub index: Index,

@@ -1,4 +1,4 @@
-//! One replica's rows at one moment.
+//! A consistent view of one replica's rows.
 
 use super::keys::{self, ROWS_PREFIX};
 use super::{Error, ReplicaState, layout, snapshot};
@@ -31,8 +31,8 @@ impl<'a> Rows<'a> {
         &self.state
     }
 
-    /// The rows of this moment as a snapshot, from chunk `from` on; else as [`super::ReplicaStore::snapshot`], for whoever
-    /// holds the moment already. What goes before is read all the same: the last chunk vouches for all of it.
+    /// Streams this view as a snapshot, starting at chunk `from`. It is [`super::ReplicaStore::snapshot`] for a caller
+    /// that already holds a view. The skipped chunks are still read, because the last chunk holds a hash of all rows.
     pub fn snapshot(
         &self,
         chunk_bytes: usize,

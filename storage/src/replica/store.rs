@@ -1,4 +1,5 @@
-//! One replica's handle: opened, read, destroyed here; written through [`Round`](super::Round) and snapshots.
+//! The handle of one replica, which opens, reads and destroys it. Writes go through [`Round`](super::Round) and
+//! snapshots.
 
 use super::{Error, Generation, ReplicaState, Rows, Staged, Staging, StateHash, hash, keys, layout, snapshot};
 use crate::state::{Batch, Engine, Op, Order, View};
@@ -19,7 +20,7 @@ pub struct ReplicaStore {
 struct Shared {
     engine: Arc<dyn Engine>,
     replica: ReplicaId,
-    /// As in the engine, for the applier: readers take theirs from the moment they read.
+    /// A copy of the state row for the applier. Readers take the state from their own view.
     state: Mutex<ReplicaState>,
     /// Held while stagings write, flip or end, so that none writes into a generation that is over.
     stagings: Mutex<Stagings>,
@@ -98,7 +99,7 @@ impl ReplicaStore {
         &self.shared.engine
     }
 
-    /// The state as last written here. A reader wants that of its own moment: [`Rows::state`].
+    /// Returns the state that was written last. A reader should use the state of its own view, [`Rows::state`].
     pub fn state(&self) -> ReplicaState {
         self.shared.state.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
@@ -107,7 +108,7 @@ impl ReplicaStore {
         *self.shared.state.lock().unwrap_or_else(PoisonError::into_inner) = state;
     }
 
-    /// Runs `look` on one consistent moment of the replica's rows and state (P4).
+    /// Runs `look` on a consistent view of the replica's rows and state (P4).
     pub fn view<T>(&self, look: impl FnOnce(&Rows<'_>) -> Result<T, Error>) -> Result<T, Error> {
         read(&*self.shared.engine, |view| look(&Rows::new(view, self.shared.replica)?))
     }
@@ -117,9 +118,9 @@ impl ReplicaStore {
         self.view(hash::of)
     }
 
-    /// Hands `send` the chunks of a snapshot of one moment, about `chunk_bytes` each (see [`super::CHUNK_BYTES`]), until it
-    /// breaks off. Blocks as long as `send` does, holding one engine snapshot and one chunk; returns whether it got to the
-    /// end. Any thread but the core's or an async one.
+    /// Passes the chunks of a consistent snapshot to `send` until it stops, and returns whether the end was reached.
+    /// Each chunk has about `chunk_bytes` (see [`super::CHUNK_BYTES`]). This blocks as long as `send` does, holding one
+    /// engine snapshot and one chunk, so do not call it on the consensus thread or an async one.
     pub fn snapshot(&self, chunk_bytes: usize, send: &mut dyn FnMut(Bytes) -> ControlFlow<()>) -> Result<bool, Error> {
         self.view(|rows| snapshot::write(rows, chunk_bytes, 0, send))
     }
@@ -158,9 +159,11 @@ impl ReplicaStore {
         self.drop_staged(staged.state().generation)
     }
 
-    /// Makes a staged snapshot the replica's state, and what was before nothing, in one batch: on disk when this returns.
+    /// Makes a staged snapshot the replica's state and deletes the previous state, in one batch that is durable when
+    /// this returns.
     ///
-    /// Nothing may be applied to the replica meanwhile (RAFT §3). A snapshot that is not ahead is refused and left staged.
+    /// Nothing may be applied to the replica meanwhile (Raft §3). A snapshot that is not ahead of the replica is
+    /// rejected and stays staged.
     pub fn flip(&self, staged: &Staged) -> Result<ReplicaState, Error> {
         assert_eq!(staged.replica(), self.replica(), "staged by this replica");
         let state = staged.state();

@@ -1,7 +1,7 @@
-//! What makes a flipped bit or a misdirected read an error: four bytes behind every stored value.
+//! The four-byte checksum after every stored value, which turns a flipped bit or a misdirected read into an error.
 //!
-//! The checksum covers the key as well, so a good value found under another key is as damaged as a broken one. Engines
-//! store [`seal`]ed values and read through [`Checked`]; none of them makes or checks a sum of its own.
+//! The checksum also covers the key, so a valid value under the wrong key counts as damage. Engines store values with
+//! [`seal`] and read them through [`Checked`]. No engine computes or verifies a checksum itself.
 
 use super::{Error, Order, View};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ pub fn seal(key: &[u8], value: &[u8]) -> Bytes {
     stored.into()
 }
 
-/// As [`seal`], behind what `stored` holds.
+/// Works like [`seal`], but appends to `stored`.
 pub fn seal_into(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
     stored.extend_from_slice(value);
     stored.extend_from_slice(&sum(key, value).to_be_bytes());

@@ -1,7 +1,8 @@
-//! The engine of simulations and tests: a persistent map, with what a crash and a bad disk do to it.
+//! The in-memory state engine for simulations and tests. It is a persistent map that can simulate crashes and disk
+//! faults.
 //!
-//! Deterministic: no clock, no threads, no random numbers. Where a crash or a flipped bit needs a choice, the caller gives
-//! one (any number from its seed).
+//! It is deterministic, with no clock, threads or random numbers. Where a crash or a flipped bit needs a choice, the
+//! caller supplies a number derived from its seed.
 
 mod rows;
 #[cfg(test)]
@@ -31,7 +32,7 @@ struct Inner {
     since: VecDeque<Rows>,
     faults: Vec<(u64, Fault)>,
     full: bool,
-    /// The failure after which nothing is believed any more.
+    /// The fatal error, if there was one. Every later operation fails with it.
     dead: Option<Error>,
 }
 
@@ -208,7 +209,7 @@ impl Inner {
         })
     }
 
-    /// Changes what is stored under `key` in every moment that a crash may leave.
+    /// Changes the value under `key` in every state that a crash could leave.
     fn damage(&mut self, key: &[u8], change: &dyn Fn(&bytes::Bytes) -> bytes::Bytes) -> bool {
         let mut found = false;
         for rows in self.since.iter_mut().chain([&mut self.flushed]) {

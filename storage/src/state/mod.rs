@@ -1,10 +1,12 @@
-//! The state engine: one ordered key space a node, written in atomic batches, read through consistent views.
+//! The state engine: one ordered key space for each node, written in atomic batches and read through consistent views.
 //!
-//! Two of them pass one suite: [`Memory`], deterministic and breakable, for simulations and tests, and `rocks::Rocks` behind
-//! the feature `rocksdb`. In both every stored value carries a checksum over its key and itself ([`checksum`]).
+//! Two implementations pass the same test suite. [`Memory`] is deterministic and can inject faults, for simulations and
+//! tests. `rocks::Rocks` needs the feature `rocksdb`. In both, every stored value has a checksum of its key and itself
+//! (see `checksum`).
 //!
-//! Absent on purpose: transactions, conditional writes, a second column family (LESSONS §9: with the WAL off only one column
-//! family comes back from a crash as a prefix of what was written), and any notion of replicas: that is [`crate::replica`].
+//! There are deliberately no transactions, no conditional writes and no notion of replicas (see [`crate::replica`]).
+//! There is also no second column family: with RocksDB's WAL off, a crash leaves a prefix of the written batches only
+//! if there is a single one.
 
 mod checksum;
 mod memory;
@@ -38,30 +40,30 @@ pub trait Engine: Send + Sync + 'static {
     /// Returns once everything written before the call is on disk.
     fn flush(&self) -> Result<(), Error>;
 
-    /// As [`Engine::flush`], for what has to be on disk before anything goes on: a disk that is full, or was so a moment ago, is
-    /// waited for.
+    /// Works like [`Engine::flush`], but waits if the disk is full or recently was. Use it for data that must be
+    /// durable before anything can continue.
     fn flush_in_time(&self) -> Result<(), Error> {
         self.flush()
     }
 
-    /// How it is doing, for admission and `/status`. Cheap enough to ask several times a second.
+    /// Returns statistics for admission control and `/status`. It is cheap enough to call several times a second.
     fn stats(&self) -> Stats;
 
     /// About how many bytes the rows of a range take, without looking at them: what is in no file yet may be left out.
     fn bytes_in(&self, range: Range<&[u8]>) -> u64;
 
-    /// From now on damage that a read meets is told as well: the first who asks for that hears of it.
+    /// Registers a callback for damage that a read finds. Only the first registration takes effect.
     fn on_damage(&self, tell: OnDamage) {
         drop(tell);
     }
 
-    /// Gives the disk back what deleted rows still take, if `free_bytes` are enough to work in. Takes as long as it takes.
+    /// Frees the disk space of deleted rows, if `free_bytes` is enough working space. This can take a long time.
     fn reclaim(&self, free_bytes: u64) {
         let _ = free_bytes;
     }
 }
 
-/// A moment of the engine. Several threads may read it at once.
+/// A consistent, read-only view of the engine. Several threads may read it at once.
 pub trait View: Sync {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error>;
 
@@ -77,7 +79,8 @@ pub trait View: Sync {
         Ok(rows)
     }
 
-    /// Hands `row` each row of `range` in `order` until it breaks off: for walks too long to hold in memory.
+    /// Calls `row` for each row of `range` in `order` until it returns `Break`. Use it for scans that do not fit in
+    /// memory.
     fn visit(
         &self,
         range: Range<&[u8]>,

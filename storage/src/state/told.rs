@@ -1,11 +1,11 @@
-//! Damage that a read meets is told, not only answered: whoever has the node in hand must hear of it.
+//! A view that reports damage to the engine's callback as well as to the reader, so that the node can react to it.
 
 use super::{Error, OnDamage, Order, View};
 use bytes::Bytes;
 use std::ops::{ControlFlow, Range};
 use std::sync::OnceLock;
 
-/// A view whose damage is told.
+/// Wraps a view and reports each damage error to the callback.
 pub struct Told<'a, V> {
     pub view: V,
     pub tell: &'a OnceLock<OnDamage>,

@@ -1,4 +1,4 @@
-//! A new node in an old one's place, cut off after each of its steps.
+//! Tests that interrupt the replacement of a node after each of its steps.
 
 use super::*;
 use crate::folder::Folder;

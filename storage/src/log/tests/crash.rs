@@ -1,5 +1,5 @@
-//! Random work, crashes at random calls of the disk, compared with the model: what was acknowledged is there, what was not is
-//! there whole or not at all.
+//! Runs random work, crashes at random disk calls and compares the result with the model. Acknowledged batches must be
+//! present, and any other batch must be either complete or absent.
 
 use super::world::*;
 use crate::disk::{Chances, Fate, MemoryDisk, Rng};

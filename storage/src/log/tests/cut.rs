@@ -1,4 +1,4 @@
-//! What was cut is written down first, and repair.
+//! Tests that a cut is recorded before it is carried out, and tests of repair.
 
 use super::super::manifest::ManifestFile;
 use super::world::*;

@@ -1,4 +1,4 @@
-//! The damage table of DEPENDENCIES.md, "The log engine", row by row (its column "own"), and what lies around it.
+//! Tests of each kind of torn write and damage, such as flipped bits, zeroed pages and shortened or deleted files.
 
 use super::super::page::{HEADER, Judged, judge, stamp};
 use super::world::*;

@@ -1,4 +1,4 @@
-//! Segments come and go: purging, recycling, an idle group's pin, a full disk.
+//! Tests of the segment life cycle: purging, recycling, pinned segments and a full disk.
 
 use super::world::*;
 use crate::disk::{Fate, Fault, MemoryDisk, Op, Rule};

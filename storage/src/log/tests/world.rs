@@ -1,4 +1,4 @@
-//! What all tests of the log share: a model of what it must hold, and random work for it.
+//! Fixtures for the log's tests: a model of what the log must hold, and a generator of random work.
 
 use super::super::*;
 use crate::disk::{Disk, MemoryDisk, Rng};

@@ -1,15 +1,16 @@
-//! A replica's state as a stream of chunks: one head, any number of rows chunks, one end.
+//! The snapshot format. A replica's state is a stream of chunks: one head, any number of row chunks, and one end.
 //!
-//! | bytes of a chunk | |
+//! | bytes | field of a chunk |
 //! |---|---|
 //! | 1 | version of the layout |
 //! | 1 | kind: 0 head, 1 rows, 2 end |
-//! | 4 | number in the stream, from 0 |
-//! | 8 + 8 | index and term of the snapshot: a chunk of another one never fits in |
+//! | 4 | position in the stream, from 0 |
+//! | 8 + 8 | index and term of the snapshot, so that a chunk of another snapshot is rejected |
 //! | … | body |
-//! | 4 | crc32 of all that |
+//! | 4 | CRC-32 of all the above |
 //!
-//! Bodies: head = conf state · rows = (length ‖ key ‖ length ‖ value)… in key order · end = number of rows ‖ hash of them.
+//! The body of the head is the conf state. The body of a row chunk is a sequence of `length ‖ key ‖ length ‖ value` in
+//! key order. The body of the end is `number of rows ‖ hash of the rows`.
 
 mod read;
 mod stage;

@@ -1,4 +1,4 @@
-//! Chunks taken apart.
+//! Parsing and verification of snapshot chunks.
 
 use super::{END, HEAD, ROWS, VERSION};
 use crate::replica::Error;
@@ -47,7 +47,8 @@ impl Chunk {
         if sum[..] != crc32fast::hash(&chunk).to_be_bytes() {
             return Err(bad("damaged on its way: its checksum does not match"));
         }
-        // What a good checksum covers and still cannot be read was sent so: the transfer fails, not this disk.
+        // A chunk with a correct checksum that does not parse was sent that way. The transfer fails, but this disk is
+        // not at fault.
         match parse(chunk, expected) {
             Err(Error::Malformed { why, .. }) => Err(bad(why)),
             other => other,

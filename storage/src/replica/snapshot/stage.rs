@@ -1,4 +1,4 @@
-//! Chunks into a new generation of a replica, beside the one that goes on working (P16).
+//! Staging writes the chunks of a received snapshot into a new generation, while the current one stays in use (P16).
 
 use super::SnapshotHeader;
 use super::read::{Body, Chunk};

@@ -1,4 +1,4 @@
-//! Rows of one moment into chunks.
+//! Encodes a consistent view of a replica's rows as snapshot chunks.
 
 use super::{END, HEAD, ROWS, VERSION};
 use crate::replica::hash::Running;
@@ -6,8 +6,8 @@ use crate::replica::{Error, ReplicaState, Rows};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::ops::ControlFlow;
 
-/// Sends the stream from chunk `from` on, or until `send` breaks off; true if it got to the end. The same moment gives the
-/// same chunks each time.
+/// Sends the chunks from `from` on, until `send` stops it. Returns true if it reached the end. The same view always
+/// produces the same chunks.
 pub fn write(
     rows: &Rows<'_>,
     chunk_bytes: usize,

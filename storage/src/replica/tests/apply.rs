@@ -1,4 +1,4 @@
-//! Rounds: several replicas, one batch; rows and positions come and go together.
+//! Tests of apply rounds: several replicas share one batch, and rows and positions survive or are lost together.
 
 use super::*;
 use crate::state::Fault;

@@ -1,4 +1,4 @@
-//! A crash after every single write of an installation leaves one whole generation (P16).
+//! Tests that a crash after any write of a snapshot installation leaves one complete generation (P16).
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Bootstrap, open, destroy, and the bytes of a state row.
+//! Tests of bootstrapping, opening and destroying a replica, and of the bytes of a state row.
 
 use super::*;
 

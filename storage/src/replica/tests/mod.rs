@@ -1,4 +1,4 @@
-//! Replicas over the memory engine: what comes back after a crash at any moment, and what never may.
+//! Tests of replicas on the memory engine: what must survive a crash at any point, and what must not.
 
 mod apply;
 mod crash;

@@ -1,4 +1,4 @@
-//! Snapshots: read at one moment, checked chunk by chunk, staged beside the living generation.
+//! Tests that a snapshot is read from one view, verified chunk by chunk and staged beside the current generation.
 
 use super::*;
 use std::ops::ControlFlow;

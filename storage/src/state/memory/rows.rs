@@ -1,4 +1,4 @@
-//! One moment of the memory engine: stored rows in key order, cloned in O(1).
+//! One version of the memory engine's content: its stored rows in key order. Cloning it is O(1).
 
 use crate::state::{Error, Order, View};
 use bytes::Bytes;

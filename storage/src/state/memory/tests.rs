@@ -1,4 +1,4 @@
-//! What a simulation may ask of the memory engine: which prefix a crash leaves, and a disk that fails on demand.
+//! Tests of the memory engine's fault injection: which prefix of batches a crash leaves, and failures on demand.
 
 use super::*;
 use crate::state::Order;

@@ -1,12 +1,12 @@
-//! Keeps files that are streamed out of the block cache: one download would push out every hot row.
+//! A heuristic that keeps streamed files out of the block cache, where one download would evict every hot row.
 //!
-//! A row's size is known only once it is read. But the pieces of a blob differ in the last bytes of their keys alone, so a
-//! large row tells on its neighbours. A wrong guess costs a read from the page cache.
+//! A row's size is known only after it has been read. But the keys of a blob's pieces differ only in their last bytes,
+//! so one large row predicts that its neighbours are large. A wrong guess costs one read from the page cache.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
 const LARGE_BYTES: usize = 128 << 10;
-/// Of a piece's number.
+/// The length of the piece number at the end of a key.
 const TAIL_BYTES: usize = 4;
 
 /// Hashes of the keys, without their tails, under which large rows were read last.

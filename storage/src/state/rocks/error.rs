@@ -1,4 +1,4 @@
-//! What RocksDB says, sorted into what the node does about it.
+//! Classifies RocksDB's errors by how the node must react to them.
 
 use crate::state::Error;
 use rocksdb::ErrorKind;
@@ -8,7 +8,7 @@ pub fn classified(error: rocksdb::Error) -> Error {
     let words = error.into_string();
     match kind {
         ErrorKind::Corruption => Error::Corrupt(words),
-        // RocksDB has a code for it, its C interface only the words.
+        // RocksDB has an error code for this, but its C interface exposes only the message.
         ErrorKind::IOError if words.contains("No space left on device") || words.contains("Disk quota exceeded") => {
             Error::Full(words)
         }

@@ -1,11 +1,12 @@
-//! The state engine of a real node: RocksDB, one column family, no write-ahead log of its own.
+//! The production state engine: RocksDB with one column family and its own write-ahead log turned off.
 //!
-//! The Raft log in front replays what a crash takes (P18), so a write goes to memory only and [`Engine::flush`] is the one
-//! thing that waits for a disk. With a single column family memtables reach the disk in order, so what a crash leaves is a
-//! prefix of the batches written.
+//! The Raft log replays whatever a crash loses (P18), so a write goes only to memory, and only [`Engine::flush`] waits
+//! for the disk. With a single column family, memtables reach the disk in order, so a crash leaves a prefix of the
+//! written batches.
 //!
-//! A failed write or flush is believed for good: RocksDB would resume by itself after some errors, we stop (DESIGN §4.12).
-//! Calls block on the disk, and writes wait when compaction is far behind: never on an async thread.
+//! A failed write or flush is permanent, unless the disk was only full. RocksDB would resume by itself after some other
+//! errors, but the node stops instead. Calls block on the disk, and writes stall when compaction lags far behind, so
+//! never call this engine on an async thread.
 
 mod bulk;
 mod error;
@@ -40,11 +41,12 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
 
-/// After a full disk RocksDB looks every 5 s whether there is room again, one write buffer at least, and goes on by itself.
-/// It never gets there while flushes keep failing in between (seen: none of 12, one a second), so none is asked for.
+/// How long flushes are suspended after the disk was full. RocksDB checks every 5 s whether at least one write buffer
+/// fits, and then resumes. It never does while flushes keep failing in between (0 of 12 attempts succeeded, at one a
+/// second).
 const REST_WHEN_FULL: Duration = Duration::from_secs(11);
 
-/// So long a snapshot that is about to count waits for room. A node that gives up begins anew, which takes longer.
+/// How long a snapshot installation waits for disk space. A node that gives up must start again, which takes longer.
 const ROOM_WITHIN: Duration = Duration::from_secs(60);
 const LOOK_FOR_ROOM: Duration = Duration::from_millis(200);
 
@@ -59,11 +61,11 @@ pub struct Rocks {
     rows: RowCache,
     /// Lies over what RocksDB holds. Replaced only by whoever writes to `rows`.
     pending: RwLock<Arc<Pending>>,
-    /// The failure after which nothing is believed any more.
+    /// The fatal error, if there was one. Every later operation fails with it.
     dead: OnceLock<Error>,
-    /// Who hears of damage that reads meet.
+    /// The callback for damage that reads find.
     damage: OnceLock<OnDamage>,
-    /// When a flush last found the disk full, and its words.
+    /// When a flush last found the disk full, and its error.
     full: Mutex<Option<(Instant, Error)>>,
 }
 
@@ -94,7 +96,7 @@ impl Rocks {
         self.dead.get().map_or(Ok(()), |error| Err(error.clone()))
     }
 
-    /// Remembers a failure that must not be forgotten, and hands it on.
+    /// Classifies an error, and remembers it if it is fatal.
     fn believed(&self, error: rocksdb::Error) -> Error {
         let error = classified(error);
         if error.is_fatal() {

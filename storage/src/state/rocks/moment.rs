@@ -1,4 +1,4 @@
-//! Stored rows at one moment: what was pending then, over a snapshot of RocksDB's.
+//! A consistent view of the stored rows: the pending writes, layered over a RocksDB snapshot.
 
 use super::Rocks;
 use super::error::classified;
@@ -14,7 +14,7 @@ use std::sync::{Arc, PoisonError};
 pub struct Moment<'a> {
     pending: Arc<Pending>,
     snapshot: Snapshot<'a>,
-    /// A batch that these have.
+    /// The number of a batch that this view is known to include.
     seen: u64,
     rocks: &'a Rocks,
 }

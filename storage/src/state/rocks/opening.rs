@@ -1,4 +1,5 @@
-//! What is looked at before RocksDB may touch a folder: it would rather make a new database than miss one.
+//! Checks that run before RocksDB opens a directory. They are needed because RocksDB creates a new database where one
+//! is missing.
 
 use crate::state::Error;
 use rustix::fs::{FallocateFlags, fallocate};
@@ -16,7 +17,7 @@ const BALLAST_BYTES: u64 = 1 << 20;
 pub enum Presence {
     /// The node has never been complete: make what is not there.
     MayCreate,
-    /// There was one: not finding it is a loss, not a beginning.
+    /// The engine existed before, so its absence means lost data.
     MustExist,
 }
 
@@ -78,9 +79,9 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
     }
 }
 
-/// Opens on a disk that a compaction has filled to the last byte. What that left of its files RocksDB deletes while it opens, but
-/// only behind writing a new manifest, and it fails all the same if its options found no room. So room for those is kept in
-/// `ballast`, and there is a second try.
+/// Opens the database even if a compaction has filled the disk completely. RocksDB deletes the compaction's leftovers
+/// while it opens, but only after writing a new manifest, and it still fails if its options file did not fit. So the
+/// file `ballast` reserves space for those two, and a failed open is tried once more.
 pub fn with_room<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
     let ballast = folder.join("ballast");
     // If it cannot be removed or made, opening is as likely to work as without it.

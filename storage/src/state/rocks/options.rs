@@ -1,4 +1,4 @@
-//! How RocksDB is set up here, each choice with its reason.
+//! The RocksDB options, with the reason for each.
 
 use super::Presence;
 use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, LogLevel, LruCacheOptions, Options};
@@ -10,7 +10,8 @@ pub struct Settings {
     pub block_cache_bytes: usize,
     /// One memtable; a full one is flushed.
     pub write_buffer_bytes: usize,
-    /// Tables that are kept open, of 2 to 8 MiB each. Beyond them a get opens its file anew, which costs more than the get.
+    /// How many table files of 2 to 8 MiB are kept open. Beyond this, a get must reopen its file, which costs more than
+    /// the get.
     pub open_files: u64,
 }
 
@@ -69,7 +70,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // Spreads a flush's and a compaction's writes out, so that the log's fsync beside them waits less.
     options.set_bytes_per_sync(128 << 10);
     options.set_writable_file_max_buffer_size(128 << 10);
-    // RocksDB's own diary: four files of 4 MiB at most, warnings only.
+    // RocksDB's own info log holds only warnings, in at most four files of 4 MiB.
     options.set_log_level(LogLevel::Warn);
     options.set_keep_log_file_num(4);
     options.set_max_log_file_size(4 << 20);

@@ -1,9 +1,11 @@
-//! Batches that RocksDB has not got yet: it gets a few thousand writes at a time, the last of each key, in order.
+//! A buffer of batches that have not been written to RocksDB yet. RocksDB receives a few thousand writes at a time, in
+//! key order, with only the last write of each key.
 //!
-//! Most of what is written lives for milliseconds (marks, messages, kept replies, a replica's state), and each write costs a search
-//! through the memtable's skip list, mostly outside the processor's caches. Nothing is risked: the memtable is not on disk either.
+//! Most rows live for milliseconds (high-water marks, messages, idempotency records, a replica's state), and each write
+//! costs a search through the memtable's skip list, mostly outside the CPU caches. The buffer adds no risk, because the
+//! memtable is not durable either.
 //!
-//! A value of this type never changes, so whoever holds one holds a moment.
+//! A value of this type is immutable, so holding one gives a consistent view.
 
 use super::row::{Hashed, Row};
 use std::cmp::Ordering;
@@ -50,7 +52,7 @@ impl Pending {
         self.writes + writes <= WRITES_MAX && self.bytes + bytes <= BYTES_MAX
     }
 
-    /// These, and a batch behind them: in key order, no key twice.
+    /// Returns these writes followed by `batch`, which must be in key order and have no duplicate key.
     pub fn and<'k>(&self, batch: impl Iterator<Item = (Hashed<'k>, Row)>) -> Pending {
         let noted = batch.map(|(key, row)| {
             let (word, bit) = self.bit(key);

@@ -1,4 +1,5 @@
-//! RocksDB under the suite: a folder of its own, crashes by copying what is on disk at that moment.
+//! The fixture that runs the engine test suite on RocksDB. It uses a temporary directory, and simulates a crash by
+//! copying the files as they are.
 
 use super::{Presence, Rocks, Settings};
 use crate::state::Engine;

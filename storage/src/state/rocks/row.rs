@@ -1,4 +1,4 @@
-//! A row as it lies in memory in front of RocksDB.
+//! The in-memory form of a row in the pending buffer and the row cache.
 
 use bytes::Bytes;
 use std::sync::Arc;

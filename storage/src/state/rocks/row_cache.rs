@@ -1,8 +1,10 @@
-//! The small rows that were read or written last. Most gets are for those (a replica's state, marks, messages, busy entities),
-//! and even the memtable takes ten times as long. RocksDB's own row cache holds only what came from files.
+//! A cache of the small rows that were most recently read or written. Most gets are for those (a replica's state,
+//! high-water marks, messages, busy entities), and even the memtable is ten times slower. RocksDB's own row cache holds
+//! only rows that were read from files.
 //!
-//! Batches are numbered. A write puts its rows here *before* the engine shows them, and a view learns the last finished number *before*
-//! it takes its snapshot. So a row that has been here since that number or earlier is what the snapshot holds, too.
+//! Batches are numbered. A write puts its rows here *before* the engine shows them, and a view reads the number of the
+//! last finished batch *before* it takes its snapshot. So a row that has been cached since that batch or earlier is
+//! also the row in the snapshot.
 
 use super::row::{Hashed, Row};
 use bytes::Bytes;
@@ -22,7 +24,7 @@ pub struct RowCache {
     slots: Box<[Mutex<Slot>]>,
     /// The last batch that the engine shows for certain.
     finished: AtomicU64,
-    /// What came before this batch is not believed.
+    /// Rows that were cached before this batch are invalid.
     cleared: AtomicU64,
     writer: Mutex<()>,
 }
@@ -35,7 +37,7 @@ struct Slot {
     rows: [Option<Row>; WAYS],
 }
 
-/// A batch on its way. Dropped without [`Writing::done`], it empties the cache.
+/// A batch that is being written. Dropping it without calling [`Writing::done`] empties the cache.
 pub struct Writing<'a> {
     cache: &'a RowCache,
     batch: u64,
@@ -130,7 +132,8 @@ impl Slot {
 }
 
 impl Writing<'_> {
-    /// `None`: the next reader finds out. For a row that is deleted too: few ask for it again, so it takes no other's place.
+    /// Caches a row, or with `None` only invalidates the key. Deleted rows use `None` too: they are rarely read again
+    /// and should not evict others.
     pub fn set(&self, key: Hashed, row: Option<&Row>) {
         let mut slot = locked(self.cache.slot(key));
         self.cache.forget(&mut slot, self.batch, key);

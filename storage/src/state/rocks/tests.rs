@@ -1,4 +1,4 @@
-//! What only RocksDB has: files that break, versions, a place in memory.
+//! Tests that are specific to RocksDB: damaged files, versions and memory use.
 
 use super::rig::{Temporary, copy_files, open};
 use super::*;

@@ -1,4 +1,5 @@
-//! The way of a batch: a small one waits among the [`Pending`], any other goes to RocksDB, behind those.
+//! The write path. A small batch is buffered in [`Pending`], and any other is written to RocksDB after the buffered
+//! ones.
 
 use super::Rocks;
 use super::pending::Pending;

@@ -1,4 +1,4 @@
-//! Flushes, crashes, damage.
+//! Engine tests of flushes, crashes and damage.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What every state engine must do: one set of functions, run over each of them.
+//! The conformance suite for state engines. The same test functions run on each implementation.
 
 mod durable;
 mod ordered;

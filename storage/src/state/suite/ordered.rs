@@ -1,4 +1,4 @@
-//! Reads, order, batches, views.
+//! Engine tests of reads, key order, batches and views.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Random batches against a model.
+//! An engine test that applies random batches and compares the result with a model.
 
 use super::*;
 use crate::disk::Rng;
