@@ -6,8 +6,10 @@
 //! Both live in the node's [`data_dir`], and the log reaches its files through [`disk`]. The engines are separate
 //! because an apply must never wait for an fsync: a single engine for both was five times slower.
 
+pub mod data_dir;
 pub mod disk;
-pub mod folder;
 pub mod log;
 pub mod replica;
 pub mod state;
+
+pub use data_dir as folder; // TEMPORARY-ALIAS

@@ -48,7 +48,7 @@ pub struct Rule {
 
 /// The rates of random faults, per 10,000 calls.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Chances {
+pub struct FaultRates {
     pub read_flips: u64,
     pub write_fails: u64,
     pub sync_fails: u64,

@@ -1,6 +1,6 @@
 //! One file of the in-memory disk. It tracks which bytes are durable and which are written but not yet synced.
 
-use super::{Fate, Rng};
+use super::{CrashMode, Rng};
 use std::collections::BTreeMap;
 use std::io;
 
@@ -102,17 +102,17 @@ impl Inode {
         }
     }
 
-    pub(super) fn crash(&mut self, fate: Fate, rng: &mut Rng) {
-        match fate {
-            Fate::Kept => return,
-            Fate::Lost => {}
-            Fate::Pages => {
+    pub(super) fn crash(&mut self, crash_mode: CrashMode, rng: &mut Rng) {
+        match crash_mode {
+            CrashMode::Kept => return,
+            CrashMode::Lost => {}
+            CrashMode::Pages => {
                 let pages: Vec<u64> = self.dirty_pages();
                 let kept: Vec<u64> = pages.into_iter().filter(|_| rng.chance(5_000)).collect();
                 let grown = rng.chance(5_000);
                 return self.crash_keeping(grown, |page| kept.binary_search(&page).is_ok());
             }
-            Fate::Sectors => {
+            CrashMode::Sectors => {
                 let grown = rng.chance(5_000);
                 self.keep_length(grown);
                 for (number, versions) in std::mem::take(&mut self.dirty) {

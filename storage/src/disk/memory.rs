@@ -1,8 +1,8 @@
 //! An in-memory disk with injectable faults. A seed determines its behaviour, and it uses no clock or threads.
 
-use super::faults::{Chances, Fault, Op, Rule};
+use super::faults::{Fault, FaultRates, Op, Rule};
 use super::inode::{Inode, PAGE};
-use super::{Fate, Rng};
+use super::{CrashMode, Rng};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -27,14 +27,14 @@ pub(super) struct State {
     pub(super) durable_names: BTreeMap<String, u64>,
     pub(super) unsynced: Vec<NameChange>,
     pub(super) rules: Vec<Rule>,
-    pub(super) chances: Chances,
+    pub(super) fault_rates: FaultRates,
     pub(super) capacity: Option<u64>,
     pub(super) calls: u64,
     pub(super) dies_at: Option<u64>,
     pub(super) delay: Duration,
 }
 
-/// What changed in the folder and is not durable yet.
+/// What changed in the directory and is not durable yet.
 #[derive(Clone, Debug)]
 pub(super) struct NameChange {
     pub(super) gone: Option<String>,
@@ -54,7 +54,7 @@ impl MemoryDisk {
             durable_names: BTreeMap::new(),
             unsynced: Vec::new(),
             rules: Vec::new(),
-            chances: Chances::default(),
+            fault_rates: FaultRates::default(),
             capacity: None,
             calls: 0,
             dies_at: None,
@@ -70,17 +70,17 @@ impl MemoryDisk {
         MemoryDisk { life: state.life, state: Arc::new(Mutex::new(state)) }
     }
 
-    /// Simulates a crash. `fate` decides which unsynced data survives, and every earlier handle stops working.
-    pub fn crash(&self, fate: Fate) -> MemoryDisk {
+    /// Simulates a crash. `crash_mode` decides which unsynced data survives, and every earlier handle stops working.
+    pub fn crash(&self, crash_mode: CrashMode) -> MemoryDisk {
         let mut guard = self.lock_state();
         let state = &mut *guard;
         for inode in state.inodes.values_mut() {
-            inode.crash(fate, &mut state.rng);
+            inode.crash(crash_mode, &mut state.rng);
         }
         // A killed process leaves names as unsynced as they were.
-        if fate != Fate::Kept {
+        if crash_mode != CrashMode::Kept {
             for change in std::mem::take(&mut state.unsynced) {
-                if fate != Fate::Lost && state.rng.chance(5_000) {
+                if crash_mode != CrashMode::Lost && state.rng.chance(5_000) {
                     change.apply(&mut state.durable_names);
                 }
             }
@@ -127,8 +127,8 @@ impl MemoryDisk {
         self.lock_state().rules.push(rule);
     }
 
-    pub fn set_chances(&self, chances: Chances) {
-        self.lock_state().chances = chances;
+    pub fn set_fault_rates(&self, fault_rates: FaultRates) {
+        self.lock_state().fault_rates = fault_rates;
     }
 
     /// How many bytes all files together may have.
@@ -219,7 +219,7 @@ impl State {
     }
 
     pub(super) fn due(&mut self, op: Op, name: &str) -> Option<Fault> {
-        let chances = self.chances;
+        let fault_rates = self.fault_rates;
         for (at, rule) in self.rules.iter_mut().enumerate() {
             if rule.on == op && name.starts_with(rule.file) {
                 if rule.skip == 0 {
@@ -229,11 +229,11 @@ impl State {
             }
         }
         match op {
-            Op::Read if chances.read_flips > 0 && self.rng.chance(chances.read_flips) => Some(Fault::FlipBit),
-            Op::Write if chances.write_fails > 0 && self.rng.chance(chances.write_fails) => Some(Fault::Eio),
-            Op::Sync if chances.sync_fails > 0 && self.rng.chance(chances.sync_fails) => Some(Fault::Eio),
-            Op::Sync if chances.sync_is_slow > 0 && self.rng.chance(chances.sync_is_slow) => {
-                let micros = self.rng.below(chances.slow_max.as_micros() as u64 + 1);
+            Op::Read if fault_rates.read_flips > 0 && self.rng.chance(fault_rates.read_flips) => Some(Fault::FlipBit),
+            Op::Write if fault_rates.write_fails > 0 && self.rng.chance(fault_rates.write_fails) => Some(Fault::Eio),
+            Op::Sync if fault_rates.sync_fails > 0 && self.rng.chance(fault_rates.sync_fails) => Some(Fault::Eio),
+            Op::Sync if fault_rates.sync_is_slow > 0 && self.rng.chance(fault_rates.sync_is_slow) => {
+                let micros = self.rng.below(fault_rates.slow_max.as_micros() as u64 + 1);
                 Some(Fault::Slow(Duration::from_micros(micros)))
             }
             _ => None,

@@ -5,18 +5,19 @@
 //! write is durable only after `sync`, a file name only after `sync_dir`, and unsynced pages reach the disk in any
 //! order or not at all.
 
-mod fate;
+mod crash;
 mod faults;
 mod inode;
 mod memory;
-mod memory_calls;
+mod memory_ops;
 mod real;
 mod rng;
 #[cfg(test)]
 mod tests;
 
-pub use fate::Fate;
-pub use faults::{Chances, Fault, Op, Rule};
+pub use crash::CrashMode;
+pub use crash::CrashMode as Fate; // TEMPORARY-ALIAS
+pub use faults::{Fault, FaultRates, Op, Rule};
 pub use memory::MemoryDisk;
 pub use real::RealDisk;
 pub use rng::Rng;
@@ -25,9 +26,9 @@ use std::any::Any;
 use std::fmt;
 use std::io;
 
-/// One flat folder.
+/// One flat directory.
 pub trait Disk: Send + Sync + fmt::Debug {
-    /// The names in the folder, sorted.
+    /// The names in the directory, sorted.
     fn list(&self) -> io::Result<Vec<String>>;
     /// Opens a file that exists, for reading and writing.
     fn open(&self, name: &str) -> io::Result<Box<dyn File>>;

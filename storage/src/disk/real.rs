@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 
 const LOCK: &str = "LOCK";
 
-/// A folder of the machine.
+/// A directory of the machine.
 #[derive(Debug)]
 pub struct RealDisk {
     folder: PathBuf,
@@ -29,7 +29,7 @@ struct RealFile {
 }
 
 impl RealDisk {
-    /// Makes the folder if it is not there, durably.
+    /// Makes the directory if it is not there, durably.
     pub fn open(folder: impl Into<PathBuf>) -> io::Result<RealDisk> {
         let folder = folder.into();
         if !folder.is_dir() {

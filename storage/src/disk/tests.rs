@@ -64,10 +64,10 @@ fn a_crash_keeps_what_was_synced_and_nothing_else_for_sure() {
         disk.sync_dir().unwrap();
         write(&disk, "a", &new);
         write(&disk, "b", &new).sync().unwrap();
-        assert_eq!(read(&disk.copy().crash(Fate::Kept), "a"), new);
-        let lost = disk.copy().crash(Fate::Lost);
+        assert_eq!(read(&disk.copy().crash(CrashMode::Kept), "a"), new);
+        let lost = disk.copy().crash(CrashMode::Lost);
         assert_eq!((read(&lost, "a"), lost.list().unwrap()), (old.clone(), vec!["a".to_owned()]));
-        let torn = disk.crash(Fate::Pages);
+        let torn = disk.crash(CrashMode::Pages);
         let bytes = read(&torn, "a");
         assert!(bytes.chunks(4096).all(|page| page.iter().all(|byte| *byte == page[0])), "pages are whole");
         seen.insert((bytes.chunks(4096).map(|page| page[0]).collect::<Vec<_>>(), torn.list().unwrap().len()));
@@ -82,9 +82,9 @@ fn a_kill_makes_nothing_durable() {
     disk.sync_dir().unwrap();
     write(&disk, "a", b"new");
     write(&disk, "b", b"b");
-    let disk = disk.crash(Fate::Kept);
+    let disk = disk.crash(CrashMode::Kept);
     assert_eq!((read(&disk, "a"), disk.list().unwrap().len()), (b"new".to_vec(), 2));
-    let disk = disk.crash(Fate::Lost);
+    let disk = disk.crash(CrashMode::Lost);
     assert_eq!((read(&disk, "a"), disk.list().unwrap().len()), (b"old".to_vec(), 1));
 }
 
@@ -97,7 +97,7 @@ fn sectors_tear_within_a_page_and_in_any_version() {
         disk.sync_dir().unwrap();
         write(&disk, "a", &[2; 4096]);
         write(&disk, "a", &[3; 4096]);
-        let bytes = read(&disk.crash(Fate::Sectors), "a");
+        let bytes = read(&disk.crash(CrashMode::Sectors), "a");
         assert!(bytes.chunks(512).all(|sector| sector.iter().all(|byte| *byte == sector[0])));
         kinds.extend(bytes.chunks(512).map(|sector| sector[0]));
     }
@@ -118,11 +118,11 @@ fn a_failed_sync_forgets() {
         assert!(file.sync().is_err());
         assert_eq!(read(&disk, "a"), b"new");
         file.sync().unwrap();
-        let after = disk.copy().crash(Fate::Lost);
+        let after = disk.copy().crash(CrashMode::Lost);
         lost += usize::from(read(&after, "a") == b"old");
         file.write_at(b"new", 0).unwrap();
         file.sync().unwrap();
-        assert_eq!(read(&disk.crash(Fate::Lost), "a"), b"new", "written again, it is");
+        assert_eq!(read(&disk.crash(CrashMode::Lost), "a"), b"new", "written again, it is");
     }
     assert!((5..35).contains(&lost), "{lost}");
 }
@@ -158,7 +158,7 @@ fn after_the_machine_stopped_old_handles_are_dead() {
     let held = disk.lock().unwrap();
     disk.die_at(disk.calls() + 1);
     assert!(file.write_at(b"b", 0).is_err() && file.sync().is_err() && disk.list().is_err());
-    let next = disk.crash(Fate::Kept);
+    let next = disk.crash(CrashMode::Kept);
     assert!(file.sync().is_err() && disk.lock().is_err());
     let now = next.lock().unwrap();
     drop(held);
@@ -170,11 +170,11 @@ fn after_the_machine_stopped_old_handles_are_dead() {
 fn one_seed_is_one_history() {
     let run = |seed| {
         let disk = MemoryDisk::new(seed);
-        disk.set_chances(Chances {
+        disk.set_fault_rates(FaultRates {
             sync_fails: 3_000,
             sync_is_slow: 3_000,
             slow_max: std::time::Duration::from_secs(1),
-            ..Chances::default()
+            ..FaultRates::default()
         });
         let file = write(&disk, "a", &[7; 9000]);
         let results: Vec<bool> =
@@ -182,7 +182,7 @@ fn one_seed_is_one_history() {
         disk.sync_dir().unwrap();
         file.write_at(&[9; 9000], 0).unwrap();
         let delay = disk.take_delay();
-        (results, delay, read(&disk.crash(Fate::Sectors), "a"))
+        (results, delay, read(&disk.crash(CrashMode::Sectors), "a"))
     };
     assert_eq!(run(3), run(3));
     assert_ne!(run(3), run(4));

@@ -5,7 +5,7 @@
 pub struct Counters {
     /// Every fsync, housekeeping included.
     pub syncs: u64,
-    /// Units written by appends: each is one write and one fsync.
+    /// Write groups written by appends: each is one write and one fsync.
     pub units: u64,
     /// [`super::LogBatch`]es made durable.
     pub batches: u64,

@@ -1,11 +1,11 @@
 //! Creation of a new log. A crash part of the way through leaves either no log or a complete one.
 
-use super::damage::Found;
+use super::damage::DamageKind;
 use super::error::{OpenError, io_error};
-use super::manifest::{self, Manifest, ManifestFile, Place};
+use super::manifest::{self, Manifest, ManifestFile, PagePosition};
 use super::open::{damage, list};
 use super::options::Options;
-use super::page::{Judged, PAGE, judge};
+use super::page::{PAGE, PageState, classify};
 use super::segment;
 use crate::disk::Disk;
 
@@ -22,7 +22,7 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
         log: options.create.unwrap_or_default(),
         segment_pages: options.segment_pages,
         first: 1,
-        first_unit: 1,
+        first_write_group: 1,
         last: 1,
         pending: None,
         marks: Vec::new(),
@@ -32,8 +32,8 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
         let Some(number) = segment::number(name) else { continue };
         // A log being made has nothing but zeros before it has a manifest.
         if holds_something(disk, &manifest, number)? {
-            let place = Place { segment: number, page: 0 };
-            return Err(OpenError::MissingFile(damage(place, Found::Manifest("it is missing".to_owned()))));
+            let place = PagePosition { segment: number, page: 0 };
+            return Err(OpenError::MissingFile(damage(place, DamageKind::Manifest("it is missing".to_owned()))));
         }
     }
     if options.create.is_none() {
@@ -58,5 +58,5 @@ pub(super) fn ensure(disk: &dyn Disk, options: &Options) -> Result<bool, OpenErr
 pub(super) fn holds_something(disk: &dyn Disk, manifest: &Manifest, number: u64) -> Result<bool, OpenError> {
     let Some(loaded) = segment::load(disk, number, manifest.segment_pages)? else { return Ok(false) };
     let mut pages = loaded.bytes.chunks_exact(PAGE).zip(0..);
-    Ok(pages.any(|(page, at)| judge(page, manifest.log, number, at) != Judged::Old))
+    Ok(pages.any(|(page, at)| classify(page, manifest.log, number, at) != PageState::Old))
 }

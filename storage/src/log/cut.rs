@@ -2,7 +2,7 @@
 //! finishes a cut that a crash interrupted.
 
 use super::error::{OpenError, io_error};
-use super::manifest::{ManifestFile, Mark};
+use super::manifest::{CutRecord, ManifestFile};
 use super::page::PAGE;
 use super::segment;
 use crate::disk::Disk;
@@ -13,7 +13,7 @@ use std::io;
 /// The order matters. Nothing else shows afterwards that there was a cut, so with the opposite order a node that
 /// crashed in between would find a clean log and vote as if nothing had been lost. `tests::cut` fails if the two steps
 /// are swapped.
-pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: Mark) -> Result<(), OpenError> {
+pub(super) fn cut(disk: &dyn Disk, manifest: &mut ManifestFile, mark: CutRecord) -> Result<(), OpenError> {
     manifest.now.mark(mark);
     manifest.now.pending = Some(mark.place);
     manifest.write().map_err(io_error("write down that the log is cut"))?;

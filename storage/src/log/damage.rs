@@ -1,6 +1,6 @@
 //! The description of damage in a log: its kind, its position and the entries that may be lost with it.
 
-use super::manifest::Place;
+use super::manifest::PagePosition;
 use std::collections::BTreeMap;
 use std::fmt;
 use wire::ids::{Index, ReplicaId};
@@ -10,15 +10,15 @@ pub const REPAIR_COMMAND: &str = "commons repair --data DIR";
 
 /// A kind of damage: something found on disk that no crash can explain.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum DamageKind {
     /// A page that is neither new nor old.
     Page(&'static str),
-    /// A page that does not belong to the unit due there, or comes after a hole in acknowledged units.
+    /// A page that does not belong to the write group due there, or comes after a hole in acknowledged write groups.
     Order(&'static str),
-    /// A unit that is not whole, with pages of later units behind it: it was acknowledged.
+    /// A write group that is not whole, with pages of later write groups after it: it was acknowledged.
     Hole,
-    /// A segment that is not the last one has no seal.
-    NoSeal,
+    /// A segment that is not the last one has no end marker.
+    NoEndMarker,
     Missing,
     Short {
         bytes: u64,
@@ -33,24 +33,24 @@ pub enum Found {
 /// One finding, and its consequences.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Damage {
-    pub place: Place,
-    pub found: Found,
-    /// Up to where each replica's log is whole in front of the damage.
+    pub place: PagePosition,
+    pub found: DamageKind,
+    /// Up to where each replica's log is whole before the damage.
     pub whole: BTreeMap<ReplicaId, Index>,
-    /// Up to where each replica has entries behind it, as far as they can still be read. Cut with the damage.
+    /// Up to where each replica has entries after it, as far as they can still be read. Cut with the damage.
     pub behind: BTreeMap<ReplicaId, Index>,
 }
 
-impl fmt::Display for Found {
+impl fmt::Display for DamageKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Found::Page(what) | Found::Order(what) => write!(f, "a page is bad: {what}"),
-            Found::Hole => write!(f, "an acknowledged batch is not whole"),
-            Found::NoSeal => write!(f, "the segment has no seal"),
-            Found::Missing => write!(f, "the segment's file is missing"),
-            Found::Short { bytes, expected } => write!(f, "the segment's file has {bytes} of {expected} bytes"),
-            Found::Manifest(what) => write!(f, "the manifest cannot be used: {what}"),
-            Found::Contradiction(what) => write!(f, "what is written contradicts itself: {what}"),
+            DamageKind::Page(what) | DamageKind::Order(what) => write!(f, "a page is bad: {what}"),
+            DamageKind::Hole => write!(f, "an acknowledged batch is not whole"),
+            DamageKind::NoEndMarker => write!(f, "the segment has no seal"),
+            DamageKind::Missing => write!(f, "the segment's file is missing"),
+            DamageKind::Short { bytes, expected } => write!(f, "the segment's file has {bytes} of {expected} bytes"),
+            DamageKind::Manifest(what) => write!(f, "the manifest cannot be used: {what}"),
+            DamageKind::Contradiction(what) => write!(f, "what is written contradicts itself: {what}"),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! The errors of opening a log and of appending to it. Each message tells the operator what to do.
 
 use super::damage::Damage;
-use super::ledger::Broken;
+use super::ledger::RuleViolation;
 use std::io;
 use wire::ids::{ClusterId, NodeId};
 
@@ -81,7 +81,7 @@ pub enum LogError {
     TooLarge { bytes: usize, max: usize },
     /// The append violates the log's rules, which is a bug in the caller. Nothing was written.
     #[error("the log refuses an append that breaks its rules: {0}")]
-    Broken(#[from] Broken),
+    RuleViolation(#[from] RuleViolation),
     /// An old segment, read again to move its entries, is damaged. The handle is dead.
     #[error("{0}")]
     Damaged(Box<Damage>),

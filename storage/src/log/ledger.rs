@@ -38,7 +38,7 @@ pub(super) struct ReplicaLog {
 /// A rule of the log that an append (or a record on disk) breaks.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{replica}: {what}")]
-pub struct Broken {
+pub struct RuleViolation {
     pub replica: ReplicaId,
     pub what: String,
 }
@@ -46,15 +46,16 @@ pub struct Broken {
 impl ReplicaLog {
     /// Builds a replica's log from a checkpoint. Its entries count as being in freed segments until later records say
     /// otherwise.
-    pub(super) fn told(start: Start, hard: HardState, last: u64, runs: Vec<Run>) -> ReplicaLog {
+    pub(super) fn from_checkpoint(start: Start, hard: HardState, last: u64, runs: Vec<Run>) -> ReplicaLog {
         let gone = Extent { first: start.index.0 + 1, last, segment: GONE };
         let extents = if last > start.index.0 { vec![gone] } else { Vec::new() };
         ReplicaLog { start, hard, last, runs, extents }
     }
 
     /// Whether a checkpoint says the same as this.
-    pub(super) fn agrees(&self, told: &ReplicaLog) -> bool {
-        (self.start, self.hard, self.last, &self.runs) == (told.start, told.hard, told.last, &told.runs)
+    pub(super) fn agrees(&self, checkpoint_log: &ReplicaLog) -> bool {
+        (self.start, self.hard, self.last, &self.runs)
+            == (checkpoint_log.start, checkpoint_log.hard, checkpoint_log.last, &checkpoint_log.runs)
     }
 
     pub(super) fn last(&self) -> Index {
@@ -213,13 +214,13 @@ impl Ledger {
         &self,
         appends: impl Iterator<Item = &'a ReplicaAppend>,
         segment: u64,
-    ) -> Result<Staged, Broken> {
+    ) -> Result<Staged, RuleViolation> {
         let mut staged = Staged::new();
         for append in appends {
             let replica = append.replica;
             let slot = staged.entry(replica).or_insert_with(|| self.replicas.get(&replica).cloned());
             let log = slot.get_or_insert_default();
-            log.apply(append, segment).map_err(|what| Broken { replica, what })?;
+            log.apply(append, segment).map_err(|what| RuleViolation { replica, what })?;
             if append.destroy {
                 *slot = None;
             }

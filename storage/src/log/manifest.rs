@@ -13,7 +13,7 @@ use wire::ids::{ClusterId, NodeId};
 pub(super) const NAME: &str = "MANIFEST";
 /// The name of a manifest that is still being created. Such a file is ignored.
 pub(super) const DRAFT: &str = "MANIFEST.new";
-/// The format of everything in the folder.
+/// The format of everything in the directory.
 pub const FORMAT: u16 = 1;
 
 const MAGIC: [u8; 8] = *b"commlog\0";
@@ -23,12 +23,12 @@ const MARK: usize = 21;
 
 /// A page of a segment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Place {
+pub struct PagePosition {
     pub segment: u64,
     pub page: u32,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for PagePosition {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "segment {}, page {}", self.segment, self.page)
     }
@@ -36,8 +36,8 @@ impl fmt::Display for Place {
 
 /// Why something was cut.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Why {
-    /// The last unit was not whole: it was never acknowledged.
+pub enum CutReason {
+    /// The last write group was not whole: it was never acknowledged.
     Torn,
     /// An operator cut at damage: acknowledged entries may be lost.
     Repaired,
@@ -45,11 +45,11 @@ pub enum Why {
 
 /// The record of a cut. It is written before the cut and kept afterwards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Mark {
-    pub why: Why,
-    pub place: Place,
-    /// The first unit that was cut away.
-    pub unit: u64,
+pub struct CutRecord {
+    pub why: CutReason,
+    pub place: PagePosition,
+    /// The first write group that was cut away.
+    pub write_group: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -60,18 +60,18 @@ pub(super) struct Manifest {
     pub log: u64,
     pub segment_pages: u32,
     pub first: u64,
-    /// Number of the first unit of segment `first`.
-    pub first_unit: u64,
+    /// Number of the first write group of segment `first`.
+    pub first_write_group: u64,
     pub last: u64,
     /// A cut that was decided and may not be finished: everything from here on goes, before anything is read.
-    pub pending: Option<Place>,
+    pub pending: Option<PagePosition>,
     /// The newest cuts; `cuts` counts all of them.
-    pub marks: Vec<Mark>,
+    pub marks: Vec<CutRecord>,
     pub cuts: u64,
 }
 
 /// What one page of the file says.
-enum Slot {
+enum ManifestPage {
     Says(Box<Manifest>),
     Newer(u16),
     Bad,
@@ -84,23 +84,24 @@ impl Manifest {
         page.extend_from_slice(&FORMAT.to_le_bytes());
         page.extend_from_slice(&MAGIC);
         page.extend_from_slice(&self.cluster.0);
-        for number in [self.generation, self.node.0, self.log, self.first, self.first_unit, self.last, self.cuts] {
+        for number in [self.generation, self.node.0, self.log, self.first, self.first_write_group, self.last, self.cuts]
+        {
             page.extend_from_slice(&number.to_le_bytes());
         }
         page.extend_from_slice(&self.segment_pages.to_le_bytes());
-        let pending = self.pending.unwrap_or(Place { segment: 0, page: 0 });
+        let pending = self.pending.unwrap_or(PagePosition { segment: 0, page: 0 });
         page.extend_from_slice(&pending.segment.to_le_bytes());
         page.extend_from_slice(&pending.page.to_le_bytes());
         page.extend_from_slice(&(self.marks.len() as u32).to_le_bytes());
         assert_eq!(page.len(), FIXED);
         for mark in &self.marks {
             page.push(match mark.why {
-                Why::Torn => 1,
-                Why::Repaired => 2,
+                CutReason::Torn => 1,
+                CutReason::Repaired => 2,
             });
             page.extend_from_slice(&mark.place.segment.to_le_bytes());
             page.extend_from_slice(&mark.place.page.to_le_bytes());
-            page.extend_from_slice(&mark.unit.to_le_bytes());
+            page.extend_from_slice(&mark.write_group.to_le_bytes());
         }
         page.resize(PAGE, 0);
         let sum = crc32fast::hash(&page[4..]);
@@ -108,39 +109,39 @@ impl Manifest {
         page
     }
 
-    fn decode(page: &[u8]) -> Slot {
+    fn decode(page: &[u8]) -> ManifestPage {
         let sum = u32::from_le_bytes(array(page, 0));
         if crc32fast::hash(&page[4..]) != sum || page[6..14] != MAGIC {
-            return Slot::Bad;
+            return ManifestPage::Bad;
         }
         let format = u16::from_le_bytes(array(page, 4));
         if format > FORMAT {
-            return Slot::Newer(format);
+            return ManifestPage::Newer(format);
         }
         let number = |at: usize| u64::from_le_bytes(array(page, at));
         let short = |at: usize| u32::from_le_bytes(array(page, at));
-        let place = |at: usize| Place { segment: number(at), page: short(at + 8) };
+        let place = |at: usize| PagePosition { segment: number(at), page: short(at + 8) };
         let count = short(102) as usize;
         if count > MARKS_KEPT {
-            return Slot::Bad;
+            return ManifestPage::Bad;
         }
         let mut marks = Vec::with_capacity(count);
         for at in (FIXED..).step_by(MARK).take(count) {
             let why = match page[at] {
-                1 => Why::Torn,
-                2 => Why::Repaired,
-                _ => return Slot::Bad,
+                1 => CutReason::Torn,
+                2 => CutReason::Repaired,
+                _ => return ManifestPage::Bad,
             };
-            marks.push(Mark { why, place: place(at + 1), unit: number(at + 13) });
+            marks.push(CutRecord { why, place: place(at + 1), write_group: number(at + 13) });
         }
         let pending = place(90);
-        Slot::Says(Box::new(Manifest {
+        ManifestPage::Says(Box::new(Manifest {
             cluster: ClusterId(array(page, 14)),
             generation: number(30),
             node: NodeId(number(38)),
             log: number(46),
             first: number(54),
-            first_unit: number(62),
+            first_write_group: number(62),
             last: number(70),
             cuts: number(78),
             segment_pages: short(86),
@@ -149,7 +150,7 @@ impl Manifest {
         }))
     }
 
-    pub(super) fn mark(&mut self, mark: Mark) {
+    pub(super) fn mark(&mut self, mark: CutRecord) {
         if self.marks.len() == MARKS_KEPT {
             self.marks.remove(0);
         }
@@ -200,14 +201,16 @@ impl ManifestFile {
         let mut pages = vec![0; 2 * PAGE];
         file.read_at(&mut pages, 0).map_err(failed())?;
         let (now, weaker) = match (Manifest::decode(&pages[..PAGE]), Manifest::decode(&pages[PAGE..])) {
-            (Slot::Newer(found), _) | (_, Slot::Newer(found)) => {
+            (ManifestPage::Newer(found), _) | (_, ManifestPage::Newer(found)) => {
                 return Err(OpenError::NewerFormat { found, known: FORMAT });
             }
-            (Slot::Says(a), Slot::Says(b)) if a.generation >= b.generation => (a, 1),
-            (Slot::Says(_), Slot::Says(b)) => (b, 0),
-            (Slot::Says(a), Slot::Bad) => (a, 1),
-            (Slot::Bad, Slot::Says(b)) => (b, 0),
-            (Slot::Bad, Slot::Bad) => return Ok(Err(BadManifest("neither of its two pages is whole".to_owned()))),
+            (ManifestPage::Says(a), ManifestPage::Says(b)) if a.generation >= b.generation => (a, 1),
+            (ManifestPage::Says(_), ManifestPage::Says(b)) => (b, 0),
+            (ManifestPage::Says(a), ManifestPage::Bad) => (a, 1),
+            (ManifestPage::Bad, ManifestPage::Says(b)) => (b, 0),
+            (ManifestPage::Bad, ManifestPage::Bad) => {
+                return Ok(Err(BadManifest("neither of its two pages is whole".to_owned())));
+            }
         };
         Ok(Ok(ManifestFile { file, now: *now, weaker, syncs: 0 }))
     }

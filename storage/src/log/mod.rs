@@ -37,13 +37,13 @@ mod options;
 mod page;
 mod payload;
 mod pin;
+mod preallocate;
 mod record;
 mod repair;
 mod replay;
 mod rotate;
 mod scan;
 mod segment;
-mod spare;
 #[cfg(test)]
 mod tests;
 mod varint;
@@ -51,10 +51,10 @@ mod writer;
 
 pub use batch::{Entry, EntryKind, HardState, LogBatch, ReplicaAppend, Start};
 pub use counters::Counters;
-pub use damage::{Damage, Found, REPAIR_COMMAND};
+pub use damage::{Damage, DamageKind, REPAIR_COMMAND};
 pub use error::{LogError, OpenError};
-pub use ledger::Broken;
-pub use manifest::{FORMAT, Mark, Place, Why};
+pub use ledger::RuleViolation;
+pub use manifest::{CutReason, CutRecord, FORMAT, PagePosition};
 pub use open::{Recovered, RecoveredReplica};
 pub use options::Options;
 pub use repair::Repaired;

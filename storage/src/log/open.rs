@@ -5,16 +5,16 @@ use super::batch::{Entry, HardState, Start};
 use super::counters::Counters;
 use super::create::{ensure, holds_something};
 use super::cut;
-use super::damage::{Damage, Found};
+use super::damage::{Damage, DamageKind};
 use super::error::{OpenError, io_error};
-use super::manifest::{self, Manifest, ManifestFile, Mark, Place, Why};
+use super::manifest::{self, CutReason, CutRecord, Manifest, ManifestFile, PagePosition};
 use super::options::Options;
-use super::page::{PAGE, UnitKind};
+use super::page::{PAGE, WriteGroupKind};
 use super::payload::PageBuffer;
+use super::preallocate::SpareSegments;
 use super::replay::{self, Replay, replay};
 use super::scan::End;
 use super::segment;
-use super::spare::Spares;
 use super::writer::{Log, Tail};
 use crate::disk::{Disk, Lock};
 use std::collections::BTreeMap;
@@ -27,10 +27,10 @@ use wire::ids::ReplicaId;
 pub struct Recovered {
     pub replicas: BTreeMap<ReplicaId, RecoveredReplica>,
     /// A tail that was never acknowledged was cut just now. Nothing is lost; worth a line in the node's log.
-    pub torn: Option<Mark>,
-    /// Every cut this log has seen, oldest first (the newest 32). One that is [`Why::Repaired`] may have lost acknowledged
-    /// entries and votes.
-    pub marks: Vec<Mark>,
+    pub torn: Option<CutRecord>,
+    /// Every cut this log has seen, oldest first (the newest 32). One that is [`CutReason::Repaired`] may have lost
+    /// acknowledged entries and votes.
+    pub marks: Vec<CutRecord>,
     /// The log was made just now.
     pub created: bool,
 }
@@ -73,15 +73,15 @@ impl Log {
         mut manifest: ManifestFile,
         replayed: Replay,
     ) -> Result<Log, OpenError> {
-        let Replay { ledger, segments, next_unit, end, tail, .. } = replayed;
+        let Replay { ledger, segments, next_write_group, end, tail, .. } = replayed;
         let Some(tail) = tail else { return Err(missing(manifest.now.last).into()) };
         settle(&*disk, &mut manifest, &tail)?;
         let spares = tidy(&*disk, options, &manifest)?;
         let (page, sealed) = match end {
             Some(End::Open { page } | End::Torn { page }) => (page, false),
-            Some(End::Sealed) | None => (manifest.now.segment_pages, true),
+            Some(End::Closed) | None => (manifest.now.segment_pages, true),
         };
-        let idle = tail.last_unit.is_none_or(|(_, kind, _)| kind != UnitKind::Batch);
+        let idle = tail.last_write_group.is_none_or(|(_, kind, _)| kind != WriteGroupKind::Batch);
         let mut log = Log {
             disk,
             _lock: lock,
@@ -89,7 +89,7 @@ impl Log {
             ledger,
             segments,
             tail: Tail { file: tail.file, page, sealed, idle },
-            next_unit,
+            next_write_group,
             buffer: PageBuffer::default(),
             spares,
             segments_max: options.segments_max,
@@ -113,8 +113,8 @@ pub(super) fn take_lock(disk: &dyn Disk) -> Result<Lock, OpenError> {
 /// The manifest of the log these options are about.
 pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<ManifestFile, OpenError> {
     let file = ManifestFile::open(disk)?.map_err(|bad| {
-        let found = Found::Manifest(bad.0);
-        OpenError::Damaged(damage(Place { segment: 0, page: 0 }, found))
+        let found = DamageKind::Manifest(bad.0);
+        OpenError::Damaged(damage(PagePosition { segment: 0, page: 0 }, found))
     })?;
     let Manifest { cluster, node, .. } = file.now;
     if cluster != options.cluster {
@@ -127,7 +127,7 @@ pub(super) fn read_manifest(disk: &dyn Disk, options: &Options) -> Result<Manife
 }
 
 /// Replays the log, and checks for segments that are missing from the manifest.
-pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::Trouble> {
+pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay, replay::ReplayError> {
     let replayed = replay(disk, &manifest.now)?;
     for name in list(disk)? {
         // A segment file gets its name before the manifest lists it, and is written only afterwards. Until then it is
@@ -135,10 +135,10 @@ pub(super) fn survey(disk: &dyn Disk, manifest: &ManifestFile) -> Result<Replay,
         if let Some(number) = segment::number(&name).filter(|&number| number > manifest.now.last)
             && holds_something(disk, &manifest.now, number)?
         {
-            let found = Found::Manifest(format!("it ends at segment {}, but there are more", manifest.now.last));
-            let mut damage = damage(Place { segment: number, page: 0 }, found);
+            let found = DamageKind::Manifest(format!("it ends at segment {}, but there are more", manifest.now.last));
+            let mut damage = damage(PagePosition { segment: number, page: 0 }, found);
             damage.whole = replayed.ends();
-            return Err(replay::Trouble::Damage { damage, unit: replayed.next_unit });
+            return Err(replay::ReplayError::Damage { damage, write_group: replayed.next_write_group });
         }
     }
     Ok(replayed)
@@ -151,16 +151,20 @@ fn refuse_holes(replayed: &Replay, manifest: &ManifestFile) -> Result<(), OpenEr
     }
     let names: Vec<String> = holed.iter().take(12).map(ReplicaId::to_string).collect();
     let what = format!("entries of {} lie in no segment", names.join(", "));
-    let mut damage = damage(Place { segment: manifest.now.first, page: 0 }, Found::Contradiction(what));
+    let mut damage = damage(PagePosition { segment: manifest.now.first, page: 0 }, DamageKind::Contradiction(what));
     damage.whole = replayed.ends().into_iter().filter(|(replica, _)| !holed.contains(replica)).collect();
     Err(OpenError::Damaged(damage))
 }
 
 /// Cuts off a torn tail, after durably recording the cut.
-fn cut_torn(disk: &dyn Disk, manifest: &mut ManifestFile, replayed: &mut Replay) -> Result<Option<Mark>, OpenError> {
+fn cut_torn(
+    disk: &dyn Disk,
+    manifest: &mut ManifestFile,
+    replayed: &mut Replay,
+) -> Result<Option<CutRecord>, OpenError> {
     let Some(End::Torn { page }) = replayed.end else { return Ok(None) };
-    let place = Place { segment: manifest.now.last, page };
-    let mark = Mark { why: Why::Torn, place, unit: replayed.next_unit };
+    let place = PagePosition { segment: manifest.now.last, page };
+    let mark = CutRecord { why: CutReason::Torn, place, write_group: replayed.next_write_group };
     cut::cut(disk, manifest, mark)?;
     replayed.end = Some(End::Open { page });
     Ok(Some(mark))
@@ -168,10 +172,10 @@ fn cut_torn(disk: &dyn Disk, manifest: &mut ManifestFile, replayed: &mut Replay)
 
 /// Rewrites and syncs the data that may exist only in the page cache, before anything is built on it. Such data was
 /// written just before a kill, or was dropped by a failed fsync, which leaves pages readable and clean although they
-/// are not on disk. Only the last unit, the manifest and file names can be in that state.
+/// are not on disk. Only the last write group, the manifest and file names can be in that state.
 fn settle(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> Result<(), OpenError> {
     let failed = || io_error("make what was read durable");
-    if let Some((page, _, bytes)) = &tail.last_unit {
+    if let Some((page, _, bytes)) = &tail.last_write_group {
         tail.file.write_at(bytes, u64::from(*page) * PAGE as u64).map_err(failed())?;
     }
     tail.file.sync().map_err(failed())?;
@@ -180,9 +184,9 @@ fn settle(disk: &dyn Disk, manifest: &mut ManifestFile, tail: &replay::Tail) -> 
 }
 
 /// Removes what a crash left over, and counts the spares.
-fn tidy(disk: &dyn Disk, options: &Options, manifest: &ManifestFile) -> Result<Spares, OpenError> {
+fn tidy(disk: &dyn Disk, options: &Options, manifest: &ManifestFile) -> Result<SpareSegments, OpenError> {
     let failed = || io_error("remove left-over files");
-    let mut spares = Spares::new(options.spares_max);
+    let mut spares = SpareSegments::new(options.spares_max);
     for name in list(disk)? {
         let unnamed = |number| !(manifest.now.first..=manifest.now.last).contains(&number);
         if segment::is_spare(&name) && spares.used.len() < spares.max {
@@ -198,10 +202,13 @@ pub(super) fn list(disk: &dyn Disk) -> Result<Vec<String>, OpenError> {
     disk.list().map_err(io_error("list the log's folder"))
 }
 
-pub(super) fn damage(place: Place, found: Found) -> Box<Damage> {
+pub(super) fn damage(place: PagePosition, found: DamageKind) -> Box<Damage> {
     Box::new(Damage { place, found, whole: BTreeMap::new(), behind: BTreeMap::new() })
 }
 
-fn missing(segment: u64) -> replay::Trouble {
-    replay::Trouble::Damage { damage: damage(Place { segment, page: 0 }, Found::Missing), unit: 0 }
+fn missing(segment: u64) -> replay::ReplayError {
+    replay::ReplayError::Damage {
+        damage: damage(PagePosition { segment, page: 0 }, DamageKind::Missing),
+        write_group: 0,
+    }
 }

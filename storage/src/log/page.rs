@@ -3,14 +3,14 @@
 /// Every page has this size on disk, its header included.
 pub(super) const PAGE: usize = 4096;
 pub(super) const HEADER: usize = 40;
-/// Bytes of a unit that fit on one page.
-pub(super) const ROOM: usize = PAGE - HEADER;
+/// Bytes of a write group that fit on one page.
+pub(super) const PAYLOAD_MAX: usize = PAGE - HEADER;
 
 static ZERO: [u8; PAGE] = [0; PAGE];
 
-/// The purpose of a unit.
+/// The purpose of a write group.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum UnitKind {
+pub(super) enum WriteGroupKind {
     /// What callers appended, or entries moved out of an old segment.
     Batch,
     /// First in every segment: where each replica's log stood when the segment began.
@@ -18,18 +18,18 @@ pub(super) enum UnitKind {
     /// Empty: written when idle, so that the loss of the batch before it shows.
     Idle,
     /// Last in every segment but the newest.
-    Seal,
+    EndMarker,
 }
 
 /// The header of each page. The checksum covers all its fields.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Header {
-    pub kind: UnitKind,
+    pub kind: WriteGroupKind,
     /// Random, made with the log: pages of another log never count.
     pub log: u64,
     pub segment: u64,
-    /// Units are numbered through all segments, without a hole.
-    pub unit: u64,
+    /// Write groups are numbered through all segments, without a hole.
+    pub write_group: u64,
     /// The page's number in its segment, which reveals a misdirected write.
     pub place: u32,
     /// This is page `part` of `parts`, from 1.
@@ -41,7 +41,7 @@ pub(super) struct Header {
 
 /// The state of a page, given the position that it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Judged {
+pub(super) enum PageState {
     /// Written for this place in this segment.
     New(Header),
     /// Not yet written in this segment's life: zero, or a whole page of an earlier one in a recycled file.
@@ -53,16 +53,16 @@ pub(super) enum Judged {
 /// Writes header and checksum into a page whose payload is in place.
 pub(super) fn stamp(page: &mut [u8], header: &Header) {
     page[4] = match header.kind {
-        UnitKind::Batch => 1,
-        UnitKind::Checkpoint => 2,
-        UnitKind::Idle => 3,
-        UnitKind::Seal => 4,
+        WriteGroupKind::Batch => 1,
+        WriteGroupKind::Checkpoint => 2,
+        WriteGroupKind::Idle => 3,
+        WriteGroupKind::EndMarker => 4,
     };
     page[5] = 0;
     page[6..8].copy_from_slice(&header.len.to_le_bytes());
     page[8..16].copy_from_slice(&header.log.to_le_bytes());
     page[16..24].copy_from_slice(&header.segment.to_le_bytes());
-    page[24..32].copy_from_slice(&header.unit.to_le_bytes());
+    page[24..32].copy_from_slice(&header.write_group.to_le_bytes());
     page[32..36].copy_from_slice(&header.place.to_le_bytes());
     page[36..38].copy_from_slice(&header.part.to_le_bytes());
     page[38..40].copy_from_slice(&header.parts.to_le_bytes());
@@ -71,46 +71,46 @@ pub(super) fn stamp(page: &mut [u8], header: &Header) {
 }
 
 /// Classifies the page that was read from `place` in `segment`.
-pub(super) fn judge(page: &[u8], log: u64, segment: u64, place: u32) -> Judged {
+pub(super) fn classify(page: &[u8], log: u64, segment: u64, place: u32) -> PageState {
     if page == ZERO {
-        return Judged::Old;
+        return PageState::Old;
     }
     if crc32fast::hash(&page[4..]) != u32::from_le_bytes(array(page, 0)) {
-        return Judged::Neither("its checksum does not hold");
+        return PageState::Neither("its checksum does not hold");
     }
     let kind = match page[4] {
-        1 => UnitKind::Batch,
-        2 => UnitKind::Checkpoint,
-        3 => UnitKind::Idle,
-        4 => UnitKind::Seal,
-        _ => return Judged::Neither("it is of an unknown kind"),
+        1 => WriteGroupKind::Batch,
+        2 => WriteGroupKind::Checkpoint,
+        3 => WriteGroupKind::Idle,
+        4 => WriteGroupKind::EndMarker,
+        _ => return PageState::Neither("it is of an unknown kind"),
     };
     let header = Header {
         kind,
         log: u64::from_le_bytes(array(page, 8)),
         segment: u64::from_le_bytes(array(page, 16)),
-        unit: u64::from_le_bytes(array(page, 24)),
+        write_group: u64::from_le_bytes(array(page, 24)),
         place: u32::from_le_bytes(array(page, 32)),
         part: u16::from_le_bytes(array(page, 36)),
         parts: u16::from_le_bytes(array(page, 38)),
         len: u16::from_le_bytes(array(page, 6)),
     };
     if header.log != log {
-        return Judged::Neither("it belongs to another log");
+        return PageState::Neither("it belongs to another log");
     }
     if header.place != place {
-        return Judged::Neither("it was written for another place (a misdirected write or read)");
+        return PageState::Neither("it was written for another place (a misdirected write or read)");
     }
     if header.segment > segment {
-        return Judged::Neither("it belongs to a later segment (a misdirected write or read)");
+        return PageState::Neither("it belongs to a later segment (a misdirected write or read)");
     }
     if header.segment < segment {
-        return Judged::Old;
+        return PageState::Old;
     }
-    if header.part == 0 || header.part > header.parts || header.len as usize > ROOM {
-        return Judged::Neither("its header contradicts itself");
+    if header.part == 0 || header.part > header.parts || header.len as usize > PAYLOAD_MAX {
+        return PageState::Neither("its header contradicts itself");
     }
-    Judged::New(header)
+    PageState::New(header)
 }
 
 /// `N` bytes at `at`, which the caller knows to be there.
@@ -124,8 +124,16 @@ pub(super) fn array<const N: usize>(bytes: &[u8], at: usize) -> [u8; N] {
 mod tests {
     use super::*;
 
-    const HEADER: Header =
-        Header { kind: UnitKind::Batch, log: 5, segment: 7, unit: 40, place: 3, part: 1, parts: 2, len: 100 };
+    const HEADER: Header = Header {
+        kind: WriteGroupKind::Batch,
+        log: 5,
+        segment: 7,
+        write_group: 40,
+        place: 3,
+        part: 1,
+        parts: 2,
+        len: 100,
+    };
 
     fn page(header: Header) -> Vec<u8> {
         let mut page = vec![9; PAGE];
@@ -135,10 +143,10 @@ mod tests {
 
     #[test]
     fn a_page_is_new_old_or_neither() {
-        let is = |header: Header| judge(&page(header), 5, 7, 3);
-        assert_eq!(is(HEADER), Judged::New(HEADER));
-        assert_eq!(judge(&[0; PAGE], 5, 7, 3), Judged::Old);
-        assert_eq!(is(Header { segment: 6, ..HEADER }), Judged::Old, "of an earlier life of the file");
+        let is = |header: Header| classify(&page(header), 5, 7, 3);
+        assert_eq!(is(HEADER), PageState::New(HEADER));
+        assert_eq!(classify(&[0; PAGE], 5, 7, 3), PageState::Old);
+        assert_eq!(is(Header { segment: 6, ..HEADER }), PageState::Old, "of an earlier life of the file");
         for neither in [
             Header { segment: 8, ..HEADER },
             Header { log: 6, ..HEADER },
@@ -146,9 +154,9 @@ mod tests {
             Header { place: 4, segment: 6, ..HEADER },
             Header { part: 0, ..HEADER },
             Header { part: 3, ..HEADER },
-            Header { len: ROOM as u16 + 1, ..HEADER },
+            Header { len: PAYLOAD_MAX as u16 + 1, ..HEADER },
         ] {
-            assert!(matches!(is(neither), Judged::Neither(_)), "{neither:?}");
+            assert!(matches!(is(neither), PageState::Neither(_)), "{neither:?}");
         }
     }
 
@@ -158,7 +166,7 @@ mod tests {
         for bit in 0..PAGE * 8 {
             let mut flipped = whole.clone();
             flipped[bit / 8] ^= 1 << (bit % 8);
-            assert!(matches!(judge(&flipped, 5, 7, 3), Judged::Neither(_)), "bit {bit}");
+            assert!(matches!(classify(&flipped, 5, 7, 3), PageState::Neither(_)), "bit {bit}");
         }
     }
 }

@@ -1,20 +1,20 @@
 //! The buffer in which pages are built. Records are encoded directly into it, and the page headers are filled in last.
 
-use super::page::{HEADER, Header, PAGE, ROOM, UnitKind, stamp};
+use super::page::{HEADER, Header, PAGE, PAYLOAD_MAX, WriteGroupKind, stamp};
 
-/// The pages of one unit. Reused from unit to unit.
+/// The pages of one write group. Reused from write group to write group.
 #[derive(Debug, Default)]
 pub(super) struct PageBuffer {
     bytes: Vec<u8>,
 }
 
-/// Where a unit goes.
+/// Where a write group goes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Address {
-    pub kind: UnitKind,
+    pub kind: WriteGroupKind,
     pub log: u64,
     pub segment: u64,
-    pub unit: u64,
+    pub write_group: u64,
     /// Its first page.
     pub place: u32,
 }
@@ -38,7 +38,7 @@ impl PageBuffer {
         }
     }
 
-    /// A unit has at least one page.
+    /// A write group has at least one page.
     pub(super) fn pages(&self) -> usize {
         self.bytes.len().div_ceil(PAGE).max(1)
     }
@@ -53,11 +53,11 @@ impl PageBuffer {
                 kind: address.kind,
                 log: address.log,
                 segment: address.segment,
-                unit: address.unit,
+                write_group: address.write_group,
                 place: address.place + at as u32,
                 part: at as u16 + 1,
                 parts: pages as u16,
-                len: if at + 1 == pages { last } else { ROOM } as u16,
+                len: if at + 1 == pages { last } else { PAYLOAD_MAX } as u16,
             };
             stamp(page, &header);
         }

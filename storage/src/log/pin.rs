@@ -2,25 +2,25 @@
 //! being freed. This module rewrites those entries at the tail of the log.
 
 use super::batch::Entry;
-use super::damage::{Damage, Found};
+use super::damage::{Damage, DamageKind};
 use super::error::{LogError, OpenError};
 use super::ledger::Extent;
-use super::manifest::Place;
-use super::page::{ROOM, UnitKind};
+use super::manifest::PagePosition;
+use super::page::{PAYLOAD_MAX, WriteGroupKind};
 use super::record::{self, Record};
-use super::scan::{Frame, scan};
+use super::scan::{SegmentInfo, scan};
 use super::segment;
 use super::writer::Log;
 use std::collections::BTreeMap;
 use wire::ids::{Index, ReplicaId};
 
-/// Moved in units of at most so many bytes, so that the buffer stays small.
-const UNIT: usize = 1 << 20;
+/// Moved in write groups of at most so many bytes, so that the buffer stays small.
+const MOVE_BYTES_MAX: usize = 1 << 20;
 
 impl Log {
-    /// Called when a segment has just begun: if there are too many and most of what they hold is dead, empties the oldest and
-    /// lets it go, and with it the dead ones behind. At most one segment is moved for each that begins; so the log stays
-    /// bounded by what is live, however live the oldest one is.
+    /// Called when a segment has just begun: if there are too many and most of what they hold is dead, empties the
+    /// oldest and lets it go, and with it the dead ones after. At most one segment is moved for each that begins; so
+    /// the log stays bounded by what is live, however live the oldest one is.
     pub(super) fn shed_oldest(&mut self) -> Result<(), LogError> {
         let oldest = self.manifest.now.first;
         if self.manifest.now.last - oldest < self.segments_max {
@@ -45,7 +45,7 @@ impl Log {
             let mut bytes = 0;
             let fits = rest.iter().take_while(|entry| {
                 bytes += 32 + entry.data.len() + entry.context.len();
-                bytes <= UNIT
+                bytes <= MOVE_BYTES_MAX
             });
             let (now, later) = rest.split_at(fits.count().max(1));
             record::begin(&mut self.buffer);
@@ -53,7 +53,7 @@ impl Log {
             if self.tail.page as usize + self.buffer.pages() >= self.manifest.now.segment_pages as usize {
                 return Ok(false);
             }
-            self.write_unit(UnitKind::Batch)?;
+            self.append_write_group(WriteGroupKind::Batch)?;
             let number = self.manifest.now.last;
             if let Some(log) = self.ledger.replicas.get_mut(&replica)
                 && let Err(what) = log.moved(now, number)
@@ -71,23 +71,23 @@ impl Log {
     /// The live entries of a segment, read back from disk, in runs without holes.
     fn live_entries(&mut self, number: u64) -> Result<Vec<(ReplicaId, Vec<Entry>)>, LogError> {
         let damage = |page, found| {
-            let place = Place { segment: number, page };
+            let place = PagePosition { segment: number, page };
             Box::new(Damage { place, found, whole: BTreeMap::new(), behind: BTreeMap::new() })
         };
         let loaded = match segment::load(&*self.disk, number, self.manifest.now.segment_pages) {
             Ok(Some(loaded)) => loaded,
-            Ok(None) => return self.damaged(damage(0, Found::Missing)),
+            Ok(None) => return self.damaged(damage(0, DamageKind::Missing)),
             Err(OpenError::Io { doing, source }) => return self.fatal(doing, Err(source)),
-            Err(_) => return self.damaged(damage(0, Found::Missing)),
+            Err(_) => return self.damaged(damage(0, DamageKind::Missing)),
         };
-        let frame = Frame { log: self.manifest.now.log, segment: number, newest: false };
+        let frame = SegmentInfo { log: self.manifest.now.log, segment: number, newest: false };
         let mut found: BTreeMap<(ReplicaId, Index), Entry> = BTreeMap::new();
         let ledger = &self.ledger;
-        let read = scan(&loaded.bytes, frame, self.segments[&number].first_unit, |unit| {
-            if unit.kind != UnitKind::Batch {
+        let read = scan(&loaded.bytes, frame, self.segments[&number].first_write_group, |write_group| {
+            if write_group.kind != WriteGroupKind::Batch {
                 return Ok(());
             }
-            for record in record::read(unit.payload).unwrap_or_default() {
+            for record in record::read(write_group.payload).unwrap_or_default() {
                 let (replica, entries) = match record {
                     Record::Append(append) => (append.replica, append.entries),
                     Record::Moved(replica, entries) => (replica, entries),
@@ -106,7 +106,7 @@ impl Log {
             Ok(())
         });
         if read.is_err() || found.len() as u64 != self.ledger.live_in(number) {
-            return self.damaged(damage(0, Found::Contradiction("live entries cannot be read again".to_owned())));
+            return self.damaged(damage(0, DamageKind::Contradiction("live entries cannot be read again".to_owned())));
         }
         let mut runs: Vec<(ReplicaId, Vec<Entry>)> = Vec::new();
         for ((replica, index), entry) in found {
@@ -126,4 +126,4 @@ impl Log {
     }
 }
 
-const _: () = assert!(UNIT > ROOM);
+const _: () = assert!(MOVE_BYTES_MAX > PAYLOAD_MAX);

@@ -1,4 +1,5 @@
-//! The encoding of a unit's payload: a version byte followed by records. It adds little to the entries' own bytes.
+//! The encoding of a write group's payload: a version byte followed by records. It adds little to the entries' own
+//! bytes.
 
 use super::batch::{Entry, EntryKind, HardState, ReplicaAppend, Start};
 use super::ledger::{ReplicaLog, Run};
@@ -7,7 +8,7 @@ use super::varint::{Cursor, Malformed, put};
 use bytes::Bytes;
 use wire::ids::{Index, ReplicaId, Term};
 
-/// First byte of every unit's payload. A change of any record is a new number and keeps the old one readable.
+/// First byte of every write group's payload. A change of any record is a new number and keeps the old one readable.
 pub(super) const VERSION: u8 = 1;
 
 const APPEND: u8 = 1;
@@ -31,7 +32,7 @@ pub(super) enum Record {
     Moved(ReplicaId, Vec<Entry>),
 }
 
-/// Why a unit whose checksums hold cannot be read.
+/// Why a write group whose checksums hold cannot be read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unreadable {
     Newer(u8),
@@ -126,7 +127,7 @@ fn put_entries(out: &mut PageBuffer, entries: &[Entry]) {
     }
 }
 
-/// Returns an upper bound on an append's encoded size, for splitting a drained queue into units.
+/// Returns an upper bound on an append's encoded size, for splitting a drained queue into write groups.
 pub(super) fn upper_bound(append: &ReplicaAppend) -> usize {
     let entries: usize = append.entries.iter().map(|entry| 32 + entry.data.len() + entry.context.len()).sum();
     128 + entries
@@ -178,7 +179,7 @@ fn read_replica(cursor: &mut Cursor) -> Result<Record, Malformed> {
     if last < start.index.0 || !runs.is_sorted_by(|a, b| a.first < b.first && a.term <= b.term) {
         return Err(Malformed("a checkpoint contradicts itself"));
     }
-    Ok(Record::Replica(replica, ReplicaLog::told(start, hard, last, runs)))
+    Ok(Record::Replica(replica, ReplicaLog::from_checkpoint(start, hard, last, runs)))
 }
 
 fn read_start(cursor: &mut Cursor) -> Result<Start, Malformed> {
@@ -205,7 +206,7 @@ fn read_entries(cursor: &mut Cursor) -> Result<Vec<Entry>, Malformed> {
             2 => EntryKind::ChangeV2,
             _ => return Err(Malformed("an entry is of an unknown kind")),
         };
-        // Copied out, so that one live entry does not keep the memory of its whole unit.
+        // Copied out, so that one live entry does not keep the memory of its whole write group.
         let len = cursor.number()?;
         let data = Bytes::copy_from_slice(cursor.bytes(len)?);
         let context = if byte & WITH_CONTEXT == 0 {

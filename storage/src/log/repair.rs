@@ -5,10 +5,10 @@ use super::batch::{HardState, LogBatch, ReplicaAppend, Start};
 use super::cut;
 use super::damage::Damage;
 use super::error::OpenError;
-use super::manifest::{Mark, Place, Why};
+use super::manifest::{CutReason, CutRecord, PagePosition};
 use super::open::{read_manifest, survey, take_lock};
 use super::options::Options;
-use super::replay::Trouble;
+use super::replay::ReplayError;
 use super::scan::End;
 use super::writer::Log;
 use crate::disk::Disk;
@@ -22,8 +22,8 @@ pub struct Repaired {
     /// Each damage that was cut away, with what it may have taken. Empty: there was nothing to repair.
     pub damages: Vec<Damage>,
     /// The cuts, as they are written in the log for good.
-    pub marks: Vec<Mark>,
-    /// Replicas of which even entries in front of the damage could not be kept, and where they start again, empty. Their
+    pub marks: Vec<CutRecord>,
+    /// Replicas of which even entries before the damage could not be kept, and where they start again, empty. Their
     /// commit mark is taken back to there: the consensus core refuses a log that ends before its commit.
     pub emptied: BTreeMap<ReplicaId, Start>,
     /// Up to where each replica's log goes now.
@@ -34,10 +34,11 @@ pub struct Repaired {
 const CUTS_MAX: usize = 4;
 
 impl Log {
-    /// Cuts the log at its damage. That it does is durable before it is done, and stays: see [`super::Recovered::marks`].
+    /// Cuts the log at its damage. That it does is durable before it is done, and stays: see
+    /// [`super::Recovered::marks`].
     ///
-    /// Acknowledged entries, votes and commit marks behind the damage are lost. Only for a node that is a cluster of its own:
-    /// with others alive its replicas are replaced instead, for they may have voted in what is cut.
+    /// Acknowledged entries, votes and commit marks after the damage are lost. Only for a node that is a cluster of its
+    /// own: with others alive its replicas are replaced instead, for they may have voted in what is cut.
     pub fn repair(disk: Arc<dyn Disk>, options: &Options) -> Result<Repaired, OpenError> {
         let lock = take_lock(&*disk)?;
         let mut manifest = read_manifest(&*disk, options)?;
@@ -46,8 +47,8 @@ impl Log {
         let mut replayed = loop {
             match survey(&*disk, &manifest) {
                 Ok(replayed) => break replayed,
-                Err(Trouble::Damage { damage, unit }) if repaired.damages.len() < CUTS_MAX => {
-                    let mark = Mark { why: Why::Repaired, place: damage.place, unit };
+                Err(ReplayError::Damage { damage, write_group }) if repaired.damages.len() < CUTS_MAX => {
+                    let mark = CutRecord { why: CutReason::Repaired, place: damage.place, write_group };
                     cut::cut(&*disk, &mut manifest, mark)?;
                     repaired.damages.push(*damage);
                     repaired.marks.push(mark);
@@ -61,8 +62,12 @@ impl Log {
             return Ok(repaired);
         }
         if let Some(End::Torn { page }) = replayed.end {
-            let place = Place { segment: manifest.now.last, page };
-            cut::cut(&*disk, &mut manifest, Mark { why: Why::Torn, place, unit: replayed.next_unit })?;
+            let place = PagePosition { segment: manifest.now.last, page };
+            cut::cut(
+                &*disk,
+                &mut manifest,
+                CutRecord { why: CutReason::Torn, place, write_group: replayed.next_write_group },
+            )?;
             replayed.end = Some(End::Open { page });
         }
         let mut log = Log::start(disk, lock, options, manifest, replayed)?;

@@ -1,14 +1,14 @@
-//! Replay, which reads every unit of every segment, oldest first, to rebuild the log's content.
+//! Replay, which reads every write group of every segment, oldest first, to rebuild the log's content.
 
 use super::batch::ReplicaAppend;
 use super::content::Content;
-use super::damage::{Damage, Found};
+use super::damage::{Damage, DamageKind};
 use super::error::OpenError;
 use super::ledger::{Ledger, ReplicaLog};
-use super::manifest::{FORMAT, Manifest, Place};
-use super::page::{PAGE, UnitKind};
+use super::manifest::{FORMAT, Manifest, PagePosition};
+use super::page::{PAGE, WriteGroupKind};
 use super::record::{self, Record, Unreadable};
-use super::scan::{End, Frame, Stop, Unit, glean, scan};
+use super::scan::{End, ScanError, SegmentInfo, WriteGroup, salvage, scan};
 use super::segment::{self, Loaded};
 use crate::disk::{Disk, File};
 use std::collections::BTreeMap;
@@ -17,7 +17,7 @@ use wire::ids::{Index, ReplicaId};
 /// A segment in use.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Segment {
-    pub first_unit: u64,
+    pub first_write_group: u64,
     /// Entries written into it, dead ones too.
     pub entries: u64,
 }
@@ -28,7 +28,7 @@ pub(super) struct Replay {
     pub ledger: Ledger,
     pub contents: BTreeMap<ReplicaId, Content>,
     pub segments: BTreeMap<u64, Segment>,
-    pub next_unit: u64,
+    pub next_write_group: u64,
     pub end: Option<End>,
     pub tail: Option<Tail>,
 }
@@ -37,29 +37,29 @@ pub(super) struct Replay {
 #[derive(Debug)]
 pub(super) struct Tail {
     pub file: Box<dyn File>,
-    /// Its last whole unit, as read: where it begins, and its bytes.
-    pub last_unit: Option<(u32, UnitKind, Vec<u8>)>,
+    /// Its last whole write group, as read: where it begins, and its bytes.
+    pub last_write_group: Option<(u32, WriteGroupKind, Vec<u8>)>,
 }
 
 /// Why a replay failed.
-pub(super) enum Trouble {
-    Damage { damage: Box<Damage>, unit: u64 },
+pub(super) enum ReplayError {
+    Damage { damage: Box<Damage>, write_group: u64 },
     Open(OpenError),
 }
 
-impl From<OpenError> for Trouble {
+impl From<OpenError> for ReplayError {
     fn from(error: OpenError) -> Self {
-        Trouble::Open(error)
+        ReplayError::Open(error)
     }
 }
 
-impl From<Trouble> for OpenError {
-    fn from(trouble: Trouble) -> Self {
+impl From<ReplayError> for OpenError {
+    fn from(trouble: ReplayError) -> Self {
         match trouble {
-            Trouble::Open(error) => error,
-            Trouble::Damage { damage, .. } => match damage.found {
-                Found::Missing => OpenError::MissingFile(damage),
-                Found::Short { .. } => OpenError::ShortFile(damage),
+            ReplayError::Open(error) => error,
+            ReplayError::Damage { damage, .. } => match damage.found {
+                DamageKind::Missing => OpenError::MissingFile(damage),
+                DamageKind::Short { .. } => OpenError::ShortFile(damage),
                 _ => OpenError::Damaged(damage),
             },
         }
@@ -67,13 +67,13 @@ impl From<Trouble> for OpenError {
 }
 
 /// Reads every segment the manifest names. Writes nothing.
-pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Trouble> {
-    let mut replay = Replay { next_unit: manifest.first_unit, ..Replay::default() };
+pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, ReplayError> {
+    let mut replay = Replay { next_write_group: manifest.first_write_group, ..Replay::default() };
     for number in manifest.first..=manifest.last {
-        let mut frame = Frame { log: manifest.log, segment: number, newest: number == manifest.last };
+        let mut frame = SegmentInfo { log: manifest.log, segment: number, newest: number == manifest.last };
         let stop = match segment::load(disk, number, manifest.segment_pages)? {
             Some(Loaded { file, bytes, short }) => {
-                // A file cut short is whole only if its seal is still there.
+                // A file cut short is whole only if its end marker is still there.
                 frame.newest &= short.is_none();
                 match (replay.segment(frame, &bytes, number == manifest.first), short) {
                     (Ok((end, last)), _) => {
@@ -83,18 +83,23 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Tro
                         }
                         continue;
                     }
-                    (Err(Stop::Damage { page, unit, .. }), Some(found)) => Stop::Damage { page, unit, found },
+                    (Err(ScanError::Damage { page, write_group, .. }), Some(found)) => {
+                        ScanError::Damage { page, write_group, found }
+                    }
                     (Err(stop), _) => stop,
                 }
             }
-            None => Stop::Damage { page: 0, unit: replay.next_unit, found: Found::Missing },
+            None => ScanError::Damage { page: 0, write_group: replay.next_write_group, found: DamageKind::Missing },
         };
         return Err(match stop {
-            Stop::Newer(version) => OpenError::NewerFormat { found: version.into(), known: FORMAT }.into(),
-            Stop::Damage { page, unit, found } => {
-                let place = Place { segment: number, page };
+            ScanError::Newer(version) => OpenError::NewerFormat { found: version.into(), known: FORMAT }.into(),
+            ScanError::Damage { page, write_group, found } => {
+                let place = PagePosition { segment: number, page };
                 let behind = behind(disk, manifest, place);
-                Trouble::Damage { damage: Box::new(Damage { place, found, whole: replay.ends(), behind }), unit }
+                ReplayError::Damage {
+                    damage: Box::new(Damage { place, found, whole: replay.ends(), behind }),
+                    write_group,
+                }
             }
         });
     }
@@ -102,13 +107,13 @@ pub(super) fn replay(disk: &dyn Disk, manifest: &Manifest) -> Result<Replay, Tro
 }
 
 /// How far entries can be read from `place` on.
-fn behind(disk: &dyn Disk, manifest: &Manifest, place: Place) -> BTreeMap<ReplicaId, Index> {
+fn behind(disk: &dyn Disk, manifest: &Manifest, place: PagePosition) -> BTreeMap<ReplicaId, Index> {
     let mut seen = BTreeMap::new();
     for number in place.segment..=manifest.last {
-        let frame = Frame { log: manifest.log, segment: number, newest: false };
+        let frame = SegmentInfo { log: manifest.log, segment: number, newest: false };
         let from = if number == place.segment { place.page } else { 0 };
         if let Ok(Some(loaded)) = segment::load(disk, number, manifest.segment_pages) {
-            glean(&loaded.bytes, frame, from, |payload| {
+            salvage(&loaded.bytes, frame, from, |payload| {
                 for record in record::read(payload).unwrap_or_default() {
                     if let Record::Append(ReplicaAppend { replica, entries, .. }) | Record::Moved(replica, entries) =
                         record
@@ -124,16 +129,16 @@ fn behind(disk: &dyn Disk, manifest: &Manifest, place: Place) -> BTreeMap<Replic
     seen
 }
 
-/// Where a unit lies, how many pages it has, what it is.
-type Last = Option<(u32, u32, UnitKind)>;
+/// Where a write group lies, how many pages it has, what it is.
+type Last = Option<(u32, u32, WriteGroupKind)>;
 
 impl Tail {
     fn new(file: Box<dyn File>, bytes: &[u8], last: Last) -> Tail {
-        let last_unit = last.map(|(page, pages, kind)| {
+        let last_write_group = last.map(|(page, pages, kind)| {
             let at = page as usize * PAGE;
             (page, kind, bytes[at..at + pages as usize * PAGE].to_vec())
         });
-        Tail { file, last_unit }
+        Tail { file, last_write_group }
     }
 }
 
@@ -149,61 +154,63 @@ impl Replay {
         holed.map(|(replica, _)| *replica).collect()
     }
 
-    fn segment(&mut self, frame: Frame, bytes: &[u8], oldest: bool) -> Result<(End, Last), Stop> {
+    fn segment(&mut self, frame: SegmentInfo, bytes: &[u8], oldest: bool) -> Result<(End, Last), ScanError> {
         let mut last = None;
-        self.segments.insert(frame.segment, Segment { first_unit: self.next_unit, entries: 0 });
-        let first_unit = self.next_unit;
-        let (end, next) = scan(bytes, frame, first_unit, |unit| {
-            self.unit(frame.segment, unit, oldest).map_err(|refused| match refused {
-                Refused::Newer(version) => Stop::Newer(version),
-                Refused::Because(what) => {
-                    Stop::Damage { page: unit.page, unit: unit.number, found: Found::Contradiction(what) }
-                }
+        self.segments.insert(frame.segment, Segment { first_write_group: self.next_write_group, entries: 0 });
+        let first_write_group = self.next_write_group;
+        let (end, next) = scan(bytes, frame, first_write_group, |write_group| {
+            self.write_group(frame.segment, write_group, oldest).map_err(|refused| match refused {
+                RecordError::Newer(version) => ScanError::Newer(version),
+                RecordError::Because(what) => ScanError::Damage {
+                    page: write_group.page,
+                    write_group: write_group.number,
+                    found: DamageKind::Contradiction(what),
+                },
             })?;
             // Whatever stops the reading later, all before it is whole.
-            self.next_unit = unit.number + 1;
-            last = Some((unit.page, unit.pages, unit.kind));
+            self.next_write_group = write_group.number + 1;
+            last = Some((write_group.page, write_group.pages, write_group.kind));
             Ok(())
         })?;
-        self.next_unit = next;
+        self.next_write_group = next;
         Ok((end, last))
     }
 
-    fn unit(&mut self, segment: u64, unit: &Unit, oldest: bool) -> Result<(), Refused> {
-        if (unit.page == 0) != (unit.kind == UnitKind::Checkpoint) {
+    fn write_group(&mut self, segment: u64, write_group: &WriteGroup, oldest: bool) -> Result<(), RecordError> {
+        if (write_group.page == 0) != (write_group.kind == WriteGroupKind::Checkpoint) {
             return Err("a checkpoint is first in its segment, and nothing else is".to_owned().into());
         }
-        match unit.kind {
-            UnitKind::Seal | UnitKind::Idle => Ok(()),
-            UnitKind::Checkpoint => self.checkpoint(unit.payload, oldest),
-            UnitKind::Batch => {
-                let records = record::read(unit.payload)?;
-                records.into_iter().try_for_each(|record| self.record(record, segment).map_err(Refused::Because))
+        match write_group.kind {
+            WriteGroupKind::EndMarker | WriteGroupKind::Idle => Ok(()),
+            WriteGroupKind::Checkpoint => self.checkpoint(write_group.payload, oldest),
+            WriteGroupKind::Batch => {
+                let records = record::read(write_group.payload)?;
+                records.into_iter().try_for_each(|record| self.record(record, segment).map_err(RecordError::Because))
             }
         }
     }
 
     /// Applies a checkpoint. In the oldest segment it sets the initial state, and in later ones it must match the
     /// replayed state.
-    fn checkpoint(&mut self, payload: &[u8], oldest: bool) -> Result<(), Refused> {
-        let mut told = BTreeMap::new();
+    fn checkpoint(&mut self, payload: &[u8], oldest: bool) -> Result<(), RecordError> {
+        let mut checkpoint_log = BTreeMap::new();
         for record in record::read(payload)? {
             let Record::Replica(replica, log) = record else {
                 return Err("a checkpoint holds something else".to_owned().into());
             };
-            told.insert(replica, log);
+            checkpoint_log.insert(replica, log);
         }
         if oldest {
-            for (replica, log) in &told {
+            for (replica, log) in &checkpoint_log {
                 self.contents.insert(*replica, Content::gone(log.start.index.0 + 1, log.last().0));
             }
-            self.ledger.replicas = told;
+            self.ledger.replicas = checkpoint_log;
             return Ok(());
         }
         let known = &self.ledger.replicas;
         let same =
             |(replica, log): (&ReplicaId, &ReplicaLog)| known.get(replica).is_some_and(|known| known.agrees(log));
-        if told.len() != known.len() || !told.iter().all(same) {
+        if checkpoint_log.len() != known.len() || !checkpoint_log.iter().all(same) {
             return Err("a checkpoint does not agree with the segments before it".to_owned().into());
         }
         Ok(())
@@ -241,22 +248,22 @@ impl Replay {
     }
 }
 
-enum Refused {
+enum RecordError {
     Newer(u8),
     Because(String),
 }
 
-impl From<String> for Refused {
+impl From<String> for RecordError {
     fn from(what: String) -> Self {
-        Refused::Because(what)
+        RecordError::Because(what)
     }
 }
 
-impl From<Unreadable> for Refused {
+impl From<Unreadable> for RecordError {
     fn from(unreadable: Unreadable) -> Self {
         match unreadable {
-            Unreadable::Newer(version) => Refused::Newer(version),
-            Unreadable::Malformed(malformed) => Refused::Because(malformed.to_string()),
+            Unreadable::Newer(version) => RecordError::Newer(version),
+            Unreadable::Malformed(malformed) => RecordError::Because(malformed.to_string()),
         }
     }
 }

@@ -1,25 +1,25 @@
 //! Segment rotation: starting the next segment and freeing those that have no live entries.
 
 use super::error::LogError;
-use super::page::{ROOM, UnitKind};
+use super::page::{PAYLOAD_MAX, WriteGroupKind};
 use super::record;
 use super::replay::Segment;
 use super::segment;
-use super::writer::{Log, Room, Tail};
+use super::writer::{Log, Tail, WriteTarget};
 
 impl Log {
-    /// Sees to it that `pages` can be written behind the tail, and one more for the seal. May begin a new segment: then what
-    /// was in [`Log::buffer`] is gone, so callers keep theirs apart.
-    pub(super) fn make_room(&mut self, pages: usize) -> Result<Room, LogError> {
+    /// Sees to it that `pages` can be written after the tail, and one more for the end marker. May begin a new segment:
+    /// then what was in [`Log::buffer`] is gone, so callers keep theirs apart.
+    pub(super) fn make_room(&mut self, pages: usize) -> Result<WriteTarget, LogError> {
         let all = self.manifest.now.segment_pages as usize;
         if !self.tail.sealed && self.tail.page as usize + pages < all {
-            return Ok(Room::InSameSegment);
+            return Ok(WriteTarget::InSameSegment);
         }
         self.put_checkpoint();
         let checkpoint = self.buffer.pages();
         if checkpoint + pages >= all {
-            let max = all.saturating_sub(checkpoint + 1) * ROOM;
-            return Err(LogError::TooLarge { bytes: pages * ROOM, max });
+            let max = all.saturating_sub(checkpoint + 1) * PAYLOAD_MAX;
+            return Err(LogError::TooLarge { bytes: pages * PAYLOAD_MAX, max });
         }
         self.begin_segment()?;
         self.shed_oldest()?;
@@ -28,17 +28,17 @@ impl Log {
         if !same {
             self.begin_segment()?;
         }
-        Ok(Room::InNewSegment)
+        Ok(WriteTarget::InNewSegment)
     }
 
     /// Starts a new segment. The space is allocated first, because only that step can fail recoverably: nothing has
-    /// been written yet, so the call can be repeated. The seal, the file name and the manifest follow in that order,
-    /// and only then may a unit be written into the new segment.
+    /// been written yet, so the call can be repeated. The end marker, the file name and the manifest follow in that
+    /// order, and only then may a write group be written into the new segment.
     fn begin_segment(&mut self) -> Result<(), LogError> {
         let spare = self.take_spare()?;
         if !self.tail.sealed {
             record::begin(&mut self.buffer);
-            self.write_unit(UnitKind::Seal)?;
+            self.append_write_group(WriteGroupKind::EndMarker)?;
             self.tail.sealed = true;
         }
         let number = self.manifest.now.last + 1;
@@ -54,11 +54,11 @@ impl Log {
         self.begin_with_checkpoint()
     }
 
-    /// The first unit of every segment: so none depends on the ones before it for more than live entries.
+    /// The first write group of every segment: so none depends on the ones before it for more than live entries.
     pub(super) fn begin_with_checkpoint(&mut self) -> Result<(), LogError> {
-        self.segments.insert(self.manifest.now.last, Segment { first_unit: self.next_unit, entries: 0 });
+        self.segments.insert(self.manifest.now.last, Segment { first_write_group: self.next_write_group, entries: 0 });
         self.put_checkpoint();
-        self.write_unit(UnitKind::Checkpoint)
+        self.append_write_group(WriteGroupKind::Checkpoint)
     }
 
     fn put_checkpoint(&mut self) {
@@ -78,7 +78,7 @@ impl Log {
         }
         // The manifest must stop listing the segments before their files are removed.
         self.manifest.now.first = keep;
-        self.manifest.now.first_unit = self.segments[&keep].first_unit;
+        self.manifest.now.first_write_group = self.segments[&keep].first_write_group;
         let noted = self.manifest.write();
         self.fatal("write down that segments are free", noted)?;
         for number in first..keep {

@@ -1,22 +1,22 @@
-//! Scanning one segment page by page. The scan returns the complete units and decides whether the segment's end is
-//! clean, torn or damaged.
+//! Scanning one segment page by page. The scan returns the complete write groups and decides whether the segment's end
+//! is clean, torn or damaged.
 
-use super::damage::Found;
-use super::page::{HEADER, Header, Judged, PAGE, UnitKind, judge};
+use super::damage::DamageKind;
+use super::page::{HEADER, Header, PAGE, PageState, WriteGroupKind, classify};
 
 /// What is known of a segment before it is read.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Frame {
+pub(super) struct SegmentInfo {
     pub log: u64,
     pub segment: u64,
-    /// Only the newest segment may end without a seal, or torn.
+    /// Only the newest segment may end without an end marker, or torn.
     pub newest: bool,
 }
 
-/// A whole unit.
+/// A whole write group.
 #[derive(Debug)]
-pub(super) struct Unit<'a> {
-    pub kind: UnitKind,
+pub(super) struct WriteGroup<'a> {
+    pub kind: WriteGroupKind,
     pub number: u64,
     pub page: u32,
     pub pages: u32,
@@ -26,12 +26,12 @@ pub(super) struct Unit<'a> {
 /// How a segment ends, if nothing is wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum End {
-    Sealed,
-    /// The next unit goes to this page.
+    Closed,
+    /// The next write group goes to this page.
     Open {
         page: u32,
     },
-    /// From this page on lie parts of a unit that was never acknowledged.
+    /// From this page on lie parts of a write group that was never acknowledged.
     Torn {
         page: u32,
     },
@@ -39,78 +39,80 @@ pub(super) enum End {
 
 /// Why the reading stopped.
 #[derive(Debug)]
-pub(super) enum Stop {
-    Damage { page: u32, unit: u64, found: Found },
+pub(super) enum ScanError {
+    Damage { page: u32, write_group: u64, found: DamageKind },
     Newer(u8),
 }
 
-/// Reads the units of a segment, `unit` being the number of its first, and tells how it ends and which unit comes next.
+/// Reads the write groups of a segment, `write_group` being the number of its first, and tells how it ends and which
+/// write group comes next.
 pub(super) fn scan(
     bytes: &[u8],
-    frame: Frame,
-    mut unit: u64,
-    mut each: impl FnMut(&Unit) -> Result<(), Stop>,
-) -> Result<(End, u64), Stop> {
+    frame: SegmentInfo,
+    mut write_group: u64,
+    mut each: impl FnMut(&WriteGroup) -> Result<(), ScanError>,
+) -> Result<(End, u64), ScanError> {
     let pages = (bytes.len() / PAGE) as u32;
     let mut payload = Vec::new();
     let mut page = 0;
-    while let Some(head) = whole(bytes, frame, page, unit) {
+    while let Some(head) = whole(bytes, frame, page, write_group) {
         gather(bytes, page, &head, &mut payload);
         let parts = u32::from(head.parts);
-        each(&Unit { kind: head.kind, number: unit, page, pages: parts, payload: &payload })?;
-        unit += 1;
+        each(&WriteGroup { kind: head.kind, number: write_group, page, pages: parts, payload: &payload })?;
+        write_group += 1;
         page += parts;
-        if head.kind == UnitKind::Seal {
-            // Nothing behind a seal is ever read: what lies there is of no unit.
-            return Ok((End::Sealed, unit));
+        if head.kind == WriteGroupKind::EndMarker {
+            // Nothing after an end marker is ever read: what lies there is of no write group.
+            return Ok((End::Closed, write_group));
         }
     }
-    let damage = |page, found| Err(Stop::Damage { page, unit, found });
+    let damage = |page, found| Err(ScanError::Damage { page, write_group, found });
     if !frame.newest {
         return match judged(bytes, frame, page.min(pages.saturating_sub(1))) {
-            Judged::Neither(why) => damage(page, Found::Page(why)),
-            _ => damage(page, Found::NoSeal),
+            PageState::Neither(why) => damage(page, DamageKind::Page(why)),
+            _ => damage(page, DamageKind::NoEndMarker),
         };
     }
-    // This is the first incomplete unit. Only it can be unsynced, because the next one is written after its sync. So
-    // every new page from here on must be part of it, at the right position. Any other page proves that the unit was
-    // acknowledged, or is foreign.
+    // This is the first incomplete write group. Only it can be unsynced, because the next one is written after its
+    // sync. So every new page from here on must be part of it, at the right position. Any other page proves that the
+    // write group was acknowledged, or is foreign.
     if page == pages {
-        // The writer keeps a page for the seal, always.
-        return damage(page, Found::NoSeal);
+        // The writer keeps a page for the end marker, always.
+        return damage(page, DamageKind::NoEndMarker);
     }
     let mut parts_seen = None;
     let mut seen = 0;
     for at in page..pages {
         match judged(bytes, frame, at) {
-            Judged::Old => {}
-            Judged::Neither(why) => return damage(at, Found::Page(why)),
-            Judged::New(header) if header.unit > unit => return damage(page, Found::Hole),
-            Judged::New(header) => {
-                let due = header.unit == unit && u32::from(header.part) == at - page + 1;
+            PageState::Old => {}
+            PageState::Neither(why) => return damage(at, DamageKind::Page(why)),
+            PageState::New(header) if header.write_group > write_group => return damage(page, DamageKind::Hole),
+            PageState::New(header) => {
+                let due = header.write_group == write_group && u32::from(header.part) == at - page + 1;
                 if !due || *parts_seen.get_or_insert(header.parts) != header.parts {
-                    return damage(at, Found::Order("it is of a unit that has no place here"));
+                    return damage(at, DamageKind::Order("it is of a unit that has no place here"));
                 }
                 seen += 1;
             }
         }
     }
     match parts_seen {
-        None => Ok((End::Open { page }, unit)),
+        None => Ok((End::Open { page }, write_group)),
         Some(parts) if seen == parts || u32::from(parts) >= pages - page => {
-            damage(page, Found::Order("the unit's pages do not fit together"))
+            damage(page, DamageKind::Order("the unit's pages do not fit together"))
         }
-        Some(_) => Ok((End::Torn { page }, unit)),
+        Some(_) => Ok((End::Torn { page }, write_group)),
     }
 }
 
-/// Whole units that can still be read from `page` on, whatever else lies there. For telling what a cut would lose.
-pub(super) fn glean(bytes: &[u8], frame: Frame, mut page: u32, mut each: impl FnMut(&[u8])) {
+/// Whole write groups that can still be read from `page` on, whatever else lies there. For telling what a cut would
+/// lose.
+pub(super) fn salvage(bytes: &[u8], frame: SegmentInfo, mut page: u32, mut each: impl FnMut(&[u8])) {
     let pages = (bytes.len() / PAGE) as u32;
     let mut payload = Vec::new();
     while page < pages {
         let number = match judged(bytes, frame, page) {
-            Judged::New(header) => header.unit,
+            PageState::New(header) => header.write_group,
             _ => 0,
         };
         match whole(bytes, frame, page, number) {
@@ -124,21 +126,22 @@ pub(super) fn glean(bytes: &[u8], frame: Frame, mut page: u32, mut each: impl Fn
     }
 }
 
-/// The header of the unit that begins on `page`, if all of it is there.
-fn whole(bytes: &[u8], frame: Frame, page: u32, unit: u64) -> Option<Header> {
+/// The header of the write group that begins on `page`, if all of it is there.
+fn whole(bytes: &[u8], frame: SegmentInfo, page: u32, write_group: u64) -> Option<Header> {
     let pages = (bytes.len() / PAGE) as u32;
     if page >= pages {
         return None;
     }
-    let Judged::New(head) = judged(bytes, frame, page) else { return None };
-    if head.unit != unit || head.part != 1 || u32::from(head.parts) > pages - page {
+    let PageState::New(head) = judged(bytes, frame, page) else { return None };
+    if head.write_group != write_group || head.part != 1 || u32::from(head.parts) > pages - page {
         return None;
     }
     for part in 2..=head.parts {
         let at = page + u32::from(part) - 1;
         match judged(bytes, frame, at) {
-            Judged::New(next)
-                if (next.unit, next.part, next.parts, next.kind) == (unit, part, head.parts, head.kind) => {}
+            PageState::New(next)
+                if (next.write_group, next.part, next.parts, next.kind)
+                    == (write_group, part, head.parts, head.kind) => {}
             _ => return None,
         }
     }
@@ -154,9 +157,9 @@ fn gather(bytes: &[u8], page: u32, head: &Header, payload: &mut Vec<u8>) {
     }
 }
 
-fn judged(bytes: &[u8], frame: Frame, page: u32) -> Judged {
+fn judged(bytes: &[u8], frame: SegmentInfo, page: u32) -> PageState {
     let at = page as usize * PAGE;
-    judge(&bytes[at..at + PAGE], frame.log, frame.segment, page)
+    classify(&bytes[at..at + PAGE], frame.log, frame.segment, page)
 }
 
 #[cfg(test)]
@@ -164,27 +167,36 @@ mod tests {
     use super::super::page::stamp;
     use super::*;
 
-    const FRAME: Frame = Frame { log: 5, segment: 7, newest: true };
+    const FRAME: SegmentInfo = SegmentInfo { log: 5, segment: 7, newest: true };
 
-    /// A page of `(unit, part, parts)` at its place; `None` = never written.
+    /// A page of `(write_group, part, parts)` at its place; `None` = never written.
     type Written = Option<(u64, u16, u16)>;
 
     fn segment(pages: &[Written]) -> Vec<u8> {
         let mut bytes = vec![0; 12 * PAGE];
         for ((page, at), written) in bytes.chunks_exact_mut(PAGE).zip(0..).zip(pages) {
-            if let Some((unit, part, parts)) = *written {
-                let header = Header { kind: UnitKind::Batch, log: 5, segment: 7, unit, place: at, part, parts, len: 9 };
+            if let Some((write_group, part, parts)) = *written {
+                let header = Header {
+                    kind: WriteGroupKind::Batch,
+                    log: 5,
+                    segment: 7,
+                    write_group,
+                    place: at,
+                    part,
+                    parts,
+                    len: 9,
+                };
                 stamp(page, &header);
             }
         }
         bytes
     }
 
-    fn end(pages: &[Written]) -> Result<End, Found> {
+    fn end(pages: &[Written]) -> Result<End, DamageKind> {
         match scan(&segment(pages), FRAME, 30, |_| Ok(())) {
             Ok((end, _)) => Ok(end),
-            Err(Stop::Damage { found, .. }) => Err(found),
-            Err(Stop::Newer(_)) => Err(Found::Missing),
+            Err(ScanError::Damage { found, .. }) => Err(found),
+            Err(ScanError::Newer(_)) => Err(DamageKind::Missing),
         }
     }
 
@@ -201,7 +213,7 @@ mod tests {
 
     #[test]
     fn all_else_is_damage() {
-        let order = |pages: &[Written]| matches!(end(pages), Err(Found::Order(_)));
+        let order = |pages: &[Written]| matches!(end(pages), Err(DamageKind::Order(_)));
         assert!(order(&[A, Some((30, 1, 2))]), "of a unit that was before");
         assert!(order(&[A, None, Some((30, 1, 1))]), "the same, behind a hole");
         assert!(order(&[A, Some((31, 2, 3))]), "a part in another part's place");
@@ -209,16 +221,19 @@ mod tests {
         assert!(order(&[A, Some((31, 1, 3)), None, Some((31, 3, 4))]), "parts of units of two sizes");
         assert!(order(&[A, Some((31, 1, 30))]), "more parts than pages");
         assert!(order(&[A, Some((31, 1, 11))]), "no page left for the seal");
-        assert_eq!(end(&[A, None, Some((32, 1, 1))]), Err(Found::Hole));
-        assert_eq!(end(&[A, Some((31, 1, 2)), Some((32, 1, 1))]), Err(Found::Hole));
+        assert_eq!(end(&[A, None, Some((32, 1, 1))]), Err(DamageKind::Hole));
+        assert_eq!(end(&[A, Some((31, 1, 2)), Some((32, 1, 1))]), Err(DamageKind::Hole));
     }
 
     #[test]
     fn a_segment_that_is_not_the_newest_ends_in_a_seal() {
-        let older = Frame { newest: false, ..FRAME };
+        let older = SegmentInfo { newest: false, ..FRAME };
         for pages in [&[A][..], &[A, Some((31, 1, 2))]] {
             let stop = scan(&segment(pages), older, 30, |_| Ok(())).unwrap_err();
-            assert!(matches!(stop, Stop::Damage { page: 1, unit: 31, found: Found::NoSeal }), "{stop:?}");
+            assert!(
+                matches!(stop, ScanError::Damage { page: 1, write_group: 31, found: DamageKind::NoEndMarker }),
+                "{stop:?}"
+            );
         }
     }
 }

@@ -1,6 +1,6 @@
 //! The names of segment files, and loading a segment into memory.
 
-use super::damage::Found;
+use super::damage::DamageKind;
 use super::error::{OpenError, io_error};
 use super::page::PAGE;
 use crate::disk::{Disk, File};
@@ -32,7 +32,7 @@ pub(super) struct Loaded {
     pub file: Box<dyn File>,
     pub bytes: Vec<u8>,
     /// The file is too short; the bytes it lacks are zero here.
-    pub short: Option<Found>,
+    pub short: Option<DamageKind>,
 }
 
 /// Opens a segment and reads all of it; `None` if there is no such file.
@@ -44,7 +44,7 @@ pub(super) fn load(disk: &dyn Disk, segment: u64, pages: u32) -> Result<Option<L
     };
     let expected = u64::from(pages) * PAGE as u64;
     let len = file.len().map_err(failed())?;
-    let short = (len < expected).then_some(Found::Short { bytes: len, expected });
+    let short = (len < expected).then_some(DamageKind::Short { bytes: len, expected });
     let mut bytes = vec![0; expected as usize];
     let there = len.min(expected) as usize;
     if let Err(source) = file.read_at(&mut bytes[..there], 0) {

@@ -4,12 +4,12 @@ use super::batch::{LogBatch, ReplicaAppend};
 use super::counters::Counters;
 use super::error::{LogError, is_full};
 use super::ledger::{Ledger, ReplicaLog};
-use super::manifest::{ManifestFile, Mark};
-use super::page::{PAGE, ROOM, UnitKind};
+use super::manifest::{CutRecord, ManifestFile};
+use super::page::{PAGE, PAYLOAD_MAX, WriteGroupKind};
 use super::payload::{Address, PageBuffer};
+use super::preallocate::SpareSegments;
 use super::record;
 use super::replay::Segment;
-use super::spare::Spares;
 use crate::disk::{Disk, File, Lock};
 use std::collections::BTreeMap;
 use std::io;
@@ -25,21 +25,21 @@ pub struct Log {
     pub(super) ledger: Ledger,
     pub(super) segments: BTreeMap<u64, Segment>,
     pub(super) tail: Tail,
-    pub(super) next_unit: u64,
+    pub(super) next_write_group: u64,
     pub(super) buffer: PageBuffer,
-    pub(super) spares: Spares,
+    pub(super) spares: SpareSegments,
     pub(super) segments_max: u64,
     pub(super) counters: Counters,
     pub(super) dead: Option<&'static str>,
 }
 
-/// The newest segment, and where the next unit goes.
+/// The newest segment, and where the next write group goes.
 #[derive(Debug)]
 pub(super) struct Tail {
     pub file: Box<dyn File>,
     pub page: u32,
     pub sealed: bool,
-    /// Whether the last unit is an idle marker or a seal, in which case no further idle marker is needed.
+    /// Whether the last write group is an idle marker or an end marker, in which case no further idle marker is needed.
     pub idle: bool,
 }
 
@@ -65,8 +65,8 @@ impl Log {
                 bytes <= max
             });
             // One that may be too large goes alone; whether it is, shows when it is encoded.
-            let (unit, later) = rest.split_at(fits.count().max(1));
-            let done = self.append_unit(unit);
+            let (write_group, later) = rest.split_at(fits.count().max(1));
+            let done = self.append_unit(write_group);
             if written && done.is_err() {
                 // Part of the call is durable, so the caller must not treat the error as if nothing was written.
                 self.dead.get_or_insert("finish a call of several steps");
@@ -89,10 +89,10 @@ impl Log {
         appends().for_each(|append| record::put_append(&mut buffer, append));
         let room = self.make_room(buffer.pages());
         self.buffer = buffer;
-        if room? == Room::InNewSegment {
+        if room? == WriteTarget::InNewSegment {
             staged = self.ledger.stage(appends(), self.manifest.now.last)?;
         }
-        self.write_unit(UnitKind::Batch)?;
+        self.append_write_group(WriteGroupKind::Batch)?;
         self.ledger.commit(staged);
         let entries = appends().map(|append| append.entries.len() as u64).sum::<u64>();
         self.count_entries(entries);
@@ -105,27 +105,27 @@ impl Log {
         Ok(())
     }
 
-    /// Appends an empty unit after the acknowledged ones, so that the loss of the entire last batch can be detected.
-    /// Call it when the queue is empty. It does nothing if there is such a marker already.
+    /// Appends an empty write group after the acknowledged ones, so that the loss of the entire last batch can be
+    /// detected. Call it when the queue is empty. It does nothing if there is such a marker already.
     pub fn seal_idle(&mut self) -> Result<(), LogError> {
         self.alive()?;
         if self.tail.idle {
             return Ok(());
         }
-        if self.make_room(1)? == Room::InNewSegment {
-            // The old segment's seal and the new checkpoint follow the last batch, so its loss would be detected.
+        if self.make_room(1)? == WriteTarget::InNewSegment {
+            // The old segment's end marker and the new checkpoint follow the last batch, so its loss would be detected.
             return Ok(());
         }
         record::begin(&mut self.buffer);
-        self.write_unit(UnitKind::Idle)
+        self.append_write_group(WriteGroupKind::Idle)
     }
 
-    /// A batch may take so many bytes (its entries' data and context, and up to 32 bytes for each): what one segment holds
-    /// beside its checkpoint and its seal.
+    /// A batch may take so many bytes (its entries' data and context, and up to 32 bytes for each): what one segment
+    /// holds beside its checkpoint and its end marker.
     pub fn batch_bytes_max(&self) -> usize {
         // The checkpoint at its largest expected: 64 bytes a replica, and a page.
-        let checkpoint = self.ledger.replicas.len() * 64 / ROOM + 1;
-        (self.manifest.now.segment_pages as usize).saturating_sub(checkpoint + 1) * ROOM
+        let checkpoint = self.ledger.replicas.len() * 64 / PAYLOAD_MAX + 1;
+        (self.manifest.now.segment_pages as usize).saturating_sub(checkpoint + 1) * PAYLOAD_MAX
     }
 
     pub fn counters(&self) -> Counters {
@@ -138,7 +138,7 @@ impl Log {
     }
 
     /// Every cut this log has seen, oldest first (the newest 32).
-    pub fn marks(&self) -> &[Mark] {
+    pub fn marks(&self) -> &[CutRecord] {
         &self.manifest.now.marks
     }
 
@@ -167,13 +167,13 @@ impl Log {
         })
     }
 
-    /// Writes the unit in the buffer behind the tail, durably. There is room: [`Log::make_room`].
-    pub(super) fn write_unit(&mut self, kind: UnitKind) -> Result<(), LogError> {
+    /// Writes the write group in the buffer after the tail, durably. There is room: [`Log::make_room`].
+    pub(super) fn append_write_group(&mut self, kind: WriteGroupKind) -> Result<(), LogError> {
         let address = Address {
             kind,
             log: self.manifest.now.log,
             segment: self.manifest.now.last,
-            unit: self.next_unit,
+            write_group: self.next_write_group,
             place: self.tail.page,
         };
         let pages = self.buffer.pages() as u32;
@@ -184,8 +184,8 @@ impl Log {
         self.counters.syncs += 1;
         self.counters.bytes += u64::from(pages) * PAGE as u64;
         self.tail.page += pages;
-        self.tail.idle = kind != UnitKind::Batch;
-        self.next_unit += 1;
+        self.tail.idle = kind != WriteGroupKind::Batch;
+        self.next_write_group += 1;
         Ok(())
     }
 
@@ -196,9 +196,9 @@ impl Log {
     }
 }
 
-/// Whether the next unit goes where the last one did.
+/// Whether the next write group goes where the last one did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Room {
+pub(super) enum WriteTarget {
     InSameSegment,
     InNewSegment,
 }

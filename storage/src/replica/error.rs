@@ -42,7 +42,8 @@ impl Error {
         }
     }
 
-    /// The node must end (see [`state::Error::is_fatal`]). A bad snapshot or a wrong id is the sender's fault, not this disk's.
+    /// The node must end (see [`state::Error::is_fatal`]). A bad snapshot or a wrong id is the sender's fault, not this
+    /// disk's.
     pub fn is_fatal(&self) -> bool {
         match self {
             Error::Engine(error) => error.is_fatal(),

@@ -24,7 +24,7 @@ impl fmt::Display for StateHash {
 }
 
 pub(super) fn of(rows: &Rows<'_>) -> Result<StateHash, Error> {
-    let mut running = Running::default();
+    let mut running = RowHasher::default();
     rows.visit_all(&mut |key, value| {
         running.row(&key, &value);
         ControlFlow::Continue(())
@@ -35,12 +35,12 @@ pub(super) fn of(rows: &Rows<'_>) -> Result<StateHash, Error> {
 
 /// The hash of rows seen so far, in their order.
 #[derive(Default)]
-pub struct Running {
+pub struct RowHasher {
     hash: Xxh3,
     pub rows: u64,
 }
 
-impl Running {
+impl RowHasher {
     pub fn row(&mut self, key: &[u8], value: &[u8]) {
         for part in [key, value] {
             self.hash.update(&(part.len() as u64).to_be_bytes());
@@ -54,7 +54,7 @@ impl Running {
     }
 }
 
-impl fmt::Debug for Running {
+impl fmt::Debug for RowHasher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} rows {:032x}", self.rows, self.hash())
     }

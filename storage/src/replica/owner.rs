@@ -37,7 +37,7 @@ pub fn claim(engine: &dyn Engine, cluster: ClusterId, node: NodeId, new: bool) -
             value.put_u64(node.0);
             let put = Op::Put { key: Bytes::from_static(KEY), value: value.freeze() };
             engine.write(Batch { ops: vec![put] }).map_err(Error::from)?;
-            // A node that joins has nothing else to write for a while, and its folder is complete from now on.
+            // A node that joins has nothing else to write for a while, and its directory is complete from now on.
             Ok(engine.flush().map_err(Error::from)?)
         }
     }

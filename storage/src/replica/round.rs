@@ -49,8 +49,8 @@ impl Round {
     /// Adds what the entries up to `applied` do to the replica's rows. Keys are the replica's own row keys.
     ///
     /// # Panics
-    /// If the replica is already there, was destroyed, or lies in another engine than the others: the applier's own order is
-    /// broken, and what it would write cannot be trusted.
+    /// If the replica is already there, was destroyed, or lies in another engine than the others: the applier's own
+    /// order is broken, and what it would write cannot be trusted.
     pub fn apply(&mut self, store: &ReplicaStore, applied: Applied, ops: impl IntoIterator<Item = Op>) {
         if let Some((first, _)) = self.ends.values().next() {
             assert!(Arc::ptr_eq(first.engine(), store.engine()), "a round is one batch of one engine");

@@ -108,9 +108,9 @@ impl ReplicaStore {
         *self.shared.state.lock().unwrap_or_else(PoisonError::into_inner) = state;
     }
 
-    /// Runs `look` on a consistent view of the replica's rows and state (P4).
-    pub fn view<T>(&self, look: impl FnOnce(&Rows<'_>) -> Result<T, Error>) -> Result<T, Error> {
-        read(&*self.shared.engine, |view| look(&Rows::new(view, self.shared.replica)?))
+    /// Runs `read_view` on a consistent view of the replica's rows and state (P4).
+    pub fn view<T>(&self, read_view: impl FnOnce(&Rows<'_>) -> Result<T, Error>) -> Result<T, Error> {
+        read(&*self.shared.engine, |view| read_view(&Rows::new(view, self.shared.replica)?))
     }
 
     /// Rows and position, in one number: equal on every replica at the same index.
@@ -183,7 +183,8 @@ impl ReplicaStore {
         Ok(state)
     }
 
-    /// Forgets the replica for good: its rows go, its id stays taken. On disk when this returns; other handles are dead.
+    /// Forgets the replica for good: its rows go, its id stays taken. On disk when this returns; other handles are
+    /// dead.
     pub fn destroy(self) -> Result<(), Error> {
         let mut stagings = self.stagings()?;
         let all = keys::all_rows(self.replica());
@@ -243,9 +244,9 @@ fn put_state(replica: ReplicaId, row: Bytes) -> Op {
     Op::Put { key: Bytes::copy_from_slice(&keys::state(replica)), value: row }
 }
 
-/// The answer of `look` on one view of the engine.
-fn read<T>(engine: &dyn Engine, look: impl FnOnce(&dyn View) -> Result<T, Error>) -> Result<T, Error> {
-    let (mut look, mut answer) = (Some(look), None);
-    engine.view(&mut |view| answer = look.take().map(|look| look(view)));
+/// The answer of `read_view` on one view of the engine.
+fn read<T>(engine: &dyn Engine, read_view: impl FnOnce(&dyn View) -> Result<T, Error>) -> Result<T, Error> {
+    let (mut read_view, mut answer) = (Some(read_view), None);
+    engine.view(&mut |view| answer = read_view.take().map(|read_view| read_view(view)));
     answer.expect("an engine runs the closure of a view once")
 }

@@ -1,7 +1,7 @@
 //! The four-byte checksum after every stored value, which turns a flipped bit or a misdirected read into an error.
 //!
 //! The checksum also covers the key, so a valid value under the wrong key counts as damage. Engines store values with
-//! [`seal`] and read them through [`Checked`]. No engine computes or verifies a checksum itself.
+//! [`with_checksum`] and read them through [`Checked`]. No engine computes or verifies a checksum itself.
 
 use super::{Error, Order, View};
 use bytes::Bytes;
@@ -10,14 +10,14 @@ use std::ops::{ControlFlow, Range};
 const LEN: usize = 4;
 
 /// The stored form of `value` under `key`.
-pub fn seal(key: &[u8], value: &[u8]) -> Bytes {
+pub fn with_checksum(key: &[u8], value: &[u8]) -> Bytes {
     let mut stored = Vec::with_capacity(value.len() + LEN);
-    seal_into(key, value, &mut stored);
+    append_with_checksum(key, value, &mut stored);
     stored.into()
 }
 
-/// Works like [`seal`], but appends to `stored`.
-pub fn seal_into(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
+/// Works like [`with_checksum`], but appends to `stored`.
+pub fn append_with_checksum(key: &[u8], value: &[u8], stored: &mut Vec<u8>) {
     stored.extend_from_slice(value);
     stored.extend_from_slice(&sum(key, value).to_be_bytes());
 }

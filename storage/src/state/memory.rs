@@ -122,7 +122,7 @@ impl Engine for Memory {
         let mut rows = inner.now().clone();
         for op in batch.ops {
             match op {
-                Op::Put { key, value } => rows.put(key.clone(), checksum::seal(&key, &value)),
+                Op::Put { key, value } => rows.put(key.clone(), checksum::with_checksum(&key, &value)),
                 Op::Delete { key } => rows.delete(&key),
                 Op::DeleteRange { from, to } => rows.delete_range(&from, &to),
             }

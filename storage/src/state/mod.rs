@@ -11,11 +11,11 @@
 mod checksum;
 mod memory;
 #[cfg(feature = "rocksdb")]
+mod reporting;
+#[cfg(feature = "rocksdb")]
 pub mod rocks;
 #[cfg(test)]
 mod suite;
-#[cfg(feature = "rocksdb")]
-mod told;
 
 pub use memory::{Fault, Memory};
 
@@ -53,8 +53,8 @@ pub trait Engine: Send + Sync + 'static {
     fn bytes_in(&self, range: Range<&[u8]>) -> u64;
 
     /// Registers a callback for damage that a read finds. Only the first registration takes effect.
-    fn on_damage(&self, tell: OnDamage) {
-        drop(tell);
+    fn on_damage(&self, callback: OnDamage) {
+        drop(callback);
     }
 
     /// Frees the disk space of deleted rows, if `free_bytes` is enough working space. This can take a long time.

@@ -1,5 +1,5 @@
-use super::world::*;
-use crate::disk::{Fate, MemoryDisk};
+use super::model::*;
+use crate::disk::{CrashMode, MemoryDisk};
 use crate::log::*;
 use wire::ids::{ClusterId, NodeId, ReplicaId};
 
@@ -20,7 +20,7 @@ fn what_was_appended_is_there_after_a_crash() {
         model.apply(&work);
     }
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas, model.replicas);
     assert_eq!(recovered.replicas[&ReplicaId(5)].entries.len(), 4);
     assert!(recovered.torn.is_none() && recovered.marks.is_empty());
@@ -61,12 +61,12 @@ fn what_breaks_a_rule_is_refused_and_leaves_nothing() {
     for (what, work) in refused {
         let good = add(2, 1, 1, 1, 10);
         let error = log.append_all(&[good, work]).unwrap_err();
-        assert!(matches!(error, LogError::Broken(_)), "{what}: {error}");
+        assert!(matches!(error, LogError::RuleViolation(_)), "{what}: {error}");
     }
     assert!(!log.is_dead());
     log.append(&add(1, 15, 15, 3, 1)).unwrap();
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Kept)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Kept)).unwrap();
     assert_eq!(recovered.replicas.keys().copied().collect::<Vec<_>>(), [ReplicaId(1)]);
 }
 
@@ -75,7 +75,7 @@ fn a_folder_that_is_not_ours_is_refused_by_name() {
     let disk = MemoryDisk::new(1);
     let open = |options: Options| Log::open(std::sync::Arc::new(disk.clone()), &options).map(|_| ()).unwrap_err();
     assert!(matches!(open(Options::new(CLUSTER, NODE)), OpenError::NoLog));
-    let held = super::world::open(&disk).unwrap();
+    let held = super::model::open(&disk).unwrap();
     assert!(matches!(open(options()), OpenError::Locked));
     drop(held);
     assert!(matches!(open(Options::new(ClusterId([8; 16]), NODE)), OpenError::WrongCluster { .. }));
@@ -94,6 +94,6 @@ fn a_batch_larger_than_a_segment_is_refused() {
     let queue: Vec<LogBatch> = (2..9).map(|index| add(1, index, index, 1, max / 2)).collect();
     log.append_all(&queue).unwrap();
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries.len(), 8);
 }

@@ -1,12 +1,12 @@
 //! Runs random work, crashes at random disk calls and compares the result with the model. Acknowledged batches must be
 //! present, and any other batch must be either complete or absent.
 
-use super::world::*;
-use crate::disk::{Chances, Fate, MemoryDisk, Rng};
+use super::model::*;
+use crate::disk::{CrashMode, FaultRates, MemoryDisk, Rng};
 use crate::log::*;
 
 /// Lives of one node on one disk. `None` = the disk tore a page in the middle, which reads as damage.
-fn lives(seed: u64, fates: &[Fate], chances: Chances) -> Option<u64> {
+fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64> {
     let mut rng = Rng::new(seed);
     let mut disk = MemoryDisk::new(seed ^ 0xd15c);
     // What may be found: the acknowledged, or with what was under way.
@@ -16,15 +16,15 @@ fn lives(seed: u64, fates: &[Fate], chances: Chances) -> Option<u64> {
         if rng.chance(3_000) {
             disk.die_at(disk.calls() + 1 + rng.below(60));
         }
-        disk.set_chances(if life < 10 { chances } else { Chances::default() });
-        let fate = fates[rng.below(fates.len() as u64) as usize];
+        disk.set_fault_rates(if life < 10 { fault_rates } else { FaultRates::default() });
+        let crash_mode = fates[rng.below(fates.len() as u64) as usize];
         let (mut log, recovered) = match open(&disk) {
             Ok(opened) => opened,
             Err(OpenError::Io { .. }) => {
-                disk = disk.crash(fate);
+                disk = disk.crash(crash_mode);
                 continue;
             }
-            Err(OpenError::Damaged(_)) if fates.contains(&Fate::Sectors) => return None,
+            Err(OpenError::Damaged(_)) if fates.contains(&CrashMode::Sectors) => return None,
             Err(error) => panic!("seed {seed}, life {life}: {error}"),
         };
         let found = Model { replicas: recovered.replicas };
@@ -61,28 +61,30 @@ fn lives(seed: u64, fates: &[Fate], chances: Chances) -> Option<u64> {
             }
         };
         drop(log);
-        disk = disk.crash(fate);
+        disk = disk.crash(crash_mode);
     }
     Some(acked)
 }
 
 #[test]
 fn acked_is_kept_and_unacked_is_whole_or_absent() {
-    let acked: u64 =
-        (0..400).filter_map(|seed| lives(seed, &[Fate::Kept, Fate::Lost, Fate::Pages], Chances::default())).sum();
+    let acked: u64 = (0..400)
+        .filter_map(|seed| lives(seed, &[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], FaultRates::default()))
+        .sum();
     assert!(acked > 20_000, "only {acked} appends: the test tests little");
 }
 
 #[test]
 fn a_disk_whose_writes_and_syncs_fail_loses_nothing_acked() {
-    let chances = Chances { write_fails: 40, sync_fails: 80, ..Chances::default() };
+    let fault_rates = FaultRates { write_fails: 40, sync_fails: 80, ..FaultRates::default() };
     for seed in 1_000..1_300 {
-        lives(seed, &[Fate::Kept, Fate::Kept, Fate::Lost, Fate::Pages], chances);
+        lives(seed, &[CrashMode::Kept, CrashMode::Kept, CrashMode::Lost, CrashMode::Pages], fault_rates);
     }
 }
 
 #[test]
 fn a_disk_that_tears_sectors_is_told_or_harmless() {
-    let whole = (2_000..2_300).filter(|&seed| lives(seed, &[Fate::Sectors], Chances::default()).is_some()).count();
+    let whole =
+        (2_000..2_300).filter(|&seed| lives(seed, &[CrashMode::Sectors], FaultRates::default()).is_some()).count();
     assert!(whole > 20, "only {whole} seeds ended without a torn page");
 }

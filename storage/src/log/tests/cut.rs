@@ -1,14 +1,15 @@
 //! Tests that a cut is recorded before it is carried out, and tests of repair.
 
 use super::super::manifest::ManifestFile;
-use super::world::*;
-use crate::disk::{Fate, MemoryDisk};
+use super::model::*;
+use crate::disk::{CrashMode, MemoryDisk};
 use crate::log::*;
 use std::sync::Arc;
 
-const FATES: [Fate; 3] = [Fate::Kept, Fate::Lost, Fate::Pages];
+const FATES: [CrashMode; 3] = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages];
 
-/// Runs `act` on copies of `image`, the machine stopping at each call of the disk in turn, and hands what is left to `then`.
+/// Runs `act` on copies of `image`, the machine stopping at each call of the disk in turn, and hands what is left to
+/// `then`.
 fn stopped_everywhere(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl Fn(&MemoryDisk, u64)) {
     let calls = {
         let disk = image.copy();
@@ -18,17 +19,17 @@ fn stopped_everywhere(image: &MemoryDisk, act: impl Fn(&MemoryDisk), then: impl 
     };
     assert!(calls > 5);
     for stop in 1..=calls {
-        for fate in FATES {
+        for crash_mode in FATES {
             let disk = image.copy();
             disk.die_at(disk.calls() + stop);
             act(&disk);
-            then(&disk.crash(fate), stop);
+            then(&disk.crash(crash_mode), stop);
         }
     }
 }
 
-/// Mutant: in `cut::cut`, call `finish`'s zeroing before the first `manifest.write()`. Then the crash between the two leaves a
-/// clean log without a mark, and the assertion on `marks` here fails.
+/// Mutant: in `cut::cut`, call `finish`'s zeroing before the first `manifest.write()`. Then the crash between the two
+/// leaves a clean log without a mark, and the assertion on `marks` here fails.
 #[test]
 fn that_a_torn_tail_was_cut_is_never_forgotten() {
     let aged = aged(11, 150);
@@ -42,12 +43,13 @@ fn that_a_torn_tail_was_cut_is_never_forgotten() {
             let (_, recovered) = open(disk).unwrap();
             assert_eq!(recovered.replicas, aged.model().replicas, "stopped at call {stop}");
             assert!(!recovered.marks.is_empty(), "stopped at call {stop}: cut, and forgotten");
-            assert_eq!(recovered.marks[0].why, Why::Torn);
+            assert_eq!(recovered.marks[0].why, CutReason::Torn);
         },
     );
 }
 
-/// A process killed while it makes the log leaves files that look made and are not durable: the next start makes them so.
+/// A process killed while it makes the log leaves files that look made and are not durable: the next start makes them
+/// so.
 #[test]
 fn a_log_being_made_is_stopped_anywhere() {
     stopped_everywhere(
@@ -57,7 +59,7 @@ fn a_log_being_made_is_stopped_anywhere() {
             let (mut log, _) = open(disk).unwrap();
             log.append(&add(1, 1, 1, 1, 10)).unwrap();
             drop(log);
-            let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+            let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
             assert_eq!(recovered.replicas.len(), 1, "stopped at call {stop}");
         },
     );
@@ -68,9 +70,9 @@ fn repair(disk: &MemoryDisk) -> Result<Repaired, OpenError> {
 }
 
 /// After a repair the log is one that was, at some time; replicas whose older entries were gone by then begin empty.
-fn check_repaired(aged: &Aged, disk: &MemoryDisk, repaired: Option<&Repaired>) {
+fn check_repaired(aged: &AgedLog, disk: &MemoryDisk, repaired: Option<&Repaired>) {
     let (mut log, recovered) = open(disk).unwrap();
-    assert!(recovered.marks.iter().any(|mark| mark.why == Why::Repaired), "what was cut is remembered");
+    assert!(recovered.marks.iter().any(|mark| mark.why == CutReason::Repaired), "what was cut is remembered");
     let found = Model { replicas: recovered.replicas };
     let emptied = |replica: &wire::ids::ReplicaId| found.replicas[replica].entries.is_empty();
     let was = aged.history.iter().any(|model| {
@@ -100,12 +102,12 @@ fn check_repaired(aged: &Aged, disk: &MemoryDisk, repaired: Option<&Repaired>) {
         log.append(&work).unwrap();
     }
     drop(log);
-    assert_eq!(open(&disk.crash(Fate::Lost)).unwrap().1.replicas, model.replicas);
+    assert_eq!(open(&disk.crash(CrashMode::Lost)).unwrap().1.replicas, model.replicas);
 }
 
-type Harm = fn(&Aged, &MemoryDisk);
+type Corruption = fn(&AgedLog, &MemoryDisk);
 
-const HARMS: [(&str, Harm); 8] = [
+const CORRUPTIONS: [(&str, Corruption); 8] = [
     ("bit in the oldest", |aged, disk| disk.flip_bit(&segment(*aged.segments.start()), (7 * 4096 + 99) * 8)),
     ("bit in the newest", |aged, disk| disk.flip_bit(&segment(*aged.segments.end()), (4096 + 99) * 8)),
     ("first page of all zeroed", |aged, disk| disk.zero_page(&segment(*aged.segments.start()), 0)),
@@ -120,7 +122,7 @@ const HARMS: [(&str, Harm); 8] = [
 
 #[test]
 fn repair_cuts_at_the_damage_and_says_so() {
-    for (what, harm) in HARMS {
+    for (what, harm) in CORRUPTIONS {
         for seed in 30..36 {
             let aged = aged(seed, 150);
             let disk = aged.disk.copy();
@@ -137,7 +139,7 @@ fn repair_cuts_at_the_damage_and_says_so() {
 
 #[test]
 fn a_repair_that_is_stopped_anywhere_never_looks_like_a_clean_log() {
-    for (what, harm) in HARMS {
+    for (what, harm) in CORRUPTIONS {
         let aged = aged(31, 150);
         let image = aged.disk.copy();
         harm(&aged, &image);

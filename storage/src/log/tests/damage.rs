@@ -1,7 +1,7 @@
 //! Tests of each kind of torn write and damage, such as flipped bits, zeroed pages and shortened or deleted files.
 
-use super::super::page::{HEADER, Judged, judge, stamp};
-use super::world::*;
+use super::super::page::{HEADER, PageState, classify, stamp};
+use super::model::*;
 use crate::disk::{Fault, MemoryDisk, Op, Rng, Rule};
 use crate::log::*;
 
@@ -30,18 +30,18 @@ fn verdict(disk: &MemoryDisk, model: &Model) -> Verdict {
     }
 }
 
-fn check(expected: Verdict, damage: impl FnOnce(&Aged, &MemoryDisk)) {
+fn check(expected: Verdict, damage: impl FnOnce(&AgedLog, &MemoryDisk)) {
     let aged = aged(SEED, 150);
     let disk = aged.disk.copy();
     damage(&aged, &disk);
     assert_eq!(verdict(&disk, aged.model()), expected);
 }
 
-fn oldest(aged: &Aged) -> String {
+fn oldest(aged: &AgedLog) -> String {
     segment(*aged.segments.start())
 }
 
-fn newest(aged: &Aged) -> String {
+fn newest(aged: &AgedLog) -> String {
     segment(*aged.segments.end())
 }
 
@@ -55,7 +55,7 @@ fn killed_and_undamaged() {
     check(Verdict::Clean, |aged, _| assert!(aged.segments.clone().count() >= 3, "{:?}", aged.segments));
 }
 
-/// A batch of three pages behind the aged log, with the pages the test picks missing.
+/// A batch of three pages after the aged log, with the pages the test picks missing.
 fn torn(missing: impl Fn(usize) -> bool) {
     let aged = aged(SEED, 150);
     let (before, after, pages) = aged.one_more(&add(77, 1, 4, 1, 2500));
@@ -168,9 +168,9 @@ fn manifest_deleted() {
     check(Verdict::Damage, |_, disk| disk.lose_file("MANIFEST"));
 }
 
-/// Puts pages of an older segment behind the tail, as if the recycled file had never been zeroed. `from` = how many places
-/// after the tail's end they begin.
-fn recycle(aged: &Aged, disk: &MemoryDisk, from: u64) {
+/// Puts pages of an older segment after the tail, as if the recycled file had never been zeroed. `from` = how many
+/// places after the tail's end they begin.
+fn recycle(aged: &AgedLog, disk: &MemoryDisk, from: u64) {
     for page in used_pages(disk, &newest(aged)) + from..16 {
         put_page(disk, &newest(aged), page, &page_of(disk, &oldest(aged), page));
     }
@@ -238,12 +238,12 @@ fn misdirected_pages() {
         let page = page_of(disk, &newest(aged), 2);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // Of an older one, the right place, over an acknowledged page: old, but good batches behind.
+    // Of an older one, the right place, over an acknowledged page: old, but good batches after.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 1);
         put_page(disk, &newest(aged), 1, &page);
     });
-    // Of an older one, behind the tail, where it never was.
+    // Of an older one, after the tail, where it never was.
     check(Verdict::Damage, |aged, disk| {
         let page = page_of(disk, &oldest(aged), 3);
         put_page(disk, &newest(aged), 14, &page);
@@ -257,7 +257,7 @@ fn misdirected_pages() {
 
 #[test]
 fn a_read_that_goes_wrong() {
-    // From the page behind the one that was asked for: the file seems to end early, and page by page all is there.
+    // From the page after the one that was asked for: the file seems to end early, and page by page all is there.
     check(Verdict::Clean, |_, disk| {
         disk.plan(Rule { on: Op::Read, file: "0", skip: 1, fault: Fault::Misdirect { pages: 1 } });
     });
@@ -346,7 +346,7 @@ fn a_manifest_older_than_the_segments_is_damage() {
     drop(log);
     disk.damage("MANIFEST", |bytes| *bytes = old);
     let error = open(&disk).unwrap_err();
-    assert!(matches!(error.damage().unwrap().found, Found::Manifest(_)), "{error}");
+    assert!(matches!(error.damage().unwrap().found, DamageKind::Manifest(_)), "{error}");
 }
 
 #[test]
@@ -366,7 +366,9 @@ fn a_newer_format_is_refused_by_name() {
 fn forge(disk: &MemoryDisk, name: &str, page: u64, byte: usize, change: impl Fn(u8) -> u8) {
     let number = super::super::segment::number(name).unwrap();
     let mut bytes = page_of(disk, name, page);
-    let Judged::New(header) = judge(&bytes, 0xfeed, number, page as u32) else { panic!("not a page of this segment") };
+    let PageState::New(header) = classify(&bytes, 0xfeed, number, page as u32) else {
+        panic!("not a page of this segment")
+    };
     bytes[HEADER + byte] = change(bytes[HEADER + byte]);
     stamp(&mut bytes, &header);
     put_page(disk, name, page, &bytes);
@@ -400,7 +402,7 @@ fn damage_names_what_is_whole_and_what_lies_behind() {
     disk.flip_bit(&segment(1), bit(4));
     let error = open(&disk).unwrap_err();
     let damage = error.damage().unwrap();
-    assert_eq!(damage.place, Place { segment: 1, page: 4 });
+    assert_eq!(damage.place, PagePosition { segment: 1, page: 4 });
     let said = error.to_string();
     for part in
         ["segment 1, page 4", "checksum", "r4 up to @3", "seen behind it: r4 up to @6, r5 up to @1", REPAIR_COMMAND]

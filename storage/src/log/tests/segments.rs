@@ -1,11 +1,11 @@
 //! Tests of the segment life cycle: purging, recycling, pinned segments and a full disk.
 
-use super::world::*;
-use crate::disk::{Fate, Fault, MemoryDisk, Op, Rule};
+use super::model::*;
+use crate::disk::{CrashMode, Fault, MemoryDisk, Op, Rule};
 use crate::log::*;
 use wire::ids::ReplicaId;
 
-/// Appends and purges behind, one entry at a time.
+/// Appends and purges after, one entry at a time.
 fn roll(log: &mut Log, replica: u64, from: u64, to: u64) {
     for index in from..=to {
         let purge = (index > 10).then(|| at(index - 10, 1));
@@ -23,7 +23,7 @@ fn dead_segments_are_written_again() {
     assert!(counters.segments_recycled + 4 > counters.segments_begun, "{counters:?}");
     assert!(disk.used() <= 6 * 16 * 4096, "{} bytes", disk.used());
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].start, at(390, 1));
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries, entries(391, 400, 1, 1000));
 }
@@ -47,7 +47,7 @@ fn an_idle_groups_pin_is_lifted() {
     assert!(moved >= 7 * 5, "{moved}");
     assert!(*log.segments().start() > 50);
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     let idle = &recovered.replicas[&ReplicaId(8)];
     assert_eq!((idle.entries.clone(), idle.hard_state), (entries(1, 7, 1, 50), hard(3, 2, 5)));
     assert_eq!(recovered.replicas[&ReplicaId(9)].hard_state, hard(9, 4, 0), "a vote is never forgotten");
@@ -67,7 +67,7 @@ fn an_idle_group_that_fills_a_segment_pins_no_others() {
     assert!(log.segments().count() <= 8, "{:?}", log.segments());
     assert!(log.counters().entries_moved < 600, "{:?}", log.counters());
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(8)].entries, entries(1, idle, 1, 1000));
 }
 
@@ -81,7 +81,7 @@ fn a_destroyed_replica_pins_nothing() {
     log.append(&batch([ReplicaAppend { destroy: true, ..of(8) }])).unwrap();
     assert!(*log.segments().start() > 1);
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas.keys().copied().collect::<Vec<_>>(), [ReplicaId(1)]);
 }
 
@@ -92,7 +92,7 @@ fn a_half_zeroed_spare_is_not_trusted() {
     let (mut log, _) = open(&disk).unwrap();
     roll(&mut log, 77, 1, 60);
     drop(log);
-    let disk = disk.crash(Fate::Lost);
+    let disk = disk.crash(CrashMode::Lost);
     let spares: Vec<String> =
         crate::disk::Disk::list(&disk).unwrap().into_iter().filter(|name| name.starts_with("spare")).collect();
     assert!(!spares.is_empty());
@@ -112,7 +112,7 @@ fn a_half_zeroed_spare_is_not_trusted() {
         assert!(newest[tail..].iter().all(|&byte| byte == 0), "at entry {index}");
     }
     drop(log);
-    open(&disk.crash(Fate::Lost)).unwrap();
+    open(&disk.crash(CrashMode::Lost)).unwrap();
 }
 
 #[test]
@@ -135,13 +135,13 @@ fn a_full_disk_is_named_and_nothing_is_lost() {
     // A killed process finds all of it, the disk still full,
     let (_, recovered) = open(&disk.copy()).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries, entries(1, index, 1, 1000));
-    // and one that went on goes on once there is room. (The spike wrote a second seal here.)
+    // and one that went on goes on once there is room. (The spike wrote a second end marker here.)
     disk.set_capacity(None);
     for index in index + 1..index + 60 {
         log.append(&add(1, index, index, 1, 1000)).unwrap();
     }
     drop(log);
-    let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+    let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries, entries(1, index + 59, 1, 1000));
 }
 
@@ -181,12 +181,12 @@ fn any_call_may_fail_while_segments_turn() {
                     }
                 }
                 drop(log);
-                let disk = disk.crash(Fate::Kept);
+                let disk = disk.crash(CrashMode::Kept);
                 let (_, recovered) = open(&disk).unwrap_or_else(|error| panic!("{on:?} {fault:?} {skip}: {error}"));
                 let found = Model { replicas: recovered.replicas };
                 assert!(found == model || Some(&found) == under_way.as_ref(), "{on:?} {fault:?} {skip}");
                 // The failed fsync may have forgotten pages: what was found must now really be on disk.
-                let (_, recovered) = open(&disk.crash(Fate::Lost)).unwrap();
+                let (_, recovered) = open(&disk.crash(CrashMode::Lost)).unwrap();
                 assert_eq!(recovered.replicas, found.replicas, "{on:?} {fault:?} {skip}: found, then lost");
             }
         }
@@ -214,7 +214,7 @@ fn a_manifest_torn_while_it_is_written_is_whole() {
         }
         drop(log);
         let pages = disk.unsynced_pages("MANIFEST");
-        let disk = disk.crash(Fate::Lost);
+        let disk = disk.crash(CrashMode::Lost);
         for page in &pages {
             disk.flip_bit("MANIFEST", (page * 4096 + 50) * 8);
             torn += 1;

@@ -2,14 +2,15 @@
 
 use super::SnapshotHeader;
 use super::read::{Body, Chunk};
-use crate::replica::hash::Running;
+use crate::replica::hash::RowHasher;
 use crate::replica::{Error, Generation, ReplicaState, ReplicaStore, keys};
 use crate::state::Op;
 use bytes::Bytes;
 use std::mem;
 use wire::ids::ReplicaId;
 
-/// A snapshot being received. Dropped half-way it leaves rows that [`Staging::abandon`], the next flip or the next start sweeps.
+/// A snapshot being received. Dropped half-way it leaves rows that [`Staging::abandon`], the next flip or the next
+/// start sweeps.
 #[derive(Debug)]
 pub struct Staging {
     store: ReplicaStore,
@@ -23,7 +24,7 @@ enum Progress {
     Head,
     Rows {
         header: SnapshotHeader,
-        running: Box<Running>,
+        running: Box<RowHasher>,
         last: Option<Bytes>,
     },
     /// An error, or the end: nothing more is taken.
@@ -100,7 +101,7 @@ impl Staging {
         self.store.drop_staged(self.generation)
     }
 
-    fn write(&self, rows: Vec<(Bytes, Bytes)>, running: &mut Running, last: &mut Option<Bytes>) -> Result<(), Error> {
+    fn write(&self, rows: Vec<(Bytes, Bytes)>, running: &mut RowHasher, last: &mut Option<Bytes>) -> Result<(), Error> {
         let prefix = keys::rows_prefix(self.store.replica(), self.generation);
         let mut ops = Vec::with_capacity(rows.len());
         for (key, value) in rows {

@@ -1,7 +1,7 @@
 //! Encodes a consistent view of a replica's rows as snapshot chunks.
 
 use super::{END, HEAD, ROWS, VERSION};
-use crate::replica::hash::Running;
+use crate::replica::hash::RowHasher;
 use crate::replica::{Error, ReplicaState, Rows};
 use bytes::{BufMut, Bytes, BytesMut};
 use std::ops::ControlFlow;
@@ -18,7 +18,7 @@ pub fn write(
     if chunks.send(HEAD, &rows.state().conf_state).is_break() {
         return Ok(false);
     }
-    let (mut running, mut body, mut flow) = (Running::default(), BytesMut::new(), ControlFlow::Continue(()));
+    let (mut running, mut body, mut flow) = (RowHasher::default(), BytesMut::new(), ControlFlow::Continue(()));
     rows.visit_all(&mut |key, value| {
         running.row(&key, &value);
         for part in [&key, &value] {

@@ -2,7 +2,7 @@
 
 mod apply;
 mod crash;
-mod life;
+mod lifecycle;
 mod snapshot;
 
 use super::*;

@@ -5,13 +5,15 @@ use rocksdb::ErrorKind;
 
 pub fn classified(error: rocksdb::Error) -> Error {
     let kind = error.kind();
-    let words = error.into_string();
+    let message = error.into_string();
     match kind {
-        ErrorKind::Corruption => Error::Corrupt(words),
+        ErrorKind::Corruption => Error::Corrupt(message),
         // RocksDB has an error code for this, but its C interface exposes only the message.
-        ErrorKind::IOError if words.contains("No space left on device") || words.contains("Disk quota exceeded") => {
-            Error::Full(words)
+        ErrorKind::IOError
+            if message.contains("No space left on device") || message.contains("Disk quota exceeded") =>
+        {
+            Error::Full(message)
         }
-        _ => Error::Io(words),
+        _ => Error::Io(message),
     }
 }

@@ -10,27 +10,26 @@
 
 mod bulk;
 mod error;
-mod moment;
+#[cfg(test)]
+pub(in crate::state) mod fixture;
 mod opening;
 mod options;
 mod pending;
-#[cfg(test)]
-pub(in crate::state) mod rig;
 mod row;
 mod row_cache;
 #[cfg(test)]
 mod tests;
+mod view;
 mod write;
 
 pub use opening::{OpenError, Presence};
 pub use options::Settings;
 
 use super::checksum::Checked;
-use super::told::Told;
+use super::reporting::ReportingView;
 use super::{Batch, Engine, Error, OnDamage, Stats, View};
 use bulk::Bulk;
 use error::classified;
-use moment::Moment;
 use pending::Pending;
 use rocksdb::properties;
 use rocksdb::{DB, FlushOptions, WriteOptions};
@@ -40,20 +39,21 @@ use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
 use std::time::{Duration, Instant};
+use view::RocksView;
 
 /// How long flushes are suspended after the disk was full. RocksDB checks every 5 s whether at least one write buffer
 /// fits, and then resumes. It never does while flushes keep failing in between (0 of 12 attempts succeeded, at one a
 /// second).
-const REST_WHEN_FULL: Duration = Duration::from_secs(11);
+const PAUSE_WHEN_FULL: Duration = Duration::from_secs(11);
 
 /// How long a snapshot installation waits for disk space. A node that gives up must start again, which takes longer.
-const ROOM_WITHIN: Duration = Duration::from_secs(60);
-const LOOK_FOR_ROOM: Duration = Duration::from_millis(200);
+const SPACE_TIMEOUT: Duration = Duration::from_secs(60);
+const SPACE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// What a compaction of the options set here rewrites in one go, at most and roughly.
 const COMPACTED_AT_A_TIME: u64 = 512 << 20;
 
-/// RocksDB in one folder. Dropping it flushes and closes.
+/// RocksDB in one directory. Dropping it flushes and closes.
 pub struct Rocks {
     db: DB,
     unlogged: WriteOptions,
@@ -73,7 +73,8 @@ impl Rocks {
     /// Opens `folder`, or refuses and leaves the rows in it as they were.
     pub fn open(folder: &Path, presence: Presence, settings: &Settings) -> Result<Rocks, OpenError> {
         opening::check(folder, presence)?;
-        let db = opening::with_room(folder, || DB::open(&options::of(settings, presence), folder).map_err(classified))?;
+        let db =
+            opening::with_ballast(folder, || DB::open(&options::of(settings, presence), folder).map_err(classified))?;
         let mut unlogged = WriteOptions::default();
         unlogged.disable_wal(true);
         Ok(Rocks {
@@ -97,7 +98,7 @@ impl Rocks {
     }
 
     /// Classifies an error, and remembers it if it is fatal.
-    fn believed(&self, error: rocksdb::Error) -> Error {
+    fn record_failure(&self, error: rocksdb::Error) -> Error {
         let error = classified(error);
         if error.is_fatal() {
             return self.dead.get_or_init(|| error).clone();
@@ -118,19 +119,19 @@ impl Engine for Rocks {
     }
 
     fn view(&self, read: &mut dyn FnMut(&dyn View)) {
-        read(&Told { view: Checked(Moment::of(self)), tell: &self.damage });
+        read(&ReportingView { view: Checked(RocksView::of(self)), callback: &self.damage });
     }
 
     fn flush(&self) -> Result<(), Error> {
         self.alive()?;
         if let Some((since, error)) = &*self.full.lock().unwrap_or_else(PoisonError::into_inner)
-            && since.elapsed() < REST_WHEN_FULL
+            && since.elapsed() < PAUSE_WHEN_FULL
         {
             return Err(error.clone());
         }
         self.hand_over()?;
         // Waits by default, for a background flush that runs as well.
-        let flushed = self.db.flush_opt(&FlushOptions::default()).map_err(|error| self.believed(error));
+        let flushed = self.db.flush_opt(&FlushOptions::default()).map_err(|error| self.record_failure(error));
         let full = flushed.as_ref().err().filter(|error| !error.is_fatal());
         let full = full.map(|error| (Instant::now(), error.clone()));
         *self.full.lock().unwrap_or_else(PoisonError::into_inner) = full;
@@ -141,9 +142,9 @@ impl Engine for Rocks {
         let asked = Instant::now();
         loop {
             match self.flush() {
-                Err(error) if !error.is_fatal() && asked.elapsed() < ROOM_WITHIN => {
+                Err(error) if !error.is_fatal() && asked.elapsed() < SPACE_TIMEOUT => {
                     // tidy: sleep because RocksDB looks for room by the clock, and nobody tells when it has found it
-                    std::thread::sleep(LOOK_FOR_ROOM);
+                    std::thread::sleep(SPACE_POLL_INTERVAL);
                 }
                 flushed => return flushed,
             }
@@ -173,8 +174,8 @@ impl Engine for Rocks {
         self.db.get_approximate_sizes(&[rocksdb::Range::new(range.start, range.end)]).into_iter().sum()
     }
 
-    fn on_damage(&self, tell: OnDamage) {
-        let _ = self.damage.set(tell);
+    fn on_damage(&self, callback: OnDamage) {
+        let _ = self.damage.set(callback);
     }
 
     fn reclaim(&self, free_bytes: u64) {

@@ -12,7 +12,7 @@ pub(super) const VERSION: Version = Version(11, 8, 1);
 /// A manifest of some thousand tables fits in.
 const BALLAST_BYTES: u64 = 1 << 20;
 
-/// Whether the folder may still be without an engine.
+/// Whether the directory may still be without an engine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Presence {
     /// The node has never been complete: make what is not there.
@@ -21,7 +21,7 @@ pub enum Presence {
     MustExist,
 }
 
-/// Why the engine was not opened. The folder is as it was.
+/// Why the engine was not opened. The directory is as it was.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error(
@@ -82,7 +82,7 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
 /// Opens the database even if a compaction has filled the disk completely. RocksDB deletes the compaction's leftovers
 /// while it opens, but only after writing a new manifest, and it still fails if its options file did not fit. So the
 /// file `ballast` reserves space for those two, and a failed open is tried once more.
-pub fn with_room<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
+pub fn with_ballast<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Result<T, Error> {
     let ballast = folder.join("ballast");
     // If it cannot be removed or made, opening is as likely to work as without it.
     let _ = fs::remove_file(&ballast);
@@ -91,7 +91,7 @@ pub fn with_room<T>(folder: &Path, open: impl Fn() -> Result<T, Error>) -> Resul
     opened
 }
 
-/// None if the folder is not there.
+/// None if the directory is not there.
 fn names(folder: &Path) -> Result<Vec<String>, OpenError> {
     match fs::read_dir(folder) {
         Ok(entries) => entries
@@ -119,7 +119,7 @@ fn version(line: &str) -> Option<Version> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::rocks::rig::Temporary;
+    use crate::state::rocks::fixture::Temporary;
     use std::cell::RefCell;
 
     #[test]
@@ -128,7 +128,7 @@ mod tests {
         let ballast = || fs::metadata(folder.0.join("ballast")).map(|file| file.len()).ok();
         let opened = |ends: &[Result<u8, Error>]| {
             let ends = RefCell::new(ends.iter().cloned());
-            with_room(&folder.0, || {
+            with_ballast(&folder.0, || {
                 assert_eq!(ballast(), None);
                 ends.borrow_mut().next().expect("no more tries")
             })

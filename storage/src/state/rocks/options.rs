@@ -37,8 +37,8 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_cache_index_and_filter_blocks_with_high_priority(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // In parts of a few KiB: whole, a file's filter is larger than what a small cache keeps of it, and every get reads it
-    // from the file anew (seen: 100,000 rows, a page by an index in 395 ms).
+    // In parts of a few KiB: whole, a file's filter is larger than what a small cache keeps of it, and every get reads
+    // it from the file anew (seen: 100,000 rows, a page by an index in 395 ms).
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     tables.set_partition_filters(true);
     tables.set_pin_top_level_index_and_filter(true);
@@ -75,7 +75,7 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     options.set_keep_log_file_num(4);
     options.set_max_log_file_size(4 << 20);
     options.set_stats_dump_period_sec(0);
-    // Waits for each of those writes before the next, which paces them by the disk; a rate limiter stalled bursts of large
-    // values for 400 ms. The crate has no setter for it.
+    // Waits for each of those writes before the next, which paces them by the disk; a rate limiter stalled bursts of
+    // large values for 400 ms. The crate has no setter for it.
     options.get_options_from_string("strict_bytes_per_sync=true").expect("an option of the pinned RocksDB")
 }

@@ -22,7 +22,8 @@ const WORDS: usize = WRITES_MAX / 4;
 pub struct Pending {
     /// The oldest first, each in key order, without a key twice, and more than twice as long as the next.
     runs: Vec<Arc<Vec<Row>>>,
-    /// A bit for each key, by its hash. Later values share it and set more: that costs earlier ones a search in vain, no more.
+    /// A bit for each key, by its hash. Later values share it and set more: that costs earlier ones a search in vain,
+    /// no more.
     filter: Arc<[AtomicU64]>,
     writes: usize,
     bytes: usize,
@@ -132,8 +133,8 @@ fn merged(older: &[Row], newer: Vec<Row>) -> Vec<Row> {
 mod tests {
     use super::WRITES_MAX;
     use crate::disk::Rng;
-    use crate::state::rocks::rig::OnDisk;
-    use crate::state::suite::Rig;
+    use crate::state::rocks::fixture::OnDisk;
+    use crate::state::suite::Fixture;
     use crate::state::{Batch, Op, Order, View};
     use bytes::Bytes;
     use std::collections::BTreeMap;
@@ -149,10 +150,10 @@ mod tests {
     /// The suite's batches have ranges so often that few ever wait together. Values are too long for the row cache.
     #[test]
     fn many_small_batches_agree_with_a_map_and_a_view_stays_what_it_was() {
-        let (mut rig, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());
+        let (mut fixture, mut rng, mut model) = (OnDisk::new(), Rng::new(11), BTreeMap::new());
         for _ in 0..8 {
             let then: Vec<(Bytes, Bytes)> = model.clone().into_iter().collect();
-            rig.engine().view(&mut |old| {
+            fixture.engine().view(&mut |old| {
                 for round in 0..WRITES_MAX / 8 {
                     let ops = (0..rng.below(20)).map(|_| match (key(rng.below(900)), rng.below(3)) {
                         (key, 0) => Op::Delete { key: model.remove_entry(&key).map_or(key, |(key, _)| key) },
@@ -162,11 +163,11 @@ mod tests {
                             Op::Put { key, value }
                         }
                     });
-                    rig.engine().write(Batch { ops: ops.collect() }).unwrap();
+                    fixture.engine().write(Batch { ops: ops.collect() }).unwrap();
                     let (from, limit) = (rng.below(900), rng.below(30) as usize);
                     let (from, to) = (key(from), key(from + rng.below(40)));
                     let inside = || model.range(from.clone()..to.clone()).map(|(k, v)| (k.clone(), v.clone()));
-                    rig.engine().view(&mut |view| {
+                    fixture.engine().view(&mut |view| {
                         assert_eq!(view.get(&from), Ok(model.get(&from).cloned()));
                         let scan = |order| view.scan(&from..&to, order, limit).unwrap();
                         assert!(scan(Order::Ascending).into_iter().eq(inside().take(limit)));
@@ -176,15 +177,15 @@ mod tests {
                 assert!(all(old) == then);
             });
         }
-        rig.reopen();
-        rig.engine().view(&mut |view| assert!(all(view).into_iter().eq(model.clone())));
+        fixture.reopen();
+        fixture.engine().view(&mut |view| assert!(all(view).into_iter().eq(model.clone())));
     }
 
     /// Every batch writes its number into two rows, and every other one goes past what is pending.
     #[test]
     fn nobody_sees_half_a_batch_or_goes_back_while_rocksdb_takes_them() {
-        let rig = OnDisk::new();
-        let engine = rig.engine();
+        let fixture = OnDisk::new();
+        let engine = fixture.engine();
         std::thread::scope(|threads| {
             let writer = threads.spawn(|| {
                 for n in 0..20_000 {

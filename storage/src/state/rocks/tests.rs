@@ -1,6 +1,6 @@
 //! Tests that are specific to RocksDB: damaged files, versions and memory use.
 
-use super::rig::{Temporary, copy_files, open};
+use super::fixture::{Temporary, copy_files, open};
 use super::*;
 use crate::disk::Rng;
 use crate::state::{Op, Order};

@@ -46,7 +46,7 @@ impl Rocks {
                 None => batch.delete(row.key()),
             }
         }
-        self.db.write_opt(batch, &self.unlogged).map_err(|error| self.believed(error))?;
+        self.db.write_opt(batch, &self.unlogged).map_err(|error| self.record_failure(error))?;
         self.show(Pending::new(), alone);
         Ok(())
     }
@@ -55,7 +55,7 @@ impl Rocks {
         let mut bytes = Vec::with_capacity(512);
         let rows = ops.iter().map(parts).map(|(key, value)| {
             key.clone_into(&mut bytes);
-            value.inspect(|value| checksum::seal_into(key, value, &mut bytes));
+            value.inspect(|value| checksum::append_with_checksum(key, value, &mut bytes));
             let key = Hashed::of(key);
             let row = Row::new(key, &bytes);
             cached.set(key, value.and(Some(&row)));
@@ -71,7 +71,7 @@ impl Rocks {
             match op {
                 Op::Put { key, value } => {
                     stored.clear();
-                    checksum::seal_into(key, value, &mut stored);
+                    checksum::append_with_checksum(key, value, &mut stored);
                     batch.put(key, &stored);
                     cached.set(Hashed::of(key), None);
                 }
@@ -86,7 +86,7 @@ impl Rocks {
                 Op::DeleteRange { .. } => {}
             }
         }
-        self.db.write_opt(batch, &self.unlogged).map_err(|error| self.believed(error))
+        self.db.write_opt(batch, &self.unlogged).map_err(|error| self.record_failure(error))
     }
 
     fn show(&self, pending: Pending, _alone: &Writing) {

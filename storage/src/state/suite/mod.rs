@@ -8,7 +8,7 @@ use super::*;
 use crate::state::memory::Memory;
 
 /// An engine that can be stopped, crashed and damaged from outside.
-pub trait Rig {
+pub trait Fixture {
     fn engine(&self) -> &dyn Engine;
     /// A clean stop and start.
     fn reopen(&mut self);
@@ -22,7 +22,7 @@ pub trait Rig {
 
 struct InMemory(Memory);
 
-impl Rig for InMemory {
+impl Fixture for InMemory {
     fn engine(&self) -> &dyn Engine {
         &self.0
     }
@@ -40,11 +40,11 @@ impl Rig for InMemory {
     }
 }
 
-/// The suite as tests of one engine; `$rig` makes a fresh one.
+/// The suite as tests of one engine; `$fixture` makes a fresh one.
 macro_rules! suite {
-    ($name:ident, $rig:expr, $($area:ident: $($test:ident)*;)*) => {
+    ($name:ident, $fixture:expr, $($area:ident: $($test:ident)*;)*) => {
         mod $name {
-            $($(#[test] fn $test() { super::$area::$test(&mut $rig) })*)*
+            $($(#[test] fn $test() { super::$area::$test(&mut $fixture) })*)*
         }
     };
 }
@@ -52,7 +52,7 @@ macro_rules! suites {
     ($($tests:tt)*) => {
         suite!(memory, super::InMemory(super::Memory::new()), $($tests)*);
         #[cfg(feature = "rocksdb")]
-        suite!(rocks, super::super::rocks::rig::OnDisk::new(), $($tests)*);
+        suite!(rocks, super::super::rocks::fixture::OnDisk::new(), $($tests)*);
     };
 }
 suites! {
@@ -81,13 +81,13 @@ pub fn delete_range(from: &str, to: &str) -> Op {
     Op::DeleteRange { from: bytes(from), to: bytes(to) }
 }
 
-pub fn write(rig: &mut impl Rig, ops: impl IntoIterator<Item = Op>) {
-    rig.engine().write(Batch { ops: ops.into_iter().collect() }).expect("written");
+pub fn write(fixture: &mut impl Fixture, ops: impl IntoIterator<Item = Op>) {
+    fixture.engine().write(Batch { ops: ops.into_iter().collect() }).expect("written");
 }
 
-pub fn get(rig: &impl Rig, key: &str) -> Result<Option<String>, Error> {
+pub fn get(fixture: &impl Fixture, key: &str) -> Result<Option<String>, Error> {
     let mut answer = Ok(None);
-    rig.engine().view(&mut |view| answer = view.get(key.as_bytes()));
+    fixture.engine().view(&mut |view| answer = view.get(key.as_bytes()));
     Ok(answer?.map(|value| String::from_utf8_lossy(&value).into_owned()))
 }
 
@@ -99,8 +99,8 @@ pub fn line(view: &dyn View, range: Range<&str>, order: Order, limit: usize) -> 
     rows.iter().map(pair).collect::<Vec<_>>().join(" ")
 }
 
-pub fn all(rig: &impl Rig) -> String {
+pub fn all(fixture: &impl Fixture) -> String {
     let mut found = String::new();
-    rig.engine().view(&mut |view| found = line(view, "".."~", Order::Ascending, usize::MAX));
+    fixture.engine().view(&mut |view| found = line(view, "".."~", Order::Ascending, usize::MAX));
     found
 }

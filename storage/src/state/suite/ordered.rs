@@ -2,28 +2,28 @@
 
 use super::*;
 
-pub fn an_empty_engine_holds_nothing(rig: &mut impl Rig) {
-    assert_eq!(get(rig, "a"), Ok(None));
-    assert_eq!(all(rig), "");
-    write(rig, []);
-    rig.engine().flush().expect("flushed");
-    assert_eq!(all(rig), "");
+pub fn an_empty_engine_holds_nothing(fixture: &mut impl Fixture) {
+    assert_eq!(get(fixture, "a"), Ok(None));
+    assert_eq!(all(fixture), "");
+    write(fixture, []);
+    fixture.engine().flush().expect("flushed");
+    assert_eq!(all(fixture), "");
 }
 
-pub fn reads_find_what_was_written(rig: &mut impl Rig) {
-    write(rig, [put("a", "1"), put("b", "")]);
-    assert_eq!(get(rig, "a"), Ok(Some("1".into())));
-    assert_eq!(get(rig, "b"), Ok(Some("".into())), "an empty value is a value");
-    write(rig, [put("a", "2"), delete("b"), delete("never there")]);
-    assert_eq!(all(rig), "a=2");
+pub fn reads_find_what_was_written(fixture: &mut impl Fixture) {
+    write(fixture, [put("a", "1"), put("b", "")]);
+    assert_eq!(get(fixture, "a"), Ok(Some("1".into())));
+    assert_eq!(get(fixture, "b"), Ok(Some("".into())), "an empty value is a value");
+    write(fixture, [put("a", "2"), delete("b"), delete("never there")]);
+    assert_eq!(all(fixture), "a=2");
 }
 
-pub fn scans_go_both_ways_within_bounds_and_limits(rig: &mut impl Rig) {
-    write(rig, ["a", "b", "ba", "c", "d"].map(|key| put(key, key)));
+pub fn scans_go_both_ways_within_bounds_and_limits(fixture: &mut impl Fixture) {
+    write(fixture, ["a", "b", "ba", "c", "d"].map(|key| put(key, key)));
     // Half of it in a file, half in memory, must not show.
-    rig.engine().flush().expect("flushed");
-    write(rig, [put("bb", "bb"), delete("c"), put("e", "e")]);
-    rig.engine().view(&mut |view| {
+    fixture.engine().flush().expect("flushed");
+    write(fixture, [put("bb", "bb"), delete("c"), put("e", "e")]);
+    fixture.engine().view(&mut |view| {
         let table = [
             ("a".."e", Order::Ascending, 9, "a=a b=b ba=ba bb=bb d=d"),
             ("a".."e", Order::Descending, 9, "d=d bb=bb ba=ba b=b a=a"),
@@ -44,10 +44,10 @@ pub fn scans_go_both_ways_within_bounds_and_limits(rig: &mut impl Rig) {
     });
 }
 
-pub fn visits_stop_when_told(rig: &mut impl Rig) {
-    write(rig, ["a", "b", "c"].map(|key| put(key, key)));
+pub fn visits_stop_when_told(fixture: &mut impl Fixture) {
+    write(fixture, ["a", "b", "c"].map(|key| put(key, key)));
     let mut seen = Vec::new();
-    rig.engine().view(&mut |view| {
+    fixture.engine().view(&mut |view| {
         let mut row = |key, _| {
             seen.push(key);
             if seen.len() == 2 { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
@@ -57,10 +57,13 @@ pub fn visits_stop_when_told(rig: &mut impl Rig) {
     assert_eq!(seen, ["a", "b"].map(bytes));
 }
 
-pub fn empty_and_inverted_ranges_hold_nothing(rig: &mut impl Rig) {
-    write(rig, [put("a", "1"), put("b", "2"), delete_range("a", "a"), delete_range("b", "a"), delete_range("b", "")]);
-    assert_eq!(all(rig), "a=1 b=2");
-    rig.engine().view(&mut |view| {
+pub fn empty_and_inverted_ranges_hold_nothing(fixture: &mut impl Fixture) {
+    write(
+        fixture,
+        [put("a", "1"), put("b", "2"), delete_range("a", "a"), delete_range("b", "a"), delete_range("b", "")],
+    );
+    assert_eq!(all(fixture), "a=1 b=2");
+    fixture.engine().view(&mut |view| {
         for range in ["a".."a", "b".."a", "".."", "a"..""] {
             for order in [Order::Ascending, Order::Descending] {
                 assert_eq!(line(view, range.clone(), order, 9), "", "{range:?}");
@@ -69,26 +72,26 @@ pub fn empty_and_inverted_ranges_hold_nothing(rig: &mut impl Rig) {
     });
 }
 
-pub fn a_batch_applies_in_order(rig: &mut impl Rig) {
-    write(rig, [put("a", "1"), put("a", "2"), put("b", "1"), delete("b"), delete("c"), put("c", "1")]);
-    assert_eq!(all(rig), "a=2 c=1");
+pub fn a_batch_applies_in_order(fixture: &mut impl Fixture) {
+    write(fixture, [put("a", "1"), put("a", "2"), put("b", "1"), delete("b"), delete("c"), put("c", "1")]);
+    assert_eq!(all(fixture), "a=2 c=1");
 }
 
-pub fn a_range_delete_spares_what_comes_after_it(rig: &mut impl Rig) {
-    write(rig, ["a", "b", "c", "d"].map(|key| put(key, "old")));
-    rig.engine().flush().expect("flushed");
-    write(rig, [put("ca", "same batch, before"), delete_range("b", "d"), put("c", "same batch, after")]);
-    assert_eq!(all(rig), "a=old c=same batch, after d=old");
-    write(rig, [put("b", "later")]);
-    rig.engine().flush().expect("flushed");
-    assert_eq!(all(rig), "a=old b=later c=same batch, after d=old");
-    rig.reopen();
-    assert_eq!(all(rig), "a=old b=later c=same batch, after d=old");
+pub fn a_range_delete_spares_what_comes_after_it(fixture: &mut impl Fixture) {
+    write(fixture, ["a", "b", "c", "d"].map(|key| put(key, "old")));
+    fixture.engine().flush().expect("flushed");
+    write(fixture, [put("ca", "same batch, before"), delete_range("b", "d"), put("c", "same batch, after")]);
+    assert_eq!(all(fixture), "a=old c=same batch, after d=old");
+    write(fixture, [put("b", "later")]);
+    fixture.engine().flush().expect("flushed");
+    assert_eq!(all(fixture), "a=old b=later c=same batch, after d=old");
+    fixture.reopen();
+    assert_eq!(all(fixture), "a=old b=later c=same batch, after d=old");
 }
 
-pub fn views_do_not_move_while_others_write(rig: &mut impl Rig) {
-    write(rig, [put("a", "1"), put("b", "1")]);
-    let engine = rig.engine();
+pub fn views_do_not_move_while_others_write(fixture: &mut impl Fixture) {
+    write(fixture, [put("a", "1"), put("b", "1")]);
+    let engine = fixture.engine();
     engine.view(&mut |view| {
         assert_eq!(line(view, "".."~", Order::Ascending, 9), "a=1 b=1");
         let ops = vec![put("a", "2"), delete_range("b", "c"), put("c", "2")];
@@ -98,5 +101,5 @@ pub fn views_do_not_move_while_others_write(rig: &mut impl Rig) {
         assert_eq!(view.get(b"c"), Ok(None));
         engine.view(&mut |newer| assert_eq!(line(newer, "".."~", Order::Ascending, 9), "a=2 c=2"));
     });
-    assert_eq!(all(rig), "a=2 c=2");
+    assert_eq!(all(fixture), "a=2 c=2");
 }

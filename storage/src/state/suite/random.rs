@@ -42,7 +42,7 @@ fn compare(view: &dyn View, model: &Model, rng: &mut Rng, what: &str) {
     assert_eq!(view.get(&one), Ok(model.get(&one).cloned()), "{what}");
 }
 
-pub fn random_batches_agree_with_a_map(rig: &mut impl Rig) {
+pub fn random_batches_agree_with_a_map(fixture: &mut impl Fixture) {
     let seed = std::env::var("SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(7);
     println!("SEED={seed}");
     let mut rng = Rng::new(seed);
@@ -51,26 +51,26 @@ pub fn random_batches_agree_with_a_map(rig: &mut impl Rig) {
         let what = format!("seed {seed}, round {round}");
         match rng.below(200) {
             0 => {
-                rig.crash();
+                fixture.crash();
                 now = flushed.clone();
             }
             1 => {
-                rig.reopen();
+                fixture.reopen();
                 flushed = now.clone();
             }
             2..6 => {
-                rig.engine().flush().expect(&what);
+                fixture.engine().flush().expect(&what);
                 flushed = now.clone();
             }
             _ => {
                 let ops: Vec<Op> = (0..rng.below(9)).map(|_| op(&mut rng)).collect();
                 ops.iter().for_each(|op| apply(&mut now, op.clone()));
-                rig.engine().write(Batch { ops }).expect(&what);
+                fixture.engine().write(Batch { ops }).expect(&what);
             }
         }
-        rig.engine().view(&mut |view| compare(view, &now, &mut rng, &what));
+        fixture.engine().view(&mut |view| compare(view, &now, &mut rng, &what));
     }
-    rig.engine().view(&mut |view| {
+    fixture.engine().view(&mut |view| {
         let end = [0xff; 5];
         assert_eq!(
             view.scan(b""..&end, Order::Ascending, usize::MAX),

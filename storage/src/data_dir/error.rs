@@ -7,7 +7,7 @@ use wire::{Format, Formats};
 
 /// Why a data directory was rejected. Nothing in it was changed except the lock file.
 #[derive(Debug, thiserror::Error)]
-pub enum FolderError {
+pub enum DataDirError {
     #[error("{} is in use by another Commons process{}: stop that one, or give this node a folder of its own with --data", dir.display(), of(*pid))]
     Locked { dir: PathBuf, pid: Option<u32> },
     #[error("{} is not writable for this user ({error}, {doing}): change its owner, or name another folder with --data", dir.display())]
@@ -47,15 +47,15 @@ pub enum FolderError {
     WrongCluster { dir: PathBuf, here: ClusterId, wanted: ClusterId },
 }
 
-impl FolderError {
-    pub(super) fn unusable(dir: &Path, doing: &'static str, error: io::Error) -> FolderError {
+impl DataDirError {
+    pub(super) fn unusable(dir: &Path, doing: &'static str, error: io::Error) -> DataDirError {
         let dir = dir.into();
         match error.kind() {
             ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-                FolderError::NotWritable { dir, doing, error }
+                DataDirError::NotWritable { dir, doing, error }
             }
-            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => FolderError::Full { dir, doing },
-            _ => FolderError::Disk { dir, doing, error },
+            ErrorKind::StorageFull | ErrorKind::QuotaExceeded => DataDirError::Full { dir, doing },
+            _ => DataDirError::Disk { dir, doing, error },
         }
     }
 }

@@ -2,7 +2,7 @@
 
 /// How much unsynced data survives a crash. Synced bytes and file names always survive.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fate {
+pub enum CrashMode {
     /// Only the process was killed, so everything that was written survives.
     Kept,
     /// Nothing unsynced survives.

@@ -9,7 +9,7 @@
 //! Renaming `recovered.new/` to `recovered/` is the commit point. The remaining steps are renames, which resume however
 //! often they are interrupted. The identity is moved last.
 
-use super::{FolderError, IDENTITY, Identity, LOG, STATE, atomic, exists};
+use super::{DataDirError, IDENTITY, Identity, LOG, STATE, atomic, exists};
 use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ const ASIDE: &str = "before-recovery";
 /// The entries that belong to one node of one cluster, apart from the identity. All others stay where they are.
 const PARTS: [&str; 4] = [LOG, STATE, "meta", "secret"];
 
-/// A node's folder that is being made inside another's.
+/// A node's directory that is being made inside another's.
 #[derive(Debug)]
 pub struct Draft {
     dir: PathBuf,
@@ -29,11 +29,11 @@ pub struct Draft {
 
 impl Draft {
     /// Creates the draft directory, deleting any earlier draft.
-    pub(super) fn begin(folder: &Path) -> Result<Draft, FolderError> {
+    pub(super) fn begin(folder: &Path) -> Result<Draft, DataDirError> {
         sweep(folder)?;
         let dir = folder.join(DRAFT);
         for engine in [LOG, STATE] {
-            atomic::make_dir(&dir.join(engine)).map_err(|error| FolderError::unusable(&dir, "making it", error))?;
+            atomic::make_dir(&dir.join(engine)).map_err(|error| DataDirError::unusable(&dir, "making it", error))?;
         }
         Ok(Draft { dir })
     }
@@ -53,8 +53,8 @@ impl Draft {
     }
 
     /// Commits the draft. From here on the data directory belongs to the new node.
-    pub(super) fn decide(self, folder: &Path, new: &Identity) -> Result<(), FolderError> {
-        let failed = |error| FolderError::unusable(folder, "putting the recovered node on disk", error);
+    pub(super) fn decide(self, folder: &Path, new: &Identity) -> Result<(), DataDirError> {
+        let failed = |error| DataDirError::unusable(folder, "putting the recovered node on disk", error);
         atomic::write(&self.dir.join(IDENTITY), new.text().as_bytes()).map_err(failed)?;
         sync_all(&self.dir).map_err(failed)?;
         fs::rename(&self.dir, folder.join(WHOLE)).map_err(failed)?;
@@ -63,23 +63,23 @@ impl Draft {
 }
 
 /// Deletes a draft that was not committed.
-pub(super) fn sweep(folder: &Path) -> Result<(), FolderError> {
+pub(super) fn sweep(folder: &Path) -> Result<(), DataDirError> {
     let draft = folder.join(DRAFT);
     if !exists(&draft)? {
         return Ok(());
     }
     fs::remove_dir_all(&draft)
-        .map_err(|error| FolderError::unusable(&draft, "deleting a recovery that was cut off", error))
+        .map_err(|error| DataDirError::unusable(&draft, "deleting a recovery that was cut off", error))
 }
 
 /// Moves a recovered node into place, resuming if that was interrupted. Returns the path of the old node's data, or
 /// `None` if there was nothing to do.
-pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, FolderError> {
+pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, DataDirError> {
     let new = folder.join(WHOLE);
     if !exists(&new)? {
         return Ok(None);
     }
-    let failed = |error| FolderError::unusable(folder, "putting the recovered node in place", error);
+    let failed = |error| DataDirError::unusable(folder, "putting the recovered node in place", error);
     let mut aside = None;
     if exists(&new.join(IDENTITY))? {
         aside = Some(swap(folder, &new, known)?);
@@ -90,8 +90,8 @@ pub(super) fn finish(folder: &Path, known: Formats) -> Result<Option<PathBuf>, F
     Ok(aside)
 }
 
-fn swap(folder: &Path, new: &Path, known: Formats) -> Result<PathBuf, FolderError> {
-    let failed = |error| FolderError::unusable(folder, "putting the recovered node in place", error);
+fn swap(folder: &Path, new: &Path, known: Formats) -> Result<PathBuf, DataDirError> {
+    let failed = |error| DataDirError::unusable(folder, "putting the recovered node in place", error);
     let path = folder.join(IDENTITY);
     let text = fs::read_to_string(&path).map_err(failed)?;
     let old = Identity::read(&text, &path, known)?;

@@ -15,7 +15,7 @@
 //! file from a damaged one. The format is the cluster's ([`wire::format`]), and the directory contains no data of a
 //! newer format.
 
-use super::FolderError;
+use super::DataDirError;
 use std::path::Path;
 use std::str::FromStr;
 use wire::ids::{ClusterId, Incarnation, NodeId};
@@ -47,8 +47,8 @@ impl Identity {
         format!("{lines}crc {sum:08x}\n")
     }
 
-    pub(super) fn read(text: &str, file: &Path, known: Formats) -> Result<Identity, FolderError> {
-        let damaged = |why| FolderError::Damaged { file: file.into(), why };
+    pub(super) fn read(text: &str, file: &Path, known: Formats) -> Result<Identity, DataDirError> {
+        let damaged = |why| DataDirError::Damaged { file: file.into(), why };
         let (lines, sum) = text.rsplit_once("crc ").ok_or_else(|| damaged("it has no checksum"))?;
         if sum != format!("{:08x}\n", crc32fast::hash(lines.as_bytes())) {
             return Err(damaged("its checksum does not match"));
@@ -63,10 +63,10 @@ impl Identity {
         };
         let format = number(field("format")?).map(Format).ok_or_else(|| damaged("its format is no number"))?;
         if format > known.newest {
-            return Err(FolderError::Newer { file: file.into(), format, known });
+            return Err(DataDirError::Newer { file: file.into(), format, known });
         }
         if format < known.oldest {
-            return Err(FolderError::Older { file: file.into(), format, known });
+            return Err(DataDirError::Older { file: file.into(), format, known });
         }
         Ok(Identity {
             format,

@@ -153,20 +153,20 @@ impl Model {
 }
 
 /// A log that has run for a while and was killed: several segments, recycled ones among them.
-pub struct Aged {
+pub struct AgedLog {
     pub disk: MemoryDisk,
     /// After each acknowledged append; the last is what must be found.
     pub history: Vec<Model>,
     pub segments: std::ops::RangeInclusive<u64>,
 }
 
-pub fn aged(seed: u64, appends: usize) -> Aged {
+pub fn aged(seed: u64, appends: usize) -> AgedLog {
     let mut rng = Rng::new(seed);
     let disk = MemoryDisk::new(seed);
     let (mut log, _) = open(&disk).unwrap();
     let mut history = vec![Model::default()];
-    // The newest segment has some units and room for some more.
-    let units = |log: &Log| log.next_unit - log.segments[log.segments().end()].first_unit;
+    // The newest segment has some write groups and room for some more.
+    let units = |log: &Log| log.next_write_group - log.segments[log.segments().end()].first_write_group;
     while history.len() <= appends || log.tail.page > 9 || units(&log) < 4 {
         let model = history.last().unwrap();
         let work = model.next_batch(&mut rng);
@@ -176,10 +176,10 @@ pub fn aged(seed: u64, appends: usize) -> Aged {
     }
     let segments = log.segments();
     drop(log);
-    Aged { disk: disk.crash(crate::disk::Fate::Lost), history, segments }
+    AgedLog { disk: disk.crash(crate::disk::CrashMode::Lost), history, segments }
 }
 
-impl Aged {
+impl AgedLog {
     pub fn model(&self) -> &Model {
         self.history.last().unwrap()
     }

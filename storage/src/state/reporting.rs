@@ -6,25 +6,25 @@ use std::ops::{ControlFlow, Range};
 use std::sync::OnceLock;
 
 /// Wraps a view and reports each damage error to the callback.
-pub struct Told<'a, V> {
+pub struct ReportingView<'a, V> {
     pub view: V,
-    pub tell: &'a OnceLock<OnDamage>,
+    pub callback: &'a OnceLock<OnDamage>,
 }
 
-impl<V> Told<'_, V> {
-    fn told<T>(&self, found: Result<T, Error>) -> Result<T, Error> {
-        if let (Err(error), Some(tell)) = (&found, self.tell.get())
+impl<V> ReportingView<'_, V> {
+    fn report<T>(&self, result: Result<T, Error>) -> Result<T, Error> {
+        if let (Err(error), Some(callback)) = (&result, self.callback.get())
             && error.is_damage()
         {
-            tell(error);
+            callback(error);
         }
-        found
+        result
     }
 }
 
-impl<V: View> View for Told<'_, V> {
+impl<V: View> View for ReportingView<'_, V> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
-        self.told(self.view.get(key))
+        self.report(self.view.get(key))
     }
 
     fn visit(
@@ -33,6 +33,6 @@ impl<V: View> View for Told<'_, V> {
         order: Order,
         row: &mut dyn FnMut(Bytes, Bytes) -> ControlFlow<()>,
     ) -> Result<(), Error> {
-        self.told(self.view.visit(range, order, row))
+        self.report(self.view.visit(range, order, row))
     }
 }

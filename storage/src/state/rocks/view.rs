@@ -11,7 +11,7 @@ use std::cmp::Ordering;
 use std::ops::{ControlFlow, Range};
 use std::sync::{Arc, PoisonError};
 
-pub struct Moment<'a> {
+pub struct RocksView<'a> {
     pending: Arc<Pending>,
     snapshot: Snapshot<'a>,
     /// The number of a batch that this view is known to include.
@@ -19,16 +19,16 @@ pub struct Moment<'a> {
     rocks: &'a Rocks,
 }
 
-impl Moment<'_> {
-    pub fn of(rocks: &Rocks) -> Moment<'_> {
+impl RocksView<'_> {
+    pub fn of(rocks: &Rocks) -> RocksView<'_> {
         let seen = rocks.rows.finished();
         // Held while the snapshot is taken: RocksDB gets nothing newer than what is pending until that is replaced.
         let pending = rocks.pending.read().unwrap_or_else(PoisonError::into_inner);
-        Moment { snapshot: rocks.db.snapshot(), pending: pending.clone(), seen, rocks }
+        RocksView { snapshot: rocks.db.snapshot(), pending: pending.clone(), seen, rocks }
     }
 }
 
-impl View for Moment<'_> {
+impl View for RocksView<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let read = |fill_cache| {
             let mut options = ReadOptions::default();

@@ -15,9 +15,9 @@ struct MemoryFile {
     name: String,
 }
 
-struct Held(MemoryDisk);
+struct LockGuard(MemoryDisk);
 
-impl Drop for Held {
+impl Drop for LockGuard {
     fn drop(&mut self) {
         let mut state = self.0.lock_state();
         if state.life == self.0.life {
@@ -51,7 +51,7 @@ impl MemoryDisk {
         Ok((guard, fault))
     }
 
-    /// A change of the folder; in force at once, durable with `sync_dir`.
+    /// A change of the directory; in force at once, durable with `sync_dir`.
     fn change(&self, op: Op, name: &str, change: impl FnOnce(&mut State) -> io::Result<NameChange>) -> io::Result<()> {
         let (mut state, fault) = self.call(op, name)?;
         match fault {
@@ -139,7 +139,7 @@ impl Disk for MemoryDisk {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         state.locked = true;
-        Ok(Lock(Box::new(Held(self.clone()))))
+        Ok(Lock(Box::new(LockGuard(self.clone()))))
     }
 }
 

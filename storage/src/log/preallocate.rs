@@ -14,7 +14,7 @@ const STEP: u64 = 1 << 20;
 
 /// A file that becomes a segment.
 #[derive(Debug)]
-pub(super) struct Spare {
+pub(super) struct SpareSegment {
     pub name: String,
     pub file: Box<dyn File>,
     pub recycled: bool,
@@ -24,17 +24,17 @@ pub(super) struct Spare {
 
 /// Files of dead segments, as they were, and at most one being made ready.
 #[derive(Debug, Default)]
-pub(super) struct Spares {
+pub(super) struct SpareSegments {
     pub used: VecDeque<String>,
-    pub ready: Option<Spare>,
+    pub ready: Option<SpareSegment>,
     pub max: usize,
     /// No room for a spare was found; not tried again before one is needed.
     blocked: bool,
 }
 
-impl Spares {
-    pub(super) fn new(max: usize) -> Spares {
-        Spares { max, ..Spares::default() }
+impl SpareSegments {
+    pub(super) fn new(max: usize) -> SpareSegments {
+        SpareSegments { max, ..SpareSegments::default() }
     }
 }
 
@@ -60,7 +60,7 @@ impl Log {
     }
 
     /// Returns a fully zeroed spare, finishing the work now if necessary.
-    pub(super) fn take_spare(&mut self) -> Result<Spare, LogError> {
+    pub(super) fn take_spare(&mut self) -> Result<SpareSegment, LogError> {
         self.spares.blocked = false;
         loop {
             if self.step()?
@@ -93,15 +93,15 @@ impl Log {
         Ok(self.spares.ready.as_ref().is_some_and(|spare| spare.zeroed == len))
     }
 
-    fn open_spare(&mut self) -> io::Result<Spare> {
+    fn open_spare(&mut self) -> io::Result<SpareSegment> {
         if let Some(name) = self.spares.used.pop_front() {
             let file = self.disk.open(&name)?;
             // A spare that a crash cut off while it grew, or that is too long, gets the right length by zeroing.
-            return Ok(Spare { name, file, recycled: true, zeroed: 0 });
+            return Ok(SpareSegment { name, file, recycled: true, zeroed: 0 });
         }
         let name = segment::spare_name(self.manifest.now.last + 1);
         let file = self.disk.create(&name)?;
-        Ok(Spare { name, file, recycled: false, zeroed: 0 })
+        Ok(SpareSegment { name, file, recycled: false, zeroed: 0 })
     }
 
     /// A full disk is no failure as long as nothing of the log itself was being written: the half-made spare goes.

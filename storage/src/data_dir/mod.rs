@@ -22,7 +22,9 @@ mod recovery;
 #[cfg(test)]
 mod tests;
 
-pub use error::FolderError;
+pub use DataDir as Folder; // TEMPORARY-ALIAS
+pub use error::DataDirError;
+pub use error::DataDirError as FolderError; // TEMPORARY-ALIAS
 pub use identity::Identity;
 pub use recovery::Draft;
 
@@ -58,7 +60,7 @@ const BEFORE_IDENTITY: [&str; 15] = [
 
 /// A data directory that this process has locked. Dropping it releases the lock.
 #[derive(Debug)]
-pub struct Folder {
+pub struct DataDir {
     dir: PathBuf,
     identity: Option<Identity>,
     recovered: Option<PathBuf>,
@@ -66,26 +68,26 @@ pub struct Folder {
     lock: File,
 }
 
-impl Folder {
+impl DataDir {
     /// Locks `dir`, creating it if necessary. If it belongs to a node, the node's incarnation is durably incremented
     /// before this returns.
     ///
     /// A directory whose format is not in `known` is rejected and left unchanged.
-    pub fn open(dir: &Path, known: Formats) -> Result<Folder, FolderError> {
+    pub fn open(dir: &Path, known: Formats) -> Result<DataDir, DataDirError> {
         if !dir.is_dir() {
-            atomic::make_dir(dir).map_err(|error| FolderError::unusable(dir, "making it", error))?;
+            atomic::make_dir(dir).map_err(|error| DataDirError::unusable(dir, "making it", error))?;
         }
         let fresh = !exists(&dir.join(IDENTITY))?;
         if fresh {
-            // Before anything is written into a folder that may be somebody else's.
+            // Before anything is written into a directory that may be somebody else's.
             nothing_foreign(dir)?;
         }
         let lock = lock(dir)?;
         let recovered = recovery::finish(dir, known)?;
-        let mut folder = Folder { dir: dir.into(), identity: None, recovered, lock };
+        let mut folder = DataDir { dir: dir.into(), identity: None, recovered, lock };
         // Read it again, because another process may have created it and exited in the meantime.
         if let Some(text) =
-            atomic::read(&dir.join(IDENTITY)).map_err(|error| FolderError::unusable(dir, "reading identity", error))?
+            atomic::read(&dir.join(IDENTITY)).map_err(|error| DataDirError::unusable(dir, "reading identity", error))?
         {
             let mut identity = Identity::read(&text, &dir.join(IDENTITY), known)?;
             if identity.complete {
@@ -102,11 +104,11 @@ impl Folder {
     ///
     /// # Panics
     /// If the directory already has an identity. An identity is never replaced.
-    pub fn settle(&mut self, format: Format, cluster: ClusterId, node: NodeId) -> Result<&Identity, FolderError> {
+    pub fn settle(&mut self, format: Format, cluster: ClusterId, node: NodeId) -> Result<&Identity, DataDirError> {
         assert!(self.identity.is_none(), "{} is the home of a node already", self.dir.display());
         for engine in [LOG, STATE] {
             atomic::make_dir(&self.dir.join(engine))
-                .map_err(|error| FolderError::unusable(&self.dir, "making its folders", error))?;
+                .map_err(|error| DataDirError::unusable(&self.dir, "making its folders", error))?;
         }
         self.write(Identity { format, cluster, node, incarnation: Incarnation(1), complete: false })
     }
@@ -115,7 +117,7 @@ impl Folder {
     ///
     /// # Panics
     /// If the directory has no identity.
-    pub fn complete(&mut self) -> Result<(), FolderError> {
+    pub fn complete(&mut self) -> Result<(), DataDirError> {
         let identity = self.identity.clone().expect("a node has settled");
         if !identity.complete {
             self.write(Identity { complete: true, ..identity })?;
@@ -130,7 +132,7 @@ impl Folder {
     ///
     /// # Panics
     /// If the directory has no identity.
-    pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, FolderError> {
+    pub fn set_aside(&mut self) -> Result<Vec<PathBuf>, DataDirError> {
         let identity = self.identity.clone().expect("a node has settled");
         let life = identity.incarnation;
         // This comes first, so that a missing engine no longer counts as lost data.
@@ -138,19 +140,19 @@ impl Folder {
         let mut aside = Vec::new();
         for engine in [LOG, STATE] {
             let (from, to) = (self.dir.join(engine), self.dir.join(format!("{engine}.damaged-{}", life.0)));
-            let moving = |error| FolderError::unusable(&self.dir, "setting a damaged engine aside", error);
+            let moving = |error| DataDirError::unusable(&self.dir, "setting a damaged engine aside", error);
             if !is_empty(&from)? {
                 fs::rename(&from, &to).map_err(moving)?;
                 aside.push(to);
             }
             atomic::make_dir(&from).map_err(moving)?;
         }
-        atomic::sync_dir(&self.dir).map_err(|error| FolderError::unusable(&self.dir, "syncing it", error))?;
+        atomic::sync_dir(&self.dir).map_err(|error| DataDirError::unusable(&self.dir, "syncing it", error))?;
         Ok(aside)
     }
 
-    /// Creates a draft directory inside this one, which can replace it through [`Folder::succeed`].
-    pub fn draft(&self) -> Result<Draft, FolderError> {
+    /// Creates a draft directory inside this one, which can replace it through [`DataDir::succeed`].
+    pub fn draft(&self) -> Result<Draft, DataDirError> {
         Draft::begin(&self.dir)
     }
 
@@ -162,7 +164,7 @@ impl Folder {
     ///
     /// # Panics
     /// If the directory has no identity.
-    pub fn succeed(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, FolderError> {
+    pub fn succeed(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
         let old = self.identity.clone().expect("a node has settled");
         assert_ne!(old.node, node, "a recovery makes another node");
         let (life, known) = (Incarnation(1), Formats::only(old.format));
@@ -184,10 +186,10 @@ impl Folder {
     }
 
     /// Fails if the directory belongs to a node of another cluster.
-    pub fn expect_cluster(&self, wanted: ClusterId) -> Result<(), FolderError> {
+    pub fn expect_cluster(&self, wanted: ClusterId) -> Result<(), DataDirError> {
         match &self.identity {
             Some(identity) if identity.cluster != wanted => {
-                Err(FolderError::WrongCluster { dir: self.dir.clone(), here: identity.cluster, wanted })
+                Err(DataDirError::WrongCluster { dir: self.dir.clone(), here: identity.cluster, wanted })
             }
             _ => Ok(()),
         }
@@ -207,17 +209,17 @@ impl Folder {
         self.dir.join(STATE)
     }
 
-    fn write(&mut self, identity: Identity) -> Result<&Identity, FolderError> {
+    fn write(&mut self, identity: Identity) -> Result<&Identity, DataDirError> {
         let path = self.dir.join(IDENTITY);
         atomic::write(&path, identity.text().as_bytes())
-            .map_err(|error| FolderError::unusable(&self.dir, "writing identity", error))?;
+            .map_err(|error| DataDirError::unusable(&self.dir, "writing identity", error))?;
         Ok(self.identity.insert(identity))
     }
 
-    fn engines_are_there(&self) -> Result<(), FolderError> {
+    fn engines_are_there(&self) -> Result<(), DataDirError> {
         for engine in [LOG, STATE] {
             if is_empty(&self.dir.join(engine))? {
-                return Err(FolderError::EngineLost { dir: self.dir.clone(), engine });
+                return Err(DataDirError::EngineLost { dir: self.dir.clone(), engine });
             }
         }
         Ok(())
@@ -226,9 +228,9 @@ impl Folder {
 
 /// Durably records that the directory may contain data of this format from now on. The caller must hold the directory's
 /// lock.
-pub fn raise(dir: &Path, format: Format) -> Result<(), FolderError> {
+pub fn raise(dir: &Path, format: Format) -> Result<(), DataDirError> {
     let path = dir.join(IDENTITY);
-    let unusable = |error| FolderError::unusable(dir, "raising its format", error);
+    let unusable = |error| DataDirError::unusable(dir, "raising its format", error);
     let text = atomic::read(&path).map_err(unusable)?.unwrap_or_default();
     let identity = Identity::read(&text, &path, Formats { oldest: Format(0), newest: Format(u32::MAX) })?;
     if identity.format < format {
@@ -237,40 +239,40 @@ pub fn raise(dir: &Path, format: Format) -> Result<(), FolderError> {
     Ok(())
 }
 
-fn exists(path: &Path) -> Result<bool, FolderError> {
-    path.try_exists().map_err(|error| FolderError::unusable(path, "looking at it", error))
+fn exists(path: &Path) -> Result<bool, DataDirError> {
+    path.try_exists().map_err(|error| DataDirError::unusable(path, "looking at it", error))
 }
 
 /// Returns whether `dir` is empty or missing.
-fn is_empty(dir: &Path) -> Result<bool, FolderError> {
+fn is_empty(dir: &Path) -> Result<bool, DataDirError> {
     match fs::read_dir(dir) {
         Ok(mut entries) => Ok(entries.next().is_none()),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(true),
-        Err(error) => Err(FolderError::unusable(dir, "listing it", error)),
+        Err(error) => Err(DataDirError::unusable(dir, "listing it", error)),
     }
 }
 
-fn nothing_foreign(dir: &Path) -> Result<(), FolderError> {
-    let listing = |error| FolderError::unusable(dir, "listing it", error);
+fn nothing_foreign(dir: &Path) -> Result<(), DataDirError> {
+    let listing = |error| DataDirError::unusable(dir, "listing it", error);
     let mut names = Vec::new();
     for entry in fs::read_dir(dir).map_err(listing)? {
         names.push(entry.map_err(listing)?.file_name().to_string_lossy().into_owned());
     }
     names.sort();
     if let Some(name) = names.into_iter().find(|name| !BEFORE_IDENTITY.contains(&name.as_str())) {
-        return Err(FolderError::Foreign { dir: dir.into(), name });
+        return Err(DataDirError::Foreign { dir: dir.into(), name });
     }
     for engine in [LOG, STATE] {
         if !is_empty(&dir.join(engine))? {
-            return Err(FolderError::IdentityLost { dir: dir.into(), engine });
+            return Err(DataDirError::IdentityLost { dir: dir.into(), engine });
         }
     }
     Ok(())
 }
 
 /// Locks the directory against other processes. The lock file names the holder.
-fn lock(dir: &Path) -> Result<File, FolderError> {
-    let unusable = |error| FolderError::unusable(dir, "locking it", error);
+fn lock(dir: &Path) -> Result<File, DataDirError> {
+    let unusable = |error| DataDirError::unusable(dir, "locking it", error);
     let path = dir.join(LOCK);
     let mut file = OpenOptions::new()
         .read(true)
@@ -290,7 +292,7 @@ fn lock(dir: &Path) -> Result<File, FolderError> {
             let mut owner = String::new();
             // Only for the message: without it the refusal is the same.
             let _ = file.read_to_string(&mut owner);
-            Err(FolderError::Locked { dir: dir.into(), pid: owner.trim().parse().ok() })
+            Err(DataDirError::Locked { dir: dir.into(), pid: owner.trim().parse().ok() })
         }
         Err(TryLockError::Error(error)) => Err(unusable(error)),
     }

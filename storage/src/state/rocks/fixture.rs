@@ -3,12 +3,12 @@
 
 use super::{Presence, Rocks, Settings};
 use crate::state::Engine;
-use crate::state::suite::Rig;
+use crate::state::suite::Fixture;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// A folder that goes with its owner.
+/// A directory that goes with its owner.
 pub struct Temporary(pub PathBuf);
 
 impl Temporary {
@@ -53,7 +53,7 @@ impl OnDisk {
     }
 }
 
-impl Rig for OnDisk {
+impl Fixture for OnDisk {
     fn engine(&self) -> &dyn Engine {
         self.rocks()
     }
@@ -64,7 +64,8 @@ impl Rig for OnDisk {
     }
 
     fn crash(&mut self) {
-        // What kill -9 leaves is what the files hold now. A compaction that runs may take files from under the copy: again then.
+        // What kill -9 leaves is what the files hold now. A compaction that runs may take files from under the copy:
+        // again then.
         let copied = (0..20).find_map(|_| {
             let copy = Temporary::new();
             copy_files(&self.folder.0, &copy.0).ok()?;

@@ -1,21 +1,21 @@
 //! Tests that interrupt the replacement of a node after each of its steps.
 
 use super::*;
-use crate::folder::Folder;
-use crate::folder::tests::{Place, open};
+use crate::data_dir::DataDir;
+use crate::data_dir::tests::{TestDir, open};
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
 const NEW: ClusterId = ClusterId([0xee; 16]);
 
 /// An old node, and a draft of a new one: each part says whose it is.
-fn drafted() -> (Place, Folder, Draft) {
-    let place = Place::complete();
-    let folder = open(place.dir()).expect("opened");
+fn drafted() -> (TestDir, DataDir, Draft) {
+    let test_dir = TestDir::complete();
+    let folder = open(test_dir.dir()).expect("opened");
     fill(folder.dir(), "old");
     fs::write(folder.dir().join("token"), "the token").expect("written");
     let draft = folder.draft().expect("begun");
     fill(draft.dir(), "new");
-    (place, folder, draft)
+    (test_dir, folder, draft)
 }
 
 fn fill(dir: &Path, whose: &str) {
@@ -30,12 +30,12 @@ fn is_all(dir: &Path, whose: &str) -> bool {
 }
 
 /// Who is to live there, in its first life.
-fn new_in(folder: &Folder) -> Identity {
+fn new_in(folder: &DataDir) -> Identity {
     let old = folder.identity().expect("settled").clone();
     Identity { cluster: NEW, node: NodeId(18), incarnation: Incarnation(1), complete: true, ..old }
 }
 
-/// The folder is the new node's, and the old one lies beside it whole.
+/// The directory is the new node's, and the old one lies beside it whole.
 fn came(dir: &Path, life: u64) {
     let folder = open(dir).expect("opened");
     assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(life), ..new_in(&folder) }));
@@ -44,7 +44,7 @@ fn came(dir: &Path, life: u64) {
     let aside = dir.join("before-recovery-17");
     assert!(is_all(&aside, "old"), "{:?}", fs::read_dir(&aside));
     drop(folder);
-    // Even it is a folder that opens.
+    // Even it is a directory that opens.
     let old = open(&aside).expect("opened");
     assert_eq!(old.identity().map(|old| old.node), Some(NodeId(17)));
     assert!(!dir.join(DRAFT).exists() && !dir.join(WHOLE).exists());
@@ -52,32 +52,33 @@ fn came(dir: &Path, life: u64) {
 
 #[test]
 fn a_new_node_comes_in_the_old_ones_place() {
-    let (place, mut folder, draft) = drafted();
+    let (test_dir, mut folder, draft) = drafted();
     let aside = folder.succeed(draft, NEW, NodeId(18)).expect("decided");
-    assert_eq!(aside, place.dir().join("before-recovery-17"));
+    assert_eq!(aside, test_dir.dir().join("before-recovery-17"));
     assert_eq!(folder.identity().map(|new| (new.cluster, new.node)), Some((NEW, NodeId(18))));
     drop(folder);
-    came(place.dir(), 2);
+    came(test_dir.dir(), 2);
     // And once more, on the same disk.
-    let mut folder = open(place.dir()).expect("opened");
+    let mut folder = open(test_dir.dir()).expect("opened");
     assert_eq!(folder.recovered(), None);
     let draft = folder.draft().expect("begun");
     fill(draft.dir(), "newer");
     let aside = folder.succeed(draft, NEW, NodeId(19)).expect("decided");
-    assert!(is_all(place.dir(), "newer") && is_all(&aside, "new"));
-    assert!(is_all(&place.dir().join("before-recovery-17"), "old"));
+    assert!(is_all(test_dir.dir(), "newer") && is_all(&aside, "new"));
+    assert!(is_all(&test_dir.dir().join("before-recovery-17"), "old"));
 }
 
 #[test]
 fn a_draft_that_nobody_decided_on_goes_and_the_old_node_is_untouched() {
-    let (place, folder, draft) = drafted();
+    let (test_dir, folder, draft) = drafted();
     drop((folder, draft));
-    let folder = open(place.dir()).expect("opened");
+    let folder = open(test_dir.dir()).expect("opened");
     assert_eq!((folder.identity().map(|old| old.node), folder.recovered()), (Some(NodeId(17)), None));
-    assert!(is_all(place.dir(), "old") && !place.dir().join(DRAFT).exists());
+    assert!(is_all(test_dir.dir(), "old") && !test_dir.dir().join(DRAFT).exists());
 }
 
-/// Cut off after any number of its renames, it is gone on with; each state is made from the one before by one more step.
+/// Cut off after any number of its renames, it is gone on with; each state is made from the one before by one more
+/// step.
 #[test]
 fn what_was_decided_is_finished_from_wherever_it_was_cut_off() {
     let renames: Vec<(String, String)> = {
@@ -86,8 +87,8 @@ fn what_was_decided_is_finished_from_wherever_it_was_cut_off() {
         goes.chain(PARTS.iter().map(|part| (format!("{WHOLE}/{part}"), from(part)))).collect()
     };
     for steps in 0..=renames.len() + 2 {
-        let (place, folder, draft) = drafted();
-        let dir = place.dir().to_path_buf();
+        let (test_dir, folder, draft) = drafted();
+        let dir = test_dir.dir().to_path_buf();
         draft.decide(&dir, &new_in(&folder)).expect("decided");
         drop(folder);
         if steps > 0 {

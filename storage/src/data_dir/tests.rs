@@ -7,42 +7,42 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const CLUSTER: ClusterId = ClusterId([0x0f; 16]);
 const KNOWN: Formats = Formats { oldest: Format(4), newest: Format(5) };
 
-pub(super) fn open(dir: &Path) -> Result<Folder, FolderError> {
-    Folder::open(dir, KNOWN)
+pub(super) fn open(dir: &Path) -> Result<DataDir, DataDirError> {
+    DataDir::open(dir, KNOWN)
 }
 
 /// A path that goes with its owner; nothing is there at first.
-pub(super) struct Place(PathBuf);
+pub(super) struct TestDir(PathBuf);
 
-impl Place {
-    fn new() -> Place {
+impl TestDir {
+    fn new() -> TestDir {
         static NEXT: AtomicU64 = AtomicU64::new(0);
         let name = format!("commons-folder-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        Place(std::env::temp_dir().join(name).join("data"))
+        TestDir(std::env::temp_dir().join(name).join("data"))
     }
 
-    fn settled() -> Place {
-        let place = Place::new();
-        let mut folder = open(&place.0).expect("opened");
+    fn settled() -> TestDir {
+        let test_dir = TestDir::new();
+        let mut folder = open(&test_dir.0).expect("opened");
         folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled");
-        place
+        test_dir
     }
 
-    pub(super) fn complete() -> Place {
-        let place = Place::settled();
-        let mut folder = open(&place.0).expect("opened");
+    pub(super) fn complete() -> TestDir {
+        let test_dir = TestDir::settled();
+        let mut folder = open(&test_dir.0).expect("opened");
         for engine in [folder.log(), folder.state()] {
             fs::write(engine.join("file"), "x").expect("written");
         }
         folder.complete().expect("completed");
-        place
+        test_dir
     }
 
     pub(super) fn dir(&self) -> &Path {
         &self.0
     }
 
-    /// The words of the refusal, with the folder's path cut out.
+    /// The words of the refusal, with the directory's path cut out.
     fn refused(&self) -> String {
         let error = open(&self.0).expect_err("refused");
         error.to_string().replace(&self.0.display().to_string(), "DIR")
@@ -53,7 +53,7 @@ impl Place {
     }
 }
 
-impl Drop for Place {
+impl Drop for TestDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(self.0.parent().expect("below a folder of ours"));
     }
@@ -65,8 +65,8 @@ fn mode(path: &Path) -> u32 {
 
 #[test]
 fn a_folder_is_made_settled_and_found_again() {
-    let place = Place::new();
-    let mut folder = open(&place.0).expect("opened");
+    let test_dir = TestDir::new();
+    let mut folder = open(&test_dir.0).expect("opened");
     assert_eq!(folder.identity(), None);
     let first = Identity {
         format: Format(5),
@@ -77,21 +77,21 @@ fn a_folder_is_made_settled_and_found_again() {
     };
     assert_eq!(folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled"), &first);
     assert!(folder.log().is_dir() && folder.state().is_dir());
-    assert_eq!((mode(&place.0), mode(&place.identity()), mode(&folder.state())), (0o700, 0o600, 0o700));
+    assert_eq!((mode(&test_dir.0), mode(&test_dir.identity()), mode(&folder.state())), (0o700, 0o600, 0o700));
     drop(folder);
     for life in 2..5 {
-        let folder = open(&place.0).expect("opened");
+        let folder = open(&test_dir.0).expect("opened");
         assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(life), ..first.clone() }));
     }
 }
 
 #[test]
 fn an_unsettled_folder_may_be_opened_again() {
-    let place = Place::new();
+    let test_dir = TestDir::new();
     for name in ["pid", "token"] {
-        let folder = open(&place.0).expect("opened");
+        let folder = open(&test_dir.0).expect("opened");
         assert_eq!(folder.identity(), None);
-        fs::write(place.0.join(name), "the node's").expect("written");
+        fs::write(test_dir.0.join(name), "the node's").expect("written");
     }
 }
 
@@ -106,34 +106,34 @@ fn the_identity_is_text_and_stays_as_it_is() {
 
 #[test]
 fn two_processes_are_one_too_many() {
-    let place = Place::settled();
-    let folder = open(&place.0).expect("opened");
-    let before = fs::read(place.identity()).expect("read");
+    let test_dir = TestDir::settled();
+    let folder = open(&test_dir.0).expect("opened");
+    let before = fs::read(test_dir.identity()).expect("read");
     let pid = std::process::id();
     let expected = format!(
         "DIR is in use by another Commons process (pid {pid}): stop that one, or give this node a folder of its own with --data"
     );
-    assert_eq!(place.refused(), expected);
-    assert_eq!(fs::read(place.identity()).expect("read"), before, "the incarnation is the owner's");
+    assert_eq!(test_dir.refused(), expected);
+    assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "the incarnation is the owner's");
     drop(folder);
-    open(&place.0).expect("free again");
+    open(&test_dir.0).expect("free again");
 }
 
 #[test]
 fn another_clusters_folder_is_refused() {
-    let place = Place::settled();
-    let folder = open(&place.0).expect("opened");
+    let test_dir = TestDir::settled();
+    let folder = open(&test_dir.0).expect("opened");
     folder.expect_cluster(CLUSTER).expect("its own");
     let error = folder.expect_cluster(ClusterId([1; 16])).expect_err("refused").to_string();
     assert!(error.contains("belongs to a node of cluster 0f0f"), "{error}");
     assert!(error.contains("not of 0101") && error.contains("--join"), "{error}");
-    open(&Place::new().0).expect("opened").expect_cluster(CLUSTER).expect("nobody's folder suits every cluster");
+    open(&TestDir::new().0).expect("opened").expect_cluster(CLUSTER).expect("nobody's folder suits every cluster");
 }
 
 #[test]
 fn a_format_that_is_not_known_is_refused_untouched() {
-    let place = Place::settled();
-    let text = fs::read_to_string(place.identity()).expect("read");
+    let test_dir = TestDir::settled();
+    let text = fs::read_to_string(test_dir.identity()).expect("read");
     for (format, told) in
         [(6, "knows formats 4 to 5: start the newer program again"), (3, "knows both format 3 and format 4")]
     {
@@ -141,42 +141,42 @@ fn a_format_that_is_not_known_is_refused_untouched() {
         let text = text.replace("format 5", &format!("format {format}"));
         let lines = text.split("cluster ").next().expect("a beginning").to_owned() + "colour green\n";
         let other = format!("{lines}crc {:08x}\n", crc32fast::hash(lines.as_bytes()));
-        fs::write(place.identity(), &other).expect("written");
-        let refusal = place.refused();
+        fs::write(test_dir.identity(), &other).expect("written");
+        let refusal = test_dir.refused();
         assert!(
             refusal.starts_with(&format!("DIR/identity has format {format}")) && refusal.contains(told),
             "{refusal}"
         );
-        assert_eq!(fs::read_to_string(place.identity()).expect("read"), other, "nothing was changed");
+        assert_eq!(fs::read_to_string(test_dir.identity()).expect("read"), other, "nothing was changed");
     }
 }
 
 #[test]
 fn its_format_is_raised_and_never_lowered() {
-    let place = Place::complete();
-    let mut folder = open(&place.0).expect("opened");
+    let test_dir = TestDir::complete();
+    let mut folder = open(&test_dir.0).expect("opened");
     let found = folder.identity().expect("settled").clone();
     for (format, is) in [(4, 5), (6, 6), (5, 6)] {
-        raise(&place.0, Format(format)).expect("raised");
-        let text = fs::read_to_string(place.identity()).expect("read");
+        raise(&test_dir.0, Format(format)).expect("raised");
+        let text = fs::read_to_string(test_dir.identity()).expect("read");
         assert_eq!(text, Identity { format: Format(is), ..found.clone() }.text());
     }
     folder.identity = None;
     drop(folder);
-    assert!(place.refused().contains("format 6"), "{}", place.refused());
-    fs::remove_file(place.identity()).expect("removed");
-    raise(&place.0, Format(6)).expect_err("nobody's");
+    assert!(test_dir.refused().contains("format 6"), "{}", test_dir.refused());
+    fs::remove_file(test_dir.identity()).expect("removed");
+    raise(&test_dir.0, Format(6)).expect_err("nobody's");
 }
 
 #[test]
 fn a_damaged_identity_is_refused_whichever_bit_it_is() {
-    let place = Place::settled();
-    let whole = fs::read(place.identity()).expect("read");
+    let test_dir = TestDir::settled();
+    let whole = fs::read(test_dir.identity()).expect("read");
     let words =
         "put back a copy of it. If there is none, remove the node from its cluster and start it on an empty folder";
     let check = |content: &[u8], what: String| {
-        fs::write(place.identity(), content).expect("written");
-        let refusal = place.refused();
+        fs::write(test_dir.identity(), content).expect("written");
+        let refusal = test_dir.refused();
         assert!(refusal.starts_with("DIR/identity is damaged (") && refusal.ends_with(words), "{what}: {refusal}");
     };
     for bit in 0..whole.len() * 8 {
@@ -187,8 +187,8 @@ fn a_damaged_identity_is_refused_whichever_bit_it_is() {
     for len in 0..whole.len() {
         check(&whole[..len], format!("{len} bytes"));
     }
-    fs::write(place.identity(), &whole).expect("written");
-    open(&place.0).expect("whole again");
+    fs::write(test_dir.identity(), &whole).expect("written");
+    open(&test_dir.0).expect("whole again");
 }
 
 #[test]
@@ -202,7 +202,7 @@ fn a_good_checksum_over_nonsense_is_refused() {
     ] {
         let text = format!("{lines}crc {:08x}\n", crc32fast::hash(lines.as_bytes()));
         assert!(
-            matches!(Identity::read(&text, Path::new("identity"), KNOWN), Err(FolderError::Damaged { .. })),
+            matches!(Identity::read(&text, Path::new("identity"), KNOWN), Err(DataDirError::Damaged { .. })),
             "{lines}"
         );
     }
@@ -210,11 +210,11 @@ fn a_good_checksum_over_nonsense_is_refused() {
 
 #[test]
 fn a_write_that_was_cut_off_leaves_the_old_identity() {
-    let place = Place::settled();
-    fs::write(place.0.join("identity.new"), "commons node fol").expect("written");
-    let folder = open(&place.0).expect("opened");
+    let test_dir = TestDir::settled();
+    fs::write(test_dir.0.join("identity.new"), "commons node fol").expect("written");
+    let folder = open(&test_dir.0).expect("opened");
     assert_eq!(folder.identity().expect("settled").incarnation, Incarnation(2));
-    let unsettled = Place::new();
+    let unsettled = TestDir::new();
     drop(open(&unsettled.0).expect("opened"));
     fs::write(unsettled.0.join("identity.new"), "commons node fol").expect("written");
     assert_eq!(open(&unsettled.0).expect("opened").identity(), None);
@@ -222,21 +222,24 @@ fn a_write_that_was_cut_off_leaves_the_old_identity() {
 
 #[test]
 fn somebody_elses_folder_is_refused_untouched() {
-    let place = Place::new();
-    fs::create_dir_all(place.0.join("photos")).expect("made");
-    assert_eq!(place.refused(), "DIR holds `photos` and is no Commons folder: name an empty or new folder with --data");
-    assert_eq!(fs::read_dir(&place.0).expect("listed").count(), 1, "not even a lock file");
+    let test_dir = TestDir::new();
+    fs::create_dir_all(test_dir.0.join("photos")).expect("made");
+    assert_eq!(
+        test_dir.refused(),
+        "DIR holds `photos` and is no Commons folder: name an empty or new folder with --data"
+    );
+    assert_eq!(fs::read_dir(&test_dir.0).expect("listed").count(), 1, "not even a lock file");
 }
 
 #[test]
 fn a_lost_identity_is_no_fresh_folder() {
     for engine in [LOG, STATE] {
-        let place = Place::complete();
-        fs::remove_file(place.identity()).expect("removed");
+        let test_dir = TestDir::complete();
+        fs::remove_file(test_dir.identity()).expect("removed");
         let other = if engine == LOG { STATE } else { LOG };
-        fs::remove_dir_all(place.0.join(other)).expect("removed");
+        fs::remove_dir_all(test_dir.0.join(other)).expect("removed");
         assert!(
-            place
+            test_dir
                 .refused()
                 .starts_with(&format!("DIR/identity is gone, but {engine}/ has content: put the file back."))
         );
@@ -245,27 +248,27 @@ fn a_lost_identity_is_no_fresh_folder() {
 
 #[test]
 fn a_lost_engine_is_refused_once_there_was_one() {
-    drop(open(&Place::settled().0).expect("a node that died before its engines were made starts again"));
+    drop(open(&TestDir::settled().0).expect("a node that died before its engines were made starts again"));
     for engine in [LOG, STATE] {
         for empty in [false, true] {
-            let place = Place::complete();
-            let life = fs::read(place.identity()).expect("read");
-            fs::remove_dir_all(place.0.join(engine)).expect("removed");
+            let test_dir = TestDir::complete();
+            let life = fs::read(test_dir.identity()).expect("read");
+            fs::remove_dir_all(test_dir.0.join(engine)).expect("removed");
             if empty {
-                fs::create_dir(place.0.join(engine)).expect("made");
+                fs::create_dir(test_dir.0.join(engine)).expect("made");
             }
-            assert!(place.refused().starts_with(&format!("DIR has lost its {engine}/ folder: put it back.")));
-            assert_eq!(fs::read(place.identity()).expect("read"), life, "a refused start is no life");
+            assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ folder: put it back.")));
+            assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a refused start is no life");
         }
     }
 }
 
 #[test]
 fn what_cannot_be_written_is_said_so() {
-    let place = Place::new();
-    fs::create_dir_all(place.0.parent().expect("above")).expect("made");
-    fs::write(&place.0, "a file").expect("written");
-    assert!(place.refused().contains("cannot be used as a data folder"), "{}", place.refused());
+    let test_dir = TestDir::new();
+    fs::create_dir_all(test_dir.0.parent().expect("above")).expect("made");
+    fs::write(&test_dir.0, "a file").expect("written");
+    assert!(test_dir.refused().contains("cannot be used as a data folder"), "{}", test_dir.refused());
     let table = [
         (ErrorKind::PermissionDenied, "is not writable for this user"),
         (ErrorKind::ReadOnlyFilesystem, "is not writable for this user"),
@@ -273,7 +276,7 @@ fn what_cannot_be_written_is_said_so() {
         (ErrorKind::Other, "check the disk"),
     ];
     for (kind, words) in table {
-        let error = FolderError::unusable(&place.0, "testing", kind.into()).to_string();
+        let error = DataDirError::unusable(&test_dir.0, "testing", kind.into()).to_string();
         assert!(error.contains(words), "{error}");
     }
 }
