@@ -55,7 +55,8 @@ fn the_log_process_that_is_killed() {
 
 #[test]
 fn a_killed_process_finds_all_it_said_in_its_log() {
-    let folder = PathBuf::from(env!("CARGO_TARGET_TMPDIR")).join(format!("log-killed-{}", std::process::id()));
+    let temp = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let folder = temp.path().join("log");
     let mut rng = Rng::new(u64::from(std::process::id()));
     let mut acked: BTreeMap<u64, u64> = BTreeMap::new();
     for round in 0..ROUNDS {
@@ -88,5 +89,4 @@ fn a_killed_process_finds_all_it_said_in_its_log() {
             }
         }
     }
-    std::fs::remove_dir_all(folder).unwrap();
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use std::os::unix::fs::PermissionsExt;
-use std::sync::atomic::{AtomicU64, Ordering};
+use tempfile::TempDir;
 
 const CLUSTER: ClusterId = ClusterId([0x0f; 16]);
 const KNOWN: Formats = Formats { oldest: Format(4), newest: Format(5) };
@@ -11,26 +11,28 @@ pub(super) fn open(dir: &Path) -> Result<DataDir, DataDirError> {
     DataDir::open(dir, KNOWN)
 }
 
-/// A path that goes with its owner; nothing is there at first.
-pub(super) struct TestDir(PathBuf);
+/// The path of a data directory that does not exist yet, inside a temporary directory.
+pub(super) struct TestDir {
+    path: PathBuf,
+    _parent: TempDir,
+}
 
 impl TestDir {
     fn new() -> TestDir {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let name = format!("commons-folder-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        TestDir(std::env::temp_dir().join(name).join("data"))
+        let parent = TempDir::new().expect("a temporary directory");
+        TestDir { path: parent.path().join("parent").join("data"), _parent: parent }
     }
 
     fn settled() -> TestDir {
         let test_dir = TestDir::new();
-        let mut folder = open(&test_dir.0).expect("opened");
+        let mut folder = open(&test_dir.path).expect("opened");
         folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled");
         test_dir
     }
 
     pub(super) fn complete() -> TestDir {
         let test_dir = TestDir::settled();
-        let mut folder = open(&test_dir.0).expect("opened");
+        let mut folder = open(&test_dir.path).expect("opened");
         for engine in [folder.log(), folder.state()] {
             fs::write(engine.join("file"), "x").expect("written");
         }
@@ -39,23 +41,17 @@ impl TestDir {
     }
 
     pub(super) fn dir(&self) -> &Path {
-        &self.0
+        &self.path
     }
 
     /// The words of the refusal, with the directory's path cut out.
     fn refused(&self) -> String {
-        let error = open(&self.0).expect_err("refused");
-        error.to_string().replace(&self.0.display().to_string(), "DIR")
+        let error = open(&self.path).expect_err("refused");
+        error.to_string().replace(&self.path.display().to_string(), "DIR")
     }
 
     fn identity(&self) -> PathBuf {
-        self.0.join(IDENTITY)
-    }
-}
-
-impl Drop for TestDir {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(self.0.parent().expect("below a folder of ours"));
+        self.path.join(IDENTITY)
     }
 }
 
@@ -66,7 +62,7 @@ fn mode(path: &Path) -> u32 {
 #[test]
 fn a_folder_is_made_settled_and_found_again() {
     let test_dir = TestDir::new();
-    let mut folder = open(&test_dir.0).expect("opened");
+    let mut folder = open(&test_dir.path).expect("opened");
     assert_eq!(folder.identity(), None);
     let first = Identity {
         format: Format(5),
@@ -77,10 +73,10 @@ fn a_folder_is_made_settled_and_found_again() {
     };
     assert_eq!(folder.settle(Format(5), CLUSTER, NodeId(17)).expect("settled"), &first);
     assert!(folder.log().is_dir() && folder.state().is_dir());
-    assert_eq!((mode(&test_dir.0), mode(&test_dir.identity()), mode(&folder.state())), (0o700, 0o600, 0o700));
+    assert_eq!((mode(&test_dir.path), mode(&test_dir.identity()), mode(&folder.state())), (0o700, 0o600, 0o700));
     drop(folder);
     for life in 2..5 {
-        let folder = open(&test_dir.0).expect("opened");
+        let folder = open(&test_dir.path).expect("opened");
         assert_eq!(folder.identity(), Some(&Identity { incarnation: Incarnation(life), ..first.clone() }));
     }
 }
@@ -89,9 +85,9 @@ fn a_folder_is_made_settled_and_found_again() {
 fn an_unsettled_folder_may_be_opened_again() {
     let test_dir = TestDir::new();
     for name in ["pid", "token"] {
-        let folder = open(&test_dir.0).expect("opened");
+        let folder = open(&test_dir.path).expect("opened");
         assert_eq!(folder.identity(), None);
-        fs::write(test_dir.0.join(name), "the node's").expect("written");
+        fs::write(test_dir.path.join(name), "the node's").expect("written");
     }
 }
 
@@ -107,7 +103,7 @@ fn the_identity_is_text_and_stays_as_it_is() {
 #[test]
 fn two_processes_are_one_too_many() {
     let test_dir = TestDir::settled();
-    let folder = open(&test_dir.0).expect("opened");
+    let folder = open(&test_dir.path).expect("opened");
     let before = fs::read(test_dir.identity()).expect("read");
     let pid = std::process::id();
     let expected = format!(
@@ -116,18 +112,18 @@ fn two_processes_are_one_too_many() {
     assert_eq!(test_dir.refused(), expected);
     assert_eq!(fs::read(test_dir.identity()).expect("read"), before, "the incarnation is the owner's");
     drop(folder);
-    open(&test_dir.0).expect("free again");
+    open(&test_dir.path).expect("free again");
 }
 
 #[test]
 fn another_clusters_folder_is_refused() {
     let test_dir = TestDir::settled();
-    let folder = open(&test_dir.0).expect("opened");
+    let folder = open(&test_dir.path).expect("opened");
     folder.expect_cluster(CLUSTER).expect("its own");
     let error = folder.expect_cluster(ClusterId([1; 16])).expect_err("refused").to_string();
     assert!(error.contains("belongs to a node of cluster 0f0f"), "{error}");
     assert!(error.contains("not of 0101") && error.contains("--join"), "{error}");
-    open(&TestDir::new().0).expect("opened").expect_cluster(CLUSTER).expect("nobody's folder suits every cluster");
+    open(&TestDir::new().path).expect("opened").expect_cluster(CLUSTER).expect("nobody's folder suits every cluster");
 }
 
 #[test]
@@ -154,10 +150,10 @@ fn a_format_that_is_not_known_is_refused_untouched() {
 #[test]
 fn its_format_is_raised_and_never_lowered() {
     let test_dir = TestDir::complete();
-    let mut folder = open(&test_dir.0).expect("opened");
+    let mut folder = open(&test_dir.path).expect("opened");
     let found = folder.identity().expect("settled").clone();
     for (format, is) in [(4, 5), (6, 6), (5, 6)] {
-        raise(&test_dir.0, Format(format)).expect("raised");
+        raise(&test_dir.path, Format(format)).expect("raised");
         let text = fs::read_to_string(test_dir.identity()).expect("read");
         assert_eq!(text, Identity { format: Format(is), ..found.clone() }.text());
     }
@@ -165,7 +161,7 @@ fn its_format_is_raised_and_never_lowered() {
     drop(folder);
     assert!(test_dir.refused().contains("format 6"), "{}", test_dir.refused());
     fs::remove_file(test_dir.identity()).expect("removed");
-    raise(&test_dir.0, Format(6)).expect_err("nobody's");
+    raise(&test_dir.path, Format(6)).expect_err("nobody's");
 }
 
 #[test]
@@ -188,7 +184,7 @@ fn a_damaged_identity_is_refused_whichever_bit_it_is() {
         check(&whole[..len], format!("{len} bytes"));
     }
     fs::write(test_dir.identity(), &whole).expect("written");
-    open(&test_dir.0).expect("whole again");
+    open(&test_dir.path).expect("whole again");
 }
 
 #[test]
@@ -211,24 +207,24 @@ fn a_good_checksum_over_nonsense_is_refused() {
 #[test]
 fn a_write_that_was_cut_off_leaves_the_old_identity() {
     let test_dir = TestDir::settled();
-    fs::write(test_dir.0.join("identity.new"), "commons node fol").expect("written");
-    let folder = open(&test_dir.0).expect("opened");
+    fs::write(test_dir.path.join("identity.new"), "commons node fol").expect("written");
+    let folder = open(&test_dir.path).expect("opened");
     assert_eq!(folder.identity().expect("settled").incarnation, Incarnation(2));
     let unsettled = TestDir::new();
-    drop(open(&unsettled.0).expect("opened"));
-    fs::write(unsettled.0.join("identity.new"), "commons node fol").expect("written");
-    assert_eq!(open(&unsettled.0).expect("opened").identity(), None);
+    drop(open(&unsettled.path).expect("opened"));
+    fs::write(unsettled.path.join("identity.new"), "commons node fol").expect("written");
+    assert_eq!(open(&unsettled.path).expect("opened").identity(), None);
 }
 
 #[test]
 fn somebody_elses_folder_is_refused_untouched() {
     let test_dir = TestDir::new();
-    fs::create_dir_all(test_dir.0.join("photos")).expect("made");
+    fs::create_dir_all(test_dir.path.join("photos")).expect("made");
     assert_eq!(
         test_dir.refused(),
         "DIR holds `photos` and is no Commons folder: name an empty or new folder with --data"
     );
-    assert_eq!(fs::read_dir(&test_dir.0).expect("listed").count(), 1, "not even a lock file");
+    assert_eq!(fs::read_dir(&test_dir.path).expect("listed").count(), 1, "not even a lock file");
 }
 
 #[test]
@@ -237,7 +233,7 @@ fn a_lost_identity_is_no_fresh_folder() {
         let test_dir = TestDir::complete();
         fs::remove_file(test_dir.identity()).expect("removed");
         let other = if engine == LOG { STATE } else { LOG };
-        fs::remove_dir_all(test_dir.0.join(other)).expect("removed");
+        fs::remove_dir_all(test_dir.path.join(other)).expect("removed");
         assert!(
             test_dir
                 .refused()
@@ -248,14 +244,14 @@ fn a_lost_identity_is_no_fresh_folder() {
 
 #[test]
 fn a_lost_engine_is_refused_once_there_was_one() {
-    drop(open(&TestDir::settled().0).expect("a node that died before its engines were made starts again"));
+    drop(open(&TestDir::settled().path).expect("a node that died before its engines were made starts again"));
     for engine in [LOG, STATE] {
         for empty in [false, true] {
             let test_dir = TestDir::complete();
             let life = fs::read(test_dir.identity()).expect("read");
-            fs::remove_dir_all(test_dir.0.join(engine)).expect("removed");
+            fs::remove_dir_all(test_dir.path.join(engine)).expect("removed");
             if empty {
-                fs::create_dir(test_dir.0.join(engine)).expect("made");
+                fs::create_dir(test_dir.path.join(engine)).expect("made");
             }
             assert!(test_dir.refused().starts_with(&format!("DIR has lost its {engine}/ folder: put it back.")));
             assert_eq!(fs::read(test_dir.identity()).expect("read"), life, "a refused start is no life");
@@ -266,8 +262,8 @@ fn a_lost_engine_is_refused_once_there_was_one() {
 #[test]
 fn what_cannot_be_written_is_said_so() {
     let test_dir = TestDir::new();
-    fs::create_dir_all(test_dir.0.parent().expect("above")).expect("made");
-    fs::write(&test_dir.0, "a file").expect("written");
+    fs::create_dir_all(test_dir.path.parent().expect("above")).expect("made");
+    fs::write(&test_dir.path, "a file").expect("written");
     assert!(test_dir.refused().contains("cannot be used as a data folder"), "{}", test_dir.refused());
     let table = [
         (ErrorKind::PermissionDenied, "is not writable for this user"),
@@ -276,7 +272,7 @@ fn what_cannot_be_written_is_said_so() {
         (ErrorKind::Other, "check the disk"),
     ];
     for (kind, words) in table {
-        let error = DataDirError::unusable(&test_dir.0, "testing", kind.into()).to_string();
+        let error = DataDirError::unusable(&test_dir.path, "testing", kind.into()).to_string();
         assert!(error.contains(words), "{error}");
     }
 }

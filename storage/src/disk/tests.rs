@@ -47,10 +47,8 @@ fn suite(disk: &dyn Disk) {
 #[test]
 fn both_disks_keep_the_same_promises() {
     suite(&MemoryDisk::new(1));
-    let folder = std::env::temp_dir().join(format!("commons-disk-{}", std::process::id()));
-    let disk = RealDisk::open(&folder).unwrap();
-    suite(&disk);
-    std::fs::remove_dir_all(folder).unwrap();
+    let temp = tempfile::tempdir().unwrap();
+    suite(&RealDisk::open(temp.path().join("log")).unwrap());
 }
 
 #[test]

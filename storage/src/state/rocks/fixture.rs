@@ -5,37 +5,22 @@ use super::{Presence, Rocks, Settings};
 use crate::state::Engine;
 use crate::state::suite::Fixture;
 use std::fs;
-use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::path::Path;
+use tempfile::TempDir;
 
-/// A directory that goes with its owner.
-pub struct Temporary(pub PathBuf);
-
-impl Temporary {
-    pub fn new() -> Temporary {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let name = format!("commons-rocks-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let path = std::env::temp_dir().join(name);
-        fs::create_dir_all(&path).expect("a temporary folder");
-        Temporary(path)
-    }
-}
-
-impl Drop for Temporary {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
-    }
+pub fn temp_dir() -> TempDir {
+    TempDir::new().expect("a temporary directory")
 }
 
 pub struct OnDisk {
     rocks: Option<Rocks>,
-    folder: Temporary,
+    folder: TempDir,
 }
 
 impl OnDisk {
     pub fn new() -> OnDisk {
-        let folder = Temporary::new();
-        OnDisk { rocks: Some(open(&folder.0, Presence::MayCreate)), folder }
+        let folder = temp_dir();
+        OnDisk { rocks: Some(open(folder.path(), Presence::MayCreate)), folder }
     }
 
     fn rocks(&self) -> &Rocks {
@@ -60,16 +45,16 @@ impl Fixture for OnDisk {
 
     fn reopen(&mut self) {
         self.rocks = None;
-        self.rocks = Some(open(&self.folder.0, Presence::MustExist));
+        self.rocks = Some(open(self.folder.path(), Presence::MustExist));
     }
 
     fn crash(&mut self) {
         // What kill -9 leaves is what the files hold now. A compaction that runs may take files from under the copy:
         // again then.
         let copied = (0..20).find_map(|_| {
-            let copy = Temporary::new();
-            copy_files(&self.folder.0, &copy.0).ok()?;
-            let rocks = Rocks::open(&copy.0, Presence::MustExist, &Settings::default()).ok()?;
+            let copy = temp_dir();
+            copy_files(self.folder.path(), copy.path()).ok()?;
+            let rocks = Rocks::open(copy.path(), Presence::MustExist, &Settings::default()).ok()?;
             Some((rocks, copy))
         });
         let (rocks, copy) = copied.expect("a copy of one moment");

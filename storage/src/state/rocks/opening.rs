@@ -119,16 +119,16 @@ fn version(line: &str) -> Option<Version> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::state::rocks::fixture::Temporary;
+    use crate::state::rocks::fixture::temp_dir;
     use std::cell::RefCell;
 
     #[test]
     fn only_a_full_disk_gets_a_second_try_and_the_ballast_is_away_meanwhile() {
-        let folder = Temporary::new();
-        let ballast = || fs::metadata(folder.0.join("ballast")).map(|file| file.len()).ok();
+        let folder = temp_dir();
+        let ballast = || fs::metadata(folder.path().join("ballast")).map(|file| file.len()).ok();
         let opened = |ends: &[Result<u8, Error>]| {
             let ends = RefCell::new(ends.iter().cloned());
-            with_ballast(&folder.0, || {
+            with_ballast(folder.path(), || {
                 assert_eq!(ballast(), None);
                 ends.borrow_mut().next().expect("no more tries")
             })

@@ -1,6 +1,6 @@
 //! Tests that are specific to RocksDB: damaged files, versions and memory use.
 
-use super::fixture::{Temporary, copy_files, open};
+use super::fixture::{copy_files, open, temp_dir};
 use super::*;
 use crate::disk::Rng;
 use crate::state::{Op, Order};
@@ -8,6 +8,7 @@ use bytes::Bytes;
 use std::fs;
 use std::ops::ControlFlow;
 use std::path::PathBuf;
+use tempfile::TempDir;
 
 fn row(n: u64) -> (Bytes, Bytes) {
     (format!("key {n:06}").into(), format!("value {n} {}", "x".repeat((n % 60) as usize)).into())
@@ -28,9 +29,9 @@ fn scan(rocks: &Rocks) -> Result<Vec<(Bytes, Bytes)>, Error> {
 }
 
 /// A closed database of 2,000 rows, in files.
-fn written() -> Temporary {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+fn written() -> TempDir {
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..1000);
     rocks.flush().expect("flushed");
     fill(&rocks, 1000..2000);
@@ -38,15 +39,15 @@ fn written() -> Temporary {
     folder
 }
 
-fn files(folder: &Temporary, suffix: &str) -> Vec<PathBuf> {
+fn files(folder: &TempDir, suffix: &str) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> =
-        fs::read_dir(&folder.0).expect("listed").map(|entry| entry.expect("listed").path()).collect();
+        fs::read_dir(folder.path()).expect("listed").map(|entry| entry.expect("listed").path()).collect();
     found.retain(|path| path.file_name().is_some_and(|name| name.to_string_lossy().contains(suffix)));
     found.sort();
     found
 }
 
-fn refused(folder: &Temporary, presence: Presence) -> String {
+fn refused(folder: &TempDir, presence: Presence) -> String {
     // All but RocksDB's diary, which a refused lock turns over as well.
     let all = || {
         files(folder, "")
@@ -54,9 +55,9 @@ fn refused(folder: &Temporary, presence: Presence) -> String {
             .filter(|path| !path.ends_with("LOG") && !path.to_string_lossy().contains("LOG.old"))
     };
     let before: Vec<_> = all().collect();
-    let error = Rocks::open(&folder.0, presence, &Settings::default()).err().expect("refused");
+    let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("refused");
     assert_eq!(all().collect::<Vec<_>>(), before, "a refusal changes nothing");
-    error.to_string().replace(&folder.0.display().to_string(), "DIR")
+    error.to_string().replace(&folder.path().display().to_string(), "DIR")
 }
 
 #[test]
@@ -84,7 +85,7 @@ fn a_newer_rocksdb_is_refused_by_name() {
             );
             assert_eq!(words, expected);
         } else {
-            drop(open(&folder.0, Presence::MustExist));
+            drop(open(folder.path(), Presence::MustExist));
         }
     }
 }
@@ -107,13 +108,13 @@ fn another_programs_database_is_refused() {
 
 #[test]
 fn a_lost_database_is_not_made_anew() {
-    let empty = Temporary::new();
+    let empty = temp_dir();
     assert!(refused(&empty, Presence::MustExist).starts_with("DIR has lost its state: there is no database in it"));
     for name in ["CURRENT", "MANIFEST-", ".sst"] {
         for presence in [Presence::MayCreate, Presence::MustExist] {
             let folder = written();
             fs::remove_file(files(&folder, name).pop().expect("there")).expect("removed");
-            let error = Rocks::open(&folder.0, presence, &Settings::default()).err().expect("refused");
+            let error = Rocks::open(folder.path(), presence, &Settings::default()).err().expect("refused");
             match name {
                 "CURRENT" => assert!(matches!(&error, OpenError::Lost { .. }), "{error}"),
                 _ => assert!(matches!(&error, OpenError::Engine(error) if error.is_fatal()), "{error}"),
@@ -125,7 +126,7 @@ fn a_lost_database_is_not_made_anew() {
 #[test]
 fn two_at_a_time_are_refused() {
     let folder = written();
-    let _first = open(&folder.0, Presence::MustExist);
+    let _first = open(folder.path(), Presence::MustExist);
     assert!(refused(&folder, Presence::MustExist).contains("lock"));
 }
 
@@ -137,15 +138,15 @@ fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
     let (mut at_open, mut at_read, mut harmless) = (0, 0, 0);
     let mut closing = Vec::new();
     for round in 0..60 {
-        let folder = Temporary::new();
-        copy_files(&whole.0, &folder.0).expect("copied");
+        let folder = temp_dir();
+        copy_files(whole.path(), folder.path()).expect("copied");
         let path = if round % 6 == 0 { files(&folder, "MANIFEST-") } else { files(&folder, ".sst") };
         let path = &path[rng.below(path.len() as u64) as usize];
         let mut content = fs::read(path).expect("read");
         let bit = rng.below(content.len() as u64 * 8);
         content[(bit / 8) as usize] ^= 1 << (bit % 8);
         fs::write(path, content).expect("written");
-        match Rocks::open(&folder.0, Presence::MustExist, &Settings::default()) {
+        match Rocks::open(folder.path(), Presence::MustExist, &Settings::default()) {
             Err(OpenError::Engine(error)) => {
                 assert!(error.is_fatal());
                 at_open += 1;
@@ -174,8 +175,8 @@ fn a_flipped_bit_in_a_file_never_gives_a_wrong_answer() {
 
 #[test]
 fn stats_tell_what_is_flushed_and_what_is_not() {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..1000);
     let before = rocks.stats();
     assert!(before.rows == 1000 && before.unflushed_bytes > 30_000 && before.live_bytes == 0, "{before:?}");
@@ -192,8 +193,8 @@ fn stats_tell_what_is_flushed_and_what_is_not() {
 
 #[test]
 fn writes_leave_no_log_of_their_own() {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..1000);
     let logged: u64 = files(&folder, ".log").iter().map(|path| fs::metadata(path).expect("read").len()).sum();
     assert_eq!(logged, 0);
@@ -201,14 +202,14 @@ fn writes_leave_no_log_of_their_own() {
 
 #[test]
 fn a_failed_flush_is_believed_for_good() {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..10);
-    let away = folder.0.with_extension("away");
-    fs::rename(&folder.0, &away).expect("moved");
+    let away = folder.path().with_extension("away");
+    fs::rename(folder.path(), &away).expect("moved");
     let error = rocks.flush().expect_err("its folder is gone");
     assert!(error.is_fatal() && !error.is_damage(), "{error}");
-    fs::rename(&away, &folder.0).expect("moved back");
+    fs::rename(&away, folder.path()).expect("moved back");
     assert_eq!(rocks.flush(), Err(error.clone()), "though it could go on now");
     assert_eq!(rocks.write(Batch { ops: vec![Op::Delete { key: row(1).0 }] }), Err(error));
     assert_eq!(scan(&rocks).expect("read").len(), 10, "what was visible stays so until the node has ended");
@@ -217,11 +218,11 @@ fn a_failed_flush_is_believed_for_good() {
 /// RocksDB forgets some failures by itself; we do not.
 #[test]
 fn a_failure_rocksdb_recovers_from_is_believed_all_the_same() {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     fill(&rocks, 0..10);
-    let failure = DB::open(&rocksdb::Options::default(), folder.0.join("nothing")).expect_err("nothing there");
-    let error = rocks.believed(failure);
+    let failure = DB::open(&rocksdb::Options::default(), folder.path().join("nothing")).expect_err("nothing there");
+    let error = rocks.record_failure(failure);
     assert!(error.is_fatal());
     assert_eq!(rocks.flush(), Err(error.clone()));
     assert_eq!(rocks.write(Batch { ops: vec![Op::Delete { key: row(1).0 }] }), Err(error));
@@ -233,8 +234,8 @@ fn a_snapshot_installs_over_rocksdb() {
     use crate::replica::{Applied, CHUNK_BYTES, ReplicaState, ReplicaStore, Round};
     use std::sync::Arc;
     use wire::ids::{Index, ReplicaId, Term};
-    let folder = Temporary::new();
-    let engine: Arc<dyn Engine> = Arc::new(open(&folder.0, Presence::MayCreate));
+    let folder = temp_dir();
+    let engine: Arc<dyn Engine> = Arc::new(open(folder.path(), Presence::MayCreate));
     let make = |id| ReplicaStore::bootstrap(engine.clone(), ReplicaId(id), ReplicaState::default()).expect("made");
     let (leader, follower) = (make(1), make(2));
     let apply = |store: &ReplicaStore, index, rows: std::ops::Range<u64>| {
@@ -255,9 +256,9 @@ fn a_snapshot_installs_over_rocksdb() {
     follower.flip(&staged.expect("whole")).expect("flipped");
     let hash = leader.hash().expect("read");
     assert_eq!(follower.hash().expect("read"), hash);
-    let copy = Temporary::new();
-    copy_files(&folder.0, &copy.0).expect("copied");
-    let engine: Arc<dyn Engine> = Arc::new(open(&copy.0, Presence::MustExist));
+    let copy = temp_dir();
+    copy_files(folder.path(), copy.path()).expect("copied");
+    let engine: Arc<dyn Engine> = Arc::new(open(copy.path(), Presence::MustExist));
     let follower = ReplicaStore::open(engine, ReplicaId(2)).expect("opened").expect("there");
     assert_eq!(follower.hash().expect("read"), hash, "a flip is on disk when it returns");
 }
@@ -265,8 +266,8 @@ fn a_snapshot_installs_over_rocksdb() {
 /// Gets go through the row cache, scans do not.
 #[test]
 fn gets_and_scans_of_one_view_agree_while_another_thread_writes() {
-    let folder = Temporary::new();
-    let rocks = open(&folder.0, Presence::MayCreate);
+    let folder = temp_dir();
+    let rocks = open(folder.path(), Presence::MayCreate);
     let key = |n: u64| row(n % 5).0;
     let change = |n: u64| match n % 997 {
         0 => Op::DeleteRange { from: key(1), to: key(4) },
