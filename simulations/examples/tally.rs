@@ -1,6 +1,7 @@
-//! A service of one's own, and its test on a cluster that fails: `cargo run --release -p simulations --example tally`.
+//! An example of a custom service and its test on a failing cluster: `cargo run --release -p simulations --example
+//! tally`.
 //!
-//! In a service's crate the same lines stand in a test, and `cargo test` runs them.
+//! In a service's own crate, the same code goes in a test that `cargo test` runs.
 
 use schemars::JsonSchema;
 use sdk::prelude::*;

@@ -1,4 +1,14 @@
-//! Deterministic simulations: whole worlds that one seed decides. For the tests of a service there is [`Simulation`].
+//! Deterministic simulations of Commons. To test your own service on a failing cluster, use [`Simulation`].
+//!
+//! A *world* runs production code against a simulated clock, network and disk. One seed determines everything that
+//! happens in it, so the seed replays a failure. There are three, of increasing scope: [`consensus`], [`node`] and
+//! [`cluster`].
+//!
+//! - A *plan* is the configuration that a seed expands to.
+//! - A [`workload`] is a task that calls services while faults are injected, and checks the replies.
+//! - [`invariants`] check the cluster's internal state, and the [`oracle`] checks what clients were guaranteed.
+//! - A *mutant* is the code with one rule removed. Tests confirm that the checkers detect each one.
+//! - A *life*, in field names and traces, is one incarnation of a node: a run of its process from start to crash.
 
 pub mod cluster;
 pub mod consensus;

@@ -1,10 +1,13 @@
-//! `cargo xtask simulate`: seeds through a deterministic world.
+//! The program behind `cargo xtask simulate`, which runs seeds through a deterministic world.
 //!
-//! `--seeds N [--from S]` runs many and says what they covered; `--hours N` runs seeds nobody has seen before for so
-//! long; `--slice [--from S]` runs a minute's worth in each world; `--seed S [--trace]` runs one and ends with
-//! `trace-hash HEX`. A failure prints the seed, its whole configuration and the command that replays it at once;
-//! the run goes on, up to 20 failures, and exits 1.
-//! `--scale` measures how large a cluster may get.
+//! - `--seeds N [--from S]` runs many seeds and reports what they covered.
+//! - `--hours N` runs fresh seeds for that long.
+//! - `--slice [--from S]` runs about a minute's worth of seeds in each world.
+//! - `--seed S [--trace]` runs one seed and ends with `trace-hash HEX`.
+//! - `--scale` measures how large a cluster can become.
+//!
+//! A failure immediately prints the seed, its whole configuration and the command that replays it. The run continues
+//! for up to 20 failures and exits with status 1.
 
 use simulations::worlds::{Covered, Ran, WORLDS, World};
 use std::process::ExitCode;
@@ -113,7 +116,7 @@ fn main() -> ExitCode {
 /// After so many no further seed begins.
 const FAILURES_MAX: usize = 20;
 
-/// What seeds came to so far.
+/// The totals of the seeds that have run so far.
 #[derive(Default)]
 struct Sum {
     ran: u64,

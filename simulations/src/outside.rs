@@ -1,4 +1,4 @@
-//! A server that is not of the cluster, which services call: it hears, and its answer may be lost on the way back.
+//! A simulated external server for services to call. It records each request, and its response may be lost.
 
 use crate::run::Desk;
 use futures::future::BoxFuture;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use wire::Outcome;
 use wire::error::reasons;
 
-/// What such a server was asked.
+/// A request that an external server received.
 #[derive(Clone, Debug)]
 pub struct Heard {
     pub url: String,
@@ -22,7 +22,7 @@ impl Heard {
     }
 }
 
-/// The way there, as a node has it.
+/// The [`Outbound`] implementation of a simulated node.
 pub struct Way(pub Arc<Desk>);
 
 impl Outbound for Way {

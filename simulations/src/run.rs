@@ -1,4 +1,5 @@
-//! A workload's hand in a run: clients that call as the Rust client does, chance, time, and when faults are over.
+//! The interface between a workload and its simulation: clients that retry like the Rust client, seeded randomness,
+//! virtual time, and whether faults are still being injected.
 
 use crate::cluster::{Asked, Back};
 use crate::consensus::Rng;
@@ -15,7 +16,7 @@ use wire::error::{Source, reasons};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Outcome, Request};
 
-/// Where clients leave their calls.
+/// The state that a run's workloads share with the world, including the queue of their calls.
 pub struct Desk {
     out: Bag<Visit>,
     random: Mutex<Rng>,
@@ -23,11 +24,11 @@ pub struct Desk {
     heard: Mutex<Vec<Heard>>,
     faulty: AtomicBool,
     leapt: AtomicBool,
-    /// Workloads that have not ended, those that only look aside.
+    /// The number of workloads that are still running, not counting invariant checks.
     at_work: AtomicUsize,
 }
 
-/// A call on its way out, and where its answer goes.
+/// A call that the world has yet to deliver, and the channel for its response.
 pub struct Visit {
     pub asked: Asked,
     pub back: UnboundedSender<Back>,
@@ -67,7 +68,7 @@ impl Desk {
         self.faulty.load(Ordering::Relaxed)
     }
 
-    /// In `low..=high`, by the seed.
+    /// Returns a number in `low..=high` from the seeded generator.
     pub fn between(&self, low: u64, high: u64) -> u64 {
         self.random().between(low, high)
     }
@@ -81,7 +82,7 @@ impl Desk {
     }
 }
 
-/// What a workload is given. Clones are the same run.
+/// A workload's handle to the simulation. Clones refer to the same run.
 #[derive(Clone)]
 pub struct Run {
     desk: Arc<Desk>,
@@ -93,7 +94,7 @@ impl Run {
         Run { desk, name }
     }
 
-    /// A client of an account, with a session of its own.
+    /// Creates a client for an account, with its own session.
     pub fn client(&self, account: &str) -> Client {
         let mut clients = self.desk.clients.lock().unwrap_or_else(PoisonError::into_inner);
         *clients += 1;
@@ -101,22 +102,23 @@ impl Run {
         Client { desk: self.desk.clone(), account: account.into(), session }
     }
 
-    /// An account that only this workload uses.
+    /// Returns the name of an account that only this workload uses.
     pub fn account(&self) -> &'static str {
         self.name
     }
 
-    /// Faults go on.
+    /// Returns whether faults are still being injected. Clients should stop once this is false.
     pub fn goes_on(&self) -> bool {
         self.desk.is_faulty()
     }
 
-    /// A node started on a clock far ahead, and had no other to go by: what was set for a time since then may lie as far ahead.
+    /// Returns whether a node has started with its clock far ahead and no other clock to compare it with. Anything
+    /// scheduled since then may be due that much later.
     pub fn leapt(&self) -> bool {
         self.desk.leapt.load(Ordering::Relaxed)
     }
 
-    /// Returns when faults are over and every other workload has ended.
+    /// Waits until faults have stopped and every other workload has ended.
     pub async fn quiet(&self) {
         while self.goes_on() || self.desk.at_work.load(Ordering::Relaxed) > 0 {
             // tidy: sleep because tokio wakes those who wait for one thing in an order that no seed decides
@@ -124,17 +126,17 @@ impl Run {
         }
     }
 
-    /// In `low..=high`, by the seed.
+    /// Returns a number in `low..=high` from the seeded generator.
     pub fn between(&self, low: u64, high: u64) -> u64 {
         self.desk.between(low, high)
     }
 
-    /// What servers outside the cluster were asked so far.
+    /// Returns the requests that external servers have received so far.
     pub fn heard(&self) -> Vec<Heard> {
         self.desk.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// A while passes: up to `ms` virtual milliseconds.
+    /// Sleeps for a random time of up to `ms` virtual milliseconds.
     pub async fn pause(&self, ms: u64) {
         let wait = Duration::from_millis(self.between(0, ms));
         // tidy: sleep because the world's clock is virtual, and users think
@@ -142,13 +144,13 @@ impl Run {
     }
 }
 
-/// How long a try waits for its answer.
+/// The time limit of one attempt.
 const PATIENCE: Duration = Duration::from_secs(5);
-/// The least a client rests before it asks again, and the most it adds to that.
+/// The shortest and longest delay before a retry.
 const REST_MS: (u64, u64) = (10, 200);
 
-/// Calls any node, and asks again under the same request id until it knows how the call ended. As the Rust client, but that
-/// one gives up after its deadline.
+/// A simulated client. It calls any node and retries under the same request id until it knows the outcome. Unlike the
+/// Rust client, it has no deadline.
 #[derive(Clone)]
 pub struct Client {
     desk: Arc<Desk>,
@@ -191,7 +193,7 @@ impl Drop for Ticket {
 }
 
 impl Client {
-    /// The service's answer. An error is its own word, or that its code failed; never that a node did.
+    /// Calls an endpoint. An error comes from the service or from a panic in its code, never from a node's failure.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
         let endpoint = Endpoint::of::<R>();
         let reads = matches!(endpoint.kind, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);
@@ -204,13 +206,14 @@ impl Client {
             match said {
                 Ok(Some(Back::Reply(Ok(bytes)))) => return wire::endpoint::decode(&bytes),
                 Ok(Some(Back::Reply(Err(error)))) if !passes(&error) => return Err(error),
-                // Refused for now, lost, or nothing heard.
+                // The call was rejected temporarily, was lost or timed out.
                 _ => self.rest().await,
             }
         }
     }
 
-    /// One try under an id of the caller's, which may take so long. An error's `outcome` says whether it ran.
+    /// Makes one attempt with the request id `id` and the time limit `left`. An error's `outcome` says whether the call
+    /// ran.
     pub async fn try_once<R: Request>(&self, id: &str, left: Duration, request: R) -> Result<R::Response, Error> {
         let body = wire::endpoint::encode(&request)?.into();
         let mut answer = self.send(Endpoint::of::<R>(), RequestId::Caller(id.into()), body, left);
@@ -220,7 +223,7 @@ impl Client {
         }
     }
 
-    /// A stream, live when this returns.
+    /// Opens a stream and waits until it is live.
     pub async fn follow<R: Request>(&self, request: R) -> Result<Items<R::Response>, Error> {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
@@ -247,21 +250,23 @@ impl Client {
     }
 }
 
-/// The cluster said "not now", or could not say how it ended: asked again under the same id.
+/// Returns whether the cluster rejected the call temporarily or does not know its outcome. Such a call is retried under
+/// the same id.
 fn passes(error: &Error) -> bool {
     error.source == Source::Cluster
         && (matches!(error.code, 429 | 503 | 504) || error.outcome == Outcome::Unknown)
         && !error.is(&reasons::PANICKED)
 }
 
-/// The items of a stream. Dropped, it ends the stream.
+/// An open stream. Dropping it cancels the stream.
 pub struct Items<T> {
     back: UnboundedReceiver<Back>,
     of: PhantomData<fn() -> T>,
 }
 
 impl<T: serde::de::DeserializeOwned> Items<T> {
-    /// The next; `None` when the stream is over, or its connection broke: whoever follows opens it again where it was.
+    /// Returns the next item, or `None` if the stream ended or its connection broke. To continue, open it again from
+    /// the last item.
     pub async fn next(&mut self) -> Option<Result<T, Error>> {
         match self.back.recv().await? {
             Back::Item(Ok(bytes)) => Some(wire::endpoint::decode(&bytes)),

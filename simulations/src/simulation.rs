@@ -1,4 +1,5 @@
-//! A service's own tests on a whole cluster: its commands, our faults, its invariant, and a seed that brings a failure back.
+//! Tests a service on a simulated cluster. The author supplies the clients and an invariant, the simulator injects
+//! faults, and a seed reproduces any failure.
 
 use crate::cluster::{Plan, Services, run_with};
 use crate::consensus::Trace;
@@ -7,8 +8,9 @@ use crate::workload::{INVARIANT, Workload};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Nodes in one process on a virtual clock that crash, lose packets, stand still, fill their disks, join and leave, while your
-/// clients call your service. Everything but clock, chance, network and disk is production's.
+/// Tests a service on a cluster that runs in one process on a virtual clock. While your clients call the service, the
+/// nodes crash, lose packets, pause, fill their disks, join and leave. Everything except the clock, randomness, network
+/// and disk is production code.
 ///
 /// ```no_run
 /// # fn service() -> sdk::Service { todo!() }
@@ -38,16 +40,17 @@ pub struct Simulation {
     plan: fn(Plan) -> Plan,
 }
 
-/// How often an invariant is asked about, at most.
+/// The longest pause between two checks of an invariant.
 const ASKED_EVERY_MS: u64 = 500;
 
 impl Simulation {
-    /// Every node runs these services.
+    /// Creates a simulation in which every node runs these services.
     pub fn of(services: impl Fn() -> Vec<sdk::Service> + Send + Sync + 'static) -> Simulation {
         Simulation { services: Arc::new(services), workloads: Vec::new(), seeds: 20, plan: |plan| plan }
     }
 
-    /// So many tasks that call the service until [`Run::goes_on`] says no, and then end; an error is a broken promise.
+    /// Adds `count` client tasks. Each should call the service until [`Run::goes_on`] returns false. An error fails the
+    /// test.
     pub fn clients<F>(mut self, count: usize, work: impl Fn(Run) -> F + Clone + Send + Sync + 'static) -> Simulation
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
@@ -56,7 +59,7 @@ impl Simulation {
         self
     }
 
-    /// What always holds: asked while faults go on, and a last time when every client has ended.
+    /// Adds an invariant. It is checked repeatedly during the faults, and once more after every client has ended.
     pub fn invariant<F>(mut self, holds: impl Fn(Run) -> F + Clone + Send + Sync + 'static) -> Simulation
     where
         F: Future<Output = Result<(), String>> + Send + 'static,
@@ -75,19 +78,20 @@ impl Simulation {
         self
     }
 
-    /// How many worlds; 20 if not said.
+    /// Sets how many seeds to run. The default is 20.
     pub fn seeds(mut self, seeds: u64) -> Simulation {
         self.seeds = seeds;
         self
     }
 
-    /// Other worlds than a seed stands for: more nodes, fewer faults.
+    /// Sets a function that adjusts each seed's plan, for example to use more nodes or fewer faults.
     pub fn plan(mut self, plan: fn(Plan) -> Plan) -> Simulation {
         self.plan = plan;
         self
     }
 
-    /// Runs them all. Panics with the first seed that fails; `SEED=n` runs that one alone and prints what happened.
+    /// Runs all seeds, and panics at the first that fails. With `SEED=n` in the environment, it runs only that seed and
+    /// prints its trace.
     pub fn check(self) {
         let asked = std::env::var("SEED").ok();
         let only = asked.map(|seed| seed.parse::<u64>().unwrap_or_else(|_| panic!("SEED={seed} is no number")));

@@ -1,23 +1,23 @@
-//! What clients do in a simulated cluster, and what they insist on.
+//! A workload defines what clients do in a simulated cluster and which guarantees they check.
 
 use crate::run::Run;
 use std::pin::Pin;
 
-/// What a workload came to: an error is what was promised and did not hold.
+/// A running workload. An error describes the guarantee that was violated.
 pub type Held = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
-/// The name of a workload that only looks; it ends after the others.
+/// The name of a workload that only checks an invariant. It ends after the others.
 pub const INVARIANT: &str = "invariant";
 
-/// Everything answers again this long after the last fault.
+/// The default time after the last fault within which every call must be answered.
 const HEALED_MS: u64 = 10_000;
 
-/// A task that calls services while faults go on, and checks what it was told; after them it looks at everything again.
+/// A task that calls services during the faults and checks the replies. After the faults it checks the final state.
 #[derive(Clone)]
 pub struct Workload {
     pub name: &'static str,
     pub run: std::sync::Arc<dyn Fn(Run) -> Held + Send + Sync>,
-    /// How long after the last fault it may take until it has all its answers, virtual ms.
+    /// How long after the last fault the workload may take to finish, in virtual milliseconds.
     pub within_ms: u64,
 }
 
@@ -29,7 +29,7 @@ impl Workload {
         Workload { name, run: std::sync::Arc::new(move |on| Box::pin(run(on))), within_ms: HEALED_MS }
     }
 
-    /// For what waits for a lease to end.
+    /// Sets the time limit after the last fault, for a workload that must wait for a lease to expire.
     pub fn within_ms(self, within_ms: u64) -> Workload {
         Workload { within_ms, ..self }
     }

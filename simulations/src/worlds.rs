@@ -1,4 +1,4 @@
-//! The worlds a seed can be run in. A new one is a line in [`WORLDS`].
+//! The registry of worlds that a seed can run in. To add one, add a line to [`WORLDS`].
 
 use crate::{cluster, consensus, node, workloads};
 use serde::Serialize;
@@ -12,11 +12,11 @@ pub struct World {
     pub run: fn(seed: u64, trace: bool) -> Result<Ran, String>,
     /// The whole configuration a seed stands for.
     pub explain: fn(seed: u64) -> String,
-    /// So many seeds take about a minute of one slow core; 0 leaves the world out of the slice.
+    /// The number of seeds that take about a minute on one slow core. 0 leaves the world out of `--slice`.
     pub slice: u64,
 }
 
-/// A clean run.
+/// The summary of a run that passed.
 pub struct Ran {
     /// What happened in it.
     pub covered: Covered,
@@ -25,12 +25,12 @@ pub struct Ran {
     pub virtual_ms: u64,
 }
 
-/// How often each thing happened, by the names of a world's counts. Zeros are shown: they are what was not covered.
+/// How often each kind of event happened, by name. Zeros are shown because they reveal what was not covered.
 #[derive(Default)]
 pub struct Covered(BTreeMap<String, u64>);
 
 impl Covered {
-    /// Counts another run in.
+    /// Adds the counts of another run.
     pub fn merge(&mut self, other: Covered) {
         for (name, times) in other.0 {
             *self.0.entry(name).or_default() += times;

@@ -1,4 +1,5 @@
-//! Calls between routers, and those of clients: over connections, which deliver once or break.
+//! Carries calls between routers and from clients. They travel over simulated connections, which either deliver once or
+//! break.
 
 use super::network::Arrival;
 use super::tasks::{Back, Caller, Out, Said};

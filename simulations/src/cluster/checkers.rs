@@ -1,4 +1,4 @@
-//! The invariants and promises that this world checks.
+//! The invariants and client guarantees that the cluster world checks.
 
 use crate::invariants::{EntryId, EqualReplicas, History, Ids, OneLeaderATerm, Violation};
 use crate::oracle::ReadsNeverGoBack;

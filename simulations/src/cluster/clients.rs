@@ -1,4 +1,5 @@
-//! The load: clients that propose fenced entries to whoever leads, as a shard does, and read through it.
+//! The basic load of the cluster world. Like a shard, each client proposes fenced entries to its group's leader and
+//! reads through it.
 
 use super::plan::Plan;
 use super::world::{Event, World};

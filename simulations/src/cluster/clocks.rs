@@ -1,5 +1,5 @@
-//! Wall clocks: each machine's is off by something and drifts, some are set wrong for a while. Nodes compare them as
-//! `cluster::member` does, and whoever is off leads nothing (P13).
+//! Simulated wall clocks. Each machine's clock has an offset and drifts, and some are set wrong for a while. Nodes
+//! compare their clocks as `cluster::member` does, and a node whose clock is off leads no group (P13).
 
 use super::mutants::Mutant;
 use super::network::Arrival;
@@ -43,7 +43,7 @@ fn true_ns(now_us: u64) -> i64 {
     EPOCH_NS + now_us as i64 * 1_000
 }
 
-/// What a life knows of the clocks.
+/// What a node's process knows about the other nodes' clocks.
 pub struct Compared {
     pub standing: Standing,
     /// The wall clock when it first served.

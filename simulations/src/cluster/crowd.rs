@@ -1,5 +1,5 @@
-//! The clients' side: workloads run as tasks of their own runtime, on the same virtual clock, and call nodes through the
-//! world's network.
+//! Runs the workloads. They are tasks on their own runtime, which shares the virtual clock, and they call nodes through
+//! the simulated network.
 
 use super::network::Arrival;
 use super::tasks::{Back, drive, runtime};
@@ -30,7 +30,7 @@ struct Work {
     task: JoinHandle<Result<(), String>>,
 }
 
-/// A call of a client that is under way.
+/// A client's call that is in flight.
 struct Visitor {
     machine: usize,
     back: UnboundedSender<Back>,

@@ -1,4 +1,5 @@
-//! Disks that lie or fail under the log. Whether that is damage, or the end of the process, production's log decides.
+//! Injects wrong data and I/O errors into the log's disk. The production log decides whether that is damage or ends the
+//! process.
 
 use super::life::log_options;
 use super::mutants::Mutant;

@@ -1,4 +1,4 @@
-//! What operators want of nodes: drained, at work again, removed for good. And what became of it.
+//! Simulates an operator who drains nodes, returns them to service and removes them, and tracks the results.
 
 use super::machine::Machine;
 use super::world::{Event, MS, World};

@@ -1,4 +1,4 @@
-//! What goes wrong, when the plan says so.
+//! The faults of the cluster world, injected as often as the plan specifies.
 
 use super::world::{Event, MS, World};
 use cluster::consensus::Role;

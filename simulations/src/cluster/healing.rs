@@ -1,4 +1,5 @@
-//! The end of a run: faults stop, and then every group answers, everybody catches up, and what has left is gone.
+//! The liveness phase at the end of a run. Faults stop, and then every group must answer, every replica must catch up,
+//! and whatever was removed must be gone.
 
 use super::clients::ROW;
 use super::duties::DOWN_MS_MAX;

@@ -1,4 +1,4 @@
-//! Worker numbers, leased by whoever leads meta, as `actors::machine` and `actors::router` do it.
+//! Leases of worker numbers, which the meta leader grants as in `actors::machine` and `actors::router`.
 
 use super::network::Arrival;
 use super::world::{MS, Step, World};
@@ -13,14 +13,14 @@ const TRY_MS: u64 = 2_000;
 /// Sooner than production's: a run takes seconds.
 const RENEW_MS: u64 = 6_000;
 
-/// A number that is being leased to a life of a machine.
+/// A worker number that is being leased to a node's process.
 pub struct Leasing {
     future: Pin<Box<dyn Future<Output = Result<u16, MetaError>>>>,
     to: (usize, u64),
     asked: u64,
 }
 
-/// Who has a number: which life of which machine, and until when by its steady clock.
+/// The holder of a worker number: the machine and its incarnation, and the lease's end on its monotonic clock.
 pub type Holder = ((usize, u64), u64);
 
 impl World {

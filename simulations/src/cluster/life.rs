@@ -1,4 +1,4 @@
-//! One life of a node, from open to crash: production's parts, and the queues between them.
+//! One run of a node's process, from open to crash. It holds the production components and the queues between them.
 
 use super::clients::writers;
 use super::clocks::Compared;

@@ -1,4 +1,4 @@
-//! Machines: disks, crashes, pauses, restarts, and disks that are lost.
+//! A simulated machine and its disks. It can crash, pause, restart and lose its disks.
 
 use super::clocks::Wall;
 use super::life::{Life, Unopened};

@@ -1,5 +1,5 @@
-//! A node as a member, step by step as `cluster::member` has it: it follows meta, looks after the groups it leads, says how
-//! they are, and registers.
+//! The steps of `cluster::member`, driven by events. A node follows the meta group, maintains the groups that it leads,
+//! reports their status and registers itself.
 
 use super::mutants::Mutant;
 use super::network::Arrival;
@@ -25,7 +25,7 @@ const REGISTER_MS: u64 = 300;
 /// Who was silent for longer is not searched for a newer meta.
 const HEARD_MS: u64 = 1000;
 
-/// What a life knows as a member; gone with it.
+/// The membership state of a node's process, which is lost when the process ends.
 #[derive(Default)]
 pub struct Membership {
     pub steward: Steward,

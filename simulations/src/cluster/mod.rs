@@ -1,9 +1,12 @@
-//! Nodes that form a cluster, in memory under one virtual clock. Production's: the segment log on disks that break, the
-//! memory engine, the consensus core and its three parts, snapshots through [`cluster::node::Receiver`], the real meta
-//! group changed by [`cluster::meta::amend`], and the pure halves of membership, `steward` and `warden`. The world's own:
-//! clock, network, disks, and the glue that `cluster::member` does with tokio.
+//! The cluster world: several nodes that form a cluster in memory, on one virtual clock.
 //!
-//! Clients propose fenced entries to whoever leads and read through it; checkers look at every entry any replica applies.
+//! It runs this production code: the segment log (on disks with faults), the memory engine, the consensus core with its
+//! log writer and applier, snapshots through [`cluster::node::Receiver`], the meta group as changed by
+//! [`cluster::meta::amend`], and the pure decision logic of placement and membership changes. It simulates the clock,
+//! the network, the disks, and the glue that `cluster::member` implements with tokio.
+//!
+//! Clients propose fenced entries to the leader and read through it. Checkers inspect every entry that any replica
+//! applies.
 
 mod calls;
 mod checkers;
@@ -41,7 +44,7 @@ use crate::workload::Workload;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use world::MS;
 
-/// What a clean run amounted to.
+/// The statistics of a run that passed.
 #[derive(Clone, Debug)]
 pub struct Report {
     pub trace_hash: u64,

@@ -1,4 +1,5 @@
-//! Rules left out, which the checkers must notice. All but one are wrappers of this world: production knows nothing of them.
+//! The mutants of the cluster world. Each removes one rule, and the checkers must detect that. All but one are
+//! implemented in this world, so production code does not contain them.
 
 use cluster::consensus::Happening;
 use cluster::meta::{Duty, Meta};
@@ -6,12 +7,12 @@ use cluster::node::ApplyJob;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
-/// One rule left out.
+/// A mutant: the code with one rule removed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// A replica is destroyed when it is to leave, not once it has left and a quorum has that on disk (RAFT §4).
+    /// A replica is destroyed when it is to leave, not once it has left and a quorum has that on disk (Raft §4).
     DestroyAtOnce,
-    /// A node that lost its disk opens the replicas it had, under their old ids (RAFT §4).
+    /// A node that lost its disk opens the replicas it had, under their old ids (Raft §4).
     OldIds,
     /// Batches are reported as synced before they are written (P18).
     AckBeforeSync,

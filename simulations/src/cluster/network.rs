@@ -1,4 +1,5 @@
-//! The network: frames of raft messages and questions about meta, with delays, reorders, doubles, drops and cuts.
+//! The simulated network for Raft messages and meta requests. It delays, reorders, duplicates and drops frames, and can
+//! be partitioned.
 
 use super::machine::Machine;
 use super::tasks::Asked;
@@ -11,7 +12,7 @@ use cluster::meta::request::{Answer, Ask};
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// Which ways are cut.
+/// The current network partitions.
 pub type Wires = Network;
 
 /// What comes to a machine.

@@ -1,4 +1,4 @@
-//! The parts of a node, stepped: what `cluster::node::threads` does with channels, this does with events.
+//! Steps the components of a node. It does with events what `cluster::node::threads` does with threads and channels.
 
 use super::life::Life;
 use super::mutants::{self, Mutant};

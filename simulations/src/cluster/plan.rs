@@ -1,4 +1,4 @@
-//! One seed, expanded: everything a run depends on, printed when it fails.
+//! The plan of a cluster run: the whole configuration that a seed expands to. It is printed when the run fails.
 
 use super::mutants::Mutant;
 use crate::consensus::Rng;

@@ -1,4 +1,4 @@
-//! The replicas a node is to have, and those it is not, as `cluster::member` makes, opens and destroys them.
+//! Creates, opens and destroys a node's replicas to match its assignment, as `cluster::member` does.
 
 use super::mutants::Mutant;
 use super::world::World;

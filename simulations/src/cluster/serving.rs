@@ -1,5 +1,5 @@
-//! Answering what other nodes ask about meta. Changes of it run as production's own futures, polled after every step of
-//! their node.
+//! Answers other nodes' meta requests. A change to meta runs as the production future, which is polled after every step
+//! of its node.
 
 use super::mutants::{Mutant, retire_at_once};
 use super::network::Arrival;
@@ -17,12 +17,12 @@ use wire::ids::{ClusterId, GroupId};
 
 const STEWARD_MS: u64 = 500;
 
-/// Which call of which life of which machine.
+/// Identifies a call by its machine, that machine's incarnation and the call's number.
 type Caller = (usize, u64, u64);
 
 type Amended = Result<(Answer, Meta), MetaError>;
 
-/// A change of meta under way, and who waits for its answer.
+/// A change to meta that is in flight, and the caller that waits for it.
 pub struct Amending {
     future: Pin<Box<dyn Future<Output = Amended>>>,
     for_whom: Option<Caller>,

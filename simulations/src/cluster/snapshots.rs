@@ -1,5 +1,6 @@
-//! Snapshots between nodes: a moment of the rows is cut into chunks, each comes by itself, and production's receiver
-//! stages them as they come. It blocks, so it has a thread, which runs only while the world waits for it.
+//! Snapshot transfer between nodes. A consistent view of the rows is split into chunks that travel separately, and the
+//! production receiver stages them as they arrive. The receiver blocks, so it has its own thread, which runs only while
+//! the world waits for it.
 
 use super::world::{Event, World};
 use bytes::Bytes;
@@ -11,7 +12,7 @@ use std::thread::JoinHandle;
 use wire::codec;
 use wire::ids::{GroupId, ReplicaId};
 
-/// A moment of a group's rows.
+/// A consistent snapshot of a group's rows.
 #[derive(Clone)]
 pub struct Held {
     name: SnapshotName,

@@ -1,5 +1,5 @@
-//! The half of a node that is written as tasks: router, actors, services. Production's, whole, on a tokio runtime whose
-//! clock the world moves; when the machine stops, the runtime is dropped and everything on it.
+//! The asynchronous half of a node: its router, actors and services. This is unmodified production code, on a tokio
+//! runtime whose clock the world advances. When the machine stops, the runtime and all its tasks are dropped.
 
 use super::life::Life;
 use crate::consensus::Rng;
@@ -32,13 +32,13 @@ use wire::{Endpoint, Error};
 /// The key data is sealed under, as the founder has it.
 pub const KEY: [u8; 32] = [3; 32];
 
-/// Which call of which life of which machine.
+/// Identifies a call by its machine, that machine's incarnation and the call's number.
 pub type Caller = (usize, u64, u64);
 
-/// What another router said, or why it did not.
+/// Another router's response, or the reason why there is none.
 pub type Said = Result<Bytes, PeerError>;
 
-/// What tasks leave for the world to carry.
+/// The output of a node's tasks, which the world delivers.
 pub enum Out {
     /// For the router of another node.
     Call { to: NodeId, body: Bytes, left: Duration, reply: oneshot::Sender<Said> },
@@ -50,7 +50,7 @@ pub enum Out {
     Failed(String),
 }
 
-/// What a client hears.
+/// A response or stream event that a client receives.
 #[derive(Clone, Debug)]
 pub enum Back {
     Reply(Result<Bytes, Error>),
@@ -86,7 +86,7 @@ pub struct Tasks {
     visits: BTreeMap<u64, AbortHandle>,
 }
 
-/// How the node stands to the others, as its member says.
+/// The node's view of the cluster, as its membership logic reports it.
 #[derive(Default)]
 pub struct Standing {
     pub cut_off: AtomicBool,
@@ -95,7 +95,7 @@ pub struct Standing {
     pub agreed_ns: AtomicI64,
 }
 
-/// A machine's wall clock and chance.
+/// A machine's simulated wall clock and randomness.
 struct Virtual {
     wall_ns: AtomicI64,
     seeds: Mutex<Rng>,
@@ -255,7 +255,7 @@ impl Life {
     }
 }
 
-/// A router's way to the others.
+/// A router's simulated connections to the other nodes.
 struct Others {
     me: NodeId,
     out: Arc<Bag<Out>>,

@@ -1,4 +1,5 @@
-//! The world: one queue of events in virtual time, one source of chance, machines, a network, clients and checkers.
+//! The state and event loop of the cluster world: one event queue in virtual time, one random number generator, the
+//! machines, the network, the clients and the checkers.
 
 use super::checkers::Checkers;
 use super::clients::Client;
@@ -22,7 +23,7 @@ use wire::ids::{GroupId, Index, NodeId, ReplicaId};
 
 pub const MS: u64 = 1000;
 
-/// What happens at a moment.
+/// A scheduled event.
 #[expect(clippy::large_enum_variant, reason = "most events are arrivals, and a box for each would cost more")]
 pub enum Event {
     /// A machine's process starts.
@@ -65,7 +66,7 @@ pub enum Step {
     Broken(u64),
 }
 
-/// What a run met.
+/// How often each kind of event happened in a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, serde::Serialize)]
 pub struct Counts {
     pub lives: u64,
@@ -166,7 +167,7 @@ pub struct World {
     pub(super) believed: bool,
     pub(super) watched: Option<Arc<Meta>>,
     pub counts: Counts,
-    /// Faults go on.
+    /// Returns whether faults are still being injected. Clients should stop once this is false.
     pub faulty: bool,
     /// Clients do not.
     resting: bool,

@@ -1,4 +1,4 @@
-//! Reasons to lead nothing that come and go: disks that are full or slow, processes that are told to stop.
+//! Temporary conditions that exclude a node from leadership: a full disk, a slow disk or a graceful shutdown.
 
 use super::world::{MS, Step, World};
 use cluster::group::Group;

@@ -1,4 +1,4 @@
-//! Whoever uses the groups: writers, readers, and a meta that changes memberships.
+//! The users of the groups: writers, readers, and a stand-in for the meta group that changes memberships.
 
 use super::checkers::Violation;
 use super::disk::State;
@@ -277,7 +277,7 @@ impl World {
         Some(self.join(node, group))
     }
 
-    /// Destroys removed replicas, each once a quorum of the members has flushed its removal (§4).
+    /// Destroys removed replicas, each once a quorum of the members has flushed its removal (Raft §4).
     pub fn destroy_removed(&mut self) {
         let removed: Vec<_> =
             self.clients.removed.iter().map(|((group, replica), at)| (*group, *replica, *at)).collect();

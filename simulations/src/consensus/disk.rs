@@ -1,4 +1,5 @@
-//! A node's two disks: the log, whose unsynced tail a crash takes, and the state, which rolls back to its last flush.
+//! Models of a node's two stores. In a crash the log loses its unsynced tail, and the state rolls back to its last
+//! flush.
 
 use super::rng::Rng;
 use super::trace::{checksum, mix};
@@ -7,7 +8,7 @@ use std::collections::{BTreeMap, VecDeque};
 use storage::log::{LogBatch, ReplicaAppend, Start};
 use wire::ids::{Index, ReplicaId, Term};
 
-/// A batch on its way to the platter.
+/// A batch that is written but not yet synced.
 struct Queued {
     id: BatchId,
     batch: LogBatch,
@@ -15,7 +16,7 @@ struct Queued {
     reported: bool,
 }
 
-/// The log of all replicas of a node. A batch is whole or absent (pages are the storage room's business).
+/// The log of all replicas of a node. A batch is either complete or absent; torn pages are tested in `storage`.
 #[derive(Default)]
 pub struct LogDisk {
     durable: BTreeMap<ReplicaId, LogSeed>,
@@ -147,7 +148,7 @@ impl State {
     }
 }
 
-/// One replica's place in a node's state engine.
+/// One replica's data in a node's state engine.
 #[derive(Clone, Debug, Default)]
 pub struct Place {
     pub replica: ReplicaId,

@@ -1,4 +1,4 @@
-//! What breaks: crashes, pauses, cuts.
+//! The faults of the consensus world: crashes, pauses and network partitions.
 
 use super::plan::Sabotage;
 use super::world::{Event, MS, World};

@@ -1,4 +1,5 @@
-//! The second phase: nothing fails any more, so every group must commit, and every member catch up.
+//! The liveness phase at the end of a run. Faults stop, and then every group must commit and every member must catch
+//! up.
 
 use super::checkers::Violation;
 use super::world::World;

@@ -1,5 +1,7 @@
-//! The deterministic world of the consensus core (RAFT.md's head): virtual clock, simulated disks and network, faults
-//! from a seed, checkers that look after every step, then a phase without faults in which everything must heal.
+//! The consensus world, which tests the consensus core alone, with a virtual clock and simulated disks and network.
+//!
+//! A seed determines the faults, and checkers run after every step. A final phase without faults checks that every
+//! group recovers.
 
 pub mod checkers;
 mod clients;
@@ -23,7 +25,7 @@ pub use world::World;
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// What a clean run amounted to. Serialized, it is its counts.
+/// The statistics of a run that passed. It serializes as its counts.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct Report {
     #[serde(skip)]

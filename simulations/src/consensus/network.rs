@@ -1,10 +1,11 @@
-//! The network: delays, reorders, doubles, drops and cuts, also one way.
+//! The simulated network. It delays, reorders, duplicates and drops messages, and can be partitioned in one or both
+//! directions.
 
 use super::plan::Plan;
 use super::rng::Rng;
 use std::collections::BTreeMap;
 
-/// Which ways are cut, and until when.
+/// The current network partitions, and when each ends.
 #[derive(Default)]
 pub struct Network {
     cut_until: BTreeMap<(usize, usize), u64>,

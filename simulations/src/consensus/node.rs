@@ -1,4 +1,4 @@
-//! One simulated node: a core, its two disks, and the queues between them.
+//! One simulated node: a consensus core, its two stores, and the queues between them.
 
 use super::disk::{LogDisk, Place, State};
 use super::plan::{Plan, Sabotage};

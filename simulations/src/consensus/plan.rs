@@ -1,4 +1,4 @@
-//! One seed, expanded: everything a run depends on, printed when it fails.
+//! The plan of a consensus run: the whole configuration that a seed expands to. It is printed when the run fails.
 
 use super::rng::Rng;
 use cluster::consensus::{Mutant, Mutants};

@@ -1,4 +1,4 @@
-//! The world's only source of chance: splitmix64 from the seed.
+//! The world's only source of randomness: SplitMix64, started from the seed.
 
 /// A seeded generator. Small, fast, the same everywhere.
 #[derive(Clone, Debug)]

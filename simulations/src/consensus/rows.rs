@@ -1,4 +1,4 @@
-//! The state side of a node: applies in order, flushes, snapshots, flips.
+//! The state machine of a simulated node. It applies entries in order, flushes, and takes and installs snapshots.
 
 use super::checkers::Violation;
 use super::disk::State;

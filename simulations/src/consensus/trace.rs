@@ -1,4 +1,4 @@
-//! What happened, line by line: hashed always, kept or printed on demand.
+//! The trace of a run, with one line for each event. It is always hashed, and can also be stored or printed.
 
 use std::fmt::{Arguments, Write};
 

@@ -1,4 +1,4 @@
-//! The world: a virtual clock, nodes, a network, and one queue of what happens when.
+//! The state and event loop of the consensus world: a virtual clock, the nodes, the network and one event queue.
 
 use super::checkers::{Checkers, Violation};
 use super::clients::Clients;
@@ -15,7 +15,8 @@ use wire::ids::{GroupId, Index, ReplicaId};
 /// A millisecond of virtual time.
 pub const MS: u64 = 1_000_000;
 
-/// Something that happens at a moment. `life` is the node's then: a node that died in between does not hear of it.
+/// A scheduled event. `life` is the node's incarnation when it was scheduled, and the event is dropped if the node has
+/// crashed since.
 pub enum Event {
     Turn {
         node: usize,
@@ -72,7 +73,7 @@ pub enum Event {
     Client(super::clients::Act),
 }
 
-/// Everything there is.
+/// The whole state of a run.
 pub struct World {
     pub plan: Plan,
     pub now: u64,

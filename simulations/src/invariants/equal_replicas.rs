@@ -1,4 +1,4 @@
-//! State machine safety: at one index all replicas of a group are equal.
+//! State machine safety: all replicas of a group have the same state at the same index.
 
 use super::Violation;
 use std::collections::BTreeMap;

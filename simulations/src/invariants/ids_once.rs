@@ -1,4 +1,4 @@
-//! Ids are used once: no replica is made a second time, and no node that was removed comes back.
+//! Ids are never reused: no replica is created twice, and no removed node returns.
 
 use cluster::meta::Meta;
 use std::collections::{BTreeMap, BTreeSet};

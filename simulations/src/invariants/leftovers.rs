@@ -1,4 +1,5 @@
-//! P15: once everything is due, and swept, nothing of it is left: no row, no index, no kept reply, no session, no message, no chain and no timer.
+//! Expired data is removed (P15). Once everything has expired and been swept, no row, index entry, idempotency record,
+//! session, message, saga or timer remains.
 
 use sdk::runtime::value::Value;
 use std::ops::ControlFlow;

@@ -1,8 +1,9 @@
-//! What holds inside a cluster, whatever clients see: one predicate a file. Each is told of every step and answers with the
-//! violation. What clients were promised is in [`crate::oracle`].
+//! Invariants of a cluster's internal state, with one in each file. Each is given every step and returns any violation.
+//! The guarantees to clients are checked in [`crate::oracle`].
 //!
-//! What one node can check alone is production's own, and runs in every world with the code around it: [`cluster::invariants`]
-//! and [`actors::invariants`]. Those here call the same functions on what all nodes saw.
+//! Invariants that one node can check alone are part of the production code ([`cluster::invariants`] and
+//! [`actors::invariants`]), so they run in every world. The checkers here call the same functions on the observations
+//! of all nodes.
 
 mod equal_replicas;
 mod ids_once;
@@ -18,5 +19,5 @@ pub use one_history::{EntryId, History, Model};
 pub use one_leader::OneLeaderATerm;
 pub use who_may_lead::who_may_lead;
 
-/// What went wrong, in words.
+/// The description of a violated invariant.
 pub type Violation = String;

@@ -1,4 +1,5 @@
-//! One history a group: at each index every replica applies the same; what was acknowledged is in it, once, and for good.
+//! Each group has one history. Every replica applies the same entry at each index, and every acknowledged entry is in
+//! the history exactly once and stays there.
 
 use crate::oracle::Ledger;
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! Election safety: at most one leader a term.
+//! Election safety: a group has at most one leader in each term.
 
 use super::Violation;
 use std::collections::BTreeMap;

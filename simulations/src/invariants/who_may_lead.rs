@@ -1,4 +1,4 @@
-//! A node that is drained, or is to leave, is given no group to lead.
+//! A node that is drained or being removed is not assigned the leadership of any group.
 
 use cluster::meta::Meta;
 use cluster::meta::request::Orders;

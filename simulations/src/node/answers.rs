@@ -1,4 +1,4 @@
-//! The way of a call: sent, delivered, answered, given up, asked again.
+//! The life cycle of a call: how it is sent, delivered, answered, abandoned and retried.
 
 use super::calls::{Attempt, Done, Reply, show};
 use super::clients::Style;

@@ -1,4 +1,4 @@
-//! Calls as clients make them: what is asked, under which id, and what came of each attempt.
+//! The clients' record of each call: its request, its request id and the result of each attempt.
 
 use super::probe;
 use bytes::Bytes;

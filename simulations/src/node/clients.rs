@@ -1,4 +1,4 @@
-//! Clients: whom they are, what they ask next, and under which id.
+//! The clients of the node world: their accounts, and how they choose their next request and its id.
 
 use super::calls::{Call, Kind};
 use super::world::{Event, World};

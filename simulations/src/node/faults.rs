@@ -1,4 +1,4 @@
-//! What goes wrong, when the plan says so.
+//! The faults of the node world, injected as often as the plan specifies.
 
 use super::life::ShardId;
 use super::world::{Event, MS, World};

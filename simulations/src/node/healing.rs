@@ -1,4 +1,5 @@
-//! The end of a run: faults stop, and then everything must be answered, hold together, and leave nothing behind.
+//! The liveness phase at the end of a run. Faults stop, and then every call must be answered, the state must be
+//! consistent, and no expired data may remain.
 
 use super::calls::{Kind, Reply};
 use super::clients::ACCOUNTS;

@@ -1,4 +1,4 @@
-//! One life of the node, from open to crash: production's parts, and the queues between them.
+//! One run of the node's process, from open to crash. It holds the production components and the queues between them.
 
 use super::mail::{Letterbox, Mail, UnderWay};
 use super::mutants::{Hasty, Mutant, Unfence};
@@ -24,7 +24,7 @@ pub type ShardId = (&'static str, GroupId);
 
 pub const SERVICES: [&str; 3] = ["cache", "probe", "wallet"];
 
-/// What callbacks leave behind for the executor to pick up: production sends these over channels.
+/// A queue that callbacks fill and the event loop drains. Production uses channels for this.
 pub struct Bag<T>(Mutex<VecDeque<T>>);
 
 impl<T> Default for Bag<T> {

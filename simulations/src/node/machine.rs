@@ -1,4 +1,4 @@
-//! The machine: crashes, restarts, and the real way to open.
+//! Crashes and restarts the simulated machine. A restart opens the node the way production does.
 
 use super::life::{Life, OpenError};
 use super::world::{Event, MS, World};

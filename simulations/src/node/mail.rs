@@ -1,4 +1,4 @@
-//! Parcels between shards: lost, late, doubled, as calls are.
+//! Carries message batches between shards. Like calls, they can be lost, delayed or duplicated.
 
 use super::life::{Bag, ShardId};
 use super::world::{Event, World};
@@ -33,14 +33,14 @@ impl Inbox for Letterbox {
     }
 }
 
-/// Where parcels are handed in, and what their receivers said.
+/// The outgoing message batches and their receivers' acknowledgements.
 #[derive(Default)]
 pub struct Mail {
     handed_in: Bag<(Parcel, u32, ReceiptTo)>,
     said: Arc<Bag<(u64, Option<Receipt>)>>,
 }
 
-/// Parcels on their way, by number: their carriers' last word is told once.
+/// The message batches in flight, by number. The sender of each gets its result once.
 #[derive(Default)]
 pub struct UnderWay {
     parcels: BTreeMap<u64, (Parcel, Option<ReceiptTo>)>,

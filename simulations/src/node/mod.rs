@@ -1,8 +1,10 @@
-//! One node in memory under a virtual clock. Everything is production's but clock, randomness, disk and threads: the
-//! segment log on a disk that breaks, the memory engine, the consensus core and its three parts, shards and services.
+//! The node world: one node in memory, on a virtual clock.
 //!
-//! Clients call under request ids, retry what is unknown and nothing else; faults come from the seed; checkers look at
-//! every answer, at rows in between, and at everything once it has healed.
+//! Only the clock, randomness, disk and threads are simulated. The segment log, the memory engine, the consensus core
+//! with its log writer and applier, the shards and the services are production code.
+//!
+//! Clients call with request ids and retry only calls whose outcome is unknown. The seed determines the faults.
+//! Checkers inspect every reply, the rows during the run, and the whole state after the faults have stopped.
 
 mod answers;
 mod calls;

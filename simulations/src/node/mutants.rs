@@ -1,5 +1,5 @@
-//! Rules left out, which the checkers must notice. Those of the shard need the feature `mutants`; the rest are wrappers
-//! of this world, so that production code knows nothing of them.
+//! The mutants of the node world. Each removes one rule, and the checkers must detect that. The shard's mutants need
+//! the feature `mutants`. The rest are implemented in this world, so production code does not contain them.
 
 use super::life::ShardId;
 use cluster::consensus::Happening;

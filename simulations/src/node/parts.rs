@@ -1,4 +1,4 @@
-//! The node's parts, stepped: what `cluster::node::threads` does with channels, this does with events.
+//! Steps the components of the node. It does with events what `cluster::node::threads` does with threads and channels.
 
 use super::life::{Life, ShardId};
 use super::mutants::Mutant;

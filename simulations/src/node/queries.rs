@@ -1,4 +1,4 @@
-//! Queries, as the router runs them: on the spot for the only voter, else behind a read round (P3, P4).
+//! Runs queries as the router does: immediately on a sole voter, and otherwise after a read round (P3, P4).
 
 use super::calls::Reply;
 use super::world::World;

@@ -1,4 +1,4 @@
-//! What a clean run amounted to: also the proof that it was not empty.
+//! The statistics of a successful run, which also show that the run did real work.
 
 use super::world::{MS, World};
 use std::ops::AddAssign;

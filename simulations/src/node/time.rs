@@ -1,4 +1,4 @@
-//! The world's clocks: one that is true, and the machine's wall clock, which jumps.
+//! The world's two clocks: the true time, and the machine's wall clock, which can jump.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,5 @@
-//! The world: one queue of events in virtual time, one source of chance, a machine, clients and checkers.
+//! The state and event loop of the node world: one event queue in virtual time, one random number generator, the
+//! machine, the clients and the checkers.
 
 use super::calls::{Attempt, Call};
 use super::checkers::Checkers;
@@ -19,7 +20,7 @@ use storage::disk::MemoryDisk;
 use storage::state::Memory;
 use wire::ids::{GroupId, Index};
 
-/// What happens at a moment. Those of a life carry its number: they die with it.
+/// A scheduled event. One that belongs to an incarnation carries its number, and is dropped when that incarnation ends.
 #[derive(Debug)]
 pub enum Event {
     Restart,
@@ -64,7 +65,7 @@ pub struct World {
     pub reads_made: u64,
     pub checkers: Checkers,
     pub counts: Counts,
-    /// Faults go on.
+    /// Returns whether faults are still being injected. Clients should stop once this is false.
     pub faulty: bool,
 }
 

@@ -1,9 +1,10 @@
-//! A linearizable counter: nobody sees less than was known when they asked, and the increments chain without gap or overlap.
+//! Checks that a counter is linearizable. No read returns less than was known when it began, and the increments follow
+//! each other without a gap or an overlap.
 
 use crate::invariants::Violation;
 use std::collections::BTreeMap;
 
-/// What anybody was told of one counter.
+/// The replies that clients received about one counter.
 #[derive(Default)]
 pub struct Counter {
     highest: i64,

@@ -1,4 +1,5 @@
-//! Exactly once: what was acknowledged has had its effect, at one index; what was told not to have run never has any.
+//! Checks exactly-once execution. An acknowledged write took effect at one index, and a write reported as not run never
+//! takes effect.
 
 use crate::invariants::Violation;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,10 +1,10 @@
-//! Linearizable per key, on the probe: one entity's items are one history. Whoever was told of it was told the same, in the order
-//! of real time, and no call is in it twice.
+//! Checks that each entity of the probe service is linearizable. Its items form one history, all replies agree with it
+//! in real-time order, and no call appears in it twice.
 
 use crate::node::probe::{Seen, chain};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What anybody was told of one entity.
+/// The replies that clients received about one entity.
 #[derive(Default)]
 pub struct Line {
     /// The hash anybody was told at a length.

@@ -1,6 +1,6 @@
-//! What clients were promised: nothing that happens later may contradict it.
+//! Checkers for the guarantees given to clients. Each records replies and fails if a later event contradicts one.
 //!
-//! These are the promises that several worlds make. One that only a single service makes lies with its workload.
+//! Several worlds share these checkers. A guarantee of a single service is checked in that service's workload.
 
 mod counter;
 mod ledger;

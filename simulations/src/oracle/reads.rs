@@ -1,4 +1,5 @@
-//! Linearizable reads: never behind what was acknowledged, or read before, when the read began.
+//! Checks that reads are linearizable. A read is never older than anything that was acknowledged or read before it
+//! began.
 
 use crate::invariants::Violation;
 use std::collections::BTreeMap;

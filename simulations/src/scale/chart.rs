@@ -1,4 +1,4 @@
-//! A plot with both axes logarithmic, as SVG.
+//! Draws a log-log plot as SVG.
 
 use std::fmt::Write;
 

@@ -1,4 +1,5 @@
-//! Gossip: as many chitchats as nodes in one process, on a virtual clock, with production's interval and state.
+//! Measures gossip. One process runs a chitchat instance for each node on a virtual clock, with the production interval
+//! and state.
 
 use async_trait::async_trait;
 use chitchat::transport::{Socket, Transport};

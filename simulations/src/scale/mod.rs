@@ -1,5 +1,5 @@
-//! How large a cluster may get: placement and gossip measured on production's own code, from 10 to 10,000 nodes, and what
-//! follows from their figures. `cargo xtask simulate --scale` writes table and plots anew.
+//! Estimates how large a cluster can become. It measures the production code for placement and gossip from 10 to 10,000
+//! nodes. `cargo xtask simulate --scale` regenerates the table and the plots.
 
 mod chart;
 mod gossip;

@@ -1,4 +1,4 @@
-//! Where replicas go, by production's own plan.
+//! Measures how the production placement algorithm distributes replicas.
 
 use cluster::meta::{DataKey, Meta, NodeRow, Services, steward};
 use cluster::topology::{GROUPS_MAX, Stage, Topology};

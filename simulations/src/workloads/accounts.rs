@@ -1,4 +1,4 @@
-//! Accounts that use the same key at the same time: none reads, overwrites or lists a row of another.
+//! Several accounts use the same key concurrently. None may read, overwrite or list another's row.
 
 use super::{broken, sure};
 use crate::run::Run;

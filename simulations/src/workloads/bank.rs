@@ -1,4 +1,5 @@
-//! Money that goes around: whatever fails, no unit is made or lost, and each transfer happened as its sender was told (P10).
+//! Clients transfer money between wallets. Whatever fails, no money is created or lost, and each transfer has the
+//! outcome that its sender received (P10).
 
 use super::{broken, sure};
 use crate::run::{Client, Run};
@@ -16,7 +17,7 @@ const TELLERS: usize = 3;
 /// Now and then money goes to a wallet that is not there, and has to come back.
 const ASTRAY: &str = "nobody";
 
-/// A transfer, and what its sender was told of it.
+/// A transfer and the outcome that its sender received.
 struct Sent {
     reference: String,
     from: u64,

@@ -1,4 +1,5 @@
-//! Counters that many raise at once: every answer is another number, none is left out, and nobody ever sees less than before.
+//! Many clients increment the same counters. Every reply is a different number, no number is skipped, and no client
+//! sees a counter decrease.
 
 use super::{lock, sure};
 use crate::oracle::Counter;

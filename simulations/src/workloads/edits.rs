@@ -1,5 +1,5 @@
-//! A note, a list, a contact and a comment that several edit at once: no update is lost, none happens twice, and the change feed
-//! tells each of the note's once and in order, over connections that break.
+//! Several clients edit the same note, list, contact and comment. No update is lost or applied twice, and the change
+//! feed delivers each update of the note once and in order, although connections break.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

@@ -1,5 +1,5 @@
-//! A feed that is read while it is written, over connections that break: its reader goes on behind the last event it has, and
-//! gets every event once and in order.
+//! A client reads a feed while others write to it and connections break. It resumes after its last event, and must
+//! receive every event once and in order.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

@@ -1,4 +1,5 @@
-//! Files that are overwritten while others read them: whole, and never older than one that was seen before.
+//! Clients overwrite files while others read them. Every read returns a complete version that is no older than one seen
+//! before.
 
 use super::{broken, sure};
 use crate::run::Run;

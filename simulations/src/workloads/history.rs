@@ -1,5 +1,5 @@
-//! One history an entity (P1 to P5): every answer tells its length and a hash over all of it. Whoever was told of it was told the
-//! same, in the order of real time, and what anybody was told is in it, once.
+//! Checks that each entity has one history (P1 to P5). Every reply holds the history's length and hash. All replies
+//! agree in real-time order, and every acknowledged item is in the history exactly once.
 
 use super::{broken, lock, sure};
 use crate::node::probe::{AppendRequest, LookRequest, PeekRequest, REFUSED, RefuseRequest, Seen};

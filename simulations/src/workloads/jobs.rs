@@ -1,5 +1,5 @@
-//! Durable jobs: each run that was answered is told to its receiver outside, at least once, whatever happens to the node it runs
-//! on; and in the end `cron` knows how it went.
+//! Checks durable jobs. Every acknowledged run reaches its external receiver at least once, whatever happens to its
+//! node, and `cron` eventually records the result.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

@@ -1,4 +1,4 @@
-//! What `analytics`, `location`, `qr`, `image` and `space` promise, each in worlds of its own.
+//! Checks the guarantees of `analytics`, `location`, `qr`, `image` and `space`, each in separate runs.
 
 use super::{broken, sure};
 use crate::Simulation;

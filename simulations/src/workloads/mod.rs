@@ -1,4 +1,4 @@
-//! What is done to the services of the catalogue while nodes fail, one promise a file.
+//! The workloads for the built-in services. Each file checks one guarantee while nodes fail.
 
 mod accounts;
 mod bank;

@@ -1,4 +1,5 @@
-//! Rules left out of the production code that runs in these worlds: what clients were promised breaks within so many seeds.
+//! Mutants of the production code that these workloads run. Each must break a client guarantee within a given number of
+//! seeds.
 
 use super::{all, bank, broken, names, services, sure};
 use crate::cluster::{Mutant, Plan, run_with};

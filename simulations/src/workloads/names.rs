@@ -1,5 +1,5 @@
-//! Users who race for a few usernames and emails (P11): no name is ever two users', a refused call changes nothing, and in the
-//! end no name is left reserved for nobody.
+//! Users compete for a few usernames and email addresses (P11). No name ever belongs to two users, a rejected call
+//! changes nothing, and at the end no name is reserved without an owner.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

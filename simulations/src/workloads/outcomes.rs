@@ -1,5 +1,5 @@
-//! A call races with the question what became of it (P6). Behind a fence the answer is final: `done` is there once, and
-//! `not_seen` never runs, however late a copy comes.
+//! A call races with a request for its outcome (P6). Once the request id is fenced, the answer is final: a `done` call
+//! took effect once, and a `not_seen` call never runs, however late a copy arrives.
 
 use super::{broken, sure};
 use crate::node::probe::{AppendRequest, LookRequest};

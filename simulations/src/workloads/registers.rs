@@ -1,4 +1,5 @@
-//! Values that many write at once: each write has a version, each version one value, and versions never go back.
+//! Many clients write the same values. Each write gets a version, each version has one value, and versions never
+//! decrease.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};
@@ -10,7 +11,7 @@ use std::sync::{Mutex, PoisonError};
 const CLIENTS: usize = 3;
 const KEYS: u64 = 2;
 
-/// What anybody was told of a register: versions, and what they are.
+/// The versions of a register that clients have seen, with their values.
 #[derive(Default)]
 struct Register(Mutex<BTreeMap<i64, String>>);
 

@@ -1,4 +1,5 @@
-//! Right after a write, at whichever node, a search finds the records that have a word, and none that only had it.
+//! Checks that a search on any node, immediately after a write, finds the records that contain a word and none that no
+//! longer do.
 
 use super::{broken, sure};
 use crate::run::Run;

@@ -1,5 +1,6 @@
-//! Tables of `db`: no update is lost or made twice, a batch is all or nothing though its records lie in several parts, an index
-//! that is built meanwhile agrees with them, and of those who race for a unique value one gets it.
+//! Checks the tables of `db`. No update is lost or applied twice, and a batch is atomic even if its records are in
+//! several partitions. An index that is built meanwhile agrees with the records, and exactly one competitor gets a
+//! unique value.
 
 use super::{broken, sure};
 use crate::run::{Client, Run};

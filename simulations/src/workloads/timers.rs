@@ -1,4 +1,4 @@
-//! Timers ring once, and never early: those of every call that was answered, and of no other.
+//! Checks that the timers of acknowledged calls fire once and never early, and that no other timer fires.
 
 use super::{broken, sure};
 use crate::node::probe::{AlarmRequest, RungRequest};

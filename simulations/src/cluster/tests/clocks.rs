@@ -1,4 +1,4 @@
-//! Clocks that are off, one step after the other (P13).
+//! Scripted scenarios with skewed clocks (P13).
 
 use super::directed::{settled, until};
 use crate::cluster::world::MS;

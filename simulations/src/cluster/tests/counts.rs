@@ -1,4 +1,5 @@
-//! What chance never does is not simulated: so often, at least, everything happens.
+//! Checks that random runs produce every kind of event a minimum number of times. An event that never occurs is not
+//! tested.
 
 use crate::cluster::{Counts, Plan, run};
 use crate::consensus::Trace;

@@ -1,4 +1,4 @@
-//! The traps of LESSONS §0, each as a schedule over a few seeds, with what must have been met.
+//! Scripted scenarios for known pitfalls. Each runs over a few seeds and checks that the situation really arose.
 
 use crate::cluster::faults::move_to;
 use crate::cluster::world::MS;

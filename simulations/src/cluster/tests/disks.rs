@@ -1,4 +1,4 @@
-//! Disks that lie or fail, and what production makes of each.
+//! Tests of how the production code reacts to disks that return wrong data or errors.
 
 use super::directed::{settled, until};
 use crate::cluster::world::MS;

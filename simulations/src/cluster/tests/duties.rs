@@ -1,4 +1,4 @@
-//! What operators want of nodes, one step after the other.
+//! Scripted scenarios in which an operator drains and removes nodes.
 
 use super::directed::{settled, until};
 use crate::cluster::{Plan, World};

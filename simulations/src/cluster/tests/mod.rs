@@ -1,4 +1,5 @@
-//! Seeds, the same seed three times, rules left out, and schedules that chance does not find.
+//! Tests of the cluster world: random seeds, determinism, mutants, and scripted scenarios that random faults do not
+//! reach.
 
 mod clocks;
 mod counts;

@@ -1,4 +1,5 @@
-//! Each rule left out is found within so many seeds. A mutant that is not found is a checker that looks away.
+//! Checks that each mutant is detected within a given number of seeds. An undetected mutant means that a checker is too
+//! weak.
 
 use crate::cluster::{Mutant, Plan, run};
 use crate::consensus::Trace;

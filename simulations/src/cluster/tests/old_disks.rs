@@ -1,4 +1,4 @@
-//! An old disk put back: what gives it away, and what does not ("An old disk" in the README).
+//! Tests that restore a node's disk from an old backup, and show when the cluster detects that and when it cannot.
 
 use super::directed::{cut_off, settled, until};
 use crate::cluster::world::MS;

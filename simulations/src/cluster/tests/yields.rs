@@ -1,4 +1,4 @@
-//! Full disks, slow disks and processes that stop, one step after the other.
+//! Scripted scenarios with full disks, slow disks and graceful shutdowns.
 
 use super::directed::{settled, until};
 use crate::cluster::world::MS;

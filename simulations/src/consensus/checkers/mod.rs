@@ -1,4 +1,4 @@
-//! The invariants and promises that this world checks.
+//! The invariants and client guarantees that the consensus world checks.
 
 mod outcomes;
 

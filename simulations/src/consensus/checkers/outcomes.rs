@@ -1,4 +1,5 @@
-//! Answers keep their word: `Committed(i)` is the entry at i for good, `NotRun` is never seen, each ticket ends once.
+//! Checks the outcomes of proposals. `Committed(i)` means that the entry stays at index i, an entry reported as
+//! `NotRun` is never applied, and each ticket is resolved once.
 
 use super::Violation;
 use crate::oracle::Ledger;
@@ -6,7 +7,7 @@ use cluster::consensus::{Outcome, Ticket};
 use std::collections::BTreeMap;
 use wire::ids::{GroupId, Index};
 
-/// What the clients were told.
+/// The outcomes that clients received.
 #[derive(Default)]
 pub struct Outcomes {
     open: BTreeMap<Ticket, GroupId>,

@@ -1,6 +1,6 @@
-//! Schedules, each named after the bug it traps. Random faults found few of these (RAFT.md §10).
+//! Scripted scenarios, each named after the bug that it detects. Random faults found few of these bugs (Raft §10).
 //!
-//! Each story holds with all rules on; with its rule left out (feature `mutants`) the checkers must object.
+//! Each scenario passes with all rules in place. With its rule removed (feature `mutants`), the checkers must fail it.
 
 use super::stage::{GROUP, quiet, tell};
 use crate::consensus::checkers::Violation;
@@ -18,7 +18,7 @@ fn traps(plan: &Plan, without: impl Fn(Plan) -> Plan, story: impl Fn(&mut World)
     }
 }
 
-/// §4, P27: a sole voter wins and speaks in one ready; the crash takes its vote, it leads the same term again with
+/// Raft §4, P27: a sole voter wins and speaks in one ready; the crash takes its vote, it leads the same term again with
 /// other entries, and the learner takes them for the same.
 #[test]
 fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
@@ -47,7 +47,7 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
     );
 }
 
-/// §1.3, §4: a follower left as sole voter campaigns before its tail is synced.
+/// Raft §1.3, §4: a follower left as sole voter campaigns before its tail is synced.
 #[test]
 fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
     let plan = Plan { leader_may_leave: true, apply_us_max: 1, ..quiet(2, Kind::Growth) };
@@ -75,7 +75,7 @@ fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
     );
 }
 
-/// §4, P26: a leader demoted so that one other voter remains answers reads at once, without a quorum.
+/// Raft §4, P26: a leader demoted so that one other voter remains answers reads at once, without a quorum.
 #[test]
 fn a_demoted_leader_reads_without_a_quorum() {
     let story = |world: &mut World| {
@@ -107,7 +107,7 @@ fn a_demoted_leader_reads_without_a_quorum() {
     assert!(found > 0 || cfg!(not(feature = "mutants")), "{found} of 20");
 }
 
-/// §3: a snapshot is lost on the way and nobody says so.
+/// Raft §3: a snapshot is lost on the way and nobody says so.
 #[test]
 fn a_lost_snapshot_leaves_its_follower_behind_for_ever() {
     let plan = Plan { healing_ms: 12_000, ..quiet(4, Kind::Three) };
@@ -129,7 +129,7 @@ fn a_lost_snapshot_leaves_its_follower_behind_for_ever() {
     );
 }
 
-/// §4: two become one; the removed replica is stopped at once; the crash forgets the commit; nobody is left to ask.
+/// Raft §4: two become one; the removed replica is stopped at once; the crash forgets the commit; nobody is left to ask.
 #[test]
 fn a_removed_replica_is_still_needed_after_a_crash() {
     let plan = Plan { flush_every_ms: 60_000, ..quiet(5, Kind::Growth) };
@@ -161,7 +161,7 @@ fn a_removed_replica_is_still_needed_after_a_crash() {
     );
 }
 
-/// §2: the commit index is lost at every restart; in the end someone campaigns under a membership two steps old.
+/// Raft §2: the commit index is lost at every restart; in the end someone campaigns under a membership two steps old.
 /// Random membership worlds find it; this one shows that the kept commit alone forbids the campaign.
 #[test]
 fn a_lost_commit_lets_an_old_membership_campaign() {
@@ -179,7 +179,7 @@ fn a_lost_commit_lets_an_old_membership_campaign() {
     tell(plan, story).expect("the commit is kept");
 }
 
-/// §4: ids are used once. A wiped voter under its old id has forgotten what it promised.
+/// Raft §4: ids are used once. A wiped voter under its old id has forgotten what it promised.
 #[test]
 fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
     let plan = quiet(7, Kind::Three);
@@ -207,7 +207,7 @@ fn a_wiped_replica_under_its_old_id_forgets_what_it_acknowledged() {
     assert!(tell(plan.with_sabotage(Sabotage::ReuseIds), story).is_err());
 }
 
-/// §2: a vote forgotten over a restart elects two leaders in one term. The refusal window is no cure: it only delays.
+/// Raft §2: a vote forgotten over a restart elects two leaders in one term. The refusal window is no cure: it only delays.
 #[test]
 fn a_forgotten_vote_elects_two_leaders_in_one_term() {
     let story = |world: &mut World| {
@@ -265,7 +265,7 @@ fn a_group_shrinks_to_its_leader_and_a_dead_replica() {
     );
 }
 
-/// §1.2, P27: a follower refuses a write and passes it on all the same, as the library would. Ours never does: the story does.
+/// Raft §1.2, P27: a follower refuses a write and passes it on all the same, as the library would. Ours never does: the story does.
 #[test]
 fn a_proposal_passed_on_by_a_peer_runs_though_its_caller_was_refused() {
     traps(

@@ -1,5 +1,5 @@
-//! The hunts for stale lease reads (RAFT.md §6): each needs its own schedule, over many seeds; random faults find next
-//! to none. The clocks here do not drift and the lease is cut short by nothing but the rules.
+//! Searches for stale lease reads (Raft §6). Each case needs its own scenario, run over many seeds, because random
+//! faults find almost none. The clocks here do not drift, and only the rules shorten a lease.
 
 use super::stage::{GROUP, quiet, tell};
 use crate::consensus::checkers::Violation;

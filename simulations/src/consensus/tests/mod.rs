@@ -1,4 +1,4 @@
-//! The world at work: seeds, schedules named after their bugs, mutants that must be found.
+//! Tests of the consensus world: random seeds, scripted scenarios and mutants.
 
 mod determinism;
 mod directed;

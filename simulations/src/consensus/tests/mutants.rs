@@ -1,6 +1,7 @@
-//! Each rule left out must be found (§10): `cargo test --release -p simulations --features mutants`.
+//! Checks that each mutant is detected (Raft §10): `cargo test --release -p simulations --features mutants`.
 //!
-//! What random faults do not find has a schedule of its own: `directed`, `leases`, or a test on `cluster`'s bench.
+//! A mutant that random faults do not expose has a scripted scenario in `directed`, in `leases` or in the tests of
+//! `cluster`.
 
 use crate::consensus::{Kind, Plan, Sabotage, Trace, run};
 use cluster::consensus::Mutant;
@@ -147,7 +148,7 @@ fn hunt_every_mutant() {
     assert!(missed.is_empty(), "not found: {missed:?}");
 }
 
-/// The table of §10, counted to the end: `COUNT_MUTANTS=1`, some minutes.
+/// The table of Raft §10, counted to the end: `COUNT_MUTANTS=1`, some minutes.
 #[test]
 fn hunt_and_count() {
     if std::env::var_os("COUNT_MUTANTS").is_none() {

@@ -1,4 +1,4 @@
-//! A quiet world for hand-written schedules: nothing fails unless the story says so.
+//! A world without random faults, for scripted scenarios.
 
 use crate::consensus::checkers::Violation;
 use crate::consensus::{Kind, Plan, Trace, World};

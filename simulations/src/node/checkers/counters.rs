@@ -1,4 +1,5 @@
-//! Counters of `cache`: put in the order of their replies, the increments must chain without a gap or an overlap.
+//! Checks the counters of `cache`. When sorted by their replies, the increments must follow each other without a gap or
+//! an overlap.
 
 use super::{Whose, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};

@@ -1,5 +1,5 @@
-//! P1 to P3 on the probe: one entity's items are one history. Whoever was told of it was told the same, in the order of
-//! real time, and nothing anybody was told of is ever lost.
+//! Checks P1 to P3 on the probe service. An entity's items form one history, all replies agree with it in real-time
+//! order, and no item that a reply included is ever lost.
 
 use super::{Whose, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};

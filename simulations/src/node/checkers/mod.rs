@@ -1,4 +1,5 @@
-//! What must hold, one property a file. Each answer is shown to all of them the moment the node gives it, heard or not.
+//! The checkers of the node world, with one property in each file. They see every reply when the node produces it,
+//! whether or not the client receives it.
 
 mod counters;
 mod lines;

@@ -1,4 +1,5 @@
-//! P5: under one request id a call counts once and has one reply, for ever; refused stays refused.
+//! Checks P5. A call under one request id takes effect once and always gets the same reply, even if that reply is an
+//! error.
 
 use crate::node::answers::definite;
 use crate::node::calls::{Call, Done, Kind, Reply};

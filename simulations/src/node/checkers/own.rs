@@ -1,4 +1,5 @@
-//! Keys of `cache` that one client alone changes, one call at a time: every answer is known beforehand, expiry too.
+//! Checks `cache` keys that only one client changes, one call at a time. Every reply, including expiry, can then be
+//! predicted.
 
 use super::{Whose, decoded};
 use crate::node::calls::{Call, Kind, Reply};

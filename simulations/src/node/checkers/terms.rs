@@ -1,4 +1,4 @@
-//! Leadership as writers see it.
+//! Checks the leadership terms that writers observe.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Wallets: at any moment the entries add up to the balance; every answer is the balance behind its own entry.
+//! Checks wallets. The entries always add up to the balance, and every reply gives the balance after its own entry.
 
 use super::{Whose, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};

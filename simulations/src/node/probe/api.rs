@@ -1,4 +1,4 @@
-//! What the clients of the simulation call.
+//! The API of the probe service, which the simulated clients call.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

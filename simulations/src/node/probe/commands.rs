@@ -1,4 +1,5 @@
-//! Rows: a head, its items, rows of the last filling, rows that end.
+//! The handlers of the probe service. An entity's rows are a head, its items, the rows of its latest fill, and rows
+//! that expire.
 
 use super::api::*;
 use actors::invariants::never_early;

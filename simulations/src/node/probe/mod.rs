@@ -1,4 +1,5 @@
-//! A service made to be watched: every reply tells the whole history of its entity, as a length and a chained hash.
+//! The probe is a service for testing. Every reply summarises the whole history of its entity as a length and a chained
+//! hash.
 
 mod api;
 mod commands;

@@ -1,4 +1,4 @@
-//! The world at work: seeds, schedules named after their rules, mutants that must be found.
+//! Tests of the node world: random seeds, scripted scenarios named after their protocol rules, and mutants.
 
 mod determinism;
 mod mutants;

@@ -1,4 +1,4 @@
-//! P13: the group's clock. P15: sweeps. P18: what the log may forget.
+//! Tests of the group's clock (P13), of sweeps (P15) and of what the log may purge (P18).
 
 use super::scene::{PROBE, Scene};
 use crate::node::Plan;

@@ -1,4 +1,4 @@
-//! P1: a staged view belongs to one term.
+//! Tests of P1: a leader's speculative state belongs to one term.
 
 use super::scene::{PROBE, Scene};
 use crate::node::Plan;

@@ -1,4 +1,4 @@
-//! P2: a panic discards that command's overlay only.
+//! Tests of P2: a panic discards only the writes of the command that panicked.
 
 use super::scene::Scene;
 use crate::node::calls::{Done, Kind};

@@ -1,4 +1,5 @@
-//! P3: every reply waits until what it was computed from is on disk and applied. P4: queries never see staged rows.
+//! Tests of P3 and P4: a reply waits until the data that it depends on is durable and applied, and queries never see
+//! speculative rows.
 
 use super::scene::Scene;
 use crate::node::Plan;

@@ -1,4 +1,4 @@
-//! P5: a request id stands for one call, once.
+//! Tests of P5: a request id identifies one call, which runs once.
 
 use super::scene::{PROBE, Scene, digest_of};
 use crate::node::Plan;

@@ -1,4 +1,4 @@
-//! A world for one schedule: quiet, and every step by hand.
+//! A node world without random faults, which a scripted scenario advances step by step.
 
 use crate::consensus::Trace;
 use crate::invariants::leftovers;
