@@ -9,20 +9,20 @@
 //! A failure immediately prints the seed, its whole configuration and the command that replays it. The run continues
 //! for up to 20 failures and exits with status 1.
 
-use simulations::worlds::{Covered, Ran, WORLDS, World};
+use simulations::worlds::{Coverage, RunSummary, WORLDS, World};
 use std::process::ExitCode;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
-struct Asked {
+struct Args {
     world: &'static World,
-    what: What,
+    what: Mode,
     /// How many seeds run at a time.
     threads: usize,
 }
 
-enum What {
+enum Mode {
     One { seed: u64, trace: bool },
     Many { from: u64, count: u64 },
     Hours(u64),
@@ -34,7 +34,7 @@ const USAGE: &str = "usage: simulations [--world consensus|node|cluster|services
                      (--seeds N [--from S] | --hours N | --seed S [--trace]) [--threads N] \
                      | --slice [--from S] [--threads N] | --scale";
 
-fn parse(args: impl Iterator<Item = String>) -> Result<Asked, String> {
+fn parse(args: impl Iterator<Item = String>) -> Result<Args, String> {
     let (mut world, mut seed, mut trace, mut from, mut count, mut slice) = (&WORLDS[0], None, false, 0, 200, false);
     let (mut instead, mut threads) = (None, std::thread::available_parallelism().map_or(1, |cores| cores.get()));
     let mut args = args;
@@ -47,9 +47,9 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Asked, String> {
             "--seed" => seed = Some(number()?),
             "--seeds" => count = number()?,
             "--from" => from = number()?,
-            "--hours" => instead = Some(What::Hours(number()?)),
+            "--hours" => instead = Some(Mode::Hours(number()?)),
             "--slice" => slice = true,
-            "--scale" => instead = Some(What::Scale),
+            "--scale" => instead = Some(Mode::Scale),
             "--threads" => threads = number()?.max(1) as usize,
             "--trace" => trace = true,
             "--world" => {
@@ -60,9 +60,9 @@ fn parse(args: impl Iterator<Item = String>) -> Result<Asked, String> {
             other => return Err(format!("unknown argument {other}")),
         }
     }
-    let many = if slice { What::Slice { from } } else { What::Many { from, count } };
-    let seeds = || seed.map_or(many, |seed| What::One { seed, trace });
-    Ok(Asked { world, what: instead.unwrap_or_else(seeds), threads })
+    let many = if slice { Mode::Slice { from } } else { Mode::Many { from, count } };
+    let seeds = || seed.map_or(many, |seed| Mode::One { seed, trace });
+    Ok(Args { world, what: instead.unwrap_or_else(seeds), threads })
 }
 
 fn names() -> String {
@@ -80,8 +80,8 @@ fn main() -> ExitCode {
     // A panic is reported as the seed's failure, with its text.
     std::panic::set_hook(Box::new(|_| {}));
     match asked.what {
-        What::One { seed, trace } => match (asked.world.run)(seed, trace) {
-            Ok(Ran { covered, trace_hash, virtual_ms }) => {
+        Mode::One { seed, trace } => match (asked.world.run)(seed, trace) {
+            Ok(RunSummary { covered, trace_hash, virtual_ms }) => {
                 println!("seed {seed}: {covered} in {virtual_ms} ms");
                 println!("trace-hash {trace_hash:016x}");
                 ExitCode::SUCCESS
@@ -91,19 +91,19 @@ fn main() -> ExitCode {
                 ExitCode::FAILURE
             }
         },
-        What::Many { from, count } => many(asked.world, asked.threads, from, count, None),
-        What::Slice { from } => {
+        Mode::Many { from, count } => many(asked.world, asked.threads, from, count, None),
+        Mode::Slice { from } => {
             let worlds = WORLDS.iter().filter(|world| world.slice > 0);
             let ended = worlds.map(|world| many(world, asked.threads, from, world.slice, None));
             // All of them run, whichever fails.
             ended.fold(ExitCode::SUCCESS, |all, one| if one == ExitCode::SUCCESS { all } else { one })
         }
-        What::Hours(hours) => {
+        Mode::Hours(hours) => {
             let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let time = Duration::from_secs(hours * 3600);
             many(asked.world, asked.threads, since.as_secs() << 20, u64::MAX >> 1, Some(time))
         }
-        What::Scale => match simulations::scale::run("simulations/scale".as_ref()) {
+        Mode::Scale => match simulations::scale::run("simulations/scale".as_ref()) {
             Ok(()) => ExitCode::SUCCESS,
             Err(error) => {
                 eprintln!("simulations/scale: {error}");
@@ -118,18 +118,18 @@ const FAILURES_MAX: usize = 20;
 
 /// The totals of the seeds that have run so far.
 #[derive(Default)]
-struct Sum {
+struct Totals {
     ran: u64,
     virtual_ms: u64,
     hash: u64,
-    covered: Covered,
+    covered: Coverage,
     failed: Vec<u64>,
     /// The minute in which progress was last told.
     minute: u64,
 }
 
-impl Sum {
-    fn count(&mut self, seed: u64, ran: Ran) {
+impl Totals {
+    fn count(&mut self, seed: u64, ran: RunSummary) {
         self.ran += 1;
         self.virtual_ms += ran.virtual_ms;
         // In whatever order they end.
@@ -148,7 +148,7 @@ impl Sum {
 
 /// Side by side, until all have run, too many failed, or time is over.
 fn many(world: &World, threads: usize, from: u64, count: u64, time: Option<Duration>) -> ExitCode {
-    let (next, sum, began) = (AtomicU64::new(from), Mutex::new(Sum::default()), Instant::now());
+    let (next, sum, began) = (AtomicU64::new(from), Mutex::new(Totals::default()), Instant::now());
     let (next, sum) = (&next, &sum);
     let work = || {
         loop {

@@ -1,6 +1,6 @@
 //! A simulated external server for services to call. It records each request, and its response may be lost.
 
-use crate::run::Desk;
+use crate::run::RunState;
 use futures::future::BoxFuture;
 use sdk::fetch::{Fetch, Fetched, Outbound, Url};
 use std::sync::Arc;
@@ -10,12 +10,12 @@ use wire::error::reasons;
 
 /// A request that an external server received.
 #[derive(Clone, Debug)]
-pub struct Heard {
+pub struct OutboundRequest {
     pub url: String,
     pub headers: Vec<(String, String)>,
 }
 
-impl Heard {
+impl OutboundRequest {
     /// The value of a header, by its name in lower case.
     pub fn header(&self, name: &str) -> &str {
         self.headers.iter().find(|(header, _)| header == name).map_or("", |(_, value)| value)
@@ -23,21 +23,21 @@ impl Heard {
 }
 
 /// The [`Outbound`] implementation of a simulated node.
-pub struct Way(pub Arc<Desk>);
+pub struct MockOutbound(pub Arc<RunState>);
 
-impl Outbound for Way {
+impl Outbound for MockOutbound {
     fn fetch(&self, fetch: Fetch, _: Url) -> BoxFuture<'static, sdk::Result<Fetched>> {
-        let desk = self.0.clone();
+        let run_state = self.0.clone();
         Box::pin(async move {
             let lost = |why: &str| Err(reasons::LEADER_LOST.refuse(why).with_outcome(Outcome::Unknown));
-            let ms = desk.between(1, 200);
+            let ms = run_state.between(1, 200);
             // tidy: sleep because the network of this world takes its time
             tokio::time::sleep(Duration::from_millis(ms)).await;
-            let luck = if desk.is_faulty() { desk.between(0, 9) } else { 9 };
+            let luck = if run_state.is_faulty() { run_state.between(0, 9) } else { 9 };
             if luck == 0 {
                 return lost("the connection was refused");
             }
-            desk.hear(Heard { url: fetch.url.clone(), headers: fetch.headers });
+            run_state.hear(OutboundRequest { url: fetch.url.clone(), headers: fetch.headers });
             match luck {
                 1 => lost("the connection broke"),
                 2 => Ok(Fetched { status: 503, headers: vec![], body: vec![], url: fetch.url }),
@@ -46,3 +46,11 @@ impl Outbound for Way {
         })
     }
 }
+
+/// The former name of [`OutboundRequest`].
+#[deprecated(note = "renamed to `OutboundRequest`")]
+pub type Heard = OutboundRequest;
+
+/// The former name of [`MockOutbound`].
+#[deprecated(note = "renamed to `MockOutbound`")]
+pub use self::MockOutbound as Way;

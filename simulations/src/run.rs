@@ -1,10 +1,10 @@
 //! The interface between a workload and its simulation: clients that retry like the Rust client, seeded randomness,
 //! virtual time, and whether faults are still being injected.
 
-use crate::cluster::{Asked, Back};
+use crate::cluster::{ClientCall, ClientEvent};
 use crate::consensus::Rng;
-use crate::node::Bag;
-use crate::outside::Heard;
+use crate::node::Queue;
+use crate::outside::OutboundRequest;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -17,38 +17,38 @@ use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Outcome, Request};
 
 /// The state that a run's workloads share with the world, including the queue of their calls.
-pub struct Desk {
-    out: Bag<Visit>,
+pub struct RunState {
+    out: Queue<PendingCall>,
     random: Mutex<Rng>,
     clients: Mutex<u128>,
-    heard: Mutex<Vec<Heard>>,
+    outbound_requests: Mutex<Vec<OutboundRequest>>,
     faulty: AtomicBool,
     leapt: AtomicBool,
     /// The number of workloads that are still running, not counting invariant checks.
-    at_work: AtomicUsize,
+    running_workloads: AtomicUsize,
 }
 
 /// A call that the world has yet to deliver, and the channel for its response.
-pub struct Visit {
-    pub asked: Asked,
-    pub back: UnboundedSender<Back>,
+pub struct PendingCall {
+    pub asked: ClientCall,
+    pub back: UnboundedSender<ClientEvent>,
 }
 
-impl Desk {
-    pub fn new(seed: u64) -> Desk {
+impl RunState {
+    pub fn new(seed: u64) -> RunState {
         let random = Mutex::new(Rng::new(seed ^ 0xC0DE));
-        Desk {
-            out: Bag::default(),
+        RunState {
+            out: Queue::default(),
             random,
             clients: Mutex::new(0),
-            heard: Mutex::default(),
+            outbound_requests: Mutex::default(),
             faulty: true.into(),
             leapt: false.into(),
-            at_work: 0.into(),
+            running_workloads: 0.into(),
         }
     }
 
-    pub fn take(&self) -> Option<Visit> {
+    pub fn take(&self) -> Option<PendingCall> {
         self.out.take()
     }
 
@@ -61,7 +61,7 @@ impl Desk {
     }
 
     pub fn works(&self, many: usize) {
-        self.at_work.store(many, Ordering::Relaxed);
+        self.running_workloads.store(many, Ordering::Relaxed);
     }
 
     pub fn is_faulty(&self) -> bool {
@@ -73,8 +73,8 @@ impl Desk {
         self.random().between(low, high)
     }
 
-    pub fn hear(&self, heard: Heard) {
-        self.heard.lock().unwrap_or_else(PoisonError::into_inner).push(heard);
+    pub fn hear(&self, outbound_requests: OutboundRequest) {
+        self.outbound_requests.lock().unwrap_or_else(PoisonError::into_inner).push(outbound_requests);
     }
 
     fn random(&self) -> MutexGuard<'_, Rng> {
@@ -85,21 +85,21 @@ impl Desk {
 /// A workload's handle to the simulation. Clones refer to the same run.
 #[derive(Clone)]
 pub struct Run {
-    desk: Arc<Desk>,
+    run_state: Arc<RunState>,
     name: &'static str,
 }
 
 impl Run {
-    pub(crate) fn new(desk: Arc<Desk>, name: &'static str) -> Run {
-        Run { desk, name }
+    pub(crate) fn new(run_state: Arc<RunState>, name: &'static str) -> Run {
+        Run { run_state, name }
     }
 
     /// Creates a client for an account, with its own session.
     pub fn client(&self, account: &str) -> Client {
-        let mut clients = self.desk.clients.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut clients = self.run_state.clients.lock().unwrap_or_else(PoisonError::into_inner);
         *clients += 1;
         let session = Arc::new(Mutex::new(Session { client: *clients, next: 1, waits: BTreeSet::new() }));
-        Client { desk: self.desk.clone(), account: account.into(), session }
+        Client { run_state: self.run_state.clone(), account: account.into(), session }
     }
 
     /// Returns the name of an account that only this workload uses.
@@ -109,18 +109,18 @@ impl Run {
 
     /// Returns whether faults are still being injected. Clients should stop once this is false.
     pub fn goes_on(&self) -> bool {
-        self.desk.is_faulty()
+        self.run_state.is_faulty()
     }
 
     /// Returns whether a node has started with its clock far ahead and no other clock to compare it with. Anything
     /// scheduled since then may be due that much later.
     pub fn leapt(&self) -> bool {
-        self.desk.leapt.load(Ordering::Relaxed)
+        self.run_state.leapt.load(Ordering::Relaxed)
     }
 
     /// Waits until faults have stopped and every other workload has ended.
     pub async fn quiet(&self) {
-        while self.goes_on() || self.desk.at_work.load(Ordering::Relaxed) > 0 {
+        while self.goes_on() || self.run_state.running_workloads.load(Ordering::Relaxed) > 0 {
             // tidy: sleep because tokio wakes those who wait for one thing in an order that no seed decides
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -128,12 +128,18 @@ impl Run {
 
     /// Returns a number in `low..=high` from the seeded generator.
     pub fn between(&self, low: u64, high: u64) -> u64 {
-        self.desk.between(low, high)
+        self.run_state.between(low, high)
     }
 
     /// Returns the requests that external servers have received so far.
-    pub fn heard(&self) -> Vec<Heard> {
-        self.desk.heard.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    pub fn outbound_requests(&self) -> Vec<OutboundRequest> {
+        self.run_state.outbound_requests.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// The former name of [`Run::outbound_requests`].
+    #[deprecated(note = "renamed to `outbound_requests`")]
+    pub fn heard(&self) -> Vec<OutboundRequest> {
+        self.outbound_requests()
     }
 
     /// Sleeps for a random time of up to `ms` virtual milliseconds.
@@ -145,15 +151,15 @@ impl Run {
 }
 
 /// The time limit of one attempt.
-const PATIENCE: Duration = Duration::from_secs(5);
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// The shortest and longest delay before a retry.
-const REST_MS: (u64, u64) = (10, 200);
+const BACKOFF_MS: (u64, u64) = (10, 200);
 
 /// A simulated client. It calls any node and retries under the same request id until it knows the outcome. Unlike the
 /// Rust client, it has no deadline.
 #[derive(Clone)]
 pub struct Client {
-    desk: Arc<Desk>,
+    run_state: Arc<RunState>,
     account: Arc<str>,
     session: Arc<Mutex<Session>>,
 }
@@ -201,13 +207,13 @@ impl Client {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
             let request_id = ticket.as_ref().map_or(RequestId::None, Ticket::id);
-            let mut answer = self.send(endpoint.clone(), request_id, body.clone(), PATIENCE);
-            let said = tokio::time::timeout(PATIENCE + Duration::from_secs(1), answer.recv()).await;
-            match said {
-                Ok(Some(Back::Reply(Ok(bytes)))) => return wire::endpoint::decode(&bytes),
-                Ok(Some(Back::Reply(Err(error)))) if !passes(&error) => return Err(error),
+            let mut answer = self.send(endpoint.clone(), request_id, body.clone(), ATTEMPT_TIMEOUT);
+            let response = tokio::time::timeout(ATTEMPT_TIMEOUT + Duration::from_secs(1), answer.recv()).await;
+            match response {
+                Ok(Some(ClientEvent::Reply(Ok(bytes)))) => return wire::endpoint::decode(&bytes),
+                Ok(Some(ClientEvent::Reply(Err(error)))) if !is_retryable(&error) => return Err(error),
                 // The call was rejected temporarily, was lost or timed out.
-                _ => self.rest().await,
+                _ => self.back_off().await,
             }
         }
     }
@@ -218,7 +224,7 @@ impl Client {
         let body = wire::endpoint::encode(&request)?.into();
         let mut answer = self.send(Endpoint::of::<R>(), RequestId::Caller(id.into()), body, left);
         match tokio::time::timeout(left + Duration::from_secs(1), answer.recv()).await {
-            Ok(Some(Back::Reply(reply))) => wire::endpoint::decode(&reply?),
+            Ok(Some(ClientEvent::Reply(reply))) => wire::endpoint::decode(&reply?),
             _ => Err(reasons::DEADLINE.refuse("nothing was heard").with_outcome(Outcome::Unknown)),
         }
     }
@@ -227,24 +233,30 @@ impl Client {
     pub async fn follow<R: Request>(&self, request: R) -> Result<Items<R::Response>, Error> {
         let body: Bytes = wire::endpoint::encode(&request)?.into();
         loop {
-            let mut back = self.send(Endpoint::of::<R>(), RequestId::None, body.clone(), PATIENCE);
-            match tokio::time::timeout(PATIENCE + Duration::from_secs(1), back.recv()).await {
-                Ok(Some(Back::Live)) => return Ok(Items { back, of: PhantomData }),
-                Ok(Some(Back::Reply(Err(error)))) if !passes(&error) => return Err(error),
-                _ => self.rest().await,
+            let mut back = self.send(Endpoint::of::<R>(), RequestId::None, body.clone(), ATTEMPT_TIMEOUT);
+            match tokio::time::timeout(ATTEMPT_TIMEOUT + Duration::from_secs(1), back.recv()).await {
+                Ok(Some(ClientEvent::Live)) => return Ok(Items { back, of: PhantomData }),
+                Ok(Some(ClientEvent::Reply(Err(error)))) if !is_retryable(&error) => return Err(error),
+                _ => self.back_off().await,
             }
         }
     }
 
-    fn send(&self, endpoint: Endpoint, request_id: RequestId, body: Bytes, left: Duration) -> UnboundedReceiver<Back> {
+    fn send(
+        &self,
+        endpoint: Endpoint,
+        request_id: RequestId,
+        body: Bytes,
+        left: Duration,
+    ) -> UnboundedReceiver<ClientEvent> {
         let (back, answer) = mpsc::unbounded_channel();
-        let asked = Asked { account: self.account.clone(), endpoint, request_id, body, left };
-        self.desk.out.put(Visit { asked, back });
+        let asked = ClientCall { account: self.account.clone(), endpoint, request_id, body, left };
+        self.run_state.out.put(PendingCall { asked, back });
         answer
     }
 
-    async fn rest(&self) {
-        let ms = self.desk.random().between(REST_MS.0, REST_MS.1);
+    async fn back_off(&self) {
+        let ms = self.run_state.random().between(BACKOFF_MS.0, BACKOFF_MS.1);
         // tidy: sleep because clients wait before they ask again
         tokio::time::sleep(Duration::from_millis(ms)).await;
     }
@@ -252,7 +264,7 @@ impl Client {
 
 /// Returns whether the cluster rejected the call temporarily or does not know its outcome. Such a call is retried under
 /// the same id.
-fn passes(error: &Error) -> bool {
+fn is_retryable(error: &Error) -> bool {
     error.source == Source::Cluster
         && (matches!(error.code, 429 | 503 | 504) || error.outcome == Outcome::Unknown)
         && !error.is(&reasons::PANICKED)
@@ -260,7 +272,7 @@ fn passes(error: &Error) -> bool {
 
 /// An open stream. Dropping it cancels the stream.
 pub struct Items<T> {
-    back: UnboundedReceiver<Back>,
+    back: UnboundedReceiver<ClientEvent>,
     of: PhantomData<fn() -> T>,
 }
 
@@ -269,10 +281,18 @@ impl<T: serde::de::DeserializeOwned> Items<T> {
     /// the last item.
     pub async fn next(&mut self) -> Option<Result<T, Error>> {
         match self.back.recv().await? {
-            Back::Item(Ok(bytes)) => Some(wire::endpoint::decode(&bytes)),
-            Back::Item(Err(error)) if passes(&error) => None,
-            Back::Item(Err(error)) | Back::Reply(Err(error)) => Some(Err(error)),
-            Back::Live | Back::End | Back::Reply(Ok(_)) => None,
+            ClientEvent::Item(Ok(bytes)) => Some(wire::endpoint::decode(&bytes)),
+            ClientEvent::Item(Err(error)) if is_retryable(&error) => None,
+            ClientEvent::Item(Err(error)) | ClientEvent::Reply(Err(error)) => Some(Err(error)),
+            ClientEvent::Live | ClientEvent::End | ClientEvent::Reply(Ok(_)) => None,
         }
     }
 }
+
+/// The former name of [`RunState`].
+#[deprecated(note = "renamed to `RunState`")]
+pub type Desk = RunState;
+
+/// The former name of [`PendingCall`].
+#[deprecated(note = "renamed to `PendingCall`")]
+pub type Visit = PendingCall;

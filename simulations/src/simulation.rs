@@ -41,7 +41,7 @@ pub struct Simulation {
 }
 
 /// The longest pause between two checks of an invariant.
-const ASKED_EVERY_MS: u64 = 500;
+const CHECK_INTERVAL_MS: u64 = 500;
 
 impl Simulation {
     /// Creates a simulation in which every node runs these services.
@@ -69,7 +69,7 @@ impl Simulation {
             async move {
                 while run.goes_on() {
                     holds(run.clone()).await?;
-                    run.pause(ASKED_EVERY_MS).await;
+                    run.pause(CHECK_INTERVAL_MS).await;
                 }
                 run.quiet().await;
                 holds(run).await

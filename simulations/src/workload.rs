@@ -4,7 +4,7 @@ use crate::run::Run;
 use std::pin::Pin;
 
 /// A running workload. An error describes the guarantee that was violated.
-pub type Held = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
+pub type WorkloadFuture = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
 /// The name of a workload that only checks an invariant. It ends after the others.
 pub const INVARIANT: &str = "invariant";
@@ -16,7 +16,7 @@ const HEALED_MS: u64 = 10_000;
 #[derive(Clone)]
 pub struct Workload {
     pub name: &'static str,
-    pub run: std::sync::Arc<dyn Fn(Run) -> Held + Send + Sync>,
+    pub run: std::sync::Arc<dyn Fn(Run) -> WorkloadFuture + Send + Sync>,
     /// How long after the last fault the workload may take to finish, in virtual milliseconds.
     pub within_ms: u64,
 }
@@ -40,3 +40,7 @@ impl std::fmt::Debug for Workload {
         f.write_str(self.name)
     }
 }
+
+/// The former name of [`WorkloadFuture`].
+#[deprecated(note = "renamed to `WorkloadFuture`")]
+pub type Held = WorkloadFuture;

@@ -9,7 +9,7 @@ use std::fmt;
 pub struct World {
     pub name: &'static str,
     /// Runs a seed; prints every step if `trace`.
-    pub run: fn(seed: u64, trace: bool) -> Result<Ran, String>,
+    pub run: fn(seed: u64, trace: bool) -> Result<RunSummary, String>,
     /// The whole configuration a seed stands for.
     pub explain: fn(seed: u64) -> String,
     /// The number of seeds that take about a minute on one slow core. 0 leaves the world out of `--slice`.
@@ -17,9 +17,9 @@ pub struct World {
 }
 
 /// The summary of a run that passed.
-pub struct Ran {
+pub struct RunSummary {
     /// What happened in it.
-    pub covered: Covered,
+    pub covered: Coverage,
     pub trace_hash: u64,
     /// How much time went by in it.
     pub virtual_ms: u64,
@@ -27,18 +27,18 @@ pub struct Ran {
 
 /// How often each kind of event happened, by name. Zeros are shown because they reveal what was not covered.
 #[derive(Default)]
-pub struct Covered(BTreeMap<String, u64>);
+pub struct Coverage(BTreeMap<String, u64>);
 
-impl Covered {
+impl Coverage {
     /// Adds the counts of another run.
-    pub fn merge(&mut self, other: Covered) {
+    pub fn merge(&mut self, other: Coverage) {
         for (name, times) in other.0 {
             *self.0.entry(name).or_default() += times;
         }
     }
 }
 
-impl fmt::Display for Covered {
+impl fmt::Display for Coverage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let each: Vec<String> = self.0.iter().map(|(name, times)| format!("{name} {times}")).collect();
         f.write_str(&each.join(", "))
@@ -54,56 +54,65 @@ pub static WORLDS: &[World] = &[
     World { name: "storm", run: run_storm, explain: explain_storm, slice: 0 },
 ];
 
-impl Ran {
-    fn new(counts: &impl Serialize, trace_hash: u64, virtual_ms: u64) -> Result<Ran, String> {
+impl RunSummary {
+    fn new(counts: &impl Serialize, trace_hash: u64, virtual_ms: u64) -> Result<RunSummary, String> {
         let counts = serde_json::to_value(counts).and_then(serde_json::from_value);
-        let covered = Covered(counts.map_err(|error| format!("counts are not numbers by name: {error}"))?);
-        Ok(Ran { covered, trace_hash, virtual_ms })
+        let covered = Coverage(counts.map_err(|error| format!("counts are not numbers by name: {error}"))?);
+        Ok(RunSummary { covered, trace_hash, virtual_ms })
     }
 }
 
-fn told(trace: bool) -> consensus::Trace {
+fn new_trace(trace: bool) -> consensus::Trace {
     if trace { consensus::Trace::echoed() } else { consensus::Trace::default() }
 }
 
-fn run_consensus(seed: u64, trace: bool) -> Result<Ran, String> {
-    let report = consensus::run(consensus::Plan::of(seed), told(trace))?;
-    Ran::new(&report, report.trace_hash, report.virtual_ms)
+fn run_consensus(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let report = consensus::run(consensus::Plan::of(seed), new_trace(trace))?;
+    RunSummary::new(&report, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_consensus(seed: u64) -> String {
     format!("{:?}", consensus::Plan::of(seed))
 }
 
-fn run_node(seed: u64, trace: bool) -> Result<Ran, String> {
-    let report = node::run(node::Plan::of(seed), told(trace))?;
-    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+fn run_node(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let report = node::run(node::Plan::of(seed), new_trace(trace))?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_node(seed: u64) -> String {
     format!("{:?}", node::Plan::of(seed))
 }
 
-fn run_cluster(seed: u64, trace: bool) -> Result<Ran, String> {
-    let report = cluster::run(cluster::Plan::of(seed), told(trace))?;
-    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+fn run_cluster(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let report = cluster::run(cluster::Plan::of(seed), new_trace(trace))?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_cluster(seed: u64) -> String {
     format!("{:?}", cluster::Plan::of(seed))
 }
 
-fn run_services(seed: u64, trace: bool) -> Result<Ran, String> {
-    let report = cluster::run_with(cluster::Plan::of(seed), told(trace), &workloads::services(), &workloads::all())?;
-    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+fn run_services(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let report =
+        cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &workloads::services(), &workloads::all())?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
-fn run_storm(seed: u64, trace: bool) -> Result<Ran, String> {
+fn run_storm(seed: u64, trace: bool) -> Result<RunSummary, String> {
     let (plan, work) = workloads::storm(seed);
-    let report = cluster::run_with(plan, told(trace), &workloads::services(), &work)?;
-    Ran::new(&report.counts, report.trace_hash, report.virtual_ms)
+    let report = cluster::run_with(plan, new_trace(trace), &workloads::services(), &work)?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 
 fn explain_storm(seed: u64) -> String {
     format!("{:?}", workloads::storm(seed))
 }
+
+/// The former name of [`RunSummary`].
+#[deprecated(note = "renamed to `RunSummary`")]
+pub type Ran = RunSummary;
+
+/// The former name of [`Coverage`].
+#[deprecated(note = "renamed to `Coverage`")]
+pub type Covered = Coverage;

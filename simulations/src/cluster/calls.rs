@@ -2,7 +2,7 @@
 //! break.
 
 use super::network::Arrival;
-use super::tasks::{Back, Caller, Out, Said};
+use super::tasks::{Caller, ClientEvent, PeerResponse, TaskOutput};
 use super::world::{Event, MS, Step, World};
 use actors::peers::PeerError;
 use std::sync::atomic::Ordering;
@@ -26,10 +26,12 @@ impl World {
         tasks.run(now, wall_ns);
         while let Some(out) = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref()?.out.take()) {
             match out {
-                Out::Call { to, body, left, reply } => self.call_peer(machine, to, body, left, reply),
-                Out::Answer { to, answer } => self.answer_peer(machine, to, answer),
-                Out::Back { visit, what } => self.answer_client(machine, visit, what),
-                Out::Failed(why) => return Err(format!("the router of machine {machine} does not start: {why}")),
+                TaskOutput::Call { to, body, left, reply } => self.call_peer(machine, to, body, left, reply),
+                TaskOutput::Answer { to, answer } => self.answer_peer(machine, to, answer),
+                TaskOutput::Back { visit, what } => self.answer_client(machine, visit, what),
+                TaskOutput::Failed(why) => {
+                    return Err(format!("the router of machine {machine} does not start: {why}"));
+                }
             }
         }
         Ok(())
@@ -79,7 +81,7 @@ impl World {
         to: NodeId,
         body: bytes::Bytes,
         left: Duration,
-        reply: tokio::sync::oneshot::Sender<Said>,
+        reply: tokio::sync::oneshot::Sender<PeerResponse>,
     ) {
         let there = self.book.get(&to).copied().filter(|there| self.machines[*there].life.is_some());
         let Some(there) = there else {
@@ -111,7 +113,7 @@ impl World {
     }
 
     /// What a router hears of a call at another.
-    pub(super) fn hear_peer(&mut self, machine: usize, life: u64, call: u64, said: Said) {
+    pub(super) fn hear_peer(&mut self, machine: usize, life: u64, call: u64, said: PeerResponse) {
         if self.machines[machine].lives != life {
             return;
         }
@@ -137,7 +139,7 @@ impl World {
         self.crowd.iter_mut().for_each(|crowd| crowd.hang_up(machine));
     }
 
-    fn answer_client(&mut self, machine: usize, visit: u64, what: Back) {
+    fn answer_client(&mut self, machine: usize, visit: u64, what: ClientEvent) {
         if self.faulty && self.rng.chance(self.plan.drop_pm) {
             // The connection broke: the client hears that, and the node too.
             self.crowd.iter_mut().for_each(|crowd| crowd.lose(visit));

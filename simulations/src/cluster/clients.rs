@@ -17,7 +17,7 @@ const KEYS: u64 = 12;
 
 /// A client's view of its group.
 #[derive(Clone, Copy)]
-struct Seen {
+struct GroupView {
     machine: usize,
     life: u64,
     term: Term,
@@ -40,7 +40,7 @@ fn writer(number: usize) -> String {
 /// One writer of one group.
 pub struct Client {
     pub group: GroupId,
-    view: Option<Seen>,
+    view: Option<GroupView>,
     sent: u64,
     /// Entries acknowledged and reads answered since faults stopped.
     pub healed: (u64, u64),
@@ -86,12 +86,12 @@ impl World {
 
     fn propose(&mut self, number: usize, machine: usize, term: Term) -> Result<(), String> {
         let (life, group) = (self.machines[machine].lives, self.clients[number].group);
-        let fits = |view: &Seen| (view.machine, view.life, view.term) == (machine, life, term);
+        let fits = |view: &GroupView| (view.machine, view.life, view.term) == (machine, life, term);
         if !self.clients[number].view.is_some_and(|view| fits(&view)) {
             let Some(store) = self.living(machine).slots[&group].get() else { return Ok(()) };
             let mark = mark(&store, &writer(number)).map_err(|error| error.to_string())?;
             let floor_ns = mark.map_or(0, |mark| mark.now_ns);
-            let view = Seen { machine, life, term, epoch: self.epoch(), n: 0, floor_ns };
+            let view = GroupView { machine, life, term, epoch: self.epoch(), n: 0, floor_ns };
             self.clients[number].view = Some(view);
             self.propose_one(number, view)?;
         }
@@ -105,8 +105,8 @@ impl World {
         Ok(())
     }
 
-    fn propose_one(&mut self, number: usize, view: Seen) -> Result<(), String> {
-        let Seen { machine, term, epoch, n, floor_ns, .. } = view;
+    fn propose_one(&mut self, number: usize, view: GroupView) -> Result<(), String> {
+        let GroupView { machine, term, epoch, n, floor_ns, .. } = view;
         self.clients[number].sent += 1;
         let (sent, group) = (self.clients[number].sent, self.clients[number].group);
         let key = Bytes::from(vec![ROW, number as u8, self.rng.below(KEYS) as u8]);

@@ -44,7 +44,7 @@ fn true_ns(now_us: u64) -> i64 {
 }
 
 /// What a node's process knows about the other nodes' clocks.
-pub struct Compared {
+pub struct ClockComparison {
     pub standing: Standing,
     /// The wall clock when it first served.
     pub agreed: Option<Wall>,
@@ -57,9 +57,9 @@ pub struct Compared {
     asked: BTreeMap<u64, (NodeId, i64, u64)>,
 }
 
-impl Default for Compared {
-    fn default() -> Compared {
-        Compared {
+impl Default for ClockComparison {
+    fn default() -> ClockComparison {
+        ClockComparison {
             standing: Standing::Unknown,
             agreed: None,
             wall: Wall::default(),

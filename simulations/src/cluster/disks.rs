@@ -1,8 +1,8 @@
 //! Injects wrong data and I/O errors into the log's disk. The production log decides whether that is damage or ends the
 //! process.
 
-use super::life::log_options;
 use super::mutants::Mutant;
+use super::process::log_options;
 use super::world::{MS, World};
 use cluster::consensus::Damage;
 use cluster::node::Fatal;

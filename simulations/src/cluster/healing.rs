@@ -2,9 +2,9 @@
 //! and whatever was removed must be gone.
 
 use super::clients::ROW;
-use super::duties::DOWN_MS_MAX;
 use super::faults::resize;
 use super::machine::Machine;
+use super::operator::DOWN_MS_MAX;
 use super::world::{MS, World};
 use cluster::group::Group;
 use cluster::meta::{Duty, Meta, steward};

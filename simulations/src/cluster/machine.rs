@@ -1,8 +1,8 @@
 //! A simulated machine and its disks. It can crash, pause, restart and lose its disks.
 
 use super::clocks::Wall;
-use super::life::{Life, Unopened};
 use super::mutants::Mutant;
+use super::process::{NodeProcess, OpenFailure};
 use super::tasks::Tasks;
 use super::world::{Event, MS, Step, World};
 use cluster::meta::Meta;
@@ -26,7 +26,7 @@ pub struct Machine {
     pub meta: Option<Arc<Meta>>,
     /// Replicas below it were never on this disk, or are lost. `None`: its disk was lost and meta has not heard of it.
     pub floor: Option<ReplicaId>,
-    pub life: Option<Life>,
+    pub life: Option<NodeProcess>,
     /// Number of the present life, or of the last.
     pub lives: u64,
     /// Of the next life.
@@ -101,13 +101,13 @@ impl World {
         at.lives += 1;
         // As `node::assembly` has it: whoever keeps nothing of a cluster founds one.
         let founds = at.meta.is_none();
-        let life = Life::open(plan, node, at.lives, founds, (&at.disk, &at.engine), (now, wall));
+        let life = NodeProcess::open(plan, node, at.lives, founds, (&at.disk, &at.engine), (now, wall));
         let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ at.lives << 32, Mutant::of_shards(plan.mutant));
         let tasks = self.crowd.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants));
         self.book.insert(node, machine);
         let at = &mut self.machines[machine];
-        let life = life.map_err(|error: Unopened| format!("machine {machine} does not start again: {error}"))?;
-        at.life = Some(Life { tasks, ..life });
+        let life = life.map_err(|error: OpenFailure| format!("machine {machine} does not start again: {error}"))?;
+        at.life = Some(NodeProcess { tasks, ..life });
         self.counts.lives += 1;
         self.trace
             .line(self.now, format_args!("machine {machine} starts as {node}, life {}", self.machines[machine].lives));

@@ -12,31 +12,31 @@ mod calls;
 mod checkers;
 mod clients;
 mod clocks;
-mod crowd;
 mod disks;
-mod duties;
+mod exclusions;
 mod faults;
 mod healing;
 mod leases;
-mod life;
 mod machine;
 mod member;
+mod meta_requests;
 mod mutants;
 mod network;
+mod operator;
 mod parts;
 mod plan;
+mod process;
 mod replicas;
-mod serving;
+mod runner;
 mod snapshots;
 mod tasks;
 #[cfg(test)]
 mod tests;
 mod world;
-mod yields;
 
 pub use mutants::Mutant;
 pub use plan::Plan;
-pub use tasks::{Asked, Back};
+pub use tasks::{ClientCall, ClientEvent};
 pub use world::{Counts, Services, World};
 
 use crate::consensus::{Trace, panic_text};
@@ -89,3 +89,11 @@ impl World {
         }
     }
 }
+
+/// The former name of [`ClientCall`].
+#[deprecated(note = "renamed to `ClientCall`")]
+pub type Asked = ClientCall;
+
+/// The former name of [`ClientEvent`].
+#[deprecated(note = "renamed to `ClientEvent`")]
+pub use tasks::ClientEvent as Back;

@@ -2,7 +2,7 @@
 //! be partitioned.
 
 use super::machine::Machine;
-use super::tasks::Asked;
+use super::tasks::ClientCall;
 use super::world::{Event, World};
 use crate::consensus::network::Network;
 use actors::peers::PeerError;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// The current network partitions.
-pub type Wires = Network;
+pub type Partitions = Network;
 
 /// What comes to a machine.
 #[derive(Clone)]
@@ -60,7 +60,7 @@ pub enum Arrival {
     /// A client's.
     Visit {
         visit: u64,
-        asked: Asked,
+        asked: ClientCall,
     },
     /// Its client hung up.
     Left {

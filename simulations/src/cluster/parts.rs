@@ -1,8 +1,8 @@
 //! Steps the components of a node. It does with events what `cluster::node::threads` does with threads and channels.
 
-use super::life::Life;
 use super::mutants::{self, Mutant};
 use super::network::Arrival;
+use super::process::NodeProcess;
 use super::world::{MS, Step, World};
 use cluster::consensus::Input;
 use cluster::group::Group;
@@ -19,7 +19,7 @@ const LOG_QUIET_MS: u64 = 200;
 const HASHED_EVERY: u64 = 8;
 
 impl World {
-    pub(super) fn living(&mut self, machine: usize) -> &mut Life {
+    pub(super) fn living(&mut self, machine: usize) -> &mut NodeProcess {
         self.machines[machine].life.as_mut().expect("steps of a life come while it lasts")
     }
 

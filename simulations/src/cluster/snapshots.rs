@@ -14,7 +14,7 @@ use wire::ids::{GroupId, ReplicaId};
 
 /// A consistent snapshot of a group's rows.
 #[derive(Clone)]
-pub struct Held {
+pub struct SnapshotData {
     name: SnapshotName,
     chunks: Vec<Bytes>,
 }
@@ -39,7 +39,7 @@ impl Stream {
     }
 }
 
-enum Said {
+enum ReceiverEvent {
     /// It has all chunks before this one.
     Have(u64),
     Wants,
@@ -49,7 +49,7 @@ enum Said {
 /// The receiver's side, in lockstep.
 struct Incoming {
     feed: Option<mpsc::Sender<Bytes>>,
-    said: mpsc::Receiver<Said>,
+    said: mpsc::Receiver<ReceiverEvent>,
     thread: Option<JoinHandle<()>>,
     /// The chunk it began with.
     from: Option<u64>,
@@ -60,14 +60,14 @@ impl Incoming {
         let ((feed, chunks), (say, said)) = (mpsc::channel(), mpsc::channel());
         let thread = std::thread::spawn(move || {
             let (wants, has) = (say.clone(), say.clone());
-            let have = |next| drop(has.send(Said::Have(next)));
+            let have = |next| drop(has.send(ReceiverEvent::Have(next)));
             let next = || {
                 // The world waits for this, or is gone.
-                wants.send(Said::Wants).ok()?;
+                wants.send(ReceiverEvent::Wants).ok()?;
                 chunks.recv().ok()
             };
             let ended = receiver.receive(&head, have, next).map_err(|error| error.to_string());
-            let _ = say.send(Said::Ended(ended));
+            let _ = say.send(ReceiverEvent::Ended(ended));
         });
         Incoming { feed: Some(feed), said, thread: Some(thread), from: None }
     }
@@ -76,9 +76,9 @@ impl Incoming {
     fn wait(&mut self) -> Option<Result<(), String>> {
         loop {
             match self.said.recv() {
-                Ok(Said::Have(next)) => _ = self.from.get_or_insert(next),
-                Ok(Said::Wants) => return None,
-                Ok(Said::Ended(ended)) => return Some(ended),
+                Ok(ReceiverEvent::Have(next)) => _ = self.from.get_or_insert(next),
+                Ok(ReceiverEvent::Wants) => return None,
+                Ok(ReceiverEvent::Ended(ended)) => return Some(ended),
                 Err(_) => return Some(Err("the receiver panicked".into())),
             }
         }
@@ -114,7 +114,7 @@ impl World {
                 });
                 let state = built.map_err(|error| error.to_string())?;
                 let (_, conf) = members(&state).map_err(|error| error.to_string())?;
-                life.held.insert(id, Held { name: SnapshotName::of(&state, chunk_bytes), chunks });
+                life.held.insert(id, SnapshotData { name: SnapshotName::of(&state, chunk_bytes), chunks });
                 let handle = SnapshotHandle { group, id, index: state.applied, term: state.applied_term, conf };
                 life.asks.put(Ask::Input(Input::SnapshotBuilt(handle)));
             }
@@ -122,7 +122,7 @@ impl World {
             SnapshotJob::Stream { group, to, snapshot, message } => {
                 let held = life.held.get(&snapshot).cloned();
                 let node = self.machines[machine].node_of(group, to).and_then(|node| self.book.get(&node).copied());
-                let (Some(Held { name, chunks }), Some(there)) = (held, node) else {
+                let (Some(SnapshotData { name, chunks }), Some(there)) = (held, node) else {
                     let ended = Input::SnapshotSent { group, to, ok: false };
                     self.living(machine).asks.put(Ask::Input(ended));
                     return Ok(());

@@ -1,10 +1,10 @@
 //! The asynchronous half of a node: its router, actors and services. This is unmodified production code, on a tokio
 //! runtime whose clock the world advances. When the machine stops, the runtime and all its tasks are dropped.
 
-use super::life::Life;
+use super::process::NodeProcess;
 use crate::consensus::Rng;
-use crate::node::Bag;
-use crate::outside::Way;
+use crate::node::Queue;
+use crate::outside::MockOutbound;
 use actors::call::{Answer, Call, Dispatch};
 use actors::machine::Me;
 use actors::peers::{PeerError, Peers};
@@ -36,23 +36,23 @@ pub const KEY: [u8; 32] = [3; 32];
 pub type Caller = (usize, u64, u64);
 
 /// Another router's response, or the reason why there is none.
-pub type Said = Result<Bytes, PeerError>;
+pub type PeerResponse = Result<Bytes, PeerError>;
 
 /// The output of a node's tasks, which the world delivers.
-pub enum Out {
+pub enum TaskOutput {
     /// For the router of another node.
-    Call { to: NodeId, body: Bytes, left: Duration, reply: oneshot::Sender<Said> },
+    Call { to: NodeId, body: Bytes, left: Duration, reply: oneshot::Sender<PeerResponse> },
     /// Of a call that came from another node.
     Answer { to: Caller, answer: Result<Bytes, Error> },
     /// For a client.
-    Back { visit: u64, what: Back },
+    Back { visit: u64, what: ClientEvent },
     /// The router did not start.
     Failed(String),
 }
 
 /// A response or stream event that a client receives.
 #[derive(Clone, Debug)]
-pub enum Back {
+pub enum ClientEvent {
     Reply(Result<Bytes, Error>),
     /// The stream is live.
     Live,
@@ -62,7 +62,7 @@ pub enum Back {
 
 /// A call as a client sends it.
 #[derive(Clone)]
-pub struct Asked {
+pub struct ClientCall {
     pub account: Arc<str>,
     pub endpoint: Endpoint,
     pub request_id: RequestId,
@@ -74,21 +74,21 @@ pub struct Tasks {
     runtime: Runtime,
     /// Where its clock stands, µs of the world.
     at: u64,
-    machine: Arc<Virtual>,
+    machine: Arc<VirtualEnv>,
     router: Arc<OnceLock<Router>>,
     /// How the router hears of a newer meta; `None`: it was not started.
     meta: Option<watch::Sender<Arc<Meta>>>,
-    pub out: Arc<Bag<Out>>,
+    pub out: Arc<Queue<TaskOutput>>,
     /// Calls at other machines, and who waits for them.
-    pub waiting: BTreeMap<u64, (usize, oneshot::Sender<Said>)>,
+    pub waiting: BTreeMap<u64, (usize, oneshot::Sender<PeerResponse>)>,
     pub calls: u64,
-    pub standing: Arc<Standing>,
+    pub standing: Arc<ClusterView>,
     visits: BTreeMap<u64, AbortHandle>,
 }
 
 /// The node's view of the cluster, as its membership logic reports it.
 #[derive(Default)]
-pub struct Standing {
+pub struct ClusterView {
     pub cut_off: AtomicBool,
     pub clock_off: AtomicBool,
     /// 0 until its clock is agreed with.
@@ -96,13 +96,13 @@ pub struct Standing {
 }
 
 /// A machine's simulated wall clock and randomness.
-struct Virtual {
+struct VirtualEnv {
     wall_ns: AtomicI64,
     seeds: Mutex<Rng>,
     mutants: Mutants,
 }
 
-impl Surroundings for Virtual {
+impl Surroundings for VirtualEnv {
     fn wall_ns(&self) -> i64 {
         self.wall_ns.load(Ordering::Relaxed)
     }
@@ -141,7 +141,7 @@ impl Tasks {
         Tasks {
             runtime: runtime(),
             at: now,
-            machine: Arc::new(Virtual { wall_ns: wall_ns.into(), seeds: Mutex::new(Rng::new(seed)), mutants }),
+            machine: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds: Mutex::new(Rng::new(seed)), mutants }),
             router: Arc::default(),
             meta: None,
             out: Arc::default(),
@@ -182,34 +182,34 @@ impl Tasks {
                 Some(router) => router.remote(from, body, left).await,
                 None => Err(starting()),
             };
-            out.put(Out::Answer { to: who, answer });
+            out.put(TaskOutput::Answer { to: who, answer });
         });
     }
 
     /// A client's call.
-    pub fn visit(&mut self, visit: u64, asked: Asked) {
+    pub fn visit(&mut self, visit: u64, asked: ClientCall) {
         let (router, out) = (self.router.get().cloned(), self.out.clone());
-        let say = move |what| out.put(Out::Back { visit, what });
+        let say = move |what| out.put(TaskOutput::Back { visit, what });
         let task = self.runtime.spawn(async move {
-            let Some(router) = router else { return say(Back::Reply(Err(starting()))) };
-            let Asked { account, endpoint, request_id, body, left } = asked;
+            let Some(router) = router else { return say(ClientEvent::Reply(Err(starting()))) };
+            let ClientCall { account, endpoint, request_id, body, left } = asked;
             let deadline = tokio::time::Instant::now().into_std() + left;
             let trace = Default::default();
             let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false };
             let mut items = match router.call(call).await {
                 Ok(Answer::Items(items)) => items,
-                Ok(Answer::Reply(reply) | Answer::Stale(reply)) => return say(Back::Reply(Ok(reply))),
-                Err(error) => return say(Back::Reply(Err(error))),
+                Ok(Answer::Reply(reply) | Answer::Stale(reply)) => return say(ClientEvent::Reply(Ok(reply))),
+                Err(error) => return say(ClientEvent::Reply(Err(error))),
             };
             if let Err(error) = items.begun().await {
-                return say(Back::Reply(Err(error)));
+                return say(ClientEvent::Reply(Err(error)));
             }
-            say(Back::Live);
+            say(ClientEvent::Live);
             while let Some(item) = items.recv().await {
-                say(Back::Item(item));
+                say(ClientEvent::Item(item));
                 items.took(1);
             }
-            say(Back::End);
+            say(ClientEvent::End);
         });
         self.visits.insert(visit, task.abort_handle());
     }
@@ -226,14 +226,14 @@ fn starting() -> Error {
     reasons::NO_LEADER.refuse("this node is starting").retry_after_ms(100)
 }
 
-impl Life {
+impl NodeProcess {
     /// The router starts, as soon as the node knows its cluster.
     pub fn begin_router(
         &mut self,
         node: NodeId,
         incarnation: Incarnation,
         meta: &Arc<Meta>,
-        (services, way): (Vec<sdk::Service>, Way),
+        (services, way): (Vec<sdk::Service>, MockOutbound),
     ) {
         let room = self.turning.room();
         let Some(tasks) = &mut self.tasks else { return };
@@ -244,34 +244,34 @@ impl Life {
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
         let (out, slot, surroundings) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
-        let peers = Arc::new(Others { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
+        let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
         let me = Me { node, incarnation, public_url: "".into(), outbound: Arc::new(way), surroundings };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),
-                Err(error) => out.put(Out::Failed(error.to_string())),
+                Err(error) => out.put(TaskOutput::Failed(error.to_string())),
             }
         });
     }
 }
 
 /// A router's simulated connections to the other nodes.
-struct Others {
+struct SimulatedPeers {
     me: NodeId,
-    out: Arc<Bag<Out>>,
+    out: Arc<Queue<TaskOutput>>,
     room: Room,
-    standing: Arc<Standing>,
+    standing: Arc<ClusterView>,
 }
 
-impl Peers for Others {
+impl Peers for SimulatedPeers {
     fn me(&self) -> NodeId {
         self.me
     }
 
-    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Said> {
+    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, PeerResponse> {
         let (reply, answer) = oneshot::channel();
         let left = deadline.saturating_duration_since(tokio::time::Instant::now().into_std());
-        self.out.put(Out::Call { to, body, left, reply });
+        self.out.put(TaskOutput::Call { to, body, left, reply });
         Box::pin(async move {
             match tokio::time::timeout_at(deadline.into(), answer).await {
                 Ok(answer) => answer.unwrap_or_else(|_| Err(PeerError::Lost("the connection broke".into()))),

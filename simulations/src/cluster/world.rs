@@ -4,14 +4,14 @@
 use super::checkers::Checkers;
 use super::clients::Client;
 use super::clocks::Wall;
-use super::crowd::Crowd;
 use super::faults::Fault;
 use super::leases::Holder;
 use super::machine::Machine;
-use super::network::{Arrival, Wires};
+use super::network::{Arrival, Partitions};
 use super::plan::Plan;
+use super::runner::WorkloadRunner;
 use super::snapshots::Stream;
-use super::tasks::Back;
+use super::tasks::ClientEvent;
 use crate::consensus::{Rng, Trace};
 use crate::workload::Workload;
 use actors::peers::PeerError;
@@ -39,7 +39,7 @@ pub enum Event {
     Chunk(u64),
     Client(usize),
     /// Something comes back to a client of a service.
-    Back(u64, Back),
+    Back(u64, ClientEvent),
     Fault(Fault),
 }
 
@@ -149,14 +149,14 @@ pub struct World {
     pub machines: Vec<Machine>,
     /// Where each node is.
     pub book: BTreeMap<NodeId, usize>,
-    pub wires: Wires,
+    pub wires: Partitions,
     pub streams: BTreeMap<u64, Stream>,
     pub streams_made: u64,
     pub epochs: u64,
     pub clients: Vec<Client>,
     /// What nodes run, and who calls it; without them a world has no routers.
     pub(super) services: Services,
-    pub(super) crowd: Option<Crowd>,
+    pub(super) crowd: Option<WorkloadRunner>,
     pub checkers: Checkers,
     /// The newest meta that anybody knew.
     /// Who has which worker number.
@@ -167,7 +167,7 @@ pub struct World {
     pub(super) believed: bool,
     pub(super) watched: Option<Arc<Meta>>,
     pub counts: Counts,
-    /// Returns whether faults are still being injected. Clients should stop once this is false.
+    /// Whether faults are still being injected.
     pub faulty: bool,
     /// Clients do not.
     resting: bool,
@@ -183,7 +183,7 @@ impl World {
             events: 0,
             machines: (0..plan.nodes).map(|at| Machine::new(at, plan.seed)).collect(),
             book: BTreeMap::new(),
-            wires: Wires::default(),
+            wires: Partitions::default(),
             streams: BTreeMap::new(),
             streams_made: 0,
             epochs: 0,
@@ -205,7 +205,7 @@ impl World {
     /// Nodes run these services, and somebody uses them.
     pub fn populate(&mut self, services: Services, workloads: &[Workload]) {
         self.services = services;
-        self.crowd = Some(Crowd::new(self.plan.seed, workloads));
+        self.crowd = Some(WorkloadRunner::new(self.plan.seed, workloads));
     }
 
     pub(super) fn stop_clients(&mut self) {

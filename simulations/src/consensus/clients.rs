@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, Index, ReplicaId};
 
 /// What a client does next.
-pub enum Act {
+pub enum ClientAction {
     Write,
     Read,
     LeaseRead,
@@ -62,19 +62,25 @@ impl Clients {
 impl World {
     /// Sets all clients going.
     pub fn start_clients(&mut self) {
-        for act in [Act::Write, Act::Read, Act::LeaseRead, Act::Change, Act::Transfer] {
+        for act in [
+            ClientAction::Write,
+            ClientAction::Read,
+            ClientAction::LeaseRead,
+            ClientAction::Change,
+            ClientAction::Transfer,
+        ] {
             self.again(act);
         }
     }
 
-    fn again(&mut self, act: Act) {
+    fn again(&mut self, act: ClientAction) {
         let plan = &self.plan;
         let every_us = match act {
-            Act::Write => plan.write_every_us,
-            Act::Read => plan.read_every_us,
-            Act::LeaseRead => plan.lease_read_every_us,
-            Act::Change => plan.change_every_ms * 1000,
-            Act::Transfer => plan.transfer_every_ms * 1000,
+            ClientAction::Write => plan.write_every_us,
+            ClientAction::Read => plan.read_every_us,
+            ClientAction::LeaseRead => plan.lease_read_every_us,
+            ClientAction::Change => plan.change_every_ms * 1000,
+            ClientAction::Transfer => plan.transfer_every_ms * 1000,
         };
         if every_us > 0 && !self.clients.quiet {
             let when = self.now + self.rng.between(every_us / 2, every_us * 3 / 2) * 1000;
@@ -82,30 +88,30 @@ impl World {
         }
     }
 
-    pub fn act(&mut self, act: Act) -> Result<(), Violation> {
+    pub fn act(&mut self, act: ClientAction) -> Result<(), Violation> {
         let group = GroupId(self.rng.below(self.plan.groups));
         match act {
-            Act::Write => {
+            ClientAction::Write => {
                 if let Some(node) = self.someone(group) {
                     self.write(node, group);
                 }
             }
-            Act::Read => {
+            ClientAction::Read => {
                 let nodes = self.holders(group);
                 if let Some(node) = self.rng.pick(&nodes).copied() {
                     self.read(node, group);
                 }
             }
-            Act::LeaseRead => {
+            ClientAction::LeaseRead => {
                 if let Some(node) = self.someone(group) {
                     self.lease_read_at(node, group);
                 }
             }
-            Act::Change => {
+            ClientAction::Change => {
                 self.destroy_removed();
                 self.change_something(group);
             }
-            Act::Transfer => {
+            ClientAction::Transfer => {
                 if let Some((node, view)) = self.leader(group)
                     && let Some(to) = self.rng.pick(&view.conf.voters).copied()
                 {

@@ -150,7 +150,7 @@ impl State {
 
 /// One replica's data in a node's state engine.
 #[derive(Clone, Debug, Default)]
-pub struct Place {
+pub struct StoredReplica {
     pub replica: ReplicaId,
     /// What reads see.
     pub live: State,
@@ -159,7 +159,7 @@ pub struct Place {
     pub staged: BTreeMap<Generation, State>,
 }
 
-impl Place {
+impl StoredReplica {
     pub fn crash(&mut self) {
         self.live = self.flushed.clone();
         self.staged.clear();

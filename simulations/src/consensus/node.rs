@@ -1,6 +1,6 @@
 //! One simulated node: a consensus core, its two stores, and the queues between them.
 
-use super::disk::{LogDisk, Place, State};
+use super::disk::{LogDisk, State, StoredReplica};
 use super::plan::{Plan, Sabotage};
 use cluster::consensus::{
     Committed, Conf, Core, Damage, Effect, Generation, Health, Input, ReplicaSeed, Settings, SnapshotId, StateSeed,
@@ -39,7 +39,7 @@ pub struct Node {
     pub log: LogDisk,
     /// No fsync ends before this.
     pub stalled_until: u64,
-    pub places: BTreeMap<GroupId, Place>,
+    pub places: BTreeMap<GroupId, StoredReplica>,
     pub jobs: BTreeMap<GroupId, VecDeque<Job>>,
     pub snapshots: BTreeMap<SnapshotId, State>,
     pub serial: u64,
@@ -80,7 +80,7 @@ impl Node {
 
     /// What the node's disks say of its replicas.
     fn seeds(&self, plan: &Plan, newer: &BTreeMap<GroupId, Conf>) -> Vec<ReplicaSeed> {
-        let seed = |(group, place): (&GroupId, &Place)| {
+        let seed = |(group, place): (&GroupId, &StoredReplica)| {
             let mut log = self.log.recover(place.replica);
             if plan.sabotaged(Sabotage::ForgetVote) {
                 log.hard_state.vote = ReplicaId(0);
@@ -139,7 +139,8 @@ impl Node {
 
     /// Puts a replica here: durable at once.
     pub fn place(&mut self, group: GroupId, replica: ReplicaId, state: State) {
-        self.places.insert(group, Place { replica, live: state.clone(), flushed: state, staged: BTreeMap::new() });
+        self.places
+            .insert(group, StoredReplica { replica, live: state.clone(), flushed: state, staged: BTreeMap::new() });
     }
 
     pub fn next_serial(&mut self) -> u64 {

@@ -2,7 +2,7 @@
 
 use super::checkers::{Checkers, Violation};
 use super::clients::Clients;
-use super::disk::{Place, State};
+use super::disk::{State, StoredReplica};
 use super::network::Network;
 use super::node::{Item, Node, brief};
 use super::plan::{Plan, Sabotage};
@@ -70,7 +70,7 @@ pub enum Event {
         node: usize,
     },
     Fault(super::faults::Fault),
-    Client(super::clients::Act),
+    Client(super::clients::ClientAction),
 }
 
 /// The whole state of a run.
@@ -398,7 +398,7 @@ impl World {
         }
     }
 
-    pub fn place(&self, node: usize, group: GroupId) -> Option<&Place> {
+    pub fn place(&self, node: usize, group: GroupId) -> Option<&StoredReplica> {
         self.nodes[node].places.get(&group)
     }
 

@@ -96,7 +96,7 @@ impl World {
             return self.query(number, shard.1, to);
         }
         let attempt = &self.attempts[&number];
-        let service = super::life::service(shard.0);
+        let service = super::process::service(shard.0);
         let Some((_, Run::Command(run))) = service.run(call.endpoint.name) else {
             return Err(format!("{} is no command", call.endpoint.id()));
         };

@@ -1,6 +1,6 @@
 //! The faults of the node world, injected as often as the plan specifies.
 
-use super::life::ShardId;
+use super::process::ShardId;
 use super::world::{Event, MS, World};
 use actors::host::Inbox;
 use cluster::consensus::Input;

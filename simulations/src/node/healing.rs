@@ -40,7 +40,7 @@ impl World {
         // A clock that was set back far would stand for all of the day that now passes.
         let mut latest = self.clocks.wall_ns(self.now);
         for group in (1..=u64::from(self.plan.groups)).map(GroupId) {
-            for service in super::life::SERVICES {
+            for service in super::process::SERVICES {
                 latest = latest.max(self.group_time(group, service)?.0);
             }
         }

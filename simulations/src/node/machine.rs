@@ -1,6 +1,6 @@
 //! Crashes and restarts the simulated machine. A restart opens the node the way production does.
 
-use super::life::{Life, OpenError};
+use super::process::{NodeProcess, OpenError};
 use super::world::{Event, MS, World};
 use std::sync::Arc;
 use storage::disk::{Fate, Fault as DiskFault, Op, Rule};
@@ -61,10 +61,10 @@ impl World {
         Err("the node does not start again".into())
     }
 
-    fn open_once(&mut self) -> Result<Life, OpenError> {
+    fn open_once(&mut self) -> Result<NodeProcess, OpenError> {
         self.lives += 1;
         let (since, wall) = (self.since_start(), self.clocks.wall_ns(self.now));
-        Life::open(&self.plan, self.lives, &self.disk, &self.engine, since, wall)
+        NodeProcess::open(&self.plan, self.lives, &self.disk, &self.engine, since, wall)
     }
 
     fn begin_life(&mut self) -> Result<(), String> {

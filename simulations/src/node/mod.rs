@@ -12,13 +12,13 @@ pub mod checkers;
 mod clients;
 mod faults;
 mod healing;
-mod life;
 mod machine;
-mod mail;
+mod messages;
 mod mutants;
 mod parts;
 mod plan;
 pub(crate) mod probe;
+mod process;
 mod queries;
 mod report;
 #[cfg(test)]
@@ -26,9 +26,9 @@ mod tests;
 mod time;
 mod world;
 
-pub(crate) use life::Bag;
 pub use mutants::Mutant;
 pub use plan::Plan;
+pub(crate) use process::Queue;
 pub use report::{Counts, Report};
 pub use world::World;
 

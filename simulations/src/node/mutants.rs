@@ -1,7 +1,7 @@
 //! The mutants of the node world. Each removes one rule, and the checkers must detect that. The shard's mutants need
 //! the feature `mutants`. The rest are implemented in this world, so production code does not contain them.
 
-use super::life::ShardId;
+use super::process::ShardId;
 use cluster::consensus::Happening;
 use cluster::entry::{Entry, Fence};
 use cluster::group::{Done, Group, ReadDone, Settled};
@@ -46,9 +46,9 @@ impl Mutant {
 }
 
 /// [`Mutant::ReplyBeforeApplied`].
-pub struct Hasty(pub Arc<dyn Group>);
+pub struct EarlyReplyGroup(pub Arc<dyn Group>);
 
-impl Group for Hasty {
+impl Group for EarlyReplyGroup {
     fn id(&self) -> GroupId {
         self.0.id()
     }
@@ -107,5 +107,5 @@ impl Unfence {
 
 /// The services' names are few and static.
 fn leak(writer: &str) -> &'static str {
-    super::life::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
+    super::process::SERVICES.iter().copied().find(|name| *name == writer).unwrap_or("other")
 }

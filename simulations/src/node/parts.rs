@@ -1,7 +1,7 @@
 //! Steps the components of the node. It does with events what `cluster::node::threads` does with threads and channels.
 
-use super::life::{Life, ShardId};
 use super::mutants::Mutant;
+use super::process::{NodeProcess, ShardId};
 use super::world::{Event, MS, World};
 use actors::host::{Ended, Word};
 use cluster::consensus::Input;
@@ -18,7 +18,7 @@ const ASK_BYTES_A_TURN: usize = 64 << 10;
 const LOG_QUIET_MS: u64 = 200;
 
 impl World {
-    pub(super) fn living(&mut self) -> &mut Life {
+    pub(super) fn living(&mut self) -> &mut NodeProcess {
         self.life.as_mut().expect("events of a life come while it lasts")
     }
 
@@ -212,7 +212,7 @@ impl World {
         let now = self.moment();
         let plan = self.plan.clone();
         let life = self.living();
-        let shards: Vec<ShardId> = super::life::SERVICES
+        let shards: Vec<ShardId> = super::process::SERVICES
             .iter()
             .flat_map(|service| life.stores.keys().map(move |group| (*service, *group)))
             .filter(|(_, group)| *group != GroupId::META)

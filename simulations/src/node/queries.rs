@@ -77,7 +77,7 @@ impl World {
         body: &[u8],
         now: sdk::Time,
     ) -> Result<Reply, String> {
-        let service = super::life::service(endpoint.service);
+        let service = super::process::service(endpoint.service);
         let Some((_, Run::Query(run))) = service.run(endpoint.name) else {
             return Err(format!("{} is no query", endpoint.id()));
         };

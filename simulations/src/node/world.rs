@@ -5,8 +5,8 @@ use super::calls::{Attempt, Call};
 use super::checkers::Checkers;
 use super::clients::Client;
 use super::faults::Fault;
-use super::life::{Life, ShardId};
 use super::plan::Plan;
+use super::process::{NodeProcess, ShardId};
 use super::report::Counts;
 use super::time::Clocks;
 use crate::consensus::{Rng, Trace};
@@ -54,7 +54,7 @@ pub struct World {
     pub clocks: Clocks,
     pub disk: MemoryDisk,
     pub engine: Arc<Memory>,
-    pub life: Option<Life>,
+    pub life: Option<NodeProcess>,
     /// Number of the present life, or of the last.
     pub lives: u64,
     pub clients: Vec<Client>,
@@ -65,7 +65,7 @@ pub struct World {
     pub reads_made: u64,
     pub checkers: Checkers,
     pub counts: Counts,
-    /// Returns whether faults are still being injected. Clients should stop once this is false.
+    /// Whether faults are still being injected.
     pub faulty: bool,
 }
 

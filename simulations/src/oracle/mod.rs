@@ -3,11 +3,15 @@
 //! Several worlds share these checkers. A guarantee of a single service is checked in that service's workload.
 
 mod counter;
+mod entity_history;
 mod ledger;
-mod line;
 mod reads;
 
 pub use counter::Counter;
+pub use entity_history::EntityHistory;
 pub use ledger::Ledger;
-pub use line::Line;
 pub use reads::ReadsNeverGoBack;
+
+/// The former name of [`EntityHistory`].
+#[deprecated(note = "renamed to `EntityHistory`")]
+pub type Line = EntityHistory;

@@ -2,7 +2,7 @@
 
 use std::fmt::Write;
 
-pub struct Line {
+pub struct Series {
     pub name: &'static str,
     pub points: Vec<(f64, f64)>,
 }
@@ -26,7 +26,7 @@ fn decades(values: impl Iterator<Item = f64>) -> (i32, i32) {
     if low < high { (low, high) } else { (low.min(0), low.min(0) + 1) }
 }
 
-pub fn draw(title: &str, lines: &[Line]) -> String {
+pub fn draw(title: &str, lines: &[Series]) -> String {
     let points = || lines.iter().flat_map(|line| &line.points);
     let (across, up) = (decades(points().map(|(x, _)| *x)), decades(points().map(|(_, y)| *y)));
     let place = |value: f64, (low, high): (i32, i32), from: f64, to: f64| {

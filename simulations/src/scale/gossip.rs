@@ -44,7 +44,7 @@ struct Net {
     bytes: Arc<AtomicU64>,
 }
 
-struct Plug {
+struct SimulatedSocket {
     net: Net,
     here: SocketAddr,
     inbox: UnboundedReceiver<(SocketAddr, ChitchatMessage)>,
@@ -55,12 +55,12 @@ impl Transport for Net {
     async fn open(&self, here: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
         let (sender, inbox) = unbounded_channel();
         self.inboxes.lock().unwrap_or_else(PoisonError::into_inner).insert(here, sender);
-        Ok(Box::new(Plug { net: self.clone(), here, inbox }))
+        Ok(Box::new(SimulatedSocket { net: self.clone(), here, inbox }))
     }
 }
 
 #[async_trait]
-impl Socket for Plug {
+impl Socket for SimulatedSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         self.net.bytes.fetch_add(message.serialized_len() as u64, Ordering::Relaxed);
         let inboxes = self.net.inboxes.lock().unwrap_or_else(PoisonError::into_inner);

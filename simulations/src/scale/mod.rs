@@ -5,7 +5,7 @@ mod chart;
 mod gossip;
 mod placement;
 
-use chart::Line;
+use chart::Series;
 use std::path::Path;
 
 const NODES: [usize; 7] = [10, 30, 100, 300, 1_000, 3_000, 10_000];
@@ -42,7 +42,7 @@ pub fn run(folder: &Path) -> std::io::Result<()> {
         );
     }
     let xs = |of: usize| NODES[..of].iter().map(|nodes| *nodes as f64);
-    let line = |name, ys: Vec<f64>| Line { name, points: xs(ys.len()).zip(ys).collect() };
+    let line = |name, ys: Vec<f64>| Series { name, points: xs(ys.len()).zip(ys).collect() };
     std::fs::create_dir_all(folder)?;
     let traffic = line("gossip a node, bytes/s", gossiped.iter().map(|gossip| gossip.bytes_a_second).collect());
     let topology = line("topology, bytes", placed.iter().map(|placed| placed.meta_bytes as f64).collect());

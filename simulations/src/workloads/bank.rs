@@ -18,29 +18,29 @@ const TELLERS: usize = 3;
 const ASTRAY: &str = "nobody";
 
 /// A transfer and the outcome that its sender received.
-struct Sent {
+struct SentTransfer {
     reference: String,
     from: u64,
     to: u64,
     amount: i64,
-    told: Told,
+    told: TransferOutcome,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Told {
+enum TransferOutcome {
     Done,
     /// It was debited, and credited again.
     CameBack,
     Refused,
 }
 
-impl Sent {
+impl SentTransfer {
     /// What it leaves in a wallet's statement, the oldest first.
     fn leaves_in(&self, wallet: u64) -> Vec<i64> {
         match self.told {
-            Told::Done if self.from == wallet => vec![-self.amount],
-            Told::Done if self.to == wallet => vec![self.amount],
-            Told::CameBack if self.from == wallet => vec![-self.amount, self.amount],
+            TransferOutcome::Done if self.from == wallet => vec![-self.amount],
+            TransferOutcome::Done if self.to == wallet => vec![self.amount],
+            TransferOutcome::CameBack if self.from == wallet => vec![-self.amount, self.amount],
             _ => vec![],
         }
     }
@@ -67,7 +67,7 @@ fn name(wallet: u64) -> String {
     format!("w{wallet}")
 }
 
-async fn work(run: &Run, teller: usize) -> Result<Vec<Sent>, String> {
+async fn work(run: &Run, teller: usize) -> Result<Vec<SentTransfer>, String> {
     let client = run.client(run.account());
     let mut all = Vec::new();
     while run.goes_on() {
@@ -80,12 +80,12 @@ async fn work(run: &Run, teller: usize) -> Result<Vec<Sent>, String> {
         let transfer = TransferRequest { from_id, to_id, amount, reference: reference.clone(), ..Default::default() };
         let told = match client.call(transfer).await {
             Ok(_) if astray => return broken("money went to a wallet that is not there".into()),
-            Ok(_) => Told::Done,
-            Err(error) if error.is(&INVALID_ACCOUNT) && astray => Told::CameBack,
-            Err(error) if error.is(&INSUFFICIENT_CREDIT) || error.is(&TOO_MANY_TRANSFERS) => Told::Refused,
+            Ok(_) => TransferOutcome::Done,
+            Err(error) if error.is(&INVALID_ACCOUNT) && astray => TransferOutcome::CameBack,
+            Err(error) if error.is(&INSUFFICIENT_CREDIT) || error.is(&TOO_MANY_TRANSFERS) => TransferOutcome::Refused,
             Err(error) => return broken(format!("a transfer is refused: {error}")),
         };
-        all.push(Sent { reference, from, to, amount, told });
+        all.push(SentTransfer { reference, from, to, amount, told });
         run.pause(150).await;
     }
     Ok(all)
@@ -109,7 +109,7 @@ async fn audit(run: &Run, client: &Client, total: fn(&Sums) -> i128) -> Result<(
 }
 
 /// Every wallet's entries are those of the transfers that happened, and of no others.
-async fn reconcile(client: &Client, sent: &[Sent]) -> Result<(), String> {
+async fn reconcile(client: &Client, sent: &[SentTransfer]) -> Result<(), String> {
     let mut total = 0;
     for wallet in 0..WALLETS {
         let left = sent.iter().map(|transfer| (transfer.reference.as_str(), transfer.leaves_in(wallet)));

@@ -3,7 +3,7 @@
 
 use super::{broken, lock, sure};
 use crate::node::probe::{AppendRequest, LookRequest, PeekRequest, REFUSED, RefuseRequest, Seen};
-use crate::oracle::Line;
+use crate::oracle::EntityHistory;
 use crate::run::{Client, Run};
 use futures::future::try_join_all;
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,7 +15,7 @@ const ENTITY: &str = "e";
 
 #[derive(Default)]
 struct History {
-    line: Mutex<Line>,
+    line: Mutex<EntityHistory>,
     /// Where calls were told that their items lie.
     added: Mutex<BTreeMap<u64, u64>>,
     refused: Mutex<BTreeSet<u64>>,

@@ -38,7 +38,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         // tidy: sleep because a job that failed rests before it is tried again
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    let heard = run.heard();
+    let heard = run.outbound_requests();
     let told = |fire: &String| heard.iter().any(|call| call.url == CALLBACK && call.header("x-commons-fire") == fire);
     match fired.iter().find(|fire| !told(fire)) {
         Some(fire) => broken(format!("nobody was told of the run of {fire}, which was answered")),

@@ -5,7 +5,7 @@ mod outcomes;
 pub use crate::invariants::Violation;
 pub use outcomes::Outcomes;
 
-use super::disk::Place;
+use super::disk::StoredReplica;
 use crate::invariants::{EqualReplicas, OneLeaderATerm};
 use crate::oracle::ReadsNeverGoBack;
 use wire::ids::{GroupId, Term};
@@ -22,7 +22,11 @@ pub struct Checkers {
 
 impl Checkers {
     /// A replica's state has moved.
-    pub fn applied(&mut self, group: GroupId, Place { replica, live, .. }: &Place) -> Result<(), Violation> {
+    pub fn applied(
+        &mut self,
+        group: GroupId,
+        StoredReplica { replica, live, .. }: &StoredReplica,
+    ) -> Result<(), Violation> {
         self.replicas.has(group, *replica, live.applied, (live.term, live.hash, live.count))
     }
 }

@@ -2,7 +2,7 @@
 //!
 //! Each scenario passes with all rules in place. With its rule removed (feature `mutants`), the checkers must fail it.
 
-use super::stage::{GROUP, quiet, tell};
+use super::scenario::{GROUP, quiet, tell};
 use crate::consensus::checkers::Violation;
 use crate::consensus::{Kind, Plan, Sabotage, World};
 use cluster::consensus::{Change, Input, Mutant};
@@ -47,7 +47,7 @@ fn sole_voter_leaks_an_unsynced_term_when_a_group_grows_from_one_to_two() {
     );
 }
 
-/// Raft §1.3, §4: a follower left as sole voter campaigns before its tail is synced.
+/// Raft §1.3, Raft §4: a follower left as sole voter campaigns before its tail is synced.
 #[test]
 fn a_follower_left_as_sole_voter_campaigns_over_its_unsynced_tail() {
     let plan = Plan { leader_may_leave: true, apply_us_max: 1, ..quiet(2, Kind::Growth) };

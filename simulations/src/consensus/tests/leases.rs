@@ -1,7 +1,7 @@
 //! Searches for stale lease reads (Raft §6). Each case needs its own scenario, run over many seeds, because random
 //! faults find almost none. The clocks here do not drift, and only the rules shorten a lease.
 
-use super::stage::{GROUP, quiet, tell};
+use super::scenario::{GROUP, quiet, tell};
 use crate::consensus::checkers::Violation;
 use crate::consensus::{Kind, Plan, Sabotage, World};
 use cluster::consensus::{Input, Mutant};

@@ -5,4 +5,4 @@ mod directed;
 mod leases;
 #[cfg(feature = "mutants")]
 mod mutants;
-mod stage;
+mod scenario;

@@ -6,14 +6,14 @@
 use crate::consensus::{Kind, Plan, Sabotage, Trace, run};
 use cluster::consensus::Mutant;
 
-enum Wrong {
+enum RemovedRule {
     Core(Mutant),
     Driver(Sabotage),
 }
 
 /// One rule left out, and the world in which seeds from 0 must find it.
-struct Hunt {
-    wrong: Wrong,
+struct MutantSearch {
+    wrong: RemovedRule,
     kind: Kind,
     /// Most seeds it may take.
     within: u64,
@@ -21,12 +21,12 @@ struct Hunt {
     tuned: fn(Plan) -> Plan,
 }
 
-const fn core(mutant: Mutant, kind: Kind, within: u64) -> Hunt {
-    Hunt { wrong: Wrong::Core(mutant), kind, within, tuned: as_it_is }
+const fn core(mutant: Mutant, kind: Kind, within: u64) -> MutantSearch {
+    MutantSearch { wrong: RemovedRule::Core(mutant), kind, within, tuned: as_it_is }
 }
 
-const fn driver(sabotage: Sabotage, kind: Kind, within: u64) -> Hunt {
-    Hunt { wrong: Wrong::Driver(sabotage), kind, within, tuned: as_it_is }
+const fn driver(sabotage: Sabotage, kind: Kind, within: u64) -> MutantSearch {
+    MutantSearch { wrong: RemovedRule::Driver(sabotage), kind, within, tuned: as_it_is }
 }
 
 fn as_it_is(plan: Plan) -> Plan {
@@ -62,30 +62,30 @@ fn quick_changes(plan: Plan) -> Plan {
     Plan { change_every_ms: 150, apply_us_max: 60_000, crash_every_ms: 300, down_ms_max: 1_500, ..plan }
 }
 
-const HUNTS: &[Hunt] = &[
+const HUNTS: &[MutantSearch] = &[
     core(Mutant::AckBeforeSync, Kind::Three, 150),
     core(Mutant::MessagesBeforeSync, Kind::Three, 150),
     core(Mutant::EmptyShortcut, Kind::Three, 300),
-    Hunt { tuned: long_flips, ..core(Mutant::TickInstalling, Kind::Three, 300) },
+    MutantSearch { tuned: long_flips, ..core(Mutant::TickInstalling, Kind::Three, 300) },
     core(Mutant::NoSnapshotDeadline, Kind::Three, 750),
     core(Mutant::PurgeToApplied, Kind::Three, 300),
     core(Mutant::BatchAppend, Kind::Three, 150),
     core(Mutant::NonVoterLeads, Kind::Membership, 150),
-    Hunt { tuned: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
+    MutantSearch { tuned: late_reads, ..core(Mutant::RepeatedContexts, Kind::Three, 5000) },
     core(Mutant::LeaseTooLong, Kind::Leases, 1500),
-    Hunt { tuned: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
+    MutantSearch { tuned: quick_changes, ..driver(Sabotage::ForgetCommit, Kind::Membership, 3000) },
     driver(Sabotage::ReuseIds, Kind::Three, 100),
-    Hunt { tuned: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 1500) },
+    MutantSearch { tuned: quick_changes, ..driver(Sabotage::NewerConf, Kind::Membership, 1500) },
     driver(Sabotage::StaleTail, Kind::Three, 750),
     driver(Sabotage::StopRemoved, Kind::Growth, 750),
-    Hunt { tuned: unread_flips, ..driver(Sabotage::ResetBeforeFlip, Kind::Three, 300) },
+    MutantSearch { tuned: unread_flips, ..driver(Sabotage::ResetBeforeFlip, Kind::Three, 300) },
 ];
 
-impl Hunt {
+impl MutantSearch {
     fn name(&self) -> String {
         match self.wrong {
-            Wrong::Core(mutant) => format!("{mutant:?}"),
-            Wrong::Driver(sabotage) => format!("{sabotage:?}"),
+            RemovedRule::Core(mutant) => format!("{mutant:?}"),
+            RemovedRule::Driver(sabotage) => format!("{sabotage:?}"),
         }
     }
 
@@ -95,8 +95,8 @@ impl Hunt {
 
     fn wrong_plan(&self, seed: u64) -> Plan {
         match self.wrong {
-            Wrong::Core(mutant) => self.plan(seed).with_mutant(mutant),
-            Wrong::Driver(sabotage) => self.plan(seed).with_sabotage(sabotage),
+            RemovedRule::Core(mutant) => self.plan(seed).with_mutant(mutant),
+            RemovedRule::Driver(sabotage) => self.plan(seed).with_sabotage(sabotage),
         }
     }
 

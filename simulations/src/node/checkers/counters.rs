@@ -1,17 +1,17 @@
 //! Checks the counters of `cache`. When sorted by their replies, the increments must follow each other without a gap or
 //! an overlap.
 
-use super::{Whose, decoded};
+use super::{EntityKey, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};
 use crate::oracle::Counter;
 use services::cache::{DecrementResponse, GetResponse, IncrementResponse};
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub struct Counters(BTreeMap<Whose, Counter>);
+pub struct Counters(BTreeMap<EntityKey, Counter>);
 
 impl Counters {
-    pub fn floor(&self, whose: &Whose) -> u64 {
+    pub fn floor(&self, whose: &EntityKey) -> u64 {
         self.0.get(whose).map_or(0, |counter| counter.floor() as u64)
     }
 

@@ -2,30 +2,30 @@
 //! whether or not the client receives it.
 
 mod counters;
-mod lines;
+mod histories;
 mod once;
-mod own;
+mod single_writer;
 mod terms;
 mod wallets;
 
 use super::calls::{Call, Done, Kind, Reply};
 use counters::Counters;
-use lines::Lines;
+use histories::Histories;
 use once::Once;
-use own::Own;
+use single_writer::SingleWriter;
 use std::sync::Arc;
 use terms::Terms;
 use wallets::Wallets;
 
 /// An entity of an account: what a checker keeps a history of.
-pub type Whose = (Arc<str>, Arc<str>);
+pub type EntityKey = (Arc<str>, Arc<str>);
 
 #[derive(Default)]
 pub struct Checkers {
     pub once: Once,
-    pub lines: Lines,
+    pub lines: Histories,
     pub counters: Counters,
-    pub own: Own,
+    pub own: SingleWriter,
     pub wallets: Wallets,
     pub terms: Terms,
 }
@@ -90,3 +90,7 @@ fn decoded<T: serde::de::DeserializeOwned>(reply: &Reply) -> Result<T, String> {
     let bytes = reply.as_ref().map_err(|error| format!("was refused: {error}"))?;
     wire::endpoint::decode(bytes).map_err(|error| format!("a reply does not decode: {error}"))
 }
+
+/// The former name of [`EntityKey`].
+#[deprecated(note = "renamed to `EntityKey`")]
+pub type Whose = EntityKey;

@@ -1,6 +1,6 @@
 //! Checks wallets. The entries always add up to the balance, and every reply gives the balance after its own entry.
 
-use super::{Whose, decoded};
+use super::{EntityKey, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};
 use services::wallet::{self, BalanceResponse, CreditResponse, Transaction};
 use std::collections::BTreeMap;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Default)]
 pub struct Wallets {
     /// The longest history of each: calls and signed amounts.
-    longest: BTreeMap<Whose, Vec<(u64, i64)>>,
+    longest: BTreeMap<EntityKey, Vec<(u64, i64)>>,
 }
 
 impl Wallets {
@@ -29,7 +29,7 @@ impl Wallets {
     /// Both queries saw one moment of the rows.
     pub fn looked(
         &mut self,
-        whose: Whose,
+        whose: EntityKey,
         balance: i64,
         entries: &[Transaction],
         calls: &[Call],

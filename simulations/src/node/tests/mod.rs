@@ -7,5 +7,5 @@ mod p1_views;
 mod p2_panics;
 mod p3_replies;
 mod p5_once;
-mod scene;
+mod scenario;
 mod seeds;

@@ -1,7 +1,7 @@
 //! One run of the node's process, from open to crash. It holds the production components and the queues between them.
 
-use super::mail::{Letterbox, Mail, UnderWay};
-use super::mutants::{Hasty, Mutant, Unfence};
+use super::messages::{BatchesInFlight, MessageQueues, ShardInbox};
+use super::mutants::{EarlyReplyGroup, Mutant, Unfence};
 use super::plan::Plan;
 use super::probe;
 use actors::clock::Hand;
@@ -25,15 +25,15 @@ pub type ShardId = (&'static str, GroupId);
 pub const SERVICES: [&str; 3] = ["cache", "probe", "wallet"];
 
 /// A queue that callbacks fill and the event loop drains. Production uses channels for this.
-pub struct Bag<T>(Mutex<VecDeque<T>>);
+pub struct Queue<T>(Mutex<VecDeque<T>>);
 
-impl<T> Default for Bag<T> {
-    fn default() -> Bag<T> {
-        Bag(Mutex::default())
+impl<T> Default for Queue<T> {
+    fn default() -> Queue<T> {
+        Queue(Mutex::default())
     }
 }
 
-impl<T> Bag<T> {
+impl<T> Queue<T> {
     pub fn put(&self, what: T) {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).push_back(what);
     }
@@ -54,23 +54,23 @@ impl<T> Bag<T> {
 /// Which read asked, and whether the round held.
 pub type ReadEnded = (u64, bool);
 
-pub struct Life {
+pub struct NodeProcess {
     pub turning: Loop,
     pub writer: Writer,
     pub applier: Applier,
     pub stores: BTreeMap<GroupId, ReplicaStore>,
     pub groups: BTreeMap<GroupId, Arc<dyn Group>>,
-    pub asks: Arc<Bag<Ask>>,
-    pub words: Arc<Bag<(ShardId, Word)>>,
-    pub mail: Arc<Mail>,
-    pub under_way: UnderWay,
-    pub reads: Arc<Bag<ReadEnded>>,
+    pub asks: Arc<Queue<Ask>>,
+    pub words: Arc<Queue<(ShardId, Word)>>,
+    pub mail: Arc<MessageQueues>,
+    pub under_way: BatchesInFlight,
+    pub reads: Arc<Queue<ReadEnded>>,
     pub log_queue: Vec<LogJob>,
     pub writing: Option<Vec<LogJob>>,
     pub apply_queue: Vec<ApplyJob>,
     pub applying: Option<Vec<ApplyJob>>,
     pub hand: Hand,
-    pub inboxes: BTreeMap<ShardId, Arc<Letterbox>>,
+    pub inboxes: BTreeMap<ShardId, Arc<ShardInbox>>,
     pub hosts: BTreeMap<ShardId, Host>,
     /// When the last word to each shard arrives: they keep their order.
     pub settled_at: BTreeMap<ShardId, u64>,
@@ -98,7 +98,7 @@ pub fn options(plan: &Plan) -> Options {
     Options::new(ClusterId([7; 16]), NodeId(1)).create(0xC0FFEE).segment_bytes(plan.segment_bytes).segments_max(3)
 }
 
-impl Life {
+impl NodeProcess {
     /// The real way to open: log, state, checks between them, clock.
     pub fn open(
         plan: &Plan,
@@ -107,7 +107,7 @@ impl Life {
         engine: &Arc<Memory>,
         now: Duration,
         wall_ns: i64,
-    ) -> Result<Life, OpenError> {
+    ) -> Result<NodeProcess, OpenError> {
         let (log, recovered) = Log::open(Arc::new(disk.clone()), &options(plan))?;
         let settings = Settings {
             boot: number,
@@ -122,13 +122,13 @@ impl Life {
             ..Settings::default()
         };
         let parts = Parts::open(engine.clone(), log, recovered, plan.groups, settings, now)?;
-        let asks: Arc<Bag<Ask>> = Arc::default();
+        let asks: Arc<Queue<Ask>> = Arc::default();
         let turned_away: Arc<Mutex<u32>> = Arc::default();
         let send = sender(asks.clone(), turned_away.clone());
         let groups = parts.handles(send).into_iter().map(|(id, handle)| {
             let handle: Arc<dyn Group> = Arc::new(handle);
             let hasty = plan.has(Mutant::ReplyBeforeApplied);
-            (id, if hasty { Arc::new(Hasty(handle)) as Arc<dyn Group> } else { handle })
+            (id, if hasty { Arc::new(EarlyReplyGroup(handle)) as Arc<dyn Group> } else { handle })
         });
         let groups = groups.collect();
         let mut hand = Hand::new(wall_ns, now);
@@ -140,7 +140,7 @@ impl Life {
             }
         }
         let Parts { turning, writer, applier, stores, .. } = parts;
-        Ok(Life {
+        Ok(NodeProcess {
             turning,
             writer,
             applier,
@@ -149,7 +149,7 @@ impl Life {
             asks,
             words: Arc::default(),
             mail: Arc::default(),
-            under_way: UnderWay::default(),
+            under_way: BatchesInFlight::default(),
             reads: Arc::default(),
             log_queue: Vec::new(),
             writing: None,
@@ -169,7 +169,7 @@ impl Life {
     }
 
     /// Where a shard's commands wait, whether or not it runs.
-    pub fn inbox(&mut self, shard: ShardId) -> Arc<Letterbox> {
+    pub fn inbox(&mut self, shard: ShardId) -> Arc<ShardInbox> {
         self.inboxes.entry(shard).or_default().clone()
     }
 
@@ -197,7 +197,7 @@ impl Life {
 }
 
 /// As production's, and now and then, when told to, as that of a node that is stopping.
-fn sender(asks: Arc<Bag<Ask>>, turned_away: Arc<Mutex<u32>>) -> SendAsk {
+fn sender(asks: Arc<Queue<Ask>>, turned_away: Arc<Mutex<u32>>) -> SendAsk {
     Arc::new(move |ask| {
         let mut left = turned_away.lock().unwrap_or_else(PoisonError::into_inner);
         if *left > 0 && matches!(ask, Ask::Propose { .. }) {
@@ -217,7 +217,7 @@ pub fn service(name: &str) -> sdk::Service {
     }
 }
 
-impl Life {
+impl NodeProcess {
     /// Nothing is due any more, nothing is under way.
     pub fn swept(&self, plan: &Plan) -> bool {
         let clean = |store: &ReplicaStore| crate::invariants::leftovers(store).is_ok_and(|left| left.is_empty());

@@ -1,16 +1,16 @@
 //! One run of a node's process, from open to crash. It holds the production components and the queues between them.
 
 use super::clients::writers;
-use super::clocks::Compared;
+use super::clocks::ClockComparison;
 use super::leases::Leasing;
 use super::member::Membership;
+use super::meta_requests::Amending;
 use super::mutants::Mutant;
 use super::plan::Plan;
-use super::serving::Amending;
-use super::snapshots::Held;
+use super::snapshots::SnapshotData;
 use super::tasks::Tasks;
 use crate::invariants::EntryId;
-use crate::node::Bag;
+use crate::node::Queue;
 use actors::clock::Hand;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
 use cluster::group::Settled;
@@ -25,18 +25,18 @@ use storage::log::{Log, Options};
 use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, Index, NodeId};
 
-pub struct Life {
+pub struct NodeProcess {
     pub turning: Loop,
     pub writer: Writer,
     pub applier: Applier,
     pub receiver: Receiver,
     pub slots: Arc<BTreeMap<GroupId, Arc<Slot>>>,
     pub handles: BTreeMap<GroupId, Handle>,
-    pub asks: Arc<Bag<Ask>>,
-    pub looks: Arc<Bag<(Option<u64>, Vec<GroupView>)>>,
-    pub settled: Arc<Bag<(EntryId, Settled)>>,
+    pub asks: Arc<Queue<Ask>>,
+    pub looks: Arc<Queue<(Option<u64>, Vec<GroupView>)>>,
+    pub settled: Arc<Queue<(EntryId, Settled)>>,
     /// A read of a client, what it must show at least, and whether the round held.
-    pub reads: Arc<Bag<(usize, Index, bool)>>,
+    pub reads: Arc<Queue<(usize, Index, bool)>>,
     pub log_queue: Vec<LogJob>,
     pub writing: Option<Vec<LogJob>>,
     pub apply_queue: Vec<ApplyJob>,
@@ -47,12 +47,12 @@ pub struct Life {
     pub fsync_fails: bool,
     /// For [`Mutant::MoveDropsTail`]: groups that came here and have applied no entry yet.
     pub moved_in: BTreeSet<GroupId>,
-    pub held: BTreeMap<SnapshotId, Held>,
+    pub held: BTreeMap<SnapshotId, SnapshotData>,
     pub built: u64,
     pub member: Membership,
     pub amends: Vec<Amending>,
     pub leases: Vec<Leasing>,
-    pub compared: Compared,
+    pub compared: ClockComparison,
     /// The clock calls live by.
     pub hand: Hand,
     /// Router, actors and services, in a world that has any.
@@ -61,7 +61,7 @@ pub struct Life {
 
 /// Why a node did not open.
 #[derive(Debug, thiserror::Error)]
-pub enum Unopened {
+pub enum OpenFailure {
     #[error("log: {0}")]
     Log(#[from] storage::log::OpenError),
     #[error("parts: {0}")]
@@ -73,7 +73,7 @@ pub(super) fn log_options(plan: &Plan, node: NodeId) -> Options {
     options.segment_bytes(plan.segment_bytes).segments_max(3)
 }
 
-impl Life {
+impl NodeProcess {
     pub fn open(
         plan: &Plan,
         node: NodeId,
@@ -81,7 +81,7 @@ impl Life {
         founds: bool,
         (disk, engine): (&MemoryDisk, &Arc<Memory>),
         (now, wall_ns): (Duration, i64),
-    ) -> Result<Life, Unopened> {
+    ) -> Result<NodeProcess, OpenFailure> {
         let options = log_options(plan, node);
         let (log, recovered) = Log::open(Arc::new(disk.clone()), &options)?;
         let settings = Settings {
@@ -99,7 +99,7 @@ impl Life {
         };
         let origin = if founds { Origin::Founded(plan.groups) } else { Origin::Joined(plan.groups) };
         let parts = Parts::open_as(origin, engine.clone(), log, recovered, settings, now)?;
-        let asks: Arc<Bag<Ask>> = Arc::default();
+        let asks: Arc<Queue<Ask>> = Arc::default();
         let to_loop = asks.clone();
         let send: SendAsk = Arc::new(move |ask| {
             to_loop.put(ask);
@@ -114,7 +114,7 @@ impl Life {
             }
         }
         let Parts { turning, writer, applier, slots, .. } = parts;
-        Ok(Life {
+        Ok(NodeProcess {
             turning,
             writer,
             applier,
@@ -138,7 +138,7 @@ impl Life {
             member: Membership::default(),
             amends: Vec::new(),
             leases: Vec::new(),
-            compared: Compared::default(),
+            compared: ClockComparison::default(),
             hand,
             tasks: None,
         })

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The replies that clients received about one entity.
 #[derive(Default)]
-pub struct Line {
+pub struct EntityHistory {
     /// The hash anybody was told at a length.
     hashes: BTreeMap<u64, u64>,
     /// The longest history seen whole.
@@ -15,7 +15,7 @@ pub struct Line {
     floor: u64,
 }
 
-impl Line {
+impl EntityHistory {
     /// How many items a call that begins now must find at least.
     pub fn floor(&self) -> u64 {
         self.floor

@@ -5,8 +5,8 @@ use crate::invariants::leftovers;
 use crate::node::calls::{Done, Kind, Reply};
 use crate::node::checkers::digest;
 use crate::node::clients::Style;
-use crate::node::life::ShardId;
 use crate::node::probe::{Position, Seen};
+use crate::node::process::ShardId;
 use crate::node::world::{Event, MS};
 use crate::node::{Plan, World};
 use std::collections::BTreeSet;
@@ -17,21 +17,21 @@ use wire::rpc::RequestId;
 
 pub const PROBE: ShardId = ("probe", GroupId(1));
 
-pub struct Scene {
+pub struct Scenario {
     pub world: World,
 }
 
-impl Scene {
-    pub fn new() -> Scene {
-        Scene::with(Plan::quiet())
+impl Scenario {
+    pub fn new() -> Scenario {
+        Scenario::with(Plan::quiet())
     }
 
     /// Opened, led and serving.
-    pub fn with(plan: Plan) -> Scene {
-        let mut scene = Scene { world: World::new(plan, Trace::default()) };
-        scene.world.at(0, Event::Restart);
-        scene.serve();
-        scene
+    pub fn with(plan: Plan) -> Scenario {
+        let mut scenario = Scenario { world: World::new(plan, Trace::default()) };
+        scenario.world.at(0, Event::Restart);
+        scenario.serve();
+        scenario
     }
 
     pub fn serve(&mut self) {

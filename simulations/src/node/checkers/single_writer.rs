@@ -1,17 +1,17 @@
 //! Checks `cache` keys that only one client changes, one call at a time. Every reply, including expiry, can then be
 //! predicted.
 
-use super::{Whose, decoded};
+use super::{EntityKey, decoded};
 use crate::node::calls::{Call, Kind, Reply};
 use services::cache::GetResponse;
 use std::collections::BTreeMap;
 
 #[derive(Default)]
-pub struct Own {
-    keys: BTreeMap<Whose, Held>,
+pub struct SingleWriter {
+    keys: BTreeMap<EntityKey, ExpectedValue>,
 }
 
-struct Held {
+struct ExpectedValue {
     value: String,
     /// Between these it becomes due.
     due: Option<(i64, i64)>,
@@ -19,7 +19,7 @@ struct Held {
 
 const SECOND_NS: i64 = 1_000_000_000;
 
-impl Own {
+impl SingleWriter {
     pub fn ran(&mut self, call: &Call, reply: &Reply, read_at: Option<i64>, clock_high: i64) -> Result<(), String> {
         if call.done.is_some() {
             return Ok(());
@@ -29,7 +29,7 @@ impl Own {
             Kind::Set { ttl } => {
                 let end = |clock: i64| clock.saturating_add(ttl * SECOND_NS);
                 let due = (ttl > 0).then(|| (end(call.clock_low), end(clock_high)));
-                self.keys.insert(whose, Held { value: format!("r{}", call.token), due });
+                self.keys.insert(whose, ExpectedValue { value: format!("r{}", call.token), due });
                 reply.as_ref().map(drop).map_err(|error| format!("refused: {error}"))
             }
             Kind::Delete => {

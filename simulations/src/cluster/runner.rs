@@ -2,10 +2,10 @@
 //! the simulated network.
 
 use super::network::Arrival;
-use super::tasks::{Back, drive, runtime};
+use super::tasks::{ClientEvent, drive, runtime};
 use super::world::{MS, World};
-use crate::outside::Way;
-use crate::run::{Desk, Run, Visit};
+use crate::outside::MockOutbound;
+use crate::run::{PendingCall, Run, RunState};
 use crate::workload::{INVARIANT, Workload};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -14,54 +14,58 @@ use tokio::runtime::Runtime;
 use tokio::sync::mpsc::UnboundedSender;
 use tokio::task::JoinHandle;
 
-pub struct Crowd {
+pub struct WorkloadRunner {
     runtime: Runtime,
     at: u64,
-    desk: Arc<Desk>,
-    visitors: BTreeMap<u64, Visitor>,
+    run_state: Arc<RunState>,
+    visitors: BTreeMap<u64, CallInFlight>,
     visits: u64,
-    working: Vec<Work>,
+    working: Vec<RunningWorkload>,
 }
 
 /// A workload that has not ended.
-struct Work {
+struct RunningWorkload {
     name: &'static str,
     within_ms: u64,
     task: JoinHandle<Result<(), String>>,
 }
 
 /// A client's call that is in flight.
-struct Visitor {
+struct CallInFlight {
     machine: usize,
-    back: UnboundedSender<Back>,
+    back: UnboundedSender<ClientEvent>,
     /// When the last that was said to it arrives.
     last: u64,
 }
 
-impl Crowd {
-    pub fn new(seed: u64, workloads: &[Workload]) -> Crowd {
-        let (runtime, desk) = (runtime(), Arc::new(Desk::new(seed)));
+impl WorkloadRunner {
+    pub fn new(seed: u64, workloads: &[Workload]) -> WorkloadRunner {
+        let (runtime, run_state) = (runtime(), Arc::new(RunState::new(seed)));
         let begin = |workload: &Workload| {
-            let run = Run::new(desk.clone(), workload.name);
-            Work { name: workload.name, within_ms: workload.within_ms, task: runtime.spawn((workload.run)(run)) }
+            let run = Run::new(run_state.clone(), workload.name);
+            RunningWorkload {
+                name: workload.name,
+                within_ms: workload.within_ms,
+                task: runtime.spawn((workload.run)(run)),
+            }
         };
         let working = workloads.iter().map(begin).collect();
-        Crowd { runtime, at: 0, desk, visitors: BTreeMap::new(), visits: 0, working }
+        WorkloadRunner { runtime, at: 0, run_state, visitors: BTreeMap::new(), visits: 0, working }
     }
 
     /// Faults are over: whoever works comes to an end and looks at everything once more.
     pub fn rest(&self) {
-        self.desk.rest();
+        self.run_state.rest();
     }
 
     /// How nodes reach servers that are not of the cluster.
-    pub fn way_out(&self) -> Way {
-        Way(self.desk.clone())
+    pub fn way_out(&self) -> MockOutbound {
+        MockOutbound(self.run_state.clone())
     }
 
     /// As [`Run::leapt`].
     pub fn leaps(&self) {
-        self.desk.leaps();
+        self.run_state.leaps();
     }
 
     /// Every workload has ended.
@@ -114,9 +118,9 @@ impl World {
             self.trace.line(self.now, format_args!("{name} is content"));
         }
         if let Some(crowd) = &self.crowd {
-            crowd.desk.works(crowd.working.iter().filter(|work| work.name != INVARIANT).count());
+            crowd.run_state.works(crowd.working.iter().filter(|work| work.name != INVARIANT).count());
         }
-        while let Some(visit) = self.crowd.as_ref().and_then(|crowd| crowd.desk.take()) {
+        while let Some(visit) = self.crowd.as_ref().and_then(|crowd| crowd.run_state.take()) {
             self.let_in(visit);
         }
         self.see_out();
@@ -124,7 +128,7 @@ impl World {
     }
 
     /// A client's call goes to some node.
-    fn let_in(&mut self, Visit { asked, back }: Visit) {
+    fn let_in(&mut self, PendingCall { asked, back }: PendingCall) {
         let machine = self.rng.below(self.machines.len() as u64) as usize;
         let delay = self.delay(self.plan.delay_us);
         let lost = self.faulty && self.rng.chance(self.plan.drop_pm);
@@ -141,17 +145,17 @@ impl World {
         self.trace.line(self.now, line);
         // Without a way back it hears that the connection broke.
         if self.machines[machine].life.is_some() && !lost {
-            crowd.visitors.insert(visit, Visitor { machine, back, last: 0 });
+            crowd.visitors.insert(visit, CallInFlight { machine, back, last: 0 });
             self.at(delay, super::world::Event::Arrive(machine, Arrival::Visit { visit, asked }));
         }
     }
 
     /// Something comes back to a client.
-    pub(super) fn back(&mut self, visit: u64, what: Back) -> Result<(), String> {
+    pub(super) fn back(&mut self, visit: u64, what: ClientEvent) -> Result<(), String> {
         self.trace.line(self.now, format_args!("call {visit}: {}", show(&what)));
-        self.counts.streams += u64::from(matches!(what, Back::Live));
+        self.counts.streams += u64::from(matches!(what, ClientEvent::Live));
         let Some(crowd) = &mut self.crowd else { return Ok(()) };
-        let over = matches!(what, Back::Reply(_) | Back::End | Back::Item(Err(_)));
+        let over = matches!(what, ClientEvent::Reply(_) | ClientEvent::End | ClientEvent::Item(Err(_)));
         let left = crowd.visitors.get(&visit).map(|visitor| visitor.back.send(what).is_err());
         if over || left == Some(true) {
             crowd.visitors.remove(&visit);
@@ -172,12 +176,16 @@ impl World {
 }
 
 /// For the trace.
-fn show(what: &Back) -> String {
+fn show(what: &ClientEvent) -> String {
     match what {
-        Back::Reply(Ok(bytes)) => format!("ok, {} bytes {:016x}", bytes.len(), crate::consensus::checksum(bytes)),
-        Back::Reply(Err(error)) => format!("{} {:?} {:.60}", error.code, error.outcome, error.detail),
-        Back::Live => "live".into(),
-        Back::Item(item) => format!("an item {:?}", item.as_ref().map(|bytes| crate::consensus::checksum(bytes))),
-        Back::End => "the end".into(),
+        ClientEvent::Reply(Ok(bytes)) => {
+            format!("ok, {} bytes {:016x}", bytes.len(), crate::consensus::checksum(bytes))
+        }
+        ClientEvent::Reply(Err(error)) => format!("{} {:?} {:.60}", error.code, error.outcome, error.detail),
+        ClientEvent::Live => "live".into(),
+        ClientEvent::Item(item) => {
+            format!("an item {:?}", item.as_ref().map(|bytes| crate::consensus::checksum(bytes)))
+        }
+        ClientEvent::End => "the end".into(),
     }
 }

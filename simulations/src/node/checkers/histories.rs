@@ -1,26 +1,26 @@
 //! Checks P1 to P3 on the probe service. An entity's items form one history, all replies agree with it in real-time
 //! order, and no item that a reply included is ever lost.
 
-use super::{Whose, decoded};
+use super::{EntityKey, decoded};
 use crate::node::calls::{Call, Done, Kind, Reply};
 use crate::node::probe::{Position, Seen};
-use crate::oracle::Line;
+use crate::oracle::EntityHistory;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
-pub struct Lines {
-    lines: BTreeMap<Whose, Entity>,
+pub struct Histories {
+    lines: BTreeMap<EntityKey, Entity>,
 }
 
 #[derive(Default)]
 struct Entity {
-    line: Line,
+    line: EntityHistory,
     /// The group's clock when an item was added.
     clocks: BTreeMap<u64, i64>,
 }
 
-impl Lines {
-    pub fn floor(&self, whose: &Whose) -> u64 {
+impl Histories {
+    pub fn floor(&self, whose: &EntityKey) -> u64 {
         self.lines.get(whose).map_or(0, |entity| entity.line.floor())
     }
 

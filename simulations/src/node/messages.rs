@@ -1,6 +1,6 @@
 //! Carries message batches between shards. Like calls, they can be lost, delayed or duplicated.
 
-use super::life::{Bag, ShardId};
+use super::process::{Queue, ShardId};
 use super::world::{Event, World};
 use actors::host::Inbox;
 use actors::parcel::{Arrived, Carrier, Hinders, Launch, Parcel, Receipt, ReceiptTo};
@@ -14,12 +14,12 @@ const GIVEN_UP_US: u64 = 200_000;
 
 /// What waits for a shard.
 #[derive(Default)]
-pub struct Letterbox {
-    pub commands: Bag<Command>,
-    pub parcels: Bag<Arrived>,
+pub struct ShardInbox {
+    pub commands: Queue<Command>,
+    pub parcels: Queue<Arrived>,
 }
 
-impl Inbox for Letterbox {
+impl Inbox for ShardInbox {
     fn is_empty(&self) -> bool {
         self.commands.is_empty() && self.parcels.is_empty()
     }
@@ -35,19 +35,19 @@ impl Inbox for Letterbox {
 
 /// The outgoing message batches and their receivers' acknowledgements.
 #[derive(Default)]
-pub struct Mail {
-    handed_in: Bag<(Parcel, u32, ReceiptTo)>,
-    said: Arc<Bag<(u64, Option<Receipt>)>>,
+pub struct MessageQueues {
+    handed_in: Queue<(Parcel, u32, ReceiptTo)>,
+    said: Arc<Queue<(u64, Option<Receipt>)>>,
 }
 
 /// The message batches in flight, by number. The sender of each gets its result once.
 #[derive(Default)]
-pub struct UnderWay {
+pub struct BatchesInFlight {
     parcels: BTreeMap<u64, (Parcel, Option<ReceiptTo>)>,
     made: u64,
 }
 
-impl Carrier for Mail {
+impl Carrier for MessageQueues {
     fn carry(&self, parcel: Parcel, tries: u32, done: ReceiptTo) {
         self.handed_in.put((parcel, tries, done));
     }
@@ -128,6 +128,6 @@ impl World {
 }
 
 fn shard_of(parcel: &Parcel) -> Option<ShardId> {
-    let service = super::life::SERVICES.iter().find(|name| **name == parcel.to.service)?;
+    let service = super::process::SERVICES.iter().find(|name| **name == parcel.to.service)?;
     Some((service, parcel.to.group))
 }
