@@ -1,4 +1,4 @@
-//! A node with a durable job and timers of its own. `tests/tests/cluster/effects.rs` kills it in the midst of both.
+//! A node with a custom service that has a durable job and timers. A black-box test kills it while both are running.
 
 use sdk::prelude::*;
 use sdk::{Fetch, Retry};
@@ -45,12 +45,12 @@ fn release(tx: &mut Tx, ReleaseRequest { server, stages, .. }: ReleaseRequest) -
     Ok(Done {})
 }
 
-/// When its node dies another one runs it from the top, and finds the steps that were made in the journal.
+/// If its node dies, another node runs the job from the start and finds the completed steps in the journal.
 async fn roll(job: Job, RollRequest { server, stages }: RollRequest) -> Result<()> {
     for stage in stages {
         job.run(&stage, async { job.fetch(Fetch::post(format!("{server}/deploy/{stage}"), "")).await.map(drop) })
             .await?;
-        // Harmless to repeat, so no step.
+        // This is harmless to repeat, so it need not be a step.
         job.fetch(Fetch::get(format!("{server}/health/{stage}"))).await?;
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! What may be typed.
+//! The command-line arguments of the benchmark.
 
 use crate::cases::CASES;
 use crate::figures;
@@ -6,50 +6,51 @@ use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Commons beside Redis, etcd, PostgreSQL and NATS JetStream, on this machine
+/// Compares Commons with Redis, etcd, PostgreSQL and NATS JetStream on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
 pub struct Wanted {
-    /// What to measure; by default all but `curves`
+    /// The cases to measure; by default all except `curves`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied()).chain(["curves"])))]
     pub ids: Vec<String>,
-    /// Three rounds of one second, and a million keys for `flat` and `curves`
+    /// Run three rounds of one second, and use a million keys for `flat` and `curves`
     #[arg(long)]
     quick: bool,
-    /// A round's length, without its beginning
+    /// The length of a round, not counting its warm-up
     #[arg(long = "seconds", value_parser = seconds, default_value = "2", default_value_if("quick", "true", "1"))]
     pub round: Duration,
-    /// Of each side
+    /// The number of rounds for each side
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
-    /// Of the large node of `flat` and `curves`; `size` takes half as many, a million at most
+    /// The number of keys on the large node of `flat` and `curves`; `size` uses half as many, at most a million
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
-    /// Numbers of workers, in place of each case's own: 1,16,64
+    /// Worker counts to use instead of each case's own, such as 1,16,64
     #[arg(long, value_delimiter = ',', value_parser = Ranged::<usize>::from(1..=1024))]
     pub writers: Option<Vec<usize>>,
-    /// Open loop: so many commands a second are due, and latency counts from when each was due
+    /// Run an open loop at this many commands per second, and measure latency from when each was due
     #[arg(long, value_parser = |text: &str| text.parse::<std::num::NonZeroU32>().map(|rate| f64::from(rate.get())))]
     pub rate: Option<f64>,
-    /// Write the results there too
+    /// Also write the results to this file as JSON
     #[arg(long, value_name = "FILE")]
     pub json: Option<PathBuf>,
-    /// Draw the ratios there
+    /// Draw the ratios in this SVG file
     #[arg(long, value_name = "FILE")]
     pub svg: Option<PathBuf>,
-    /// Where the stores' folders are made and removed again; not in memory
+    /// The directory for the stores' temporary data; it must be on a disk, not in memory
     #[arg(long, value_name = "DIR", default_value = std::env::temp_dir().into_os_string())]
     pub data: PathBuf,
-    /// Of our clusters, if not the usual
+    /// The number of Raft groups in a Commons cluster, instead of the default
     #[arg(long)]
     pub groups: Option<u16>,
-    /// Another build of the node, in place of each peer: what a change is worth
+    /// Compare with another build of Commons instead of the other stores, to measure a change
     #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
-    /// Others work on this machine: neither wait until they stop nor run a round again because of them
+    /// The machine is shared: do not wait for it to be idle, and do not repeat disturbed rounds
     #[arg(long)]
     pub busy: bool,
-    /// Compare nothing: profile our side of the cases named (w1), and draw their flame graphs there
+    /// Profile Commons in the named cases (default w1) instead of comparing, and write the flame graphs to this
+    /// directory
     #[arg(long, value_name = "DIR", conflicts_with_all = ["before", "rate", "json", "svg"])]
     pub profile: Option<PathBuf>,
 }
@@ -69,7 +70,7 @@ fn seconds(text: &str) -> Result<Duration, &'static str> {
         .ok()
         .filter(|seconds| (0.2..=600.0).contains(seconds))
         .map(Duration::from_secs_f64)
-        .ok_or("from 0.2 to 600")
+        .ok_or("expected a number from 0.2 to 600")
 }
 
 #[cfg(test)]

@@ -1,16 +1,16 @@
-//! What is compared with what. Ids, goals and floors are those of the project's targets; cases without any are for the curious.
+//! The table of comparisons. A case may have a floor and a goal for its ratio; those without are only informative.
 
 use crate::load::{KEYS, VALUE_BYTES, Work};
 use crate::stores::Kind::{self, *};
 
-/// Two sides that take turns, for each number of workers.
+/// A comparison of two sides, which run in alternation for each worker count.
 pub struct Case {
     pub id: &'static str,
     pub what: &'static str,
     pub workers: &'static [usize],
     pub ours: (Kind, Work),
     pub theirs: (Kind, Work),
-    /// Of the ratio: floor and goal.
+    /// The floor and the goal for the ratio.
     pub target: Option<(f64, f64)>,
 }
 

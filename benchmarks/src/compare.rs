@@ -1,4 +1,4 @@
-//! A case: its two sides take turns, each on a store started for it.
+//! Runs one case. Its two sides alternate, and each runs on a store that was started for it.
 
 use crate::Bench;
 use crate::cases::Case;
@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 /// A round in which others used more of the machine than this is run again, at most `TRIES` times.
 const OTHERS_MAX: f64 = 0.08;
 const TRIES: usize = 3;
-/// A round begins once the machine does nothing else, or after so long.
+/// The longest wait for the machine to become idle before a round.
 const QUIET_WITHIN: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(150);
 
@@ -29,7 +29,7 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Compared>> {
     let mut compared = Vec::new();
     for &workers in wanted.writers.as_deref().unwrap_or(case.workers) {
         let mut rounds = [Vec::new(), Vec::new()];
-        // None is always the first: whatever the one before left behind hits each.
+        // The sides take turns to go first, so that leftover work from the previous round affects both.
         for side in (0..wanted.rounds).flat_map(|round| [round % 2, (round + 1) % 2]) {
             let (store, work) = &sides[side];
             let load = Load { work: *work, workers, length: wanted.round, rate: wanted.rate };
@@ -42,7 +42,8 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Compared>> {
     Ok(compared)
 }
 
-/// A round of one store while the machine is left to it; if it is not, the quietest of some.
+/// Runs a round of one store on an otherwise idle machine. If every attempt is disturbed, it returns the least
+/// disturbed.
 pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     let mut best: Option<Round> = None;
     for _ in 0..if bench.wanted.busy { 1 } else { TRIES } {
@@ -60,7 +61,7 @@ pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     best.context("no round was run")
 }
 
-/// Waits until the machine has nothing to do: no one else's work, and none that a round before left.
+/// Waits until the machine is idle, with no other load and no work left over from an earlier round.
 pub async fn quiet() -> Result<()> {
     let begun = Instant::now();
     while begun.elapsed() < QUIET_WITHIN {

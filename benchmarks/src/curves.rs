@@ -1,7 +1,8 @@
-//! How durable writes change as one thing grows; all else is as in `w1` with 64 writers.
+//! Measures how durable writes change as one parameter grows. Everything else is as in `w1` with 64 writers.
 //!
-//! What the numbers leave out: points follow each other and do not take turns, so a machine that changes its mind bends a curve.
-//! All nodes share the same cores and disk: that curve shows what replication costs, not what more machines give.
+//! The points run in sequence rather than in alternation, so a change in the machine's speed distorts a curve. All
+//! nodes share the same cores and disk, so the curve over nodes shows the cost of replication, not the benefit of more
+//! machines.
 
 use crate::cases::SET;
 use crate::load::{Load, Round, VALUE_BYTES, Work};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 /// Prints a table, and returns its rows.
 pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
-    println!("\n| against | | writes /s | p99 ms | CPU µs a write |\n|---|--:|--:|--:|--:|");
+    println!("\n| parameter | value | writes/s | p99 ms | CPU µs per write |\n|---|--:|--:|--:|--:|");
     let (wanted, mut points) = (&bench.wanted, Vec::new());
     let usual = Load { work: SET, workers: 64, length: wanted.round, rate: wanted.rate };
     for &workers in wanted.writers.as_deref().unwrap_or(&[1, 4, 16, 64, 256, 1024]) {
@@ -55,7 +56,7 @@ async fn against_keys(bench: &Bench, usual: Load) -> Result<Vec<Value>> {
 
 async fn point(bench: &Bench, against: &str, at: u64, store: &Store, load: Load) -> Result<Value> {
     let mut rounds = Vec::new();
-    // Half the rounds of a comparison: there are many points, and its neighbours show an outlier.
+    // Use half the rounds of a comparison. There are many points, and an outlier stands out from its neighbours.
     for _ in 0..bench.wanted.rounds.div_ceil(2) {
         rounds.push(compare::round(bench, store, load).await.with_context(|| format!("{at} {against}"))?);
     }

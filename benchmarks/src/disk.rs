@@ -1,4 +1,4 @@
-//! The disk both stores write to: which it is, how often it was flushed, and how long one durable write takes at best.
+//! Inspects the disk that the stores write to: its device, its flush count, and the best latency of one durable write.
 
 use anyhow::{Context, Result, bail};
 use std::fs::{self, File};
@@ -15,13 +15,13 @@ pub struct Device {
 
 impl Device {
     pub fn of(folder: &Path) -> Result<Device> {
-        let dev = fs::metadata(folder).with_context(|| format!("cannot look at {}", folder.display()))?.dev();
+        let dev = fs::metadata(folder).with_context(|| format!("cannot inspect {}", folder.display()))?.dev();
         // As glibc's gnu_dev_major and gnu_dev_minor.
         let major = (dev >> 8 & 0xfff) | (dev >> 32 & !0xfff);
         let minor = (dev & 0xff) | (dev >> 12 & !0xff);
         let filesystem = filesystem(&folder.canonicalize()?)?;
         if matches!(filesystem.as_str(), "tmpfs" | "ramfs") {
-            bail!("{} is in memory ({filesystem}): name a folder on a disk with --data", folder.display());
+            bail!("{} is in memory ({filesystem}): name a directory on a disk with --data", folder.display());
         }
         Ok(Device { numbers: (major, minor), filesystem })
     }

@@ -1,5 +1,7 @@
-//! What is measured of our nodes alone. All nodes share one machine and its page cache: a restart reads nothing from a disk, and
-//! a killed node's peers hear at once that its connections are closed, which after a power cut they would not.
+//! Measurements of Commons alone, without a comparison.
+//!
+//! All nodes share one machine and its page cache. A restart therefore reads nothing from disk, and a killed node's
+//! peers see its connections close immediately, which they would not after a power failure.
 
 use crate::load::{self, Load, VALUE_BYTES, Work};
 use crate::machine::Used;
@@ -10,7 +12,7 @@ use anyhow::Result;
 use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 
-/// What may be asked for.
+/// The names of these measurements on the command line.
 pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood", "timers", "gather", "streams", "size"];
 
 pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
@@ -41,8 +43,8 @@ async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
     load::wait(length).await;
     let percent = 100.0 * Used::together(&ours.pids()).since(before).all().div_duration_f64(length) / 3.0;
     Ok(vec![
-        figure("start", "s from an empty folder to an answer of every group", started.as_secs_f64()),
-        figure("join", "s until two more nodes have their share of an empty cluster", joined.as_secs_f64()),
+        figure("start", "s from an empty data directory until every group answers", started.as_secs_f64()),
+        figure("join", "s until two more nodes hold their share of an empty cluster", joined.as_secs_f64()),
         Figure { target: Some((3.0, 1.5)), ..figure("idle", "% of a core for each of three idle nodes", percent) },
     ])
 }

@@ -1,7 +1,9 @@
-//! One account floods a node while another writes 200 times a second: first at about ten times its quota, then without a quota
-//! and with ten times the calls under way that saturate the node. The phases take turns; figures are medians of the rounds.
+//! Measures isolation between accounts. One account floods a node while another writes 200 times per second.
 //!
-//! Left out: the flood's clients take their share of the node's cores, and rest for about as long as `Retry-After` says.
+//! The flood runs first at about ten times its quota, and then without a quota and with ten times as many calls in
+//! flight as saturate the node. The phases alternate, and the figures are medians over the rounds.
+//!
+//! The flooding clients use some of the node's cores, and back off for about as long as `Retry-After` says.
 
 use crate::Bench;
 use crate::cases::SET;
@@ -24,7 +26,7 @@ const CLIENTS: usize = 10;
 const PEAK: usize = 26;
 const FLOOD: usize = 10 * PEAK;
 
-/// What one account got a second, and what another waited meanwhile.
+/// The flooding account's throughput, and the other account's latency at the same time.
 #[derive(Clone, Copy)]
 struct Seen {
     done: f64,
@@ -37,15 +39,15 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let limited = account(&ours, "limited", json!([{"calls_per_second": QUOTA}])).await?;
     let (greedy, modest) = (account(&ours, "greedy", json!([])).await?, account(&ours, "modest", json!([])).await?);
     load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS).await?;
-    // The control: what sharing the machine costs, with no queue of ours in common.
+    // The control: the cost of sharing the machine without sharing any queue in Commons.
     let apart = Arc::new(Commons::start(bench, &binary()?, 1).await?);
     let stranger = account(&apart, "greedy", json!([])).await?;
     let phases = [
         ("alone", &ours, &greedy, 0),
-        ("beside a flood with a quota", &ours, &limited, FLOOD),
-        ("beside a node's peak load", &ours, &greedy, PEAK),
-        ("beside a flood without a quota", &ours, &greedy, FLOOD),
-        ("right after", &ours, &greedy, 0),
+        ("during a flood with a quota", &ours, &limited, FLOOD),
+        ("at the node's peak load", &ours, &greedy, PEAK),
+        ("during a flood without a quota", &ours, &greedy, FLOOD),
+        ("right after a flood", &ours, &greedy, 0),
         ("while another cluster on this machine is flooded", &apart, &stranger, FLOOD),
     ];
     let (length, mut rounds) = (2 * bench.wanted.round, phases.map(|_| Vec::new()));
@@ -64,14 +66,14 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     });
     let waits = phases.iter().zip(medians);
     let mut figures: Vec<_> = waits
-        .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a modest account {when}"), seen.p99_ms))
+        .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a low-traffic account {when}"), seen.p99_ms))
         .collect();
     let [_, with, peak, without, ..] = medians;
     for (of, most, Seen { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
-        let what = format!("% of the {of} of {most:.0} calls/s get done, {refused:.0}/s refused");
+        let what = format!("% of the {of} of {most:.0} calls/s completed, {refused:.0}/s rejected");
         figures.push(figure("flood", what, 100.0 * done / most));
     }
-    figures.push(figure("flood", "MiB resident after all", ours.nodes[0].process.resident_mib()?));
+    figures.push(figure("flood", "MiB resident at the end", ours.nodes[0].process.resident_mib()?));
     Ok(figures)
 }
 
@@ -112,10 +114,10 @@ async fn flood(ours: &Commons, token: &str, callers: usize, length: Duration) ->
     Ok(try_join_all(all).await?.iter().fold((0.0, 0.0), |sum, [done, refused]| (sum.0 + done, sum.1 + refused)))
 }
 
-/// Its token.
+/// Creates an account and returns its token.
 async fn account(ours: &Commons, name: &str, quotas: Value) -> Result<String> {
     let root = ours.client(&ours.token).await?;
     root.call_json("account", "Create", &json!({"account": name, "quotas": quotas})).await?;
     let made = root.call_json("account", "CreateToken", &json!({"account": name, "scopes": ["cache"]})).await?;
-    Ok(made["secret"].as_str().context("a token")?.into())
+    Ok(made["secret"].as_str().context("the reply has no token")?.into())
 }

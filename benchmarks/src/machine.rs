@@ -1,4 +1,4 @@
-//! What the machine is, and who used its cores.
+//! Describes the machine, and measures the CPU time of processes.
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

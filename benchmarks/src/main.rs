@@ -1,24 +1,26 @@
-//! Commons beside Redis, etcd, PostgreSQL and NATS JetStream, on the same work and the same disk. `cargo xtask bench` builds what
-//! it needs, installs the peers, and runs it.
+//! Compares Commons with Redis, etcd, PostgreSQL and NATS JetStream on the same work and the same disk. `cargo xtask
+//! bench` builds this program, installs those stores (the *peers*) and runs it.
 //!
-//! What is measured ([`cases`]): a fixed number of workers, each with one command in flight; a write is 128 bytes under a random
-//! one of 100,000 keys. Every reply is checked, and means that the write is on disk. Short rounds of both sides take turns, so
-//! that a disk or machine that changes its mind hits both; what is printed are medians over the rounds.
+//! Each of the [`cases`] has a fixed number of workers with one command in flight each. A write stores 128 bytes under
+//! a random one of 100,000 keys. Every reply is checked, and means that the write is on disk. The two sides alternate
+//! in short rounds, so that a change in the speed of the disk or machine affects both. The printed figures are medians
+//! over the rounds.
 //!
-//! What the numbers leave out:
-//! - *Open load*, unless `--rate` is given. A closed loop slows down with the store it measures: p50 and p99 are what these
-//!   workers saw, not what callers see who arrive whether the store is ready or not (coordinated omission).
-//! - *Equal work.* Our transfer writes a line of each wallet's statement; the peers' change two numbers, and Redis's checks no
-//!   balance. Theirs is atomic, ours two steps.
-//! - *The network.* All is loopback, and the writers take their share of the same cores. The printed CPU time a command says
-//!   which part of a core store and writers used.
-//! - *Equal promises.* A write over our RPC door is done once even if its reply is lost and it is asked again: it carries a
-//!   request id whose row is written along. Over HTTP no id is sent here, and Redis has none.
-//! - *Redis's rewriting of its file* is off: it would fall into some rounds and not into others. Our own flushes and
-//!   compactions are on, and may reach into the rounds of others; each round begins when the machine is quiet.
-//! - *Long runs and big data.* The keys (4,096 for reads) fit into every cache there is. Compactions that a round causes and
-//!   that run after it are not counted.
-//! - *More than one connection to Redis a writer, or pipelining*: `redis-benchmark -P` shows other, higher numbers.
+//! The figures have these limits:
+//!
+//! - *The loop is closed*, unless `--rate` is given. The load slows down with the store, so p50 and p99 are what these
+//!   workers saw, not what independently arriving callers would see (coordinated omission).
+//! - *The work is not equal.* A Commons transfer writes a line in each wallet's statement. The peers change two
+//!   numbers, and Redis checks no balance. Their transfer is atomic, while ours has two steps.
+//! - *There is no network.* All traffic is on loopback, and the workers share the store's cores. The printed CPU time
+//!   per command shows how much the store and the workers used.
+//! - *The guarantees are not equal.* A write over RPC runs once even if it is retried after a lost reply, because it
+//!   carries a request id that is stored with it. The HTTP cases send no id, and Redis has none.
+//! - *Redis's rewriting of its append-only file is off*, because it would affect only some rounds. The flushes and
+//!   compactions of Commons are on and may overlap a peer's round, so each round waits for the machine to be idle.
+//! - *Runs are short and the data is small.* The keys (4,096 for reads) fit in every cache. Compactions that a round
+//!   causes but that run after it are not counted.
+//! - *Redis gets one connection per writer and no pipelining.* `redis-benchmark -P` gives higher numbers.
 
 mod args;
 mod cases;

@@ -1,4 +1,4 @@
-//! Stores as processes of ours: a folder and a port each, ended by pid, gone with this program.
+//! Runs stores as child processes. Each has its own directory and port, is stopped by pid, and ends with this program.
 
 use anyhow::{Context, Result, bail};
 use std::ffi::OsStr;
@@ -11,16 +11,16 @@ use std::time::{Duration, Instant};
 const PREFIX: &str = "commons-bench-";
 const READY_WITHIN: Duration = Duration::from_secs(120);
 
-/// A folder that goes when this is dropped.
+/// The temporary directory that holds the data of all stores. It is removed when dropped.
 #[derive(Debug)]
 pub struct Place(PathBuf);
 
 impl Place {
     pub fn new(under: &Path) -> Result<Place> {
-        fs::create_dir_all(under).with_context(|| format!("cannot make {}", under.display()))?;
+        fs::create_dir_all(under).with_context(|| format!("cannot create {}", under.display()))?;
         sweep(under);
         let path = under.join(format!("{PREFIX}{}", std::process::id()));
-        fs::create_dir_all(&path).with_context(|| format!("cannot make {}", path.display()))?;
+        fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
         Ok(Place(path))
     }
 
@@ -28,10 +28,10 @@ impl Place {
         &self.0
     }
 
-    /// A new one each time.
+    /// Creates a new subdirectory whose name starts with `name`.
     pub fn folder(&self, name: &str) -> Result<PathBuf> {
         let path = self.0.join(format!("{name}-{:x}", rand::random::<u64>()));
-        fs::create_dir_all(&path).with_context(|| format!("cannot make {}", path.display()))?;
+        fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
         Ok(path)
     }
 }
@@ -42,7 +42,7 @@ impl Drop for Place {
     }
 }
 
-/// Removes what a benchmark left that was killed: its pid is in the name.
+/// Removes the directories of benchmarks that were killed. A directory's name contains its owner's pid.
 fn sweep(under: &Path) {
     for entry in fs::read_dir(under).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
@@ -53,13 +53,13 @@ fn sweep(under: &Path) {
     }
 }
 
-/// An address on loopback that nobody has just now.
+/// Returns a loopback address that is currently unused.
 pub fn free_address() -> Result<SocketAddr> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).context("no free port on loopback")?;
     Ok(listener.local_addr()?)
 }
 
-/// Tries until it works, or fails as the last try did.
+/// Repeats `attempt` until it succeeds. After the deadline it returns the last error.
 pub async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> {
     let deadline = Instant::now() + READY_WITHIN;
     loop {
@@ -80,7 +80,8 @@ pub struct Process {
 }
 
 impl Process {
-    /// It runs in `folder`, and what it says goes to `log` there. It ends with this program, however that ends.
+    /// Starts `program` in `folder`, with its output in the file `log` there. The process ends when this program does,
+    /// for any reason.
     pub fn start<'a>(
         folder: &Path,
         program: impl AsRef<OsStr>,
@@ -110,8 +111,8 @@ impl Process {
         });
         match ended.await {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => bail!("it ended with {status} and said:\n{}", self.said()),
-            Err(_) => bail!("nothing listens at {at} after {READY_WITHIN:?}; it said:\n{}", self.said()),
+            Ok(Some(status)) => bail!("the store exited with {status}; its output was:\n{}", self.said()),
+            Err(_) => bail!("nothing listens at {at} after {READY_WITHIN:?}; the store's output was:\n{}", self.said()),
         }
     }
 
@@ -139,7 +140,7 @@ impl Process {
 
 impl Drop for Process {
     fn drop(&mut self) {
-        // For `cargo xtask pgo`: a node writes what it has counted when it ends by itself.
+        // For profile-guided optimisation: a node writes its profile only if it exits normally.
         let counts = std::env::var_os("LLVM_PROFILE_FILE").is_some() && matches!(self.child.try_wait(), Ok(None));
         let mut stop = Command::new("sh");
         if counts && stop.args(["-c", &format!("kill {}", self.pid())]).status().is_ok_and(|told| told.success()) {

@@ -1,4 +1,4 @@
-//! What is printed (Markdown), drawn, and written for programs.
+//! Formats the results as Markdown tables, an SVG chart and JSON.
 
 use crate::load::Round;
 use serde_json::{Value, json};
@@ -28,7 +28,7 @@ pub struct Figure {
 }
 
 impl Compared {
-    pub const HEAD: &str = "| id | work | workers | peer | ours /s | theirs /s | ratio | p99 ms, ours : theirs | CPU µs, ours : theirs | target |\n\
+    pub const HEAD: &str = "| id | work | workers | peer | Commons ops/s | peer ops/s | ratio | p99 ms, Commons : peer | CPU µs, Commons : peer | target |\n\
                             |---|---|--:|---|--:|--:|--:|--:|--:|---|";
 
     /// Medians over the rounds: ours, theirs.
@@ -77,7 +77,7 @@ impl Compared {
 }
 
 impl Figure {
-    pub const HEAD: &str = "| id | | what | target |\n|---|--:|---|---|";
+    pub const HEAD: &str = "| id | value | measurement | target |\n|---|--:|---|---|";
 
     pub fn line(&self) -> String {
         format!(
@@ -98,7 +98,7 @@ fn verdict(target: Option<(f64, f64)>, reaches: impl Fn(f64) -> bool) -> String 
     match target {
         None => String::new(),
         Some((_, goal)) if reaches(goal) => format!("goal {goal} met"),
-        Some((floor, goal)) if reaches(floor) => format!("floor {floor} met, goal {goal} not"),
+        Some((floor, goal)) if reaches(floor) => format!("floor {floor} met, goal {goal} missed"),
         Some((floor, _)) => format!("**floor {floor} missed**"),
     }
 }
@@ -116,7 +116,7 @@ pub fn svg(all: &[Compared]) -> String {
     for ((of, ratio), y) in ratios.into_iter().zip((48..).step_by(22)) {
         let end = EVEN + (50.0 * ratio.log2()).clamp(-200.0, 200.0);
         let (from, to, colour) = if ratio < 1.0 { (end, EVEN, "#c2410c") } else { (EVEN, end, "#0369a1") };
-        svg += &format!("<text x='8' y='{y}'>{}, {} at once, against {}</text>", of.what, of.workers, of.peer);
+        svg += &format!("<text x='8' y='{y}'>{}, {} workers, against {}</text>", of.what, of.workers, of.peer);
         svg += &format!("<rect x='{from:.0}' y='{}' width='{:.0}' height='15' fill='{colour}'/>", y - 12, to - from);
         svg += &format!("<text x='{:.0}' y='{y}'>{ratio:.2} ×</text>\n", to + 6.0);
     }

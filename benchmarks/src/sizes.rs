@@ -1,4 +1,4 @@
-//! What many rows and many streams cost one node.
+//! Measures what many rows and many streams cost on one node.
 
 use crate::figures::figure;
 use crate::load::{KEYS, VALUE_BYTES};
@@ -60,7 +60,7 @@ pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
         for stream in &mut streams {
             let heard =
                 tokio::time::timeout(Duration::from_secs(30), stream.next()).await.context("LOST: a message")?;
-            ensure!(heard.context("a stream has ended")??.message == publish.message, "another message came");
+            ensure!(heard.context("a stream has ended")??.message == publish.message, "received an unexpected message");
         }
         times.push(began.elapsed().as_secs_f64() * 1e3);
     }
@@ -83,13 +83,13 @@ pub async fn keys(bench: &Bench) -> Result<Vec<Figure>> {
         compare::quiet().await?;
     }
     let scaled = |what: &str, mib: f64| {
-        let what = format!("MiB {what} a million keys of {VALUE_BYTES} bytes, measured with {keys}");
+        let what = format!("MiB {what} per million keys of {VALUE_BYTES} bytes, measured with {keys}");
         figure("size", what, mib * 1e6 / keys as f64)
     };
     Ok(vec![
         scaled("more resident", node.process.resident_mib()? - memory),
         scaled("of flushed state on disk", state()? - disk),
-        figure("size", "MiB of log beside it, not scaled", disk_mib(&node.data.join("log"))?),
+        figure("size", "MiB of log in addition, not scaled", disk_mib(&node.data.join("log"))?),
     ])
 }
 

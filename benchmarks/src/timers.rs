@@ -1,5 +1,5 @@
-//! How late `cron` calls back. That is more than the timer: its command, a durable job, and an HTTP call to one host, of which a
-//! node has only a few under way. Only each job's first call counts.
+//! Measures how late `cron` makes its callbacks. The delay includes the timer's command, a durable job and an HTTP
+//! call, and a node has only a few calls in flight to one host. Only the first call of each job counts.
 
 use crate::figures::figure;
 use crate::report::{Figure, median};
@@ -31,9 +31,9 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let latest = late.iter().copied().fold(0.0, f64::max);
     let took = called.into_values().fold(0.0, f64::max) - burst.into_values().fold(f64::MAX, f64::min);
     Ok(vec![
-        figure("timers", format!("ms from due to cron's callback, the median of {SPREAD}"), median(late)),
+        figure("timers", format!("ms from the due time to cron's callback, the median of {SPREAD}"), median(late)),
         figure("timers", "ms for the latest of them", latest),
-        figure("timers", format!("callbacks a second of {BURST} jobs scheduled at once"), f64::from(BURST) / took),
+        figure("timers", format!("callbacks per second for {BURST} jobs scheduled at once"), f64::from(BURST) / took),
     ])
 }
 

@@ -1,4 +1,5 @@
-//! Any bytes are a payload or an error, and a payload that was read can be said again. The first byte picks the type.
+//! Fuzzes the binary codec. Any input decodes to a payload or an error, and a decoded payload can be encoded again. The
+//! first byte selects the type.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
@@ -18,7 +19,7 @@ fn reads<T: Serialize + DeserializeOwned + PartialEq + Debug>(bytes: &[u8]) {
     }
 }
 
-/// What a door does with a request in binary.
+/// Handles a binary request the way the RPC listener does.
 fn enters(endpoint: &Endpoint, bytes: &[u8]) {
     let checked = endpoint.check(bytes);
     let key = (endpoint.key_of)(bytes);

@@ -1,5 +1,6 @@
-//! Any JSON or form text at any endpoint is fitted or told what is wrong; what fits is what the type takes, and what is shown
-//! of it fits again. The first byte picks the endpoint, the second where the value comes from.
+//! Fuzzes the coercion of JSON and form input for every endpoint. Any input is either coerced or rejected with an
+//! error. A coerced value is valid for the request type, and its output form can be coerced again. The first byte
+//! selects the endpoint, and the second the origin of the value.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;

@@ -1,4 +1,4 @@
-//! Any bytes are frames or an error, and what was read is what was there.
+//! Fuzzes the frame decoder. Any input decodes to frames or an error, and the decoded frames match the input.
 #![no_main]
 
 use bytes::BytesMut;

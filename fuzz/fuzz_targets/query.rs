@@ -1,11 +1,12 @@
-//! Any text is an object or an error; an object's plain texts, printed as a query, are the same object again.
+//! Fuzzes the query-string parser. Any text parses to an object or an error, and an object's plain strings survive
+//! being printed as a query and parsed again.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
 use serde_json::{Map, Value};
 use std::fmt::Write;
 
-// The node's own file: the node itself would bring RocksDB along.
+// Include the source file directly, because depending on `node` would build RocksDB.
 #[allow(dead_code, reason = "the door uses more of it")]
 #[path = "../../node/src/http/query.rs"]
 mod query;

@@ -1,9 +1,9 @@
-//! All places in memory, about as compact as they are packed.
+//! The [`Atlas`], which holds all places in memory in nearly as little space as their packed form.
 
-/// Degrees are kept as whole hundred-thousandths: a metre.
+/// Coordinates are stored as integers in hundred-thousandths of a degree, which is about a metre.
 pub(crate) const STEPS_A_DEGREE: f64 = 1e5;
 
-/// A place's number: the more people, the smaller.
+/// A place's number. Places are numbered by descending population.
 pub type Id = u32;
 
 /// A city, town or capital.
@@ -58,7 +58,7 @@ pub(crate) struct Spot {
     pub zone: u16,
 }
 
-/// Many short texts behind one another.
+/// Many short strings, stored one after another in one buffer.
 #[derive(Default)]
 pub(crate) struct Texts {
     pub bytes: Vec<u8>,
@@ -110,7 +110,8 @@ impl Atlas {
         (region, &self.countries[region.country])
     }
 
-    /// All that have this name, already folded: their own before others, then by people.
+    /// Returns the places with this folded name. Primary names come before alternative names, and then larger
+    /// populations first.
     pub(crate) fn ids<'a>(&'a self, folded: &str) -> impl Iterator<Item = Id> + use<'a> {
         let (wanted, all) = (folded.as_bytes(), self.owners.len());
         let (mut low, mut high) = (0, all);

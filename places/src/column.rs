@@ -1,4 +1,5 @@
-//! How the packed file is written and read: one column after the other, since like beside like is small once deflated.
+//! Reads and writes the columns of the packed file. The data is stored by column because similar values compress better
+//! together.
 
 use thiserror::Error;
 

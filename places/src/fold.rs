@@ -1,4 +1,4 @@
-//! Names as they are compared: case, accents and punctuation do not count.
+//! Folds names for comparison, so that case, accents and punctuation are ignored.
 
 use unicode_normalization::UnicodeNormalization;
 

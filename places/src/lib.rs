@@ -1,9 +1,12 @@
-//! Where on earth: cities by name, the city nearest to a point, the time zone of a point. Embedded, without a network.
+//! An embedded gazetteer. It finds cities by name, the city nearest to a point, and the time zone of a point, without a
+//! network.
 //!
-//! 34,006 places of GeoNames (15,000 people and more, and capitals), 146,000 other names of theirs, zone polygons of the whole
-//! globe, oceans included. `data/NOTICE` has the licences, `examples/pack` makes the file from what registries serve.
+//! It has 34,006 places from GeoNames (capitals, and cities of at least 15,000 people), 146,000 alternative names, and
+//! time zone polygons for the whole globe, including the oceans. The licences are in `data/NOTICE`, and `examples/pack`
+//! builds the data file.
 //!
-//! Absent on purpose: a runtime, the services' kit, and a clock: `time`, `weather`, `prayer` and `geocoding` share it.
+//! The services `time`, `weather`, `prayer` and `geocoding` share this crate, so it uses no async runtime, no SDK and
+//! no clock.
 
 mod atlas;
 mod column;
@@ -25,8 +28,8 @@ pub use zone::zone_at;
 
 use std::sync::LazyLock;
 
-/// Unpacked at first use, which takes 22 ms and 7 MiB: a node that never asks does not pay. Never changed afterwards, so
-/// every node and every run answers alike.
+/// The atlas is unpacked on first use, which takes 22 ms and 7 MiB, so a node that never uses it pays nothing. It never
+/// changes, so every node gives the same answers.
 static ATLAS: LazyLock<Atlas> =
     LazyLock::new(|| Atlas::read(include_bytes!("../data/places.bin")).expect("checked in, and read by a test"));
 

@@ -1,4 +1,4 @@
-//! The place nearest to a point.
+//! Finds the place nearest to a point.
 
 use crate::{Atlas, Place};
 

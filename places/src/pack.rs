@@ -1,4 +1,4 @@
-//! The packed file, written: `examples/pack` gathers what goes in.
+//! Writes the packed file. `examples/pack` collects its input.
 
 use crate::atlas::{Id, STEPS_A_DEGREE};
 use crate::column::Writer;

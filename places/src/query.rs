@@ -1,4 +1,4 @@
-//! `London`, `London, UK`, `Paris, Texas`: which place people mean.
+//! Resolves a query such as `London`, `London, UK` or `Paris, Texas` to the place that is most likely meant.
 
 use crate::atlas::Id;
 use crate::{Atlas, Place, fold};
@@ -31,8 +31,8 @@ const ALSO_CALLED: &[(&str, &str)] = &[
 ];
 
 impl Atlas {
-    /// The place that people mean by a name, with or without a region or a country behind commas. Places that are called so
-    /// themselves come before those with such another name, then the one with more people.
+    /// Finds the most likely place for a name, which may be followed by a region or a country after commas. A place's
+    /// primary name ranks above an alternative name, and then the larger population wins.
     pub fn find(&self, text: &str) -> Option<Place<'_>> {
         // `Washington, D.C.` is a name of its own.
         if let Some(id) = self.ids(&fold(text)).next() {

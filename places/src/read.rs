@@ -1,4 +1,4 @@
-//! The packed file, read.
+//! Reads and validates the packed file.
 
 use crate::atlas::{Atlas, Country, Id, Region, Spot, Texts};
 use crate::column::{Damaged, Reader};

@@ -1,4 +1,4 @@
-//! What people ask for, and what the file must be.
+//! Tests of typical queries, and of the packed file's integrity.
 
 use crate::pack::{Packed, PackedPlace, PackedRegion};
 use crate::*;

@@ -1,4 +1,4 @@
-//! The time zone of a point: polygons of tzf-rs, oceans as nautical zones.
+//! Finds the time zone of a point with the polygons of tzf-rs. Oceans have nautical zones.
 
 use std::sync::LazyLock;
 use tzf_rs::EmbeddedFinder;

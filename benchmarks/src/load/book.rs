@@ -1,4 +1,4 @@
-//! What one writer wrote last under each of its keys, so that it can be held against what the store holds.
+//! Records the last value that a writer wrote to each of its keys, so that the store's content can be verified.
 
 use crate::stores::Writer;
 use rand::distr::{Alphanumeric, SampleString};
@@ -8,10 +8,11 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::sync::LazyLock;
 
-/// What values are cut from: one letter again and again would cost a store that compresses next to nothing.
+/// The text that values are cut from. A repeated letter would cost a compressing store almost nothing.
 static NOISE: LazyLock<String> = LazyLock::new(|| Alphanumeric.sample_string(&mut SmallRng::seed_from_u64(0), 1 << 20));
 
-/// Every key has one writer, so what it must hold in the end is certain. Together the writers choose from all keys evenly.
+/// The writes of one writer. Each key has a single writer, so its final value is known. Together, the writers choose
+/// evenly from all keys.
 pub struct Book {
     writer: u64,
     writers: u64,
@@ -83,7 +84,7 @@ impl Book {
     /// Up to `most` keys that were written, and what each must hold.
     pub fn sample(&self, most: usize, random: &mut SmallRng) -> Vec<(String, String)> {
         let from = random.random_range(0..self.keys);
-        // From a key of chance on, and around.
+        // Start at a random key and wrap around.
         let turned = self.last.range(from..).chain(self.last.range(..from));
         let expected = turned.take(most).map(|(&key, &written)| {
             let (mut name, mut value) = (String::new(), String::new());

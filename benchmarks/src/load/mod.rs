@@ -1,4 +1,4 @@
-//! One round: workers, what they saw, and what it took.
+//! Runs one round of workers against a store, and measures throughput, latency and resource use.
 
 mod book;
 mod work;
@@ -18,7 +18,7 @@ use tokio::task::LocalSet;
 pub const KEYS: u64 = 100_000;
 /// Bytes of a value.
 pub const VALUE_BYTES: usize = 128;
-/// Connections are warm and batches have their size after this long.
+/// The warm-up time, after which connections are established and batches have reached their usual size.
 pub const BEGINNING: Duration = Duration::from_millis(300);
 
 /// What a round measured.
@@ -36,7 +36,7 @@ pub struct Round {
     pub others: f64,
 }
 
-/// What a round is.
+/// The parameters of a round.
 #[derive(Clone, Copy, Debug)]
 pub struct Load {
     pub work: Work,
@@ -94,7 +94,7 @@ async fn drive<W: Writer>(
     Ok((worker, latencies))
 }
 
-/// The counters at a moment.
+/// A reading of the resource counters.
 struct Moment {
     at: Instant,
     flushes: Option<u64>,

@@ -1,4 +1,4 @@
-//! What one worker does again and again, and how it is checked.
+//! The operations that a worker repeats, and how their results are verified.
 
 use super::VALUE_BYTES;
 use super::book::Book;
@@ -40,7 +40,8 @@ pub struct Worker<W> {
     tag: u64,
     /// Those that it opens and counts.
     wallets: Vec<usize>,
-    /// What each wallet was told to gain by this worker, less what it was found to have gained.
+    /// For each wallet, the gain that this worker's transfers were acknowledged for, minus the gain that it has read
+    /// back.
     owed: Vec<i64>,
     topic: String,
 }
@@ -89,7 +90,8 @@ impl<W: Writer> Worker<W> {
         }
     }
 
-    /// Once all have stopped: reads back a sample of what it wrote, and tells what it owes each wallet. Over all workers that is 0.
+    /// Runs after all workers have stopped. It reads back a sample of this worker's writes and returns its difference
+    /// for each wallet. The differences of all workers must add up to 0.
     pub async fn check(&mut self) -> Result<Vec<i64>> {
         if let Work::Set { .. } = self.work {
             for (key, value) in self.book.sample(READ_BACK.div_ceil(self.book.writers()), &mut self.random) {

@@ -1,4 +1,4 @@
-//! Samples as a flame graph, and as a table.
+//! Renders stack samples as a flame graph and as a table.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

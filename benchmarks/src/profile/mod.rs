@@ -1,8 +1,11 @@
-//! `cargo xtask profile`: where our nodes' time goes in a case. The shipped binary is watched from outside, in a pass for each
-//! question, since watching costs. A command is one step of the case (of `e1`: publish, consume and ack); all nodes are summed.
+//! `cargo xtask profile` shows where the nodes spend their time in a benchmark case.
 //!
-//! What the numbers leave out: time spent waiting; inlined functions, which count for their callers; compactions after a pass.
-//! What a node does anyway is counted in, most of all among allocations, whose probes slow it and change its batches.
+//! It observes the release binary from outside, in a separate pass for each measurement because observing has a cost. A
+//! *command* is one step of the case (for `e1`: publish, consume and acknowledge). The figures are sums over all nodes.
+//!
+//! They leave out time spent waiting and compactions after a pass, and inlined functions count for their callers. They
+//! include a node's background work. That matters most for allocations, whose probes slow the node and change its batch
+//! sizes.
 
 mod flame;
 mod perf;
@@ -18,13 +21,13 @@ use std::path::Path;
 use std::time::Instant;
 
 pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
-    std::fs::create_dir_all(folder).with_context(|| format!("cannot make {}", folder.display()))?;
+    std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     let ids = &bench.wanted.ids;
     for id in ids.iter().map(String::as_str).chain(ids.is_empty().then_some("w1")) {
         let case = CASES.iter().find(|case| case.id == id);
         let case = case.with_context(|| format!("{id} cannot be profiled: name a comparison, such as w1"))?;
         for &workers in bench.wanted.writers.as_deref().unwrap_or(&case.workers[..1]) {
-            println!("\n## {id}: {}, {workers} at once\n", case.what);
+            println!("\n## {id}: {}, {workers} workers\n", case.what);
             let nodes = if let Kind::Rpc(nodes) = case.ours.0 { nodes } else { 1 };
             let ours = Commons::start(bench, &binary()?, nodes).await?;
             let svg = folder.join(format!("{id}-{workers}.svg"));
@@ -50,14 +53,14 @@ async fn passes(bench: &Bench, case: &Case, ours: &Commons, writers: Vec<impl Wr
         ("fsyncs", "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync"),
         ("context switches", "context-switches"),
     ] {
-        tell(&format!("{what} a thousand commands"), watched.count(events).await?.map(|each| each * 1e3));
+        tell(&format!("{what} per thousand commands"), watched.count(events).await?.map(|each| each * 1e3));
     }
     for (whose, probes) in [("Rust", Probes::mimalloc(&binary()?)), ("RocksDB and libc", Probes::malloc())] {
         let each = match probes {
             Ok(probes) => watched.count(&probes.events).await?,
             Err(why) => Err(why),
         };
-        tell(&format!("allocations a command, {whose}"), each);
+        tell(&format!("allocations per command, {whose}"), each);
     }
     watched.sample(svg).await
 }
@@ -91,7 +94,7 @@ impl<W: Writer> Watched<'_, W> {
         std::process::Command::new("sync").arg("-f").arg(self.bench.place.path()).status()?;
         let (before, commands) = (self.bench.device.written(), self.work().await?);
         let each = before.zip(self.bench.device.written()).map(|(before, after)| (after - before) as f64 / commands);
-        tell("bytes written to the whole device a command", each.context("the kernel does not count them"));
+        tell("bytes written to the whole device per command", each.context("the kernel does not count them"));
         if let (Some(each), Work::Set { bytes, .. }) = (each, work) {
             tell("bytes written per byte of keys and values", Ok(each / (KEY_BYTES + bytes) as f64));
         }

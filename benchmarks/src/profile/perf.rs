@@ -1,12 +1,12 @@
-//! Linux's `perf`, attached to running processes.
+//! Attaches Linux's `perf` to running processes.
 
 use anyhow::{Context, Result, bail, ensure};
 use std::io::{Read, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 
-/// It watches for as long as a `cat` of its own lives: an echo says that it has begun, and it ends with its input, so also
-/// with this program.
+/// A running `perf`. It records for as long as its child `cat` lives. An echo from `cat` shows that recording has
+/// begun, and `cat` exits when its input closes, which also happens if this program ends.
 pub struct Perf {
     child: Child,
     file: PathBuf,

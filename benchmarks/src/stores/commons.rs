@@ -1,4 +1,4 @@
-//! Our nodes: `commons start` as anybody would run it, without a single option for speed.
+//! Runs Commons nodes with a plain `commons start`, without any tuning option.
 
 use super::http::Http;
 use super::rpc::Rpc;

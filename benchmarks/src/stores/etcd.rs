@@ -1,4 +1,5 @@
-//! Debian's etcd as it comes: an fsync on a quorum before each reply, linearizable reads. Workers speak gRPC to its leader.
+//! Runs Debian's etcd with its defaults: an fsync on a quorum before each reply, and linearizable reads. Workers use
+//! gRPC to its leader.
 
 use super::Writer;
 use super::exchange::{Exchange, find};
@@ -40,7 +41,7 @@ impl Etcd {
                 return Ok(*at);
             }
         }
-        anyhow::bail!("no member of etcd leads")
+        anyhow::bail!("etcd has no leader")
     }
 
     pub async fn writer(&self) -> Result<Grpc> {

@@ -1,5 +1,5 @@
-//! A connection on which a request goes out in one write and a reply comes back. As little work as can be: what the writer
-//! costs is missing from the store it measures, on a machine they share.
+//! A connection that sends a request in one write and reads one reply. It does as little work as possible, because the
+//! workers take their CPU time from the store on the same machine.
 
 use anyhow::{Context, Result, ensure};
 use std::net::SocketAddr;

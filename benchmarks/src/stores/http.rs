@@ -1,4 +1,4 @@
-//! A writer over our HTTP door: HTTP/1.1 by hand, a connection that is kept, no `Idempotency-Key`.
+//! A minimal HTTP/1.1 client for Commons. It keeps its connection open and sends no `Idempotency-Key`.
 
 use super::Writer;
 use super::exchange::{Exchange, find};
@@ -26,7 +26,7 @@ impl Http {
         write!(self.exchange.out, "POST /v1/cache/{endpoint}{}{}\r\n\r\n{body}", self.head, body.len())?;
         let reply = self.exchange.run(whole).await?;
         ensure!(reply.starts_with(b"HTTP/1.1 200 "), "the node answered {}", String::from_utf8_lossy(reply));
-        let body = find(reply, b"\r\n\r\n").context("a reply without an end of its head")? + 4;
+        let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;
         Ok(&reply[body..])
     }
 }
@@ -50,12 +50,12 @@ impl Writer for Http {
 /// The length of a reply that is whole.
 fn whole(input: &[u8]) -> Result<Option<usize>> {
     let Some(head) = find(input, b"\r\n\r\n") else { return Ok(None) };
-    let text = std::str::from_utf8(&input[..head]).context("a head that is no text")?;
+    let text = std::str::from_utf8(&input[..head]).context("the reply's headers are not UTF-8")?;
     let length = text
         .lines()
         .filter_map(|line| line.split_once(':'))
         .find_map(|(name, value)| name.eq_ignore_ascii_case("content-length").then(|| value.trim().parse::<usize>()));
-    let Some(length) = length else { bail!("a reply without its length: {text}") };
+    let Some(length) = length else { bail!("the reply has no Content-Length: {text}") };
     let all = head + 4 + length?;
     Ok((input.len() >= all).then_some(all))
 }

@@ -1,4 +1,5 @@
-//! Debian's NATS with JetStream on files. 2.9 cannot fsync before it acknowledges: it is shown, and never ranked.
+//! Runs Debian's NATS with JetStream on files. Version 2.9 cannot fsync before it acknowledges, so it is shown but not
+//! ranked.
 
 use super::Writer;
 use super::exchange::{Exchange, find};
@@ -43,7 +44,7 @@ impl Nats {
     async fn request(&mut self, subject: &str, payload: &str) -> Result<(String, String)> {
         write!(self.exchange.out, "PUB {subject} inbox.{} {}\r\n{payload}\r\n", self.inbox, payload.len())?;
         let reply = self.exchange.run(|input| Ok(message(input).map(|_| input.len()))).await?;
-        let (head, payload) = message(reply).context("a whole reply")?;
+        let (head, payload) = message(reply).context("the reply is incomplete")?;
         ensure!(!payload.contains("\"error\""), "JetStream answered {payload}");
         Ok((head.into(), payload.into()))
     }
@@ -65,7 +66,9 @@ impl Writer for Nats {
     async fn relay(&mut self, topic: &str, message: &str) -> Result<()> {
         self.request(topic, message).await?;
         let (head, got) = self.request(&format!("$JS.API.CONSUMER.MSG.NEXT.{topic}.g"), "1").await?;
-        ensure!(got == message, "another message came: {got}");
-        self.request(head.split(' ').nth(3).context("where to acknowledge")?, "+ACK").await.map(drop)
+        ensure!(got == message, "received an unexpected message: {got}");
+        self.request(head.split(' ').nth(3).context("the message has no subject to acknowledge it on")?, "+ACK")
+            .await
+            .map(drop)
     }
 }

@@ -1,5 +1,7 @@
-//! What is measured: our nodes and their peers. Peers' protocols are spoken by hand, with less work than their client libraries
-//! do: on a machine they share, what a client costs is missing from its store.
+//! The stores that are measured: Commons and its peers.
+//!
+//! The peers' protocols are implemented here with less overhead than their client libraries have, because a client
+//! takes its CPU time from the store on the same machine.
 
 mod commons;
 mod etcd;
@@ -19,8 +21,8 @@ use futures::future::try_join_all;
 use std::fmt;
 use std::path::Path;
 
-/// One worker's way to a store; it has one command in flight. A write returns once the store says that it is on disk; any
-/// other reply is an error. A store has the methods of the cases that it takes part in.
+/// One worker's connection to a store, with one command in flight. A write returns once the store reports that it is on
+/// disk, and any other reply is an error. A store implements only the methods of the cases that it takes part in.
 pub trait Writer {
     async fn set(&mut self, _key: &str, _value: &str) -> Result<()> {
         bail!("this store has no keys")

@@ -1,4 +1,5 @@
-//! Debian's PostgreSQL as it comes (`synchronous_commit`, `fsync`). Statements are prepared, and a transaction is one round trip.
+//! Runs Debian's PostgreSQL with its defaults (`synchronous_commit`, `fsync`). Statements are prepared, and a
+//! transaction takes one round trip.
 
 use super::Writer;
 use super::exchange::Exchange;
@@ -6,7 +7,7 @@ use crate::processes::{Place, Process, free_address, until};
 use anyhow::{Context, Result, ensure};
 use std::net::SocketAddr;
 
-/// It refuses to run as root: in a user namespace we are somebody else, and still own our folders.
+/// PostgreSQL refuses to run as root. In a user namespace it runs as another user and still owns our directories.
 const AS_A_USER: &[&str] = &["--map-user=65534", "sh", "-c"];
 const TABLES: &str = "CREATE TABLE kv (key text PRIMARY KEY, value text);
     CREATE TABLE wallets (id text PRIMARY KEY, balance bigint CHECK (balance >= 0))";

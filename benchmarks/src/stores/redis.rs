@@ -1,4 +1,4 @@
-//! Debian's Redis with an fsync before each reply, and a writer that speaks its protocol by hand.
+//! Runs Debian's Redis with an fsync before each reply, and implements a minimal client for it.
 
 use super::Writer;
 use super::exchange::{Exchange, find};
@@ -26,14 +26,18 @@ impl Redis {
         Ok(redis)
     }
 
-    /// That it does what it was told.
+    /// Checks that Redis uses the requested configuration.
     async fn checked(&self) -> Result<()> {
         let mut writer = RedisWriter::connect(self.at).await?;
         for (name, wanted) in [("appendonly", "yes"), ("appendfsync", "always"), ("save", "")] {
             writer.ask(&["CONFIG", "GET", name])?;
             let reply = writer.exchange.run(|input| Ok(Some(input.len()))).await?;
             let expected = format!("*2\r\n${}\r\n{name}\r\n${}\r\n{wanted}\r\n", name.len(), wanted.len());
-            ensure!(reply == expected.as_bytes(), "Redis says of {name}: {}", String::from_utf8_lossy(reply));
+            ensure!(
+                reply == expected.as_bytes(),
+                "Redis has an unexpected value for {name}: {}",
+                String::from_utf8_lossy(reply)
+            );
         }
         Ok(())
     }
@@ -103,7 +107,7 @@ impl Writer for RedisWriter {
         consumer.ask(&["XREADGROUP", "GROUP", "g", "c", "BLOCK", "0", "STREAMS", topic, ">"])?;
         let (got, id) = futures::future::try_join(consumer.lines(13), self.lines(2)).await?;
         self.consumer = Some(consumer);
-        ensure!(got == message, "another message came");
+        ensure!(got == message, "received an unexpected message");
         self.ask(&["XACK", topic, "g", &id])?;
         ensure!(self.lines(1).await? == ":1", "it was not acknowledged");
         Ok(())

@@ -1,4 +1,4 @@
-//! A writer over our RPC door: the `client` crate, as any Rust program would use it.
+//! A worker that calls Commons over RPC through the `client` crate, as any Rust program would.
 
 use super::Writer;
 use anyhow::{Context, Result, ensure};
@@ -60,7 +60,7 @@ impl Writer for Rpc {
         publish.message.0.insert("m".into(), message.into());
         self.client.call(publish).await?;
         let event = self.events.as_mut().context("no subscription")?.next().await.context("the stream has ended")??;
-        ensure!(event.message.0["m"] == message, "another message came");
+        ensure!(event.message.0["m"] == message, "received an unexpected message");
         self.client.call(event::AckRequest { topic: topic.into(), group: "g".into(), ids: vec![event.id] }).await?;
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! Makes `places/data/places.bin`: `cargo xtask data` fetches the three files and calls this.
+//! Builds `places/data/places.bin`. `cargo xtask data` fetches the three input files and runs this program.
 //!
 //!     cargo run --release -p places --example pack -- CITIES.json COUNTRIES.json ADMIN1.json OUT
 //!

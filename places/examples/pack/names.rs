@@ -1,4 +1,4 @@
-//! Which names of a city are worth their bytes.
+//! Chooses which alternative names of a city go into the packed file.
 
 use anyhow::{Context, Result};
 use places::fold;
