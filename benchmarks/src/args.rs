@@ -9,7 +9,7 @@ use std::time::Duration;
 /// Compares Commons with Redis, etcd, PostgreSQL and NATS JetStream on this machine
 #[derive(Debug, clap::Parser)]
 #[command(bin_name = "cargo xtask bench")]
-pub struct Wanted {
+pub struct Args {
     /// The cases to measure; by default all except `curves`
     #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied()).chain(["curves"])))]
     pub ids: Vec<String>,
@@ -55,13 +55,13 @@ pub struct Wanted {
     pub profile: Option<PathBuf>,
 }
 
-impl Wanted {
+impl Args {
     pub fn has(&self, id: &str) -> bool {
         self.ids.is_empty() || self.names(id)
     }
 
     pub fn names(&self, id: &str) -> bool {
-        self.ids.iter().any(|wanted| wanted == id)
+        self.ids.iter().any(|args| args == id)
     }
 }
 
@@ -80,10 +80,10 @@ mod tests {
 
     #[test]
     fn what_is_typed_is_understood_or_refused() {
-        let parsed = |line: &str| Wanted::try_parse_from(["bench"].into_iter().chain(line.split(' ')));
-        let wanted = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
-        assert!(wanted.has("w1") && !wanted.has("w3"));
-        assert_eq!((wanted.round.as_millis(), wanted.rounds, wanted.writers), (500, 3, Some(vec![1, 64])));
+        let parsed = |line: &str| Args::try_parse_from(["bench"].into_iter().chain(line.split(' ')));
+        let args = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
+        assert!(args.has("w1") && !args.has("w3"));
+        assert_eq!((args.round.as_millis(), args.rounds, args.writers), (500, 3, Some(vec![1, 64])));
         for wrong in ["reads", "--seconds", "--seconds 0", "--writers 0", "--rate 0"] {
             assert!(parsed(wrong).is_err(), "{wrong}");
         }

@@ -4,7 +4,7 @@ use crate::Bench;
 use crate::cases::Case;
 use crate::load::{self, Load, Round};
 use crate::machine;
-use crate::report::Compared;
+use crate::report::Comparison;
 use crate::stores::{self, Store};
 use anyhow::{Context, Result};
 use std::time::{Duration, Instant};
@@ -16,9 +16,9 @@ const TRIES: usize = 3;
 const QUIET_WITHIN: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(150);
 
-pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Compared>> {
-    let (wanted, binary) = (&bench.wanted, stores::binary()?);
-    let (theirs, their_binary, peer) = match &wanted.before {
+pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> {
+    let (args, binary) = (&bench.args, stores::binary()?);
+    let (theirs, their_binary, peer) = match &args.before {
         Some(before) => (case.ours, before, "before".into()),
         None => (case.theirs, &binary, case.theirs.0.to_string()),
     };
@@ -27,17 +27,17 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Compared>> {
         (Store::start(bench, theirs.0, their_binary).await?, theirs.1),
     ];
     let mut compared = Vec::new();
-    for &workers in wanted.writers.as_deref().unwrap_or(case.workers) {
+    for &workers in args.writers.as_deref().unwrap_or(case.workers) {
         let mut rounds = [Vec::new(), Vec::new()];
         // The sides take turns to go first, so that leftover work from the previous round affects both.
-        for side in (0..wanted.rounds).flat_map(|round| [round % 2, (round + 1) % 2]) {
+        for side in (0..args.rounds).flat_map(|round| [round % 2, (round + 1) % 2]) {
             let (store, work) = &sides[side];
-            let load = Load { work: *work, workers, length: wanted.round, rate: wanted.rate };
+            let load = Load { work: *work, workers, length: args.round, rate: args.rate };
             rounds[side].push(round(bench, store, load).await?);
         }
-        let target = case.target.filter(|_| wanted.before.is_none() && wanted.rate.is_none());
+        let target = case.target.filter(|_| args.before.is_none() && args.rate.is_none());
         let ranked = theirs.0 != stores::Kind::JetStream;
-        compared.push(Compared { id: case.id, what: case.what, workers, peer: peer.clone(), ranked, target, rounds });
+        compared.push(Comparison { id: case.id, what: case.what, workers, peer: peer.clone(), ranked, target, rounds });
     }
     Ok(compared)
 }
@@ -46,8 +46,8 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Compared>> {
 /// disturbed.
 pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
     let mut best: Option<Round> = None;
-    for _ in 0..if bench.wanted.busy { 1 } else { TRIES } {
-        if !bench.wanted.busy {
+    for _ in 0..if bench.args.busy { 1 } else { TRIES } {
+        if !bench.args.busy {
             quiet().await?;
         }
         let round = store.round(bench, load).await.with_context(|| format!("{load:?}"))?;

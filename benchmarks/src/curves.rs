@@ -15,22 +15,22 @@ use serde_json::{Value, json};
 /// Prints a table, and returns its rows.
 pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
     println!("\n| parameter | value | writes/s | p99 ms | CPU µs per write |\n|---|--:|--:|--:|--:|");
-    let (wanted, mut points) = (&bench.wanted, Vec::new());
-    let usual = Load { work: SET, workers: 64, length: wanted.round, rate: wanted.rate };
-    for &workers in wanted.writers.as_deref().unwrap_or(&[1, 4, 16, 64, 256, 1024]) {
-        let store = start(bench, 1, wanted.groups).await?;
+    let (args, mut points) = (&bench.args, Vec::new());
+    let usual = Load { work: SET, workers: 64, length: args.round, rate: args.rate };
+    for &workers in args.writers.as_deref().unwrap_or(&[1, 4, 16, 64, 256, 1024]) {
+        let store = start(bench, 1, args.groups).await?;
         points.push(point(bench, "writers", workers as u64, &store, Load { workers, ..usual }).await?);
     }
     points.extend(against_keys(bench, usual).await?);
     for bytes in [128, 1 << 10, 16 << 10] {
-        let (store, work) = (start(bench, 1, wanted.groups).await?, Work::Set { keys: 10_000, bytes });
+        let (store, work) = (start(bench, 1, args.groups).await?, Work::Set { keys: 10_000, bytes });
         points.push(point(bench, "value bytes", bytes as u64, &store, Load { work, ..usual }).await?);
     }
     for groups in [1_u16, 16, 64, 256] {
         points.push(point(bench, "groups", groups.into(), &start(bench, 1, Some(groups)).await?, usual).await?);
     }
     for nodes in [1_usize, 3, 5] {
-        points.push(point(bench, "nodes", nodes as u64, &start(bench, nodes, wanted.groups).await?, usual).await?);
+        points.push(point(bench, "nodes", nodes as u64, &start(bench, nodes, args.groups).await?, usual).await?);
     }
     Ok(points)
 }
@@ -41,9 +41,9 @@ async fn start(bench: &Bench, nodes: usize, groups: Option<u16>) -> Result<Store
 
 /// One node, filled further for each point.
 async fn against_keys(bench: &Bench, usual: Load) -> Result<Vec<Value>> {
-    let (store, mut filled, mut points) = (start(bench, 1, bench.wanted.groups).await?, 0_u64, Vec::new());
-    while filled < bench.wanted.keys {
-        let keys = filled.saturating_mul(10).clamp(1000, bench.wanted.keys);
+    let (store, mut filled, mut points) = (start(bench, 1, bench.args.groups).await?, 0_u64, Vec::new());
+    while filled < bench.args.keys {
+        let keys = filled.saturating_mul(10).clamp(1000, bench.args.keys);
         if let Store::Rpc(ours) = &store {
             ours.fill(filled..keys).await?;
         }
@@ -57,7 +57,7 @@ async fn against_keys(bench: &Bench, usual: Load) -> Result<Vec<Value>> {
 async fn point(bench: &Bench, against: &str, at: u64, store: &Store, load: Load) -> Result<Value> {
     let mut rounds = Vec::new();
     // Use half the rounds of a comparison. There are many points, and an outlier stands out from its neighbours.
-    for _ in 0..bench.wanted.rounds.div_ceil(2) {
+    for _ in 0..bench.args.rounds.div_ceil(2) {
         rounds.push(compare::round(bench, store, load).await.with_context(|| format!("{at} {against}"))?);
     }
     let middle = |of: fn(&Round) -> f64| rounded(median(rounds.iter().map(of).collect()));

@@ -4,7 +4,7 @@
 //! peers see its connections close immediately, which they would not after a power failure.
 
 use crate::load::{self, Load, VALUE_BYTES, Work};
-use crate::machine::Used;
+use crate::machine::CpuTime;
 use crate::report::{Figure, median};
 use crate::stores::{Commons, Store, Writer, binary};
 use crate::{Bench, compare, flood, sizes, timers};
@@ -38,10 +38,10 @@ async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
     let started = began.elapsed();
     ours.grow(bench, 2).await?;
     let joined = began.elapsed() - started;
-    load::wait(bench.wanted.round).await;
-    let (before, length) = (Used::together(&ours.pids()), 5 * bench.wanted.round);
+    load::wait(bench.args.round).await;
+    let (before, length) = (CpuTime::together(&ours.pids()), 5 * bench.args.round);
     load::wait(length).await;
-    let percent = 100.0 * Used::together(&ours.pids()).since(before).all().div_duration_f64(length) / 3.0;
+    let percent = 100.0 * CpuTime::together(&ours.pids()).since(before).all().div_duration_f64(length) / 3.0;
     Ok(vec![
         figure("start", "s from an empty data directory until every group answers", started.as_secs_f64()),
         figure("join", "s until two more nodes hold their share of an empty cluster", joined.as_secs_f64()),
@@ -51,7 +51,7 @@ async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
 
 async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
     let (mut ours, mut longest) = (Commons::start(bench, &binary()?, 3).await?, Duration::ZERO);
-    for round in 0..bench.wanted.rounds {
+    for round in 0..bench.args.rounds {
         let mut writers = ours.rpc(256, &ours.token).await?;
         // So many keys are in every group.
         let mut write = async || {
@@ -66,20 +66,20 @@ async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
         ours.nodes[round % 3].process.restart()?;
         ours.settled().await?;
     }
-    let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.wanted.rounds);
+    let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.args.rounds);
     Ok(vec![Figure { target: Some((5.0, 3.0)), ..figure("fail", what, longest.as_secs_f64()) }])
 }
 
 async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
-    let (mut costs, mut figures, keys) = (Vec::new(), Vec::new(), bench.wanted.keys);
+    let (mut costs, mut figures, keys) = (Vec::new(), Vec::new(), bench.args.keys);
     for keys in [1000, keys] {
         let ours = Commons::start(bench, &binary()?, 1).await?;
         ours.fill(0..keys).await?;
         figures.push(figure("memory", format!("MiB resident with {keys} keys"), ours.nodes[0].process.resident_mib()?));
         let load =
-            Load { work: Work::Set { keys, bytes: VALUE_BYTES }, workers: 64, length: bench.wanted.round, rate: None };
+            Load { work: Work::Set { keys, bytes: VALUE_BYTES }, workers: 64, length: bench.args.round, rate: None };
         let (store, mut rounds) = (Store::Rpc(ours), Vec::new());
-        for _ in 0..bench.wanted.rounds {
+        for _ in 0..bench.args.rounds {
             rounds.push(compare::round(bench, &store, load).await?.store.as_secs_f64());
         }
         costs.push(median(rounds));

@@ -28,7 +28,7 @@ const FLOOD: usize = 10 * PEAK;
 
 /// The flooding account's throughput, and the other account's latency at the same time.
 #[derive(Clone, Copy)]
-struct Seen {
+struct PhaseResult {
     done: f64,
     refused: f64,
     p99_ms: f64,
@@ -41,35 +41,35 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS).await?;
     // The control: the cost of sharing the machine without sharing any queue in Commons.
     let apart = Arc::new(Commons::start(bench, &binary()?, 1).await?);
-    let stranger = account(&apart, "greedy", json!([])).await?;
+    let other_cluster = account(&apart, "greedy", json!([])).await?;
     let phases = [
         ("alone", &ours, &greedy, 0),
         ("during a flood with a quota", &ours, &limited, FLOOD),
         ("at the node's peak load", &ours, &greedy, PEAK),
         ("during a flood without a quota", &ours, &greedy, FLOOD),
         ("right after a flood", &ours, &greedy, 0),
-        ("while another cluster on this machine is flooded", &apart, &stranger, FLOOD),
+        ("while another cluster on this machine is flooded", &apart, &other_cluster, FLOOD),
     ];
-    let (length, mut rounds) = (2 * bench.wanted.round, phases.map(|_| Vec::new()));
-    for _ in 0..bench.wanted.rounds {
+    let (length, mut rounds) = (2 * bench.args.round, phases.map(|_| Vec::new()));
+    for _ in 0..bench.args.rounds {
         for ((_, target, token, callers), seen) in phases.iter().zip(&mut rounds) {
             let ((done, refused), beside) = tokio::try_join!(
                 flood(target, token, *callers, length),
                 write_steadily(bench, &ours, &modest, length)
             )?;
-            seen.push(Seen { done, refused, p99_ms: beside.p99.as_secs_f64() * 1e3 });
+            seen.push(PhaseResult { done, refused, p99_ms: beside.p99.as_secs_f64() * 1e3 });
         }
     }
     let medians = rounds.map(|seen| {
-        let of = |part: fn(&Seen) -> f64| median(seen.iter().map(part).collect());
-        Seen { done: of(|seen| seen.done), refused: of(|seen| seen.refused), p99_ms: of(|seen| seen.p99_ms) }
+        let of = |part: fn(&PhaseResult) -> f64| median(seen.iter().map(part).collect());
+        PhaseResult { done: of(|seen| seen.done), refused: of(|seen| seen.refused), p99_ms: of(|seen| seen.p99_ms) }
     });
     let waits = phases.iter().zip(medians);
     let mut figures: Vec<_> = waits
         .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a low-traffic account {when}"), seen.p99_ms))
         .collect();
     let [_, with, peak, without, ..] = medians;
-    for (of, most, Seen { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
+    for (of, most, PhaseResult { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
         let what = format!("% of the {of} of {most:.0} calls/s completed, {refused:.0}/s rejected");
         figures.push(figure("flood", what, 100.0 * done / most));
     }

@@ -11,33 +11,36 @@ const TICK: Duration = Duration::from_millis(10);
 
 /// CPU time of a process so far: its own code, and the kernel's for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Used {
+pub struct CpuTime {
     pub user: Duration,
     pub system: Duration,
 }
 
-impl Used {
-    pub fn of(pid: u32) -> Result<Used> {
+impl CpuTime {
+    pub fn of(pid: u32) -> Result<CpuTime> {
         let text = fs::read_to_string(format!("/proc/{pid}/stat")).with_context(|| format!("process {pid} is gone"))?;
         // The name, in brackets, may hold anything; fields 14 and 15 follow it as the 12th and 13th.
-        let behind = text.rsplit_once(')').context("/proc/PID/stat")?.1;
-        let mut ticks = behind.split_whitespace().skip(11).map(|field| field.parse::<u32>());
+        let after_name = text.rsplit_once(')').context("/proc/PID/stat")?.1;
+        let mut ticks = after_name.split_whitespace().skip(11).map(|field| field.parse::<u32>());
         let mut next = || Ok::<_, anyhow::Error>(TICK * ticks.next().context("/proc/PID/stat ends early")??);
-        Ok(Used { user: next()?, system: next()? })
+        Ok(CpuTime { user: next()?, system: next()? })
     }
 
     /// Of those that are still there.
-    pub fn together(pids: &[u32]) -> Used {
-        let each = pids.iter().filter_map(|&pid| Used::of(pid).ok());
-        each.fold(Used::default(), |sum, used| Used { user: sum.user + used.user, system: sum.system + used.system })
+    pub fn together(pids: &[u32]) -> CpuTime {
+        let each = pids.iter().filter_map(|&pid| CpuTime::of(pid).ok());
+        each.fold(CpuTime::default(), |sum, used| CpuTime {
+            user: sum.user + used.user,
+            system: sum.system + used.system,
+        })
     }
 
-    pub fn own() -> Result<Used> {
-        Used::of(std::process::id())
+    pub fn own() -> Result<CpuTime> {
+        CpuTime::of(std::process::id())
     }
 
-    pub fn since(self, before: Used) -> Used {
-        Used { user: self.user.saturating_sub(before.user), system: self.system.saturating_sub(before.system) }
+    pub fn since(self, before: CpuTime) -> CpuTime {
+        CpuTime { user: self.user.saturating_sub(before.user), system: self.system.saturating_sub(before.system) }
     }
 
     pub fn all(self) -> Duration {
@@ -85,11 +88,11 @@ mod tests {
 
     #[test]
     fn a_process_knows_what_it_used() {
-        let before = Used::own().unwrap();
+        let before = CpuTime::own().unwrap();
         let mut n = 1_u64;
-        while Used::own().unwrap().since(before).all() < TICK * 3 {
+        while CpuTime::own().unwrap().since(before).all() < TICK * 3 {
             (0..100_000).for_each(|_| n = std::hint::black_box(n.wrapping_mul(3)));
         }
-        assert!(user_time().unwrap() >= Used::own().unwrap().user);
+        assert!(user_time().unwrap() >= CpuTime::own().unwrap().user);
     }
 }

@@ -40,42 +40,42 @@ mod timers;
 
 use anyhow::{Context, Result};
 use clap::Parser;
-use report::{Compared, Figure};
+use report::{Comparison, Figure};
 use serde_json::json;
 
 /// What all measurements of a run share.
 struct Bench {
-    wanted: args::Wanted,
-    place: processes::Place,
+    args: args::Args,
+    scratch: processes::ScratchDir,
     device: disk::Device,
 }
 
 // One thread for all workers of all stores: each store's workers get the same, and never more than one core.
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<()> {
-    let wanted = args::Wanted::parse();
-    let place = processes::Place::new(&wanted.data)?;
-    let bench = Bench { device: disk::Device::of(place.path())?, place, wanted };
-    let fsync = disk::probe(bench.place.path()).context("cannot measure the disk")?;
-    let machine = machine::described(&bench.wanted.data, &bench.device.filesystem, fsync);
+    let args = args::Args::parse();
+    let scratch = processes::ScratchDir::new(&args.data)?;
+    let bench = Bench { device: disk::Device::of(scratch.path())?, scratch, args };
+    let fsync = disk::probe(bench.scratch.path()).context("cannot measure the disk")?;
+    let machine = machine::described(&bench.args.data, &bench.device.filesystem, fsync);
     println!("{machine}");
-    if let Some(folder) = &bench.wanted.profile {
+    if let Some(folder) = &bench.args.profile {
         return profile::run(&bench, folder).await;
     }
-    if cases::CASES.iter().any(|case| bench.wanted.has(case.id)) {
-        println!("\n{}", Compared::HEAD);
+    if cases::CASES.iter().any(|case| bench.args.has(case.id)) {
+        println!("\n{}", Comparison::HEAD);
     }
     let mut compared = Vec::new();
-    for case in cases::CASES.iter().filter(|case| bench.wanted.has(case.id)) {
+    for case in cases::CASES.iter().filter(|case| bench.args.has(case.id)) {
         compared.extend(
             compare::run(&bench, case).await.context(case.id)?.into_iter().inspect(|of| println!("{}", of.line())),
         );
     }
-    if figures::NAMES.iter().any(|name| bench.wanted.has(name)) {
+    if figures::NAMES.iter().any(|name| bench.args.has(name)) {
         println!("\n{}", Figure::HEAD);
     }
-    let mut results: Vec<_> = compared.iter().map(Compared::json).collect();
-    for &name in figures::NAMES.iter().filter(|name| bench.wanted.has(name)) {
+    let mut results: Vec<_> = compared.iter().map(Comparison::json).collect();
+    for &name in figures::NAMES.iter().filter(|name| bench.args.has(name)) {
         results.extend(
             figures::run(&bench, name)
                 .await
@@ -85,9 +85,9 @@ async fn main() -> Result<()> {
                 .map(Figure::json),
         );
     }
-    let curves = if bench.wanted.names("curves") { curves::run(&bench).await? } else { Vec::new() };
+    let curves = if bench.args.names("curves") { curves::run(&bench).await? } else { Vec::new() };
     let json = format!("{:#}\n", json!({"machine": machine, "results": results, "curves": curves}));
-    for (path, text) in [(&bench.wanted.json, json), (&bench.wanted.svg, report::svg(&compared))] {
+    for (path, text) in [(&bench.args.json, json), (&bench.args.svg, report::svg(&compared))] {
         if let Some(path) = path {
             std::fs::write(path, text).with_context(|| path.display().to_string())?;
         }

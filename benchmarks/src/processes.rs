@@ -7,38 +7,31 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 const PREFIX: &str = "commons-bench-";
 const READY_WITHIN: Duration = Duration::from_secs(120);
 
 /// The temporary directory that holds the data of all stores. It is removed when dropped.
 #[derive(Debug)]
-pub struct Place(PathBuf);
+pub struct ScratchDir(TempDir);
 
-impl Place {
-    pub fn new(under: &Path) -> Result<Place> {
+impl ScratchDir {
+    pub fn new(under: &Path) -> Result<ScratchDir> {
         fs::create_dir_all(under).with_context(|| format!("cannot create {}", under.display()))?;
         sweep(under);
-        let path = under.join(format!("{PREFIX}{}", std::process::id()));
-        fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
-        Ok(Place(path))
+        let dir = TempDir::with_prefix_in(format!("{PREFIX}{}-", std::process::id()), under);
+        dir.map(ScratchDir).with_context(|| format!("cannot create a directory in {}", under.display()))
     }
 
     pub fn path(&self) -> &Path {
-        &self.0
+        self.0.path()
     }
 
     /// Creates a new subdirectory whose name starts with `name`.
     pub fn folder(&self, name: &str) -> Result<PathBuf> {
-        let path = self.0.join(format!("{name}-{:x}", rand::random::<u64>()));
-        fs::create_dir_all(&path).with_context(|| format!("cannot create {}", path.display()))?;
-        Ok(path)
-    }
-}
-
-impl Drop for Place {
-    fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0);
+        let dir = TempDir::with_prefix_in(format!("{name}-"), self.path());
+        Ok(dir.with_context(|| format!("cannot create a directory in {}", self.path().display()))?.keep())
     }
 }
 
@@ -46,7 +39,7 @@ impl Drop for Place {
 fn sweep(under: &Path) {
     for entry in fs::read_dir(under).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        let pid = name.strip_prefix(PREFIX).and_then(|pid| pid.parse::<u32>().ok());
+        let pid = name.strip_prefix(PREFIX).and_then(|rest| rest.split('-').next()?.parse::<u32>().ok());
         if pid.is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists()) {
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -76,7 +69,7 @@ pub async fn until<T>(mut attempt: impl AsyncFnMut() -> Result<T>) -> Result<T> 
 pub struct Process {
     command: Command,
     child: Child,
-    said: PathBuf,
+    output: PathBuf,
 }
 
 impl Process {
@@ -85,18 +78,18 @@ impl Process {
     pub fn start<'a>(
         folder: &Path,
         program: impl AsRef<OsStr>,
-        words: impl IntoIterator<Item = &'a str>,
+        args: impl IntoIterator<Item = &'a str>,
     ) -> Result<Process> {
-        let said = folder.join("log");
-        let out = File::create(&said)?;
+        let output = folder.join("log");
+        let out = File::create(&output)?;
         let mut command = Command::new("setpriv");
-        command.args(["--pdeathsig", "KILL"]).arg(program).args(words).current_dir(folder);
+        command.args(["--pdeathsig", "KILL"]).arg(program).args(args).current_dir(folder);
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
         command.stdin(Stdio::null()).stderr(out.try_clone()?).stdout(out);
         let child = command.spawn().with_context(|| format!("cannot start {command:?}"))?;
-        Ok(Process { command, child, said })
+        Ok(Process { command, child, output })
     }
 
     pub fn pid(&self) -> u32 {
@@ -111,8 +104,10 @@ impl Process {
         });
         match ended.await {
             Ok(None) => Ok(()),
-            Ok(Some(status)) => bail!("the store exited with {status}; its output was:\n{}", self.said()),
-            Err(_) => bail!("nothing listens at {at} after {READY_WITHIN:?}; the store's output was:\n{}", self.said()),
+            Ok(Some(status)) => bail!("the store exited with {status}; its output was:\n{}", self.output()),
+            Err(_) => {
+                bail!("nothing listens at {at} after {READY_WITHIN:?}; the store's output was:\n{}", self.output())
+            }
         }
     }
 
@@ -133,8 +128,8 @@ impl Process {
         Ok(kib.context("no VmRSS")?.trim().parse::<f64>()? / 1024.0)
     }
 
-    fn said(&self) -> String {
-        fs::read_to_string(&self.said).unwrap_or_default()
+    fn output(&self) -> String {
+        fs::read_to_string(&self.output).unwrap_or_default()
     }
 }
 
@@ -143,7 +138,7 @@ impl Drop for Process {
         // For profile-guided optimisation: a node writes its profile only if it exits normally.
         let counts = std::env::var_os("LLVM_PROFILE_FILE").is_some() && matches!(self.child.try_wait(), Ok(None));
         let mut stop = Command::new("sh");
-        if counts && stop.args(["-c", &format!("kill {}", self.pid())]).status().is_ok_and(|told| told.success()) {
+        if counts && stop.args(["-c", &format!("kill {}", self.pid())]).status().is_ok_and(|status| status.success()) {
             let _ = self.child.wait();
         }
         self.kill();

@@ -4,7 +4,7 @@ use crate::load::Round;
 use serde_json::{Value, json};
 
 /// All rounds of a case with one number of workers.
-pub struct Compared {
+pub struct Comparison {
     pub id: &'static str,
     pub what: &'static str,
     pub workers: usize,
@@ -27,7 +27,7 @@ pub struct Figure {
     pub target: Option<(f64, f64)>,
 }
 
-impl Compared {
+impl Comparison {
     pub const HEAD: &str = "| id | work | workers | peer | Commons ops/s | peer ops/s | ratio | p99 ms, Commons : peer | CPU µs, Commons : peer | target |\n\
                             |---|---|--:|---|--:|--:|--:|--:|--:|---|";
 
@@ -46,7 +46,7 @@ impl Compared {
     }
 
     pub fn line(&self) -> String {
-        let Compared { id, what, workers, peer, .. } = self;
+        let Comparison { id, what, workers, peer, .. } = self;
         let [ours, theirs] = self.medians(|round| round.commands_per_second);
         let p99 = self.medians(|round| round.p99.as_secs_f64()).map(|s| format!("{:.1}", s * 1e3)).join(" : ");
         let cpu = self.medians(|round| round.store.as_secs_f64()).map(|s| format!("{:.0}", s * 1e6)).join(" : ");
@@ -104,7 +104,7 @@ fn verdict(target: Option<(f64, f64)>, reaches: impl Fn(f64) -> bool) -> String 
 }
 
 /// A bar for each ratio, on a logarithmic scale around 1.
-pub fn svg(all: &[Compared]) -> String {
+pub fn svg(all: &[Comparison]) -> String {
     const EVEN: f64 = 560.0;
     let ratios: Vec<_> = all.iter().filter_map(|of| Some((of, of.ratio()?.0))).collect();
     let height = 44 + 22 * ratios.len();
@@ -141,7 +141,7 @@ mod tests {
     fn results_are_ratios_of_medians_and_only_of_equals() {
         let round = |commands_per_second| Round { commands_per_second, ..Round::default() };
         let rounds = [[900.0, 500.0, 700.0], [1000.0; 3]].map(|rates| rates.map(round).to_vec());
-        let of = Compared {
+        let of = Comparison {
             id: "w1",
             what: "",
             workers: 64,
@@ -152,6 +152,6 @@ mod tests {
         };
         assert_eq!((&of.json()["ratio"], &of.json()["spread"]), (&json!(0.7), &json!(0.571)));
         assert!(of.line().contains("floor 0.8 missed"));
-        assert_eq!(Compared { ranked: false, ..of }.json()["ratio"], Value::Null);
+        assert_eq!(Comparison { ranked: false, ..of }.json()["ratio"], Value::Null);
     }
 }

@@ -16,7 +16,7 @@ pub async fn gather(bench: &Bench) -> Result<Vec<Figure>> {
     let ours = Commons::start(bench, &binary()?, 1).await?;
     ours.fill(0..KEYS).await?;
     let (client, mut pages, mut walks) = (ours.client(&ours.token).await?, Vec::new(), Vec::new());
-    for _ in 0..bench.wanted.rounds {
+    for _ in 0..bench.args.rounds {
         let (began, mut keys, mut cursor) = (Instant::now(), Vec::new(), String::new());
         loop {
             let asked = Instant::now();
@@ -52,7 +52,7 @@ pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
         }
     }
     let kib = (node.resident_mib()? - empty) * 1024.0 / STREAMS as f64;
-    for n in 0..10 * bench.wanted.rounds {
+    for n in 0..10 * bench.args.rounds {
         let mut publish = mq::PublishRequest { topic: "all".into(), ..Default::default() };
         publish.message.0.insert("m".into(), format!("{n:VALUE_BYTES$}").into());
         let began = Instant::now();
@@ -73,13 +73,13 @@ pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
 /// Memory is mostly caches of a fixed size, so its figure falls with more keys (see `flat`). The newest rows are only in
 /// memory and in the log, so that of the state rises. The ballast is left out.
 pub async fn keys(bench: &Bench) -> Result<Vec<Figure>> {
-    let keys = (bench.wanted.keys / 2).min(1_000_000);
+    let keys = (bench.args.keys / 2).min(1_000_000);
     let ours = Commons::start(bench, &binary()?, 1).await?;
     let node = &ours.nodes[0];
     let state = || disk_mib(&node.data.join("state"));
     let (memory, disk) = (node.process.resident_mib()?, state()?);
     ours.fill(0..keys).await?;
-    if !bench.wanted.busy {
+    if !bench.args.busy {
         compare::quiet().await?;
     }
     let scaled = |what: &str, mib: f64| {

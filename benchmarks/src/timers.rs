@@ -39,7 +39,7 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
 
 /// When the jobs of a new node were due, and when they called.
 async fn fire(bench: &Bench) -> Result<(Times, Times)> {
-    let ours = Commons::start_with(bench, &binary()?, 1, bench.wanted.groups, "--outbound private").await?;
+    let ours = Commons::start_with(bench, &binary()?, 1, bench.args.groups, "--outbound private").await?;
     let (client, listener) = (ours.client(&ours.token).await?, TcpListener::bind("127.0.0.1:0").await?);
     let (at, began, jobs) = (listener.local_addr()?, Instant::now(), SPREAD + BURST);
     let scheduling = futures::stream::iter(0..jobs).map(|job| schedule(&client, job, began, at));

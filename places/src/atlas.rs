@@ -29,7 +29,7 @@ pub struct Atlas {
     pub(crate) countries: Vec<Country>,
     pub(crate) regions: Vec<Region>,
     pub(crate) zones: Vec<String>,
-    pub(crate) spots: Vec<Spot>,
+    pub(crate) spots: Vec<StoredPlace>,
     pub(crate) names: Texts,
     pub(crate) by_latitude: Vec<Id>,
     /// Folded names in order; places called so themselves before those with such another name.
@@ -50,7 +50,7 @@ pub(crate) struct Region {
     pub name: String,
 }
 
-pub(crate) struct Spot {
+pub(crate) struct StoredPlace {
     pub latitude: i32,
     pub longitude: i32,
     pub population: u32,

@@ -1,6 +1,6 @@
 //! Reads and validates the packed file.
 
-use crate::atlas::{Atlas, Country, Id, Region, Spot, Texts};
+use crate::atlas::{Atlas, Country, Id, Region, StoredPlace, Texts};
 use crate::column::{Damaged, Reader};
 use flate2::bufread::ZlibDecoder;
 use std::io::Read;
@@ -56,12 +56,12 @@ fn many<'a, T>(from: &mut Reader<'a>, one: impl Fn(&mut Reader<'a>) -> Result<T,
     (0..from.count()?).map(|_| one(from)).collect()
 }
 
-fn read_spots(from: &mut Reader, count: usize) -> Result<Vec<Spot>, Damaged> {
+fn read_spots(from: &mut Reader, count: usize) -> Result<Vec<StoredPlace>, Damaged> {
     let (latitudes, longitudes) = (from.planes(count, 4)?, from.planes(count, 4)?);
     let (populations, regions, zones) = (from.planes(count, 4)?, from.planes(count, 2)?, from.planes(count, 2)?);
     let degrees = |value: u32, beyond: i32| i32::try_from(value).map_or(0, |value| value - beyond);
     Ok((0..count)
-        .map(|n| Spot {
+        .map(|n| StoredPlace {
             latitude: degrees(latitudes[n], LATITUDE_MAX),
             longitude: degrees(longitudes[n], LONGITUDE_MAX),
             population: populations[n],

@@ -1,13 +1,13 @@
 //! Runs one round of workers against a store, and measures throughput, latency and resource use.
 
-mod book;
+mod expected;
 mod work;
 
-pub use book::fill;
+pub use expected::fill;
 pub use work::{Work, Worker};
 
 use crate::disk::Device;
-use crate::machine::{self, Used};
+use crate::machine::{self, CpuTime};
 use crate::stores::Writer;
 use anyhow::{Context, Result, ensure};
 use futures::future::try_join_all;
@@ -57,9 +57,9 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     let running = workers.into_iter().enumerate().map(|(n, worker)| local.spawn_local(drive(worker, n, load, began)));
     let running = try_join_all(running.collect::<Vec<_>>());
     local.run_until(wait(BEGINNING)).await;
-    let before = Moment::now(pids, device)?;
+    let before = CounterReading::now(pids, device)?;
     local.run_until(wait(load.length)).await;
-    let after = Moment::now(pids, device)?;
+    let after = CounterReading::now(pids, device)?;
     let mut done = local.run_until(running).await?.into_iter().collect::<Result<Vec<_>>>()?;
     let owed = try_join_all(done.iter_mut().map(|(worker, _)| worker.check())).await?;
     for wallet in 0..work::WALLETS {
@@ -95,27 +95,32 @@ async fn drive<W: Writer>(
 }
 
 /// A reading of the resource counters.
-struct Moment {
+struct CounterReading {
     at: Instant,
     flushes: Option<u64>,
-    store: Used,
-    own: Used,
+    store: CpuTime,
+    own: CpuTime,
     machine: Duration,
 }
 
-impl Moment {
-    fn now(pids: &[u32], device: &Device) -> Result<Moment> {
-        Ok(Moment {
+impl CounterReading {
+    fn now(pids: &[u32], device: &Device) -> Result<CounterReading> {
+        Ok(CounterReading {
             at: Instant::now(),
             flushes: device.flushes(),
-            store: Used::together(pids),
-            own: Used::own()?,
+            store: CpuTime::together(pids),
+            own: CpuTime::own()?,
             machine: machine::user_time()?,
         })
     }
 }
 
-fn summary(mut latencies: Vec<Duration>, length: Duration, before: Moment, after: Moment) -> Result<Round> {
+fn summary(
+    mut latencies: Vec<Duration>,
+    length: Duration,
+    before: CounterReading,
+    after: CounterReading,
+) -> Result<Round> {
     let commands = latencies.len();
     ensure!(commands > 0, "no command was answered in the whole round");
     latencies.sort_unstable();

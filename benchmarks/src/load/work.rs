@@ -1,7 +1,7 @@
 //! The operations that a worker repeats, and how their results are verified.
 
 use super::VALUE_BYTES;
-use super::book::Book;
+use super::expected::ExpectedValues;
 use crate::stores::Writer;
 use anyhow::{Result, ensure};
 use rand::rngs::SmallRng;
@@ -34,7 +34,7 @@ pub enum Work {
 pub struct Worker<W> {
     writer: W,
     work: Work,
-    book: Book,
+    expected: ExpectedValues,
     random: SmallRng,
     /// Tells the rounds' wallets and topics apart.
     tag: u64,
@@ -49,13 +49,13 @@ pub struct Worker<W> {
 impl<W: Writer> Worker<W> {
     /// The `n`th of `all`, with what its work takes for granted.
     pub async fn prepare(mut writer: W, work: Work, n: usize, all: usize, tag: u64) -> Result<Worker<W>> {
-        let mut book = match work {
-            Work::Set { keys, bytes } => Book::new(n, all, tag, keys, bytes),
-            _ => Book::new(n, all, tag, READ_KEYS, VALUE_BYTES),
+        let mut expected = match work {
+            Work::Set { keys, bytes } => ExpectedValues::new(n, all, tag, keys, bytes),
+            _ => ExpectedValues::new(n, all, tag, READ_KEYS, VALUE_BYTES),
         };
         let (mut wallets, topic) = (Vec::new(), format!("t{tag}-{n}"));
         match work {
-            Work::Get { .. } => book.fill(&mut writer).await?,
+            Work::Get { .. } => expected.fill(&mut writer).await?,
             Work::Transfer => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
             Work::Set { .. } | Work::Hot => {}
@@ -64,21 +64,30 @@ impl<W: Writer> Worker<W> {
             writer.open(&wallet(tag, number), FUNDS).await?;
         }
         let owed = vec![0; WALLETS];
-        Ok(Worker { writer, work, random: SmallRng::seed_from_u64(book.seed()), book, tag, wallets, owed, topic })
+        Ok(Worker {
+            writer,
+            work,
+            random: SmallRng::seed_from_u64(expected.seed()),
+            expected,
+            tag,
+            wallets,
+            owed,
+            topic,
+        })
     }
 
     pub async fn step(&mut self) -> Result<()> {
         let chance = self.random.random();
         match self.work {
             Work::Get { writes_percent } if !self.random.random_ratio(writes_percent, 100) => {
-                let (key, value) = self.book.held(chance);
+                let (key, value) = self.expected.held(chance);
                 read(&mut self.writer, key, value).await
             }
             Work::Set { .. } | Work::Get { .. } => {
-                let (key, value) = self.book.next(chance);
+                let (key, value) = self.expected.next(chance);
                 self.writer.set(key, value).await
             }
-            Work::Hot => self.writer.set("hot", self.book.next(0).1).await,
+            Work::Hot => self.writer.set("hot", self.expected.next(0).1).await,
             Work::Transfer => {
                 let from = chance as usize % WALLETS;
                 let to = (from + self.random.random_range(1..WALLETS)) % WALLETS;
@@ -86,7 +95,7 @@ impl<W: Writer> Worker<W> {
                 self.owed[to] += 1;
                 self.writer.transfer(&wallet(self.tag, from), &wallet(self.tag, to)).await
             }
-            Work::Relay => self.writer.relay(&self.topic, self.book.next(0).1).await,
+            Work::Relay => self.writer.relay(&self.topic, self.expected.next(0).1).await,
         }
     }
 
@@ -94,7 +103,7 @@ impl<W: Writer> Worker<W> {
     /// for each wallet. The differences of all workers must add up to 0.
     pub async fn check(&mut self) -> Result<Vec<i64>> {
         if let Work::Set { .. } = self.work {
-            for (key, value) in self.book.sample(READ_BACK.div_ceil(self.book.writers()), &mut self.random) {
+            for (key, value) in self.expected.sample(READ_BACK.div_ceil(self.expected.writers()), &mut self.random) {
                 read(&mut self.writer, &key, &value).await?;
             }
         }

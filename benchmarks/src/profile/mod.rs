@@ -22,11 +22,11 @@ use std::time::Instant;
 
 pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
     std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
-    let ids = &bench.wanted.ids;
+    let ids = &bench.args.ids;
     for id in ids.iter().map(String::as_str).chain(ids.is_empty().then_some("w1")) {
         let case = CASES.iter().find(|case| case.id == id);
         let case = case.with_context(|| format!("{id} cannot be profiled: name a comparison, such as w1"))?;
-        for &workers in bench.wanted.writers.as_deref().unwrap_or(&case.workers[..1]) {
+        for &workers in bench.args.writers.as_deref().unwrap_or(&case.workers[..1]) {
             println!("\n## {id}: {}, {workers} workers\n", case.what);
             let nodes = if let Kind::Rpc(nodes) = case.ours.0 { nodes } else { 1 };
             let ours = Commons::start(bench, &binary()?, nodes).await?;
@@ -44,7 +44,7 @@ pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
 async fn passes(bench: &Bench, case: &Case, ours: &Commons, writers: Vec<impl Writer>, svg: &Path) -> Result<()> {
     let (work, all) = (case.ours.1, writers.len());
     let workers = writers.into_iter().enumerate().map(|(n, writer)| Worker::prepare(writer, work, n, all, 1));
-    let mut watched = Watched { bench, pids: ours.pids(), workers: try_join_all(workers).await? };
+    let mut watched = ProfiledCluster { bench, pids: ours.pids(), workers: try_join_all(workers).await? };
     // To warm up.
     watched.work().await?;
     watched.disk(work).await?;
@@ -53,19 +53,19 @@ async fn passes(bench: &Bench, case: &Case, ours: &Commons, writers: Vec<impl Wr
         ("fsyncs", "syscalls:sys_enter_fsync,syscalls:sys_enter_fdatasync"),
         ("context switches", "context-switches"),
     ] {
-        tell(&format!("{what} per thousand commands"), watched.count(events).await?.map(|each| each * 1e3));
+        print_figure(&format!("{what} per thousand commands"), watched.count(events).await?.map(|each| each * 1e3));
     }
     for (whose, probes) in [("Rust", Probes::mimalloc(&binary()?)), ("RocksDB and libc", Probes::malloc())] {
         let each = match probes {
             Ok(probes) => watched.count(&probes.events).await?,
             Err(why) => Err(why),
         };
-        tell(&format!("allocations per command, {whose}"), each);
+        print_figure(&format!("allocations per command, {whose}"), each);
     }
     watched.sample(svg).await
 }
 
-fn tell(what: &str, value: Result<f64>) {
+fn print_figure(what: &str, value: Result<f64>) {
     match value {
         Ok(value) => println!("- {what}: {value:.1}"),
         Err(why) => println!("- {what}: not available ({why:#})"),
@@ -73,16 +73,16 @@ fn tell(what: &str, value: Result<f64>) {
 }
 
 /// Nodes, and workers that are ready for them.
-struct Watched<'a, W> {
+struct ProfiledCluster<'a, W> {
     bench: &'a Bench,
     pids: Vec<u32>,
     workers: Vec<Worker<W>>,
 }
 
-impl<W: Writer> Watched<'_, W> {
+impl<W: Writer> ProfiledCluster<'_, W> {
     /// One pass; the number of its commands.
     async fn work(&mut self) -> Result<f64> {
-        let end = Instant::now() + 2 * self.bench.wanted.round;
+        let end = Instant::now() + 2 * self.bench.args.round;
         let each = try_join_all(self.workers.iter_mut().map(|worker| steps(worker, end))).await?;
         Ok(each.into_iter().sum::<u64>() as f64)
     }
@@ -91,19 +91,19 @@ impl<W: Writer> Watched<'_, W> {
     async fn disk(&mut self, work: Work) -> Result<()> {
         const KEY_BYTES: usize = 16;
         // What a build has left to write is not the node's doing.
-        std::process::Command::new("sync").arg("-f").arg(self.bench.place.path()).status()?;
+        std::process::Command::new("sync").arg("-f").arg(self.bench.scratch.path()).status()?;
         let (before, commands) = (self.bench.device.written(), self.work().await?);
         let each = before.zip(self.bench.device.written()).map(|(before, after)| (after - before) as f64 / commands);
-        tell("bytes written to the whole device per command", each.context("the kernel does not count them"));
+        print_figure("bytes written to the whole device per command", each.context("the kernel does not count them"));
         if let (Some(each), Work::Set { bytes, .. }) = (each, work) {
-            tell("bytes written per byte of keys and values", Ok(each / (KEY_BYTES + bytes) as f64));
+            print_figure("bytes written per byte of keys and values", Ok(each / (KEY_BYTES + bytes) as f64));
         }
         Ok(())
     }
 
     /// These events a command. The outer error is the load's, the inner one is perf's.
     async fn count(&mut self, events: &str) -> Result<Result<f64>> {
-        let perf = match Perf::attach(&format!("stat -x, -e {events}"), &self.pids, self.bench.place.path()) {
+        let perf = match Perf::attach(&format!("stat -x, -e {events}"), &self.pids, self.bench.scratch.path()) {
             Ok(perf) => perf,
             Err(why) => return Ok(Err(why)),
         };
@@ -113,8 +113,8 @@ impl<W: Writer> Watched<'_, W> {
 
     async fn sample(&mut self, svg: &Path) -> Result<()> {
         // The node has no frame pointers, so stacks are copied and unwound afterwards.
-        let words = "record -N -B -e cpu-clock -F 499 --call-graph dwarf,32768";
-        match Perf::attach(words, &self.pids, self.bench.place.path()) {
+        let args = "record -N -B -e cpu-clock -F 499 --call-graph dwarf,32768";
+        match Perf::attach(args, &self.pids, self.bench.scratch.path()) {
             Ok(perf) => {
                 self.work().await?;
                 let script = perf.script()?;
@@ -123,7 +123,7 @@ impl<W: Writer> Watched<'_, W> {
                 std::fs::write(svg, flame::svg(&stacks))?;
                 println!("- flame graph of {} samples: {}\n\n{}", stacks.len(), svg.display(), flame::top(&stacks));
             }
-            Err(why) => tell("flame graph", Err(why)),
+            Err(why) => print_figure("flame graph", Err(why)),
         }
         Ok(())
     }

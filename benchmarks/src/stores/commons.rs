@@ -28,7 +28,7 @@ pub struct Node {
 
 impl Commons {
     pub async fn start(bench: &Bench, binary: &Path, nodes: usize) -> Result<Commons> {
-        Commons::start_with(bench, binary, nodes, bench.wanted.groups, "").await
+        Commons::start_with(bench, binary, nodes, bench.args.groups, "").await
     }
 
     /// `flags`: more words for each node's `commons start`.
@@ -49,7 +49,7 @@ impl Commons {
     /// Starts so many nodes more, and waits until they have their share.
     pub async fn grow(&mut self, bench: &Bench, more: usize) -> Result<()> {
         for _ in 0..more {
-            let (folder, http, listen) = (bench.place.folder("commons")?, free_address()?, free_address()?);
+            let (folder, http, listen) = (bench.scratch.folder("commons")?, free_address()?, free_address()?);
             let mut words = format!("start --data data --http {http} --listen {listen} {}", self.flags);
             words.extend(self.groups.map(|groups| format!(" --groups {groups}")));
             if let Some(first) = self.nodes.first() {

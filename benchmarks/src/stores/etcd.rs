@@ -3,7 +3,7 @@
 
 use super::Writer;
 use super::exchange::{Exchange, find};
-use crate::processes::{Place, Process, free_address, until};
+use crate::processes::{Process, ScratchDir, free_address, until};
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use std::net::SocketAddr;
@@ -13,7 +13,7 @@ pub struct Etcd {
 }
 
 impl Etcd {
-    pub async fn start(place: &Place, nodes: usize) -> Result<Etcd> {
+    pub async fn start(scratch: &ScratchDir, nodes: usize) -> Result<Etcd> {
         let peers = (0..nodes).map(|_| free_address()).collect::<Result<Vec<_>>>()?;
         let all = peers.iter().enumerate().map(|(n, peer)| format!("m{n}=http://{peer}")).collect::<Vec<_>>().join(",");
         let mut members = Vec::new();
@@ -23,7 +23,7 @@ impl Etcd {
                 "--name m{n} --data-dir data --initial-cluster {all} --listen-peer-urls http://{peer} \
                  --initial-advertise-peer-urls http://{peer} --listen-client-urls http://{at} --advertise-client-urls http://{at}"
             );
-            members.push((Process::start(&place.folder("etcd")?, "etcd", flags.split(' '))?, at));
+            members.push((Process::start(&scratch.folder("etcd")?, "etcd", flags.split(' '))?, at));
         }
         Ok(Etcd { members })
     }

@@ -3,7 +3,7 @@
 
 use super::Writer;
 use super::exchange::{Exchange, find};
-use crate::processes::{Place, Process, free_address};
+use crate::processes::{Process, ScratchDir, free_address};
 use anyhow::{Context, Result, ensure};
 use serde_json::json;
 use std::io::Write;
@@ -15,10 +15,10 @@ pub struct JetStream {
 }
 
 impl JetStream {
-    pub async fn start(place: &Place) -> Result<JetStream> {
+    pub async fn start(scratch: &ScratchDir) -> Result<JetStream> {
         let at = free_address()?;
         let flags = format!("-js -sd data -a 127.0.0.1 -p {}", at.port());
-        let mut process = Process::start(&place.folder("nats")?, "/usr/sbin/nats-server", flags.split(' '))?;
+        let mut process = Process::start(&scratch.folder("nats")?, "/usr/sbin/nats-server", flags.split(' '))?;
         process.listens(at).await.context("NATS")?;
         Ok(JetStream { process, at })
     }

@@ -95,10 +95,10 @@ impl Store {
         Ok(match kind {
             Kind::Rpc(nodes) => Store::Rpc(Commons::start(bench, binary, nodes).await?),
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
-            Kind::Redis => Store::Redis(redis::Redis::start(&bench.place).await?),
-            Kind::Etcd(nodes) => Store::Etcd(etcd::Etcd::start(&bench.place, nodes).await?),
-            Kind::Postgres => Store::Postgres(postgres::Postgres::start(&bench.place).await?),
-            Kind::JetStream => Store::JetStream(jetstream::JetStream::start(&bench.place).await?),
+            Kind::Redis => Store::Redis(redis::Redis::start(&bench.scratch).await?),
+            Kind::Etcd(nodes) => Store::Etcd(etcd::Etcd::start(&bench.scratch, nodes).await?),
+            Kind::Postgres => Store::Postgres(postgres::Postgres::start(&bench.scratch).await?),
+            Kind::JetStream => Store::JetStream(jetstream::JetStream::start(&bench.scratch).await?),
         })
     }
 

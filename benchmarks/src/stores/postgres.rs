@@ -3,7 +3,7 @@
 
 use super::Writer;
 use super::exchange::Exchange;
-use crate::processes::{Place, Process, free_address, until};
+use crate::processes::{Process, ScratchDir, free_address, until};
 use anyhow::{Context, Result, ensure};
 use std::net::SocketAddr;
 
@@ -20,14 +20,14 @@ pub struct Postgres {
 }
 
 impl Postgres {
-    pub async fn start(place: &Place) -> Result<Postgres> {
+    pub async fn start(scratch: &ScratchDir) -> Result<Postgres> {
         let at = free_address()?;
         let script = format!(
             "PATH=$PATH:$(ls -d /usr/lib/postgresql/*/bin | tail -n 1); initdb -D data -U postgres -A trust --no-locale --no-sync \
              && exec postgres -D data -h 127.0.0.1 -p {} -k '' -N 1100",
             at.port()
         );
-        let mut process = Process::start(&place.folder("postgres")?, "unshare", [AS_A_USER, &[&script]].concat())?;
+        let mut process = Process::start(&scratch.folder("postgres")?, "unshare", [AS_A_USER, &[&script]].concat())?;
         process.listens(at).await.context("PostgreSQL")?;
         until(async || Session::connect(at).await).await?.query(TABLES).await?;
         Ok(Postgres { process, at })

@@ -2,7 +2,7 @@
 
 use super::Writer;
 use super::exchange::{Exchange, find};
-use crate::processes::{Place, Process, free_address};
+use crate::processes::{Process, ScratchDir, free_address};
 use anyhow::{Context, Result, ensure};
 use std::io::Write;
 use std::net::SocketAddr;
@@ -14,8 +14,8 @@ pub struct Redis {
 }
 
 impl Redis {
-    pub async fn start(place: &Place) -> Result<Redis> {
-        let (folder, at) = (place.folder("redis")?, free_address()?);
+    pub async fn start(scratch: &ScratchDir) -> Result<Redis> {
+        let (folder, at) = (scratch.folder("redis")?, free_address()?);
         let port = at.port().to_string();
         let said = ["--bind", "127.0.0.1", "--port", &port, "--daemonize", "no", "--appendonly", "yes"];
         let durable = ["--appendfsync", "always", "--save", "", "--auto-aof-rewrite-percentage", "0"];
@@ -29,10 +29,10 @@ impl Redis {
     /// Checks that Redis uses the requested configuration.
     async fn checked(&self) -> Result<()> {
         let mut writer = RedisWriter::connect(self.at).await?;
-        for (name, wanted) in [("appendonly", "yes"), ("appendfsync", "always"), ("save", "")] {
+        for (name, args) in [("appendonly", "yes"), ("appendfsync", "always"), ("save", "")] {
             writer.ask(&["CONFIG", "GET", name])?;
             let reply = writer.exchange.run(|input| Ok(Some(input.len()))).await?;
-            let expected = format!("*2\r\n${}\r\n{name}\r\n${}\r\n{wanted}\r\n", name.len(), wanted.len());
+            let expected = format!("*2\r\n${}\r\n{name}\r\n${}\r\n{args}\r\n", name.len(), args.len());
             ensure!(
                 reply == expected.as_bytes(),
                 "Redis has an unexpected value for {name}: {}",

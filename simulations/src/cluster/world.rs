@@ -169,7 +169,7 @@ pub struct World {
     pub counts: Counts,
     /// Whether faults are still being injected.
     pub faulty: bool,
-    /// Clients do not.
+    /// Whether the clients have stopped making calls.
     resting: bool,
 }
 

@@ -13,7 +13,7 @@ static NOISE: LazyLock<String> = LazyLock::new(|| Alphanumeric.sample_string(&mu
 
 /// The writes of one writer. Each key has a single writer, so its final value is known. Together, the writers choose
 /// evenly from all keys.
-pub struct Book {
+pub struct ExpectedValues {
     writer: u64,
     writers: u64,
     tag: u64,
@@ -26,10 +26,10 @@ pub struct Book {
     value: String,
 }
 
-impl Book {
-    pub fn new(writer: usize, writers: usize, tag: u64, keys: u64, bytes: usize) -> Book {
+impl ExpectedValues {
+    pub fn new(writer: usize, writers: usize, tag: u64, keys: u64, bytes: usize) -> ExpectedValues {
         let (writer, writers) = (writer as u64, writers as u64);
-        Book {
+        ExpectedValues {
             writer,
             writers,
             tag,
@@ -69,7 +69,7 @@ impl Book {
         Ok(())
     }
 
-    /// A key, and what it holds since [`Book::fill`].
+    /// A key, and what it holds since [`ExpectedValues::fill`].
     pub fn held(&mut self, chance: u64) -> (&str, &str) {
         let key = self.choose(chance);
         put_key(&mut self.key, key);
@@ -133,15 +133,15 @@ mod tests {
     fn keys_have_one_writer_each_and_the_last_value_counts() {
         let mut seen = BTreeSet::new();
         for writer in 0..16 {
-            let mut book = Book::new(writer, 16, 9, KEYS, VALUE_BYTES);
+            let mut expected = ExpectedValues::new(writer, 16, 9, KEYS, VALUE_BYTES);
             let mut keys = BTreeSet::new();
             for chance in [0, 1, 2, 1] {
-                let (key, value) = book.next(chance);
+                let (key, value) = expected.next(chance);
                 assert_eq!((key.len(), value.len()), (16, VALUE_BYTES));
                 keys.insert(key.to_string());
             }
             assert!(keys.iter().all(|key| seen.insert(key.clone())), "another writer has one of {keys:?}");
-            let sample = book.sample(10, &mut SmallRng::seed_from_u64(1));
+            let sample = expected.sample(10, &mut SmallRng::seed_from_u64(1));
             assert_eq!(sample.iter().map(|(key, _)| key.clone()).collect::<BTreeSet<_>>(), keys);
             let again = format!("9/{}/4/", 16 + writer);
             assert_eq!(sample.iter().filter(|(_, value)| value.starts_with(&again)).count(), 1);
