@@ -22,7 +22,7 @@ macro_rules! types {
 }
 
 types! {
-    /// Deploy to one stage after the other by `POST SERVER/deploy/STAGE`, each once, asking `GET SERVER/health/STAGE` behind it.
+    /// Deploy to one stage after the other by `POST SERVER/deploy/STAGE`, each once, and check `GET SERVER/health/STAGE` after each.
     ReleaseRequest { id: String, server: String, stages: Vec<String> }
     /// The job of a release.
     RollRequest { server: String, stages: Vec<String> }

@@ -34,7 +34,7 @@ impl Device {
         text.lines().find_map(|line| flushes_in(line, self.numbers))
     }
 
-    /// Bytes that reached the device since the machine started, whoever's.
+    /// Returns the bytes that all processes have written to the device since boot.
     pub fn written(&self) -> Option<u64> {
         let stat = fs::read_to_string(format!("/sys/dev/block/{}:{}/stat", self.numbers.0, self.numbers.1)).ok()?;
         Some(512 * stat.split_whitespace().nth(6)?.parse::<u64>().ok()?)

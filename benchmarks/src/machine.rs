@@ -48,7 +48,7 @@ impl CpuTime {
     }
 }
 
-/// Time that code outside the kernel ran on all cores together so far, whoever's.
+/// Returns the user-mode CPU time of all processes on all cores since boot.
 pub fn user_time() -> Result<Duration> {
     let text = fs::read_to_string("/proc/stat")?;
     let line = text.lines().next().context("/proc/stat")?;

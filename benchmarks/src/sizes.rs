@@ -93,7 +93,7 @@ pub async fn keys(bench: &Bench) -> Result<Vec<Figure>> {
     ])
 }
 
-/// Of the files in a folder; one that goes meanwhile takes no room.
+/// Returns the size of the files in a directory. A file that is deleted meanwhile counts as 0.
 fn disk_mib(folder: &Path) -> Result<f64> {
     let blocks = std::fs::read_dir(folder)?.filter_map(|file| Some(file.ok()?.metadata().ok()?.blocks()));
     Ok(blocks.sum::<u64>() as f64 / 2048.0)

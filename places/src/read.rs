@@ -17,7 +17,7 @@ const UNPACKED_BYTES_MAX: u64 = 16 << 20;
 impl Atlas {
     /// What [`pack::write`](crate::pack::write) wrote.
     pub fn read(file: &[u8]) -> Result<Atlas, Damaged> {
-        // Room for all at once: growing step by step would leave three times as much behind.
+        // Allocate once. Growing the buffer in steps would leave three times as much memory in use.
         let mut plain = Vec::with_capacity((file.len() * 5 / 2).min(UNPACKED_BYTES_MAX as usize));
         let packed = file.strip_prefix(MAGIC).ok_or(Damaged("it does not begin as it should"))?;
         let unpacked = ZlibDecoder::new(packed).take(UNPACKED_BYTES_MAX).read_to_end(&mut plain);

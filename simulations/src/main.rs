@@ -124,7 +124,7 @@ struct Totals {
     hash: u64,
     covered: Coverage,
     failed: Vec<u64>,
-    /// The minute in which progress was last told.
+    /// The minute in which progress was last printed.
     minute: u64,
 }
 

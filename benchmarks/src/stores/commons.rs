@@ -31,7 +31,7 @@ impl Commons {
         Commons::start_with(bench, binary, nodes, bench.args.groups, "").await
     }
 
-    /// `flags`: more words for each node's `commons start`.
+    /// `flags` holds extra arguments for each node's `commons start`.
     pub async fn start_with(
         bench: &Bench,
         binary: &Path,

@@ -16,7 +16,7 @@ const NOTICED_MS: u64 = 1_500;
 const CUT_OFF_MS: u64 = 1_000;
 
 impl World {
-    /// Tasks of a machine go on up to now; what they leave behind starts its way.
+    /// Runs a machine's tasks up to the current time, and dispatches their output.
     pub(super) fn run_tasks(&mut self, machine: usize) -> Result<(), String> {
         let (now, wall_ns) = (self.now, self.wall_ns(machine));
         let at = &mut self.machines[machine];
@@ -47,7 +47,7 @@ impl World {
         self.run_crowd()
     }
 
-    /// What the node's member would tell its router.
+    /// Updates the router's view of the cluster, as the node's membership logic would.
     pub(super) fn stand(&mut self, machine: usize) {
         let at = &self.machines[machine];
         let (Some(life), Some(meta)) = (&at.life, &at.meta) else { return };
@@ -101,7 +101,7 @@ impl World {
         self.carry(machine, to.0, Arrival::Answered { life: to.1, call: to.2, answer }, to);
     }
 
-    /// Once, or not at all; then whoever waits hears that the connection broke.
+    /// Delivers a call once or not at all. If it is lost, the caller gets a connection error.
     fn carry(&mut self, from: usize, to: usize, arrival: Arrival, (caller, life, call): Caller) {
         let cut = self.wires.is_cut(from, to, self.now) || self.faulty && self.rng.chance(self.plan.drop_pm);
         if cut || self.plan.calls_cut_ms.contains(&(self.now / MS)) {
@@ -112,7 +112,7 @@ impl World {
         self.at(delay, Event::Arrive(to, arrival));
     }
 
-    /// What a router hears of a call at another.
+    /// Delivers the response to a router's call to another node.
     pub(super) fn hear_peer(&mut self, machine: usize, life: u64, call: u64, said: PeerResponse) {
         if self.machines[machine].lives != life {
             return;
@@ -124,7 +124,7 @@ impl World {
         }
     }
 
-    /// The process is gone: whoever waits for it notices.
+    /// Fails the calls that wait for a process that has ended.
     pub(super) fn hang_up(&mut self, machine: usize) {
         let mut broken = Vec::new();
         for (other, at) in self.machines.iter().enumerate() {
@@ -141,7 +141,7 @@ impl World {
 
     fn answer_client(&mut self, machine: usize, visit: u64, what: ClientEvent) {
         if self.faulty && self.rng.chance(self.plan.drop_pm) {
-            // The connection broke: the client hears that, and the node too.
+            // Both the client and the node notice that the connection broke.
             self.crowd.iter_mut().for_each(|crowd| crowd.lose(visit));
             return self.at(0, Event::Arrive(machine, Arrival::Left { visit }));
         }

@@ -15,7 +15,7 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// How an entry ended, as its proposer heard.
+    /// Records the outcome that an entry's proposer received.
     pub fn settled(&mut self, id: &EntryId, how: Settled) -> Result<(), Violation> {
         match how {
             Settled::Applied => self.reads.shown(id.0, self.history.ledger.acknowledged(id)?),

@@ -17,7 +17,7 @@ const ASK_MS: u64 = 1_000;
 const WITHIN_MS: u64 = 900;
 const JUMP_MS: i64 = 100;
 const FAR_MS: i64 = 300_000;
-/// Some moment of 2023.
+/// An arbitrary time in 2023.
 const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 const DAY_MS: u64 = 86_400_000;
 const MS_NS: i64 = 1_000_000;
@@ -53,7 +53,7 @@ pub struct ClockComparison {
     skew: Skew,
     /// Wall clock and steady clock, when last looked.
     apart_ms: Option<i64>,
-    /// Questions under way: whom, and both clocks when it was asked.
+    /// The clock requests in flight, each with its target node and both local clocks when it was sent.
     asked: BTreeMap<u64, (NodeId, i64, u64)>,
 }
 
@@ -92,7 +92,8 @@ impl World {
         self.believed |= self.machines[machine].wall.ahead_ns > OFF_MS * MS_NS;
     }
 
-    /// A clock is set wrong; one that is, is set right. One at a time: of two, nobody could tell who is right.
+    /// Sets a clock wrong, or corrects it if it is wrong. Only one is wrong at a time, because with two the nodes could
+    /// not determine the right time.
     pub(super) fn set_clock(&mut self, machine: usize) {
         if let Some(off) = (0..self.machines.len()).find(|at| self.machines[*at].wall.is_off()) {
             self.machines[off].wall.ahead_ns = 0;
@@ -219,7 +220,8 @@ impl World {
         None
     }
 
-    /// One of two that has not served yet and is far from the other cannot tell who is right, and waits.
+    /// Returns whether a node must wait: it is one of two, has not served yet, and its clock is far from the other's,
+    /// so it cannot know which is right.
     fn starts_far_off(&self, machine: usize, alive: &[usize]) -> bool {
         let is_new = self.machines[machine].life.as_ref().is_some_and(|life| life.compared.agreed.is_none());
         let is_far = |other: &usize| (self.wall_ns(machine) - self.wall_ns(*other)).abs() > FAR_MS * MS_NS;

@@ -83,7 +83,7 @@ impl World {
         Ok(())
     }
 
-    /// The next fsync of the log in this life fails, and forgets any part of what it was to write.
+    /// Makes the log's next fsync in this incarnation fail and drop an arbitrary part of its data.
     pub(super) fn fail_fsync(&mut self, machine: usize) {
         let at = &mut self.machines[machine];
         let Some(life) = &mut at.life else { return };
@@ -91,7 +91,7 @@ impl World {
         at.disk.plan(Rule { on: Op::Sync, file: "", skip: 0, fault: Fault::Eio });
     }
 
-    /// The process ends and is started again (P18). Unless its disk was told to fail, that is a bug.
+    /// Ends and restarts the process (P18). This is a bug unless a disk failure was injected.
     pub(super) fn log_failed(&mut self, machine: usize, fatal: &Fatal) -> Result<(), String> {
         let life = self.living(machine);
         if !(life.fsync_fails && life.writer.log().is_dead()) {

@@ -14,7 +14,7 @@ const UP_MS: u64 = 2_000;
 const LIVES_MS: u64 = 1_000;
 
 impl World {
-    /// The disk fills up, and has room again after a while.
+    /// Fills the disk for a while.
     pub(super) fn fill(&mut self, machine: usize) {
         let until = self.now + self.rng.between(500, self.plan.full_ms_max) * MS;
         let level = *self.rng.pick(&[Level::Low, Level::Full, Level::Full, Level::Spent]).unwrap_or(&Level::Full);
@@ -56,7 +56,7 @@ impl World {
         room.learn(full, &meta.topology, up);
     }
 
-    /// A process is told to stop: what it leads goes to others first.
+    /// Shuts a process down gracefully, transferring its leaderships first.
     pub fn stop(&mut self, machine: usize) {
         let Some(life) = self.machines[machine].life.as_mut() else { return };
         if life.turning.yields().set(Yield::Stopping, true) {

@@ -116,7 +116,8 @@ impl World {
         Ok(())
     }
 
-    /// One way, both ways, from everybody, or whoever leads a group from everybody.
+    /// Partitions the network: one link in one or both directions, this machine from all others, or a group's leader
+    /// from all others.
     fn cut_some(&mut self, machine: usize) {
         let until = self.now + self.rng.between(self.plan.cut_ms_max / 4, self.plan.cut_ms_max) * MS;
         let (kind, other) = (self.rng.below(4), self.rng.below(self.machines.len() as u64) as usize);
@@ -144,12 +145,13 @@ impl World {
         all.filter(|(_, view)| view.role == Role::Leader).max_by_key(|(_, view)| view.term)
     }
 
-    /// Nobody's loss of a disk is under way.
+    /// Returns whether no machine is recovering from the loss of its disk.
     pub(super) fn has_all_disks(&self) -> bool {
         self.machines.iter().all(|at| at.floor.is_some())
     }
 
-    /// Losing the disk of this machine alone leaves every group a quorum: all are whole, and nobody else's loss is under way.
+    /// Returns whether every group keeps a quorum if this machine loses its disk. That requires all groups to be
+    /// complete and no other loss to be in progress.
     pub fn may_lose(&self, machine: usize) -> bool {
         let Some(node) = self.machines[machine].node else { return false };
         let Some(meta) = self.newest() else { return false };

@@ -77,7 +77,7 @@ impl World {
         self.stop_clients();
         self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
         if self.unrest().is_some() && self.newest().is_some_and(|meta| meta.topology.replication != 3) {
-            // The operator's last resize was still under way when we looked.
+            // The operator's last resize was still in progress.
             self.ask_for_three()?;
             self.run_until(self.now + 2 * HEALING_MS * MS, |world| world.unrest().is_none())?;
         }
@@ -88,7 +88,8 @@ impl World {
     }
 
     fn ask_for_three(&mut self) -> Result<(), String> {
-        // A change of meta that was under way when its leader changed may come to nothing: it is asked for until it is true.
+        // A change to meta that was in flight during a leader change may be lost, so it is repeated until it has taken
+        // effect.
         let deadline = self.now + HEALING_MS * MS;
         while self.now < deadline && self.newest().is_none_or(|meta| meta.topology.replication != 3) {
             self.script(|meta| resize(meta, 3));
@@ -98,7 +99,7 @@ impl World {
         Ok(())
     }
 
-    /// Meta, as whoever knows it best does.
+    /// Returns the newest version of meta that any node has.
     pub(super) fn newest(&self) -> Option<&Meta> {
         self.machines.iter().filter_map(|at| at.meta.as_deref()).max_by_key(|meta| meta.version())
     }

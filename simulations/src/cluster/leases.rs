@@ -74,7 +74,7 @@ impl World {
         }
     }
 
-    /// No two lives have the same number.
+    /// Checks that no two incarnations hold the same worker number.
     pub(super) fn leased(&mut self, machine: usize, life: u64, asked: u64, number: u16) -> Result<(), String> {
         let lives = |(machine, life): (usize, u64)| {
             let at = &self.machines[machine];

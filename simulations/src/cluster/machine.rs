@@ -24,17 +24,18 @@ pub struct Machine {
     pub engine: Arc<Memory>,
     /// Meta as this node last kept it: on disk.
     pub meta: Option<Arc<Meta>>,
-    /// Replicas below it were never on this disk, or are lost. `None`: its disk was lost and meta has not heard of it.
+    /// The lowest replica id that this disk may open; lower ones were never on it or are lost. It is `None` if the disk
+    /// was lost and meta does not know that yet.
     pub floor: Option<ReplicaId>,
     pub life: Option<NodeProcess>,
-    /// Number of the present life, or of the last.
+    /// The number of the current incarnation, or of the last one.
     pub lives: u64,
-    /// Of the next life.
+    /// The placement weight of the next incarnation.
     pub weight: u32,
     /// Its node was removed, and its process ended.
     pub removed: bool,
     pub wall: Wall,
-    /// Until when its disk has how little room.
+    /// The disk's pressure level, and when it ends.
     pub full: Option<(u64, Level)>,
     pub slow_until: u64,
     pub paused: bool,
@@ -66,7 +67,7 @@ impl Machine {
 }
 
 impl World {
-    /// The machine stops: what was under way may be on disk in part, what was not flushed is gone in part.
+    /// Crashes the machine. A write in flight may be partly on disk, and unflushed state is partly lost.
     pub fn crash(&mut self, machine: usize, down_us: u64) {
         let at = &mut self.machines[machine];
         at.paused = false;
@@ -76,7 +77,7 @@ impl World {
         if let Some(jobs) = life.writing.take()
             && self.rng.chance(700)
         {
-            // In the middle of the write, or behind it and before anybody heard.
+            // Crash during the write, or after it but before it is acknowledged.
             at.disk.die_at(at.disk.calls() + self.rng.between(1, 6));
             let _ = life.writer.write(jobs);
         }
@@ -99,7 +100,7 @@ impl World {
         let at = &mut self.machines[machine];
         let Some(node) = at.node.filter(|_| at.life.is_none()) else { return Ok(()) };
         at.lives += 1;
-        // As `node::assembly` has it: whoever keeps nothing of a cluster founds one.
+        // As in production, a node without stored cluster metadata bootstraps a new cluster.
         let founds = at.meta.is_none();
         let life = NodeProcess::open(plan, node, at.lives, founds, (&at.disk, &at.engine), (now, wall));
         let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ at.lives << 32, Mutant::of_shards(plan.mutant));

@@ -35,9 +35,10 @@ pub struct Membership {
     pub founding: bool,
     /// Where somebody said that meta is led.
     pub hint: Option<NodeId>,
-    /// The last report or registration was not answered: whoever leads may be where this node does not look.
+    /// Whether the last report or registration got no answer, in which case the meta leader may be a node that this one
+    /// does not know.
     unanswered: bool,
-    /// When machines were last heard.
+    /// When a message last arrived from each machine.
     pub heard: BTreeMap<usize, u64>,
     /// Nodes whose disks are full, as the steward last said.
     pub full: BTreeSet<NodeId>,
@@ -51,7 +52,7 @@ pub struct Membership {
 }
 
 impl World {
-    /// The row of this life.
+    /// Returns the registry row of this incarnation.
     pub(super) fn row(&self, machine: usize) -> NodeRow {
         let at = &self.machines[machine];
         let (node, incarnation) = (at.node.unwrap_or_default(), Incarnation(at.lives));
@@ -151,8 +152,9 @@ impl World {
         }
     }
 
-    /// Where a search among all who are heard ends, if no node of `meta` can help: at one that joined since. Every node greets
-    /// all of its registry, here by asking the time. The questions in vain before it are left out.
+    /// Returns the node at which a search through all live nodes would end if no node in `meta` can help: one that
+    /// joined later. Every node contacts all nodes in its registry, here through clock requests. The failed requests
+    /// before that are not simulated.
     fn stranger(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
         let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
@@ -168,7 +170,7 @@ impl World {
         }
     }
 
-    /// One try at whoever may lead meta.
+    /// Sends one request to the presumed meta leader.
     pub(super) fn ask_leader(&mut self, machine: usize, ask: Ask) {
         let Some(meta) = self.machines[machine].meta.clone() else { return };
         let life = self.living(machine);
@@ -240,7 +242,7 @@ impl World {
         Ok(())
     }
 
-    /// Tells meta that this node lives again, or that it lost its disk, until it knows.
+    /// Reports this node's restart or lost disk to meta, until meta has recorded it.
     pub(super) fn register_beat(&mut self, machine: usize) -> Result<(), String> {
         if self.living(machine).member.registered {
             return Ok(());

@@ -183,7 +183,7 @@ impl World {
         Ok(())
     }
 
-    /// A change that nobody asked for over the network: an operator's, through whoever leads meta.
+    /// Makes an operator's change directly at the meta leader, without the network.
     pub fn script(&mut self, change: impl FnOnce(&mut Meta) -> Result<(), String> + 'static) -> bool {
         let leader = (0..self.machines.len()).find(|at| self.leads_meta(*at) && !self.machines[*at].paused);
         let Some(machine) = leader else { return false };

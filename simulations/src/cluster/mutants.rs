@@ -26,7 +26,7 @@ pub enum Mutant {
     LetInAgain,
     /// Two entries that are committed together are applied in each other's place.
     ApplyOutOfOrder,
-    /// A move drops the last entries: those that the new replica is to catch up on behind its snapshot.
+    /// A move drops the entries after the snapshot, which the new replica needs to catch up.
     MoveDropsTail,
     /// A damaged log is cut like a torn tail, and its replicas go on (P17).
     CutDamage,

@@ -120,7 +120,7 @@ impl World {
             Arrival::Call { from, life, call, body, left } => {
                 let caller = self.machines[from].node;
                 let tasks = self.machines[machine].life.as_ref().and_then(|life| life.tasks.as_ref());
-                // If the process is gone, its callers are told so.
+                // If the process has ended, its callers get an error.
                 if let (Some(node), Some(tasks)) = (caller, tasks) {
                     tasks.remote(node, (from, life, call), body, left);
                 }

@@ -66,11 +66,11 @@ impl World {
         self.watched = Some(meta.clone());
     }
 
-    /// A node that was removed ends by itself. Some are started again as they are, some are put up anew.
+    /// Ends the process of a removed node. Some such machines are restarted unchanged, and some are reinstalled.
     pub(super) fn end(&mut self, machine: usize) {
         let at = &mut self.machines[machine];
         if at.life.take().is_some_and(|life| life.fsync_fails) {
-            // The fault was meant for this life.
+            // The injected fault was meant only for this incarnation.
             at.disk = at.disk.crash(Fate::Kept);
         }
         at.paused = false;

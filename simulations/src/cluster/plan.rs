@@ -65,7 +65,7 @@ pub struct Plan {
     pub full_ms_max: u64,
     /// A disk is slow for a while.
     pub slow_every_ms: u64,
-    /// A process is told to stop.
+    /// The interval between graceful shutdowns.
     pub stop_every_ms: u64,
     /// A clock is set wrong, or right.
     pub clock_every_ms: u64,
@@ -174,7 +174,7 @@ impl Plan {
         }
     }
 
-    /// The same world with logs and snapshots that have room for whole pieces of blobs.
+    /// Returns the same plan with logs and snapshots that are large enough for whole blob pieces.
     pub fn roomy(self) -> Plan {
         Plan { segment_bytes: 8 << 20, window_bytes_max: 1 << 20, chunk_bytes: 256 << 10, ..self }
     }

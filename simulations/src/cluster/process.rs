@@ -43,7 +43,7 @@ pub struct NodeProcess {
     pub applying: Option<Vec<ApplyJob>>,
     pub turn_planned: bool,
     pub flushing: bool,
-    /// Its disk was told to fail an fsync.
+    /// Whether an fsync failure was injected into its disk.
     pub fsync_fails: bool,
     /// For [`Mutant::MoveDropsTail`]: groups that came here and have applied no entry yet.
     pub moved_in: BTreeSet<GroupId>,

@@ -53,7 +53,7 @@ impl WorkloadRunner {
         WorkloadRunner { runtime, at: 0, run_state, visitors: BTreeMap::new(), visits: 0, working }
     }
 
-    /// Faults are over: whoever works comes to an end and looks at everything once more.
+    /// Signals that faults have stopped, so that the workloads finish and run their final checks.
     pub fn rest(&self) {
         self.run_state.rest();
     }
@@ -143,7 +143,7 @@ impl World {
             asked.endpoint.id()
         );
         self.trace.line(self.now, line);
-        // Without a way back it hears that the connection broke.
+        // If the call cannot be delivered, the client gets a connection error.
         if self.machines[machine].life.is_some() && !lost {
             crowd.visitors.insert(visit, CallInFlight { machine, back, last: 0 });
             self.at(delay, super::world::Event::Arrive(machine, Arrival::Visit { visit, asked }));

@@ -76,7 +76,7 @@ pub struct Tasks {
     at: u64,
     machine: Arc<VirtualEnv>,
     router: Arc<OnceLock<Router>>,
-    /// How the router hears of a newer meta; `None`: it was not started.
+    /// Sends newer versions of meta to the router. It is `None` until the router has started.
     meta: Option<watch::Sender<Arc<Meta>>>,
     pub out: Arc<Queue<TaskOutput>>,
     /// Calls at other machines, and who waits for them.

@@ -32,7 +32,7 @@ pub enum Event {
     Join(usize),
     /// A paused process goes on.
     Wake(usize),
-    /// Something of one life of a machine; it dies with it.
+    /// A step of one incarnation of a machine. It is dropped when that incarnation ends.
     Of(usize, u64, Step),
     Arrive(usize, Arrival),
     /// The next chunk of a snapshot.
@@ -99,7 +99,7 @@ pub struct Counts {
     pub no_rooms: u64,
     /// Nodes that yielded since their disks were slow.
     pub slows: u64,
-    /// Processes that were told to stop, and stopped.
+    /// Completed graceful shutdowns.
     pub stops: u64,
     /// And led nothing by then.
     pub handed_over: u64,
@@ -234,7 +234,7 @@ impl World {
         self.queue.insert((self.now + delay_us, self.events), event);
     }
 
-    /// Something the present life of a machine does after a while.
+    /// Schedules a step for the machine's current incarnation.
     pub fn later(&mut self, machine: usize, delay_us: u64, step: Step) {
         let life = self.machines[machine].lives;
         self.at(delay_us, Event::Of(machine, life, step));
@@ -354,7 +354,7 @@ impl World {
         }
     }
 
-    /// What the last step of a process left behind starts its way.
+    /// Dispatches the output of a process's last step.
     pub fn pick_up(&mut self, machine: usize) -> Result<(), String> {
         self.run_tasks(machine)?;
         self.hear_looks(machine);

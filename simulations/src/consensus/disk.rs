@@ -21,9 +21,9 @@ struct Queued {
 pub struct LogDisk {
     durable: BTreeMap<ReplicaId, LogSeed>,
     queue: VecDeque<Queued>,
-    /// How many of the queue the write under way covers.
+    /// How many queued batches the write in flight covers.
     pub writing: usize,
-    /// Keeps what lay behind a cut (a mutant).
+    /// A mutant: the log keeps the entries that a truncation should remove.
     stale_tails: bool,
 }
 

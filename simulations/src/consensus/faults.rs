@@ -124,7 +124,7 @@ impl World {
         }
     }
 
-    /// All faults end; whoever is down comes back.
+    /// Ends all faults and restarts every node that is down.
     pub fn end_faults(&mut self) -> Result<(), super::checkers::Violation> {
         self.trace.line(self.now, format_args!("faults end"));
         self.network.perfect = true;

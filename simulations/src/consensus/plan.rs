@@ -34,7 +34,7 @@ pub enum Sabotage {
     NewerConf,
     /// The clock is read before the inbox is drained.
     OldNow,
-    /// The log keeps what lay behind a cut.
+    /// The log keeps the entries that a truncation should remove.
     StaleTail,
     /// A removed replica is destroyed at once.
     StopRemoved,

@@ -205,7 +205,7 @@ impl World {
         Ok(())
     }
 
-    /// Something for the node's inbox. A node that is down hears nothing.
+    /// Puts an item in the node's inbox, or drops it if the node is down.
     pub fn arrive(&mut self, node: usize, item: Item) {
         if self.nodes[node].core.is_none() {
             return;

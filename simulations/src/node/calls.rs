@@ -108,7 +108,7 @@ pub struct Call {
     pub request_id: RequestId,
     pub issued_at: u64,
     pub done_at: Option<u64>,
-    /// What anybody had been told of the entity when the call was issued.
+    /// The entity's newest position that any client had seen when the call was issued.
     pub floor: u64,
     /// The group's clock stood no lower when it ran.
     pub clock_low: i64,
@@ -117,7 +117,7 @@ pub struct Call {
     /// Attempts that may still run, or may have.
     pub unsure: bool,
     pub done: Option<Done>,
-    /// The first reply any attempt got, heard by the client or not.
+    /// The first reply to any attempt, whether or not the client received it.
     pub reply: Option<Reply>,
 }
 
@@ -138,7 +138,7 @@ pub struct Attempt {
     /// Another payload under the same id: must never run.
     pub forged: Option<Bytes>,
     pub deadline_us: u64,
-    /// Given up: the client hears nothing of it any more.
+    /// Whether the client has abandoned this attempt and ignores its reply.
     pub ghost: bool,
     /// Not delivered yet.
     pub to: Option<oneshot::Sender<Reply>>,

@@ -106,7 +106,8 @@ impl World {
     fn next_call(&mut self, number: usize) -> (Kind, String) {
         let bare = matches!(self.clients[number].style, Style::Bare);
         let entity = format!("e{}", self.rng.below(3));
-        // Counters and own keys are judged whole, so whoever changes them asks until it knows.
+        // The checkers of counters and single-writer keys need every outcome, so those calls are retried until it is
+        // known.
         match self.rng.below(if bare { 70 } else { 100 }) {
             0..18 => (Kind::Append, entity),
             18..24 => (Kind::Refuse, entity),

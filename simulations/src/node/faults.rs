@@ -12,12 +12,12 @@ pub enum Fault {
     Crash,
     /// Leadership of a group goes, with whatever is in flight.
     StepDown,
-    /// An actor is gone, its proposals under way, and another comes.
+    /// A shard's actor is replaced while its proposals are in flight.
     DropShard,
     /// The machine's clock is set.
     WallJump,
     Disk,
-    /// The loop's door turns some proposals away.
+    /// The consensus loop rejects some proposals at admission.
     TurnAway,
 }
 
@@ -90,7 +90,7 @@ impl World {
         Ok(())
     }
 
-    /// The shard's actor is gone, what it proposed under way; the next command finds another.
+    /// Drops the shard's actor while its proposals are in flight. The next command starts a new one.
     pub(super) fn drop_shard(&mut self, shard: ShardId) {
         self.counts.shards_dropped += 1;
         self.trace.line(self.now, format_args!("{shard:?} is dropped"));

@@ -25,7 +25,7 @@ impl World {
         self.faulty = false;
         self.clients.iter_mut().for_each(|client| client.resting = true);
         self.trace.line(self.now, format_args!("faults stop"));
-        // Once more, so that what the disks were still told to do is forgotten.
+        // Crash once more, to clear the disk faults that have not fired yet.
         self.crash();
         self.run_until(self.now + HEALING_MS * MS, |world| {
             let serves = world.life.as_ref().is_some_and(|life| life.groups.values().all(|g| g.leading().is_some()));
@@ -50,7 +50,7 @@ impl World {
         self.sleep(25 * DAY_US / 24);
         if self.plan.sweep_every_ms > 0 {
             self.sweep_until_clean()?;
-            // A shard counts its sessions' rest from when it heard of them.
+            // A shard measures a session's idle time from when it first saw the session.
             self.sleep(DAY_US / 24 / 5);
             self.sweep_until_clean()?;
             self.nothing_is_left()?;
@@ -119,7 +119,7 @@ impl World {
         Ok(())
     }
 
-    /// Wallets, each with both queries on one moment of the rows.
+    /// Checks each wallet with two queries on the same view of the rows.
     pub(super) fn look_at_rows(&mut self) -> Result<(), String> {
         if self.faulty {
             self.at(LOOK_EVERY_MS * MS, Event::Look);

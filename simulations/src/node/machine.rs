@@ -9,14 +9,14 @@ use storage::disk::{Fate, Fault as DiskFault, Op, Rule};
 const OPENS_MAX: u32 = 5;
 
 impl World {
-    /// The machine stops, at any step: what was under way may be on disk in part, what was not flushed is gone in part.
+    /// Crashes the machine at any step. A write in flight may be partly on disk, and unflushed state is partly lost.
     pub(super) fn crash(&mut self) {
         let Some(mut life) = self.life.take() else { return };
         self.counts.crashes += 1;
         if let Some(jobs) = life.writing.take()
             && self.rng.chance(700)
         {
-            // In the middle of the write, or behind it and before anybody heard.
+            // Crash during the write, or after it but before it is acknowledged.
             self.disk.die_at(self.disk.calls() + self.rng.between(1, 6));
             let _ = life.writer.write(jobs);
         }

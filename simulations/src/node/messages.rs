@@ -116,7 +116,7 @@ impl World {
         Ok(())
     }
 
-    /// Its sender hears.
+    /// Delivers the result of a message batch to its sender.
     pub(super) fn said(&mut self, id: u64, receipt: Option<Receipt>) -> Result<(), String> {
         let done = self.living().under_way.parcels.get_mut(&id).and_then(|(_, done)| done.take());
         if let Some(done) = done {

@@ -13,7 +13,7 @@ use wire::ids::{GroupId, Term};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mutant {
-    /// Callers hear "done" when a proposal is handed in (P3).
+    /// A caller gets its reply as soon as the proposal is submitted (P3).
     ReplyBeforeApplied,
     /// Entries land whatever view they come from (P1).
     NoFence,

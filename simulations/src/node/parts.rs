@@ -194,7 +194,7 @@ impl World {
         }
         self.trace.line(self.now, format_args!("{shard:?} hears {word:?}"));
         let now = self.moment();
-        // A shard that was dropped left its words to its successor, who must not care.
+        // The events of a dropped shard reach its successor, which must ignore them.
         if let Some(host) = self.living().hosts.get_mut(&shard) {
             host.hear([word], now);
         }
@@ -227,7 +227,7 @@ impl World {
         Ok(())
     }
 
-    /// A part cannot go on: the process ends, and whoever watches it starts it again.
+    /// Ends the process after a fatal error, and restarts it as a supervisor would.
     pub(super) fn fatal(&mut self, fatal: Fatal) -> Result<(), String> {
         self.counts.fatals += 1;
         self.trace.line(self.now, format_args!("fatal: {fatal}"));

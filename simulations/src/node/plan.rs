@@ -11,7 +11,7 @@ pub struct Plan {
     /// Milliseconds of faults; then everything must heal.
     pub faulty_ms: u64,
     pub clients: usize,
-    /// Calls one client has under way at most.
+    /// The most calls that one client has in flight.
     pub pipeline: u64,
     pub think_us: (u64, u64),
     pub patience_us: (u64, u64),
@@ -36,7 +36,7 @@ pub struct Plan {
     pub uncommitted_bytes_max: u64,
     pub apply_bytes_max: u64,
     pub segment_bytes: u32,
-    /// A proposal is turned away at the loop's door, in a thousand.
+    /// How many proposals in a thousand the consensus loop rejects at admission.
     pub refuse_pm: u64,
     /// 0 = never, for each of these.
     pub crash_every_ms: u64,

@@ -72,11 +72,11 @@ pub struct NodeProcess {
     pub hand: Hand,
     pub inboxes: BTreeMap<ShardId, Arc<ShardInbox>>,
     pub hosts: BTreeMap<ShardId, Host>,
-    /// When the last word to each shard arrives: they keep their order.
+    /// When the latest event for each shard arrives. This keeps a shard's events in order.
     pub settled_at: BTreeMap<ShardId, u64>,
     pub turn_planned: bool,
     pub flushing: bool,
-    /// Asks turned away at the loop's door, for as many more as this counts.
+    /// How many more requests the consensus loop will reject at admission.
     pub turned_away: Arc<Mutex<u32>>,
     pub unfence: Unfence,
     shards_made: u64,
@@ -196,7 +196,7 @@ impl NodeProcess {
     }
 }
 
-/// As production's, and now and then, when told to, as that of a node that is stopping.
+/// Returns a sender that works like the production one, but can be made to reject requests as a stopping node does.
 fn sender(asks: Arc<Queue<Ask>>, turned_away: Arc<Mutex<u32>>) -> SendAsk {
     Arc::new(move |ask| {
         let mut left = turned_away.lock().unwrap_or_else(PoisonError::into_inner);
@@ -218,7 +218,7 @@ pub fn service(name: &str) -> sdk::Service {
 }
 
 impl NodeProcess {
-    /// Nothing is due any more, nothing is under way.
+    /// Returns whether nothing is due or in flight.
     pub fn swept(&self, plan: &Plan) -> bool {
         let clean = |store: &ReplicaStore| crate::invariants::leftovers(store).is_ok_and(|left| left.is_empty());
         let groups = 1..=u64::from(plan.groups);

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-/// Some moment of 2023, ns.
+/// An arbitrary time in 2023, in nanoseconds.
 const EPOCH_NS: i64 = 1_700_000_000_000_000_000;
 
 pub struct Clocks {

@@ -55,7 +55,7 @@ pub struct World {
     pub disk: MemoryDisk,
     pub engine: Arc<Memory>,
     pub life: Option<NodeProcess>,
-    /// Number of the present life, or of the last.
+    /// The number of the current incarnation, or of the last one.
     pub lives: u64,
     pub clients: Vec<Client>,
     pub calls: Vec<Call>,
@@ -188,8 +188,8 @@ impl World {
         }
     }
 
-    /// What the last step left behind starts its way: words to shards, asks to the loop, work to writer and applier,
-    /// answers to clients.
+    /// Dispatches the output of the last step: events to shards, requests to the consensus loop, jobs to the log writer
+    /// and the applier, and replies to clients.
     fn pick_up(&mut self) -> Result<(), String> {
         self.plan_parts();
         self.hear_reads()?;

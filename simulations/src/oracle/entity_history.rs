@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The replies that clients received about one entity.
 #[derive(Default)]
 pub struct EntityHistory {
-    /// The hash anybody was told at a length.
+    /// The hash that clients have seen at each length.
     hashes: BTreeMap<u64, u64>,
     /// The longest history seen whole.
     longest: Vec<u64>,
@@ -31,7 +31,7 @@ impl EntityHistory {
         self.tokens.contains(&token)
     }
 
-    /// A call that began at `floor` was told length and hash.
+    /// Checks the length and hash in the reply to a call that began when the known length was `floor`.
     pub fn told(&mut self, len: u64, hash: u64, floor: u64) -> Result<(), String> {
         if len < floor {
             return Err(format!("sees {len} items after {floor} were known"));

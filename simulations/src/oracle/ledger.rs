@@ -26,12 +26,12 @@ impl<Id: Ord + Debug> Ledger<Id> {
         Ok(())
     }
 
-    /// Its client hears that it is done. Returns where it lies.
+    /// Checks a write that was acknowledged to its client, and returns its index.
     pub fn acknowledged(&self, id: &Id) -> Result<Index, Violation> {
         self.place_of(id).ok_or_else(|| format!("{id:?} is acknowledged, and nobody applied it"))
     }
 
-    /// Its client hears that it did not run.
+    /// Records that a write was reported to its client as not run.
     pub fn not_run(&mut self, id: Id) -> Result<(), Violation> {
         if let Some(index) = self.place_of(&id) {
             return Err(format!("{id:?} is told not to have run, and did at {index}"));

@@ -97,7 +97,7 @@ async fn create(client: &Client) -> Result<(String, [Record; 4]), Error> {
     Ok((note.clone(), [Record::Note(note), Record::List(list), Record::Contact(contact), Record::Comment(comment)]))
 }
 
-/// The words that this editor was told it has added, and to which record.
+/// Edits the records, and returns each acknowledged word with the record that it was added to.
 async fn edit(run: &Run, editor: usize, records: &[Record; 4]) -> Result<Vec<(usize, String)>, String> {
     let (client, mut added) = (run.client(run.account()), vec![]);
     while run.goes_on() {

@@ -57,7 +57,7 @@ async fn publish(client: &Client, writer: u64, n: u64) -> Result<String, String>
     Ok(sure("an event", client.call(event).await)?.id)
 }
 
-/// Everything behind `after`, up to the event that ends it: writer, number, id.
+/// Reads the events after `after`, up to the final one. Returns the writer, number and id of each.
 async fn read(client: &Client, mut after: String) -> Result<Vec<(u64, u64, String)>, String> {
     let mut read = Vec::new();
     loop {

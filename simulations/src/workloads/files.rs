@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 const PATH: &str = "/a.txt";
 const PROJECT: &str = "p";
-/// Far less than a piece, which only a roomy world has room for.
+/// The file size. It is far less than a blob piece, which fits only with [`crate::cluster::Plan::roomy`].
 const BYTES: u64 = 6_000;
 
 pub async fn run(run: Run) -> Result<(), String> {

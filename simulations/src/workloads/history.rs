@@ -16,7 +16,7 @@ const ENTITY: &str = "e";
 #[derive(Default)]
 struct History {
     line: Mutex<EntityHistory>,
-    /// Where calls were told that their items lie.
+    /// The positions that replies gave for the added items.
     added: Mutex<BTreeMap<u64, u64>>,
     refused: Mutex<BTreeSet<u64>>,
     calls: AtomicU64,

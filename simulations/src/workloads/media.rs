@@ -68,7 +68,7 @@ async fn moves(run: Run) -> Result<(), String> {
         same("the nearest", found.collect(), entities)?;
         run.pause(400).await;
     }
-    // Messages may still be under way; the world bounds how long.
+    // Messages may still be in flight. The world limits how long this can take.
     loop {
         let read = event::ReadRequest { topic: "location".into(), limit: 1000, ..Default::default() };
         let events = sure("events", client.call(read).await)?.events;

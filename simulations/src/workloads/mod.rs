@@ -56,7 +56,7 @@ pub fn storm(seed: u64) -> (Plan, Vec<Workload>) {
     (plan, workloads)
 }
 
-/// What they need: some of the catalogue, and a service that tells what became of it.
+/// Returns the services that the workloads need: some built-in ones and the probe.
 pub fn services() -> Services {
     Arc::new(|| {
         vec![

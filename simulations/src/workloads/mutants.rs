@@ -93,7 +93,7 @@ fn a_command_on_the_rows_of_another_account() {
     found(OfShard::WrongAccount, 25);
 }
 
-/// P10 is a rule for whoever reads, so the defect is the auditor's.
+/// P10 is a rule for readers, so this mutant is in the auditor.
 #[test]
 fn an_audit_that_takes_a_gather_for_a_moment() {
     let bank = [Workload::new("bank", |run| bank::audited_by(run, |sums| sums.balances))];
@@ -102,7 +102,7 @@ fn an_audit_that_takes_a_gather_for_a_moment() {
     });
 }
 
-/// Names and claimants do not hear each other for longer than a reservation may take.
+/// The entities of names and of their claimants are partitioned for longer than a reservation may take.
 #[test]
 fn a_reservation_that_ends_by_the_clock() {
     let plan = |seed| Plan {

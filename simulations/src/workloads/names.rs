@@ -61,7 +61,7 @@ async fn race(run: &Run, id: String, held: &Mutex<BTreeSet<String>>) -> Result<(
     Ok(())
 }
 
-/// The user is what its client was told, by whatever it is looked up.
+/// Checks that every lookup of the user matches what its client was acknowledged.
 async fn compare(client: &Client, id: &str, own: &Option<Names>) -> Result<(), String> {
     let ways = match own.clone() {
         None => vec![ReadRequest { id: id.into(), ..Default::default() }],

@@ -24,7 +24,7 @@ pub async fn run(run: Run) -> Result<(), String> {
     if items == done { Ok(()) } else { broken(format!("{done:?} were told as done, and {items:?} are there")) }
 }
 
-/// Whether the call was told as done.
+/// Runs one race, and returns whether the call was reported as done.
 async fn race(run: &Run, client: &Client, token: u64) -> Result<bool, String> {
     let id = token.to_string();
     let append = || async {

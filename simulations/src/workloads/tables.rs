@@ -20,7 +20,7 @@ fn record(n: i64) -> JsonObject {
     [("n".into(), Json(n.into()))].into()
 }
 
-/// Records that are raised together, by whoever has read their newest versions.
+/// Clients increment several records together, which succeeds only if they have read the newest versions.
 async fn counters(run: &Run) -> Result<(), String> {
     let (client, raised) = (run.client(run.account()), AtomicI64::new(0));
     sure("a table", client.call(ConfigureTableRequest { split_rows: 1, ..Default::default() }).await)?;

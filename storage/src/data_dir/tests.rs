@@ -44,7 +44,7 @@ impl TestDir {
         &self.path
     }
 
-    /// The words of the refusal, with the directory's path cut out.
+    /// Returns the error's message, with the directory's path replaced by `DIR`.
     fn refused(&self) -> String {
         let error = open(&self.path).expect_err("refused");
         error.to_string().replace(&self.path.display().to_string(), "DIR")

@@ -65,7 +65,7 @@ impl Inode {
             let kept = len.div_ceil(SECTOR);
             self.dirty.split_off(&kept);
             self.forgotten.split_off(&kept);
-            // What lies behind the new end must not come back when the file grows again.
+            // The bytes after the new end must not reappear when the file grows again.
             let (number, used) = (len / SECTOR, (len % SECTOR) as usize);
             for sector in self.dirty.get_mut(&number).into_iter().flatten().chain(self.forgotten.get_mut(&number)) {
                 sector[used..].fill(0);

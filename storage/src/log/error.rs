@@ -67,8 +67,8 @@ impl From<LogError> for OpenError {
 /// Why an append did not happen.
 #[derive(Debug, thiserror::Error)]
 pub enum LogError {
-    /// No room for the next segment. Nothing of the call was written and the log goes on once there is room, unless
-    /// [`super::Log::is_dead`].
+    /// There is no disk space for the next segment. Nothing was written, and the log works again once there is space,
+    /// unless [`super::Log::is_dead`].
     #[error("the disk is full (could not {doing}); free some space and start again: nothing acknowledged is lost")]
     Full { doing: &'static str },
     /// The disk failed. Whether the batch is durable is unknown; the handle is dead, and the process must end.

@@ -44,7 +44,8 @@ pub(super) struct Header {
 pub(super) enum PageState {
     /// Written for this place in this segment.
     New(Header),
-    /// Not yet written in this segment's life: zero, or a whole page of an earlier one in a recycled file.
+    /// The page has not been written for this segment. It is zero, or a valid page of an earlier segment in a recycled
+    /// file.
     Old,
     /// Neither: bytes that nobody wrote here.
     Neither(&'static str),

@@ -28,7 +28,7 @@ pub(super) struct SpareSegments {
     pub used: VecDeque<String>,
     pub ready: Option<SpareSegment>,
     pub max: usize,
-    /// No room for a spare was found; not tried again before one is needed.
+    /// Whether preallocation found the disk full. It is not tried again until a spare is needed.
     blocked: bool,
 }
 

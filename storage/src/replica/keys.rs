@@ -67,7 +67,7 @@ pub fn row(prefix: &[u8; ROWS_PREFIX], key: &[u8]) -> Bytes {
     absolute.freeze()
 }
 
-/// The first key behind all that begin with `prefix`, which must not be all `ff`.
+/// Returns the first key after all that begin with `prefix`, which must not be all `ff`.
 pub fn end_of(prefix: &[u8]) -> Bytes {
     let kept = prefix.iter().rposition(|byte| *byte != 0xff).expect("a prefix that something lies behind");
     let mut end = BytesMut::from(&prefix[..=kept]);

@@ -77,7 +77,7 @@ impl<W: Fn() -> String> Reader<W> {
         self.bytes.try_get_u128().map_err(|_| self.short())
     }
 
-    /// Bytes behind their length.
+    /// Reads length-prefixed bytes.
     pub fn sized(&mut self) -> Result<Bytes, Error> {
         let len = self.u32()? as usize;
         if len > self.bytes.len() {

@@ -36,7 +36,7 @@ struct Inner {
     dead: Option<Error>,
 }
 
-/// What the disk is told to do. Counted from the call of [`Memory::inject`] on.
+/// A fault to inject. Operations are counted from the call of [`Memory::inject`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fault {
     /// The write fails, nothing of it is applied, and the engine is dead from then on.

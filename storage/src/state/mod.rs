@@ -127,7 +127,7 @@ pub struct Stats {
     pub unflushed_bytes: u64,
     /// Memory held for reading: block cache and tables' own indexes.
     pub cache_bytes: u64,
-    /// Files that reads must look through one by one and that compaction is behind with.
+    /// Level-0 files that await compaction. A read must search each of them.
     pub level0_files: u64,
     /// Bytes that compaction still has to rewrite.
     pub compaction_backlog_bytes: u64,
@@ -154,7 +154,7 @@ pub enum Error {
          cluster and start it on an empty folder"
     )]
     Corrupt(String),
-    /// Nothing of the batch was applied. It may be tried again: within half a minute of there being room it will work.
+    /// Nothing of the batch was applied. A retry succeeds within half a minute of disk space being freed.
     #[error("the disk of the state engine is full: {0}")]
     Full(String),
     #[error("state engine: {0}")]

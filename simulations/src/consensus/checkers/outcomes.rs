@@ -60,7 +60,7 @@ impl Outcomes {
         Ok(())
     }
 
-    /// The node died: whoever waited there never hears.
+    /// Records that the node crashed, so this ticket will never be resolved.
     pub fn lost(&mut self, ticket: Ticket) {
         self.open.remove(&ticket);
     }

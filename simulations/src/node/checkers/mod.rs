@@ -31,7 +31,7 @@ pub struct Checkers {
 }
 
 impl Checkers {
-    /// What anybody was told of the entity by now: a later call must not see less.
+    /// Returns the entity's newest position that any client has seen. A later call must not see an older one.
     pub fn floor(&self, account: &Arc<str>, entity: &Arc<str>, kind: &Kind) -> u64 {
         let whose = (account.clone(), entity.clone());
         match kind {

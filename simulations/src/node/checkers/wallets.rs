@@ -26,7 +26,7 @@ impl Wallets {
         }
     }
 
-    /// Both queries saw one moment of the rows.
+    /// Checks the results of two queries that read the same view of the rows.
     pub fn looked(
         &mut self,
         whose: EntityKey,
@@ -94,7 +94,7 @@ impl Wallets {
         Ok(())
     }
 
-    /// While a refused debit was under way the balance was too low at least once.
+    /// Checks that the balance was too low at some point while a rejected debit was in flight.
     fn ever_below(&self, call: &Call, history: &[(u64, i64)], calls: &[Call]) -> Option<String> {
         let Kind::Debit { amount } = call.kind else { return None };
         let of = |token: u64| &calls[token as usize - 1];

@@ -91,7 +91,7 @@ impl Scenario {
         }
     }
 
-    /// Another copy of the call arrives now, with another body if told; what it is told.
+    /// Delivers another copy of the call now, optionally with a different body, and returns its reply.
     pub fn arrive(&mut self, call: usize, request_id: RequestId, body: Option<bytes::Bytes>) -> Reply {
         let mut arrived = self.arriving(call, request_id, body);
         let until = self.world.now + 5_000 * MS;
@@ -141,7 +141,7 @@ impl Scenario {
     }
 }
 
-/// The words of a reply, for comparisons in messages.
+/// Returns a digest of a reply, for comparisons in messages.
 pub fn digest_of(reply: &Reply) -> u64 {
     reply.as_ref().map_or(0, |bytes| digest(bytes))
 }

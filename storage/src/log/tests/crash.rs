@@ -9,7 +9,7 @@ use crate::log::*;
 fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64> {
     let mut rng = Rng::new(seed);
     let mut disk = MemoryDisk::new(seed ^ 0xd15c);
-    // What may be found: the acknowledged, or with what was under way.
+    // The log may hold the acknowledged batches, with or without the one in flight.
     let mut may = vec![Model::default()];
     let mut acked = 0;
     for life in 0..12 {

@@ -362,7 +362,7 @@ fn a_newer_format_is_refused_by_name() {
     assert!(matches!(error, OpenError::NewerFormat { found: 2, known: 1 }), "{error}");
 }
 
-/// Changes a byte of a page's payload and sums it up again: checksums hold, the words do not.
+/// Changes a byte of a page's payload and recomputes the checksum, so that only the content is wrong.
 fn forge(disk: &MemoryDisk, name: &str, page: u64, byte: usize, change: impl Fn(u8) -> u8) {
     let number = super::super::segment::number(name).unwrap();
     let mut bytes = page_of(disk, name, page);

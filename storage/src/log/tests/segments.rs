@@ -135,7 +135,7 @@ fn a_full_disk_is_named_and_nothing_is_lost() {
     // A killed process finds all of it, the disk still full,
     let (_, recovered) = open(&disk.copy()).unwrap();
     assert_eq!(recovered.replicas[&ReplicaId(1)].entries, entries(1, index, 1, 1000));
-    // and one that went on goes on once there is room. (The spike wrote a second end marker here.)
+    // and one that went on goes on once there is room. It must not write a second end marker.
     disk.set_capacity(None);
     for index in index + 1..index + 60 {
         log.append(&add(1, index, index, 1, 1000)).unwrap();

@@ -14,7 +14,7 @@ const TAIL_BYTES: usize = 4;
 pub struct Bulk([AtomicU32; 32]);
 
 impl Bulk {
-    /// `read` is told whether to keep what it reads in the cache.
+    /// Calls `read` with whether it should put what it reads in the block cache.
     pub fn get<E>(
         &self,
         key: &[u8],

@@ -37,8 +37,8 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_cache_index_and_filter_blocks_with_high_priority(true);
     tables.set_pin_l0_filter_and_index_blocks_in_cache(true);
-    // In parts of a few KiB: whole, a file's filter is larger than what a small cache keeps of it, and every get reads
-    // it from the file anew (seen: 100,000 rows, a page by an index in 395 ms).
+    // Partition them into blocks of a few KiB. A file's whole filter is larger than a small cache keeps, so every get
+    // would read it from the file again. With 100,000 rows, that made one page of an index query take 395 ms.
     tables.set_index_type(BlockBasedIndexType::TwoLevelIndexSearch);
     tables.set_partition_filters(true);
     tables.set_pin_top_level_index_and_filter(true);

@@ -33,7 +33,7 @@ pub struct Row {
 }
 
 impl Row {
-    /// `bytes`: the key, and behind it what is stored.
+    /// `bytes` is the key followed by the stored value.
     pub fn new(key: Hashed, bytes: &[u8]) -> Row {
         let key_bytes = u32::try_from(key.key.len()).expect("a key is of one entry of the log");
         Row { tag: key.tag(), key_bytes, bytes: bytes.into() }
