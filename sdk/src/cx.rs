@@ -53,6 +53,11 @@ impl Cx {
         &self.here
     }
 
+    /// Returns whether `format` is active. See [`Read::is_active`](crate::Read::is_active).
+    pub fn is_active(&self, format: crate::Format) -> bool {
+        self.here.is_active(format)
+    }
+
     /// Makes public addresses for whoever calls.
     pub fn links(&self) -> Links {
         self.caller.links()

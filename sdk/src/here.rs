@@ -1,7 +1,7 @@
 //! The node that took a call: its clock, its randomness, its number in the cluster.
 
 use crate::fetch::{Fetch, Fetched, Url};
-use crate::{Result, Time};
+use crate::{Format, Result, Time};
 use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,6 +22,10 @@ pub trait Machine: Send + Sync {
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
     /// See [`crate::fetch::Outbound`].
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
+    /// Returns the cluster's active format, as far as this node knows.
+    fn active_format(&self) -> Format {
+        Format::V3
+    }
 }
 
 /// The node a `Local`, `Handler` or `Stream` endpoint runs on. Commands have their own clock and randomness: [`crate::Tx`].
@@ -49,6 +53,11 @@ impl Here {
 
     pub(crate) fn machine(&self) -> &dyn Machine {
         &*self.machine
+    }
+
+    /// Returns whether `format` is active. See [`Read::is_active`](crate::Read::is_active).
+    pub fn is_active(&self, format: Format) -> bool {
+        self.machine.active_format() >= format
     }
 
     /// The node's clock; it never goes back.

@@ -53,7 +53,8 @@ pub use table::{Row, Stored, Table, TableKey};
 pub use tx::Tx;
 pub use wire::endpoint::Limit;
 pub use wire::{
-    Bytes, Endpoint, Error, Json, JsonObject, Key, Kind, Page, Reason, Request, Rfc3339 as Time, UnixSecs, endpoints,
+    Bytes, Endpoint, Error, Format, Json, JsonObject, Key, Kind, Page, Reason, Request, Rfc3339 as Time, UnixSecs,
+    api_types, endpoints,
 };
 
 /// What every function of a service returns: its response, or a [`Reason`] with words.
@@ -63,7 +64,7 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 pub mod prelude {
     pub use crate::{
         Bytes, Cx, Error, Here, Index, Job, Json, JsonObject, Listing, Read, Reason, Result, Row, Service, Sink, Table,
-        Time, Tx, UnixSecs, View, endpoints,
+        Time, Tx, UnixSecs, View, api_types, endpoints,
     };
     pub use schemars::JsonSchema;
     pub use serde::{Deserialize, Serialize};

@@ -7,7 +7,7 @@ use crate::runtime::{Order, Rows, value::Value};
 use crate::scan::Scan;
 use crate::table::{Stored, key_bytes};
 use crate::tx::Scope;
-use crate::{Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
+use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
 
 /// What commands and queries have in common. A row at or behind its due moment is not there.
@@ -18,6 +18,19 @@ pub trait Read {
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>>;
     #[doc(hidden)]
     fn raw_scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>>;
+
+    #[doc(hidden)]
+    fn active_format(&self) -> Format {
+        Format::V3
+    }
+
+    /// Returns whether `format` is active, so that its rows and messages may be written.
+    ///
+    /// Nodes learn of a new format a moment apart, so this can be false on a new leader although rows of that format
+    /// exist. Use it only to decide what to write, and always read both forms.
+    fn is_active(&self, format: Format) -> bool {
+        self.active_format() >= format
+    }
 
     /// The key this call is about.
     fn key(&self) -> &str {
@@ -146,18 +159,28 @@ pub(crate) fn page_limit(sizes: Limit, limit: i64) -> Result<usize> {
 pub struct View<'a> {
     scope: Scope,
     rows: &'a dyn Rows,
+    format: Format,
 }
 
 impl<'a> View<'a> {
     #[doc(hidden)]
     pub fn new(scope: Scope, rows: &'a dyn Rows) -> View<'a> {
-        View { scope, rows }
+        View { scope, rows, format: Format::V3 }
+    }
+
+    /// Sets the cluster's active format, which is format 3 otherwise.
+    #[doc(hidden)]
+    pub fn with_format(self, format: Format) -> View<'a> {
+        View { format, ..self }
     }
 }
 
 impl Read for View<'_> {
     fn scope(&self) -> &Scope {
         &self.scope
+    }
+    fn active_format(&self) -> Format {
+        self.format
     }
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>> {
         self.rows.get(key.as_bytes())

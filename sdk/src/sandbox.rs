@@ -1,5 +1,6 @@
 //! A service alone in memory: what its rules are tested on, in microseconds.
 
+mod json;
 mod later;
 mod machine;
 mod memory;
@@ -12,7 +13,7 @@ use crate::public::Links;
 use crate::runtime::{
     Caller, CommandFn, Delta, Effects, GatherScope, Heard, Outgoing, Run, Scope, Stamps, expiry, merge,
 };
-use crate::{Cx, Example, Here, Key, Request, Result, Service, Time, Tx, View};
+use crate::{Cx, Example, Format, Here, Key, Request, Result, Service, Time, Tx, View};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use later::Jobs;
@@ -46,6 +47,7 @@ struct Inner {
     service: Service,
     rows: Memory,
     now: Time,
+    format: Format,
     calls: u64,
     random: StdRng,
     stamps: Stamps,
@@ -64,6 +66,7 @@ impl Sandbox {
             service,
             rows: Memory::default(),
             now: wire::Rfc3339(0),
+            format: wire::Formats::KNOWN.newest,
             calls: 0,
             random: StdRng::from_seed([0; 32]),
             stamps: Stamps::default(),
@@ -79,6 +82,12 @@ impl Sandbox {
     /// The same rows and clock, as another account sees them.
     pub fn account(&self, account: &str) -> Sandbox {
         Sandbox { inner: self.inner.clone(), account: account.into() }
+    }
+
+    /// Sets the active format, which is the newest at first. Set [`Format::V3`] to test a cluster that still has old
+    /// nodes, and raise it to test the upgrade.
+    pub fn set_format(&self, format: Format) {
+        self.lock().format = format;
     }
 
     /// Moves the clock on. What is due by then fires then, jobs run.
@@ -99,7 +108,7 @@ impl Sandbox {
     /// What a query of this entity would see, for tests that look at rows.
     pub fn view<T>(&self, entity: &str, look: impl FnOnce(&View) -> T) -> T {
         let inner = self.lock();
-        look(&View::new(inner.scope(&self.account, &self.account, entity), &inner.rows))
+        look(&View::new(inner.scope(&self.account, &self.account, entity), &inner.rows).with_format(inner.format))
     }
 
     /// Removes due rows, as the runtime does now and then; nobody may notice.
@@ -170,7 +179,9 @@ impl Sandbox {
 
     fn find(&self, endpoint: &str) -> Result<(Endpoint, Run)> {
         let found = self.lock().service.run(endpoint).cloned();
-        found.ok_or_else(|| reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {endpoint}")))
+        let found = found.ok_or_else(|| no_such_endpoint(endpoint))?;
+        found.0.check_format(self.lock().format)?;
+        Ok(found)
     }
 
     fn cx(&self) -> Cx {
@@ -216,6 +227,10 @@ impl Caller for Sandbox {
         let heard = self.listen_raw(bus, topic);
         Box::pin(async { Ok(heard) })
     }
+}
+
+fn no_such_endpoint(endpoint: &str) -> crate::Error {
+    reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {endpoint}"))
 }
 
 /// Runs it to its end. Not an executor's `block_on`: those do not run within each other, and here a stream may wait for an event
@@ -292,7 +307,7 @@ impl Inner {
                 let (reply, outgoing) = self.command(scope, &**run, body, seed, |_| {})?;
                 self.settle(account, endpoint, &entity, outgoing).map(|()| reply)
             }
-            Run::Query(run) => run(&View::new(scope, &self.rows), body),
+            Run::Query(run) => run(&View::new(scope, &self.rows).with_format(self.format), body),
             Run::Gather { part, order, wanted, page, .. } => {
                 let wanted = wanted(body)?;
                 let scope = GatherScope {
@@ -323,7 +338,7 @@ impl Inner {
         first: impl FnOnce(&mut Tx),
     ) -> Result<(Vec<u8>, Vec<Outgoing>)> {
         let account = scope.caller.clone();
-        let mut tx = Tx::new(scope, &self.rows, seed);
+        let mut tx = Tx::new(scope, &self.rows, seed).with_format(self.format);
         first(&mut tx);
         let reply = run(&mut tx, body)?;
         let Effects { delta, outgoing, launches, .. } = tx.into_effects();

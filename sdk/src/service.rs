@@ -13,6 +13,7 @@ use std::future::Future;
 use std::sync::Arc;
 use wire::endpoint::{decode, encode, kind};
 use wire::error::reasons;
+use wire::extension::{self, Versions};
 use wire::{Endpoint, Reason};
 
 /// Lines that an `offset` can leave out: each group reads them all.
@@ -110,6 +111,8 @@ impl Service {
     /// The function of an endpoint that reads and writes one entity.
     pub fn command<R: Request<Kind = kind::Command>>(self, f: fn(&mut Tx, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Command(Arc::new(move |tx, body| {
+            // The call was admitted by a node that knows this format to be active, even if this node lags.
+            tx.format = tx.format.max(R::SINCE);
             let reply = f(tx, decode(body)?);
             match tx.failed.take() {
                 Some(error) => Err(error),
@@ -225,6 +228,12 @@ impl Service {
         self.entries.iter().map(|(endpoint, _)| endpoint)
     }
 
+    /// Returns the public endpoint `name` with its extensions. Internal endpoints and extensions have no public name.
+    pub fn versions(&self, name: &str) -> Option<Versions> {
+        let released = self.endpoints().find(|e| e.name == name && !e.internal && e.extends.is_none())?;
+        Some(Versions::of(released, self.endpoints()))
+    }
+
     pub fn examples(&self) -> &[Example] {
         &self.examples
     }
@@ -254,6 +263,12 @@ impl Service {
         let is_one = matches!(endpoint.kind, wire::Kind::Command | wire::Kind::Query);
         assert!(is_one || !endpoint.shared, "{}: only commands and queries have an entity to share", endpoint.name);
         assert!(!(endpoint.settles && endpoint.sensitive), "{}: a reply that is held is not sealed", endpoint.name);
+        if endpoint.extends.is_some() {
+            let previous = self.endpoints().filter(|known| known.public_name() == endpoint.public_name()).last();
+            let previous =
+                previous.unwrap_or_else(|| panic!("{}: add the endpoint that it extends first", endpoint.name));
+            extension::check(previous, &endpoint).unwrap_or_else(|why| panic!("{why}"));
+        }
         self.entries.push((endpoint, run));
         self
     }

@@ -9,7 +9,7 @@ use crate::runtime::{Delta, Layered, Op, Order, Rows, value::Value};
 use crate::send::{Letter, Outgoing};
 use crate::table::{Layout, Stored, key_bytes};
 use crate::timer::TIMERS;
-use crate::{Result, Row, Table, TableKey, Time};
+use crate::{Format, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
 use rand::{RngCore, SeedableRng, rngs::StdRng};
 use std::cell::OnceCell;
@@ -93,6 +93,7 @@ pub struct Tx<'a> {
     delta: Delta,
     random: StdRng,
     reply_until: Option<Time>,
+    pub(crate) format: Format,
     pub(crate) outgoing: Vec<Outgoing>,
     pub(crate) fired: Option<Time>,
     pub(crate) launches: Vec<Letter>,
@@ -121,11 +122,18 @@ impl<'a> Tx<'a> {
             delta,
             random,
             reply_until: None,
+            format: Format::V3,
             outgoing: vec![],
             fired: None,
             launches: vec![],
             failed: OnceCell::new(),
         }
+    }
+
+    /// Sets the cluster's active format, which is format 3 otherwise.
+    #[doc(hidden)]
+    pub fn with_format(self, format: Format) -> Tx<'a> {
+        Tx { format, ..self }
     }
 
     #[doc(hidden)]
@@ -312,6 +320,9 @@ impl<'a> Tx<'a> {
 impl Read for Tx<'_> {
     fn scope(&self) -> &Scope {
         &self.scope
+    }
+    fn active_format(&self) -> Format {
+        self.format
     }
     fn raw_get(&self, key: &RowKey) -> Result<Option<Bytes>> {
         self.layered().get(key.as_bytes())

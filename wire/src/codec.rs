@@ -25,6 +25,16 @@ pub enum CodecError {
     Decode(#[from] bincode::error::DecodeError),
 }
 
+/// Returns whether `E` is the error type of this codec's serializer or deserializer.
+///
+/// Serde's `is_human_readable` cannot identify the codec, because the limit checker is a binary serializer too, and
+/// `TypeId` is not available for types that may borrow.
+#[doc(hidden)]
+pub fn is_codec<E>() -> bool {
+    use std::any::type_name;
+    [type_name::<bincode::error::EncodeError>(), type_name::<bincode::error::DecodeError>()].contains(&type_name::<E>())
+}
+
 fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<DECODED_BYTES_MAX>()
 }

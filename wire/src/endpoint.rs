@@ -4,7 +4,8 @@ mod convert;
 mod macros;
 
 use crate::codec;
-use crate::error::Error;
+use crate::error::{Error, reasons};
+use crate::format::Format;
 use crate::limits::{self, Limits};
 use convert::{bad_body, from_json, to_json};
 use schemars::{JsonSchema, generate::SchemaSettings};
@@ -105,6 +106,12 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     const SHARED: bool = false;
     /// The largest request, in binary.
     const BODY_BYTES_MAX: usize = BODY_BYTES_MAX;
+    /// The name of the released endpoint that this one [extends](crate::extension).
+    const EXTENDS: Option<&'static str> = None;
+    /// Whether this extension takes every JSON call of the released endpoint once its format is active.
+    const REPLACES: bool = false;
+    /// The format that must be active before this endpoint can be called.
+    const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
 
     fn key(&self) -> Key {
         Key::None
@@ -172,6 +179,12 @@ pub struct Erased {
     pub shared: bool,
     /// [`Request::BODY_BYTES_MAX`]
     pub body_bytes_max: usize,
+    /// See [`Request::EXTENDS`].
+    pub extends: Option<&'static str>,
+    /// See [`Request::REPLACES`].
+    pub replaces: bool,
+    /// See [`Request::SINCE`].
+    pub since: Format,
     pub limit: Option<Limit>,
     /// JSON Schemas (2020-12) of request and response, with docs.
     pub request: fn() -> Value,
@@ -208,6 +221,9 @@ impl Erased {
             settles: R::SETTLES,
             shared: R::SHARED,
             body_bytes_max: R::BODY_BYTES_MAX,
+            extends: R::EXTENDS,
+            replaces: R::REPLACES,
+            since: R::SINCE,
             limit: None,
             request: schema_of::<R>,
             response: schema_of::<R::Response>,
@@ -249,9 +265,27 @@ impl Endpoint {
         (self.check)(request, self.limits())
     }
 
-    /// `wallet.credit`: how errors name it.
+    /// Refuses the call with 503 `upgrade_pending` if the endpoint needs a newer format than `active`.
+    pub fn check_format(&self, active: Format) -> Result<(), Error> {
+        if active >= self.since {
+            return Ok(());
+        }
+        let detail = format!(
+            "this call needs {}, and the cluster still works in {active}: upgrade every node, then try again",
+            self.since
+        );
+        Err(reasons::UPGRADE_PENDING.refuse(detail).at(&self.id()))
+    }
+
+    /// Returns the name in routes and token scopes. For an extension, that is the name of the released endpoint.
+    pub fn public_name(&self) -> &'static str {
+        self.extends.unwrap_or(self.name)
+    }
+
+    /// Returns the id by which errors name the endpoint, such as `wallet.credit`. An extension has the id of the
+    /// released endpoint.
     pub fn id(&self) -> String {
-        format!("{}.{}", self.service, self.name).to_lowercase()
+        format!("{}.{}", self.service, self.public_name()).to_lowercase()
     }
 
     /// First line of the request type's docs.
@@ -333,7 +367,6 @@ fn strip_prose(schema: &mut Value) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::error::reasons;
     use serde::Deserialize;
 
     crate::endpoints! { demo:

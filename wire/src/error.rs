@@ -186,6 +186,10 @@ pub mod reasons {
     pub const BAD_BODY: Reason = Reason::bad_request("bad_body");
     /// A field is out of its [limits](crate::limits); where a service has a word of its own for that, the error bears it.
     pub const BAD_FIELD: Reason = Reason::bad_request("bad_field");
+    /// The request has a field that the endpoint lacks, and ignoring it is not safe. See [`crate::unknown`].
+    pub const UNKNOWN_FIELD: Reason = Reason::bad_request("unknown_field");
+    /// The call needs a format that becomes active only when every node of the cluster has been upgraded.
+    pub const UPGRADE_PENDING: Reason = Reason::unavailable("upgrade_pending");
     /// The caller's types are of another version: the same call travels as JSON.
     pub const OTHER_SCHEMA: Reason = Reason::bad_request("other_schema");
     /// The request id is empty, too long or malformed.

@@ -1,19 +1,24 @@
-//! One number for all that nodes write: to each other, into logs and rows, into their folders.
+//! Format numbers. One number covers everything that nodes write: messages to each other, log entries, rows and files.
 //!
-//! | format | since then |
+//! | format | what it introduced |
 //! |---|---|
-//! | 1 | nodes said no numbers; refused by name |
-//! | 2 | a hello says which formats its sender knows; meta's rows begin with a version each and travel as rows; frames with `Away` |
-//! | 3 | meta's key is wrapped under the cluster's secret; messages of commands: parcels between routers, replies that are held |
+//! | 1 | Nodes did not announce a format. Such nodes are refused with an error that says so. |
+//! | 2 | The handshake lists the sender's formats. Meta rows have a version byte and travel as rows. `Away` frames. |
+//! | 3 | The data key is wrapped under the cluster secret. Message batches between routers, and held replies. |
+//! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. |
 //!
-//! A program *knows* two neighbouring formats, so that nodes of two neighbouring releases work together. What is *written*
-//! is of the cluster's **active** format alone: a row of meta, which the steward raises once every node knows a newer one.
-//! Until then each node may go back to the program it had; from then on older programs are refused: by every other node in
-//! its hello, by meta when they register, and by the folder, which says the highest format that may be in it.
+//! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
+//! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
+//! binary. From then on an older binary is refused: by other nodes in the handshake, by the meta group when it
+//! registers, and by the data directory, which records the highest format that it may contain.
 //!
-//! How to change what is written: CONTRIBUTING, "A changed message or row". Beside this number a row, an entry, a log unit,
-//! a snapshot's chunk and a datagram each begin with a version byte of their own layout: whatever is out of its place is
-//! named, never misread. Clients have a number of their own ([`crate::frame::VERSION`]), and endpoints' types a hash each.
+//! **The reader of a released format is never deleted.** A release may raise [`Formats::newest`] but never
+//! [`Formats::oldest`], so data of format 3 opens in every later release, directly or through a tested migration.
+//! `docs/internals/compatibility.md` explains how to change a row or a message.
+//!
+//! Rows, log entries, log write groups, snapshot chunks and datagrams also begin with a version byte of their own, so
+//! that misplaced data is reported and never misread. The client protocol has its own number
+//! ([`crate::frame::VERSION`]), and the types of each endpoint have a schema hash.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -24,6 +29,13 @@ use std::str::FromStr;
 #[serde(transparent)]
 pub struct Format(pub u32);
 
+impl Format {
+    /// The format of the first release.
+    pub const V3: Format = Format(3);
+    /// The format that introduced extensions of released endpoints.
+    pub const V4: Format = Format(4);
+}
+
 /// Neighbouring formats that somebody knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Formats {
@@ -33,7 +45,7 @@ pub struct Formats {
 
 impl Formats {
     /// Those of this program.
-    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format(3) };
+    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V4 };
 
     /// One alone.
     pub const fn only(format: Format) -> Formats {
@@ -136,8 +148,8 @@ mod tests {
     }
 
     #[test]
-    fn a_program_knows_two_at_most() {
-        let Formats { oldest, newest } = Formats::KNOWN;
-        assert!(newest.0 - oldest.0 <= 1, "drop what reads {oldest}: nobody comes from there any more");
+    fn every_format_of_the_first_release_stays_known() {
+        assert!(Formats::KNOWN.has(Format(2)) && Formats::KNOWN.has(Format::V3));
+        assert_eq!(Formats::KNOWN.common(formats("2-3")), Some(Format::V3));
     }
 }

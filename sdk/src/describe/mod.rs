@@ -111,7 +111,11 @@ fn one(service: &Service) -> Described {
         display_name: display_name(service),
         category: service.category.to_string(),
         summary: service.summary().to_string(),
-        endpoints: service.endpoints().filter(|e| !e.internal).map(|e| endpoint(service, e)).collect(),
+        endpoints: service
+            .endpoints()
+            .filter(|e| !e.internal && e.extends.is_none())
+            .map(|e| endpoint(service, e))
+            .collect(),
     }
 }
 
@@ -126,7 +130,10 @@ pub fn capital(name: &str) -> String {
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
 }
 
-fn endpoint(service: &Service, endpoint: &Endpoint) -> DescribedEndpoint {
+/// Describes a released endpoint and its extensions as one operation, with the types and limits of the newest.
+fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
+    let versions: Vec<&Endpoint> = service.endpoints().filter(|e| e.public_name() == released.name).collect();
+    let endpoint = versions.last().copied().unwrap_or(released);
     let (request, response) = ((endpoint.request)(), (endpoint.response)());
     let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_string();
     let why = match service.run(endpoint.name) {
@@ -134,30 +141,30 @@ fn endpoint(service: &Service, endpoint: &Endpoint) -> DescribedEndpoint {
         _ => "",
     };
     DescribedEndpoint {
-        name: endpoint.name.to_string(),
+        name: released.name.to_string(),
         summary: endpoint.summary(),
         doc: text(&request).split_once('\n').map(|(_, rest)| rest.trim().to_string()).unwrap_or_default(),
         reply: text(&response),
-        kind: endpoint.kind,
-        key: endpoint.key.to_string(),
+        kind: released.kind,
+        key: released.key.to_string(),
         sensitive: endpoint.sensitive,
         body_bytes_max: endpoint.body_bytes_max,
         not_yet: why.to_string(),
         fields: field::of(&request),
         reply_fields: field::of(&response),
-        errors: errors(service, endpoint, &request),
-        lists_errors: service.refusals(endpoint.name).is_some(),
-        examples: examples(service, endpoint, &request, &response),
+        errors: errors(service, &versions),
+        lists_errors: versions.iter().all(|version| service.refusals(version.name).is_some()),
+        examples: versions.iter().flat_map(|version| examples(service, version)).collect(),
         request,
         response,
     }
 }
 
 /// What its code refuses, as the service lists it, and what its fields' limits do.
-fn errors(service: &Service, endpoint: &Endpoint, request: &Value) -> Vec<DescribedError> {
-    let listed = service.refusals(endpoint.name).into_iter().flatten();
+fn errors(service: &Service, versions: &[&Endpoint]) -> Vec<DescribedError> {
+    let listed = versions.iter().filter_map(|version| service.refusals(version.name)).flatten();
     let mut all: Vec<_> = listed.map(|r| DescribedError { code: r.code, reason: r.word.to_string() }).collect();
-    add_refusals(request, &mut all);
+    versions.iter().for_each(|version| add_refusals(&(version.request)(), &mut all));
     all.sort_by(|a, b| (a.code, &a.reason).cmp(&(b.code, &b.reason)));
     all.dedup();
     all
@@ -179,7 +186,8 @@ fn add_refusals(schema: &Value, out: &mut Vec<DescribedError>) {
     }
 }
 
-fn examples(service: &Service, endpoint: &Endpoint, request: &Value, response: &Value) -> Vec<DescribedExample> {
+fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
+    let (request, response) = (&(endpoint.request)(), &(endpoint.response)());
     let (takes, shows) = (Fit::of(request), Fit::of(response));
     let unsaid = unsaid(endpoint, &takes);
     let fields = takes.fields();
@@ -188,8 +196,8 @@ fn examples(service: &Service, endpoint: &Endpoint, request: &Value, response: &
         let said = without(&example.request, &unsaid);
         DescribedExample {
             title: example.title.to_string(),
-            cli: shell::command(service.name(), endpoint.name, &fields, &said),
-            curl: shell::curl(service.name(), endpoint.name, &said),
+            cli: shell::command(service.name(), endpoint.public_name(), &fields, &said),
+            curl: shell::curl(service.name(), endpoint.public_name(), &said),
             rust: rust::call(service.name(), endpoint.kind, request, &said),
             request: example.request.clone(),
             response: match example.response.clone() {

@@ -23,6 +23,11 @@ pub fn call(service: &str, kind: Kind, schema: &Value, request: &Value) -> Strin
 /// Source that can be laid out on one line or on several.
 enum Code {
     Word(String),
+    /// An expression followed by method calls with one argument each.
+    Chain {
+        start: String,
+        calls: Vec<(String, Code)>,
+    },
     /// Opening, items, closing; `wide`: a space inside the brackets.
     Block {
         open: String,
@@ -36,6 +41,9 @@ impl Code {
     fn flat(&self) -> String {
         match self {
             Code::Word(word) => word.clone(),
+            Code::Chain { start, calls } => {
+                calls.iter().fold(start.clone(), |out, (name, code)| format!("{out}.{name}({})", code.flat()))
+            }
             Code::Block { open, items, close, wide } => {
                 let items: Vec<String> = items.iter().map(|(name, code)| format!("{name}{}", code.flat())).collect();
                 let space = if *wide && !items.is_empty() { " " } else { "" };
@@ -56,6 +64,12 @@ impl Code {
                     out.push_str(&format!("\n{:inner$}{name}{}{comma}", "", code.laid(name.len() + 1, inner)));
                 }
                 format!("{out}\n{:indent$}{close}", "")
+            }
+            Code::Chain { start, calls } if indent + around + flat.chars().count() > WIDTH => {
+                let inner = indent + 4;
+                calls.iter().fold(start.clone(), |out, (name, code)| {
+                    format!("{out}\n{:inner$}.{name}({})", "", code.laid(name.len() + 3, inner))
+                })
             }
             _ => flat,
         }
@@ -129,6 +143,9 @@ impl Writer<'_> {
     fn named(&self, name: &str, schema: &Value, value: &Value) -> Code {
         let path = format!("{}::{name}", self.service);
         match (schema["properties"].as_object(), value) {
+            (known, Value::Object(given)) if schema[wire::GROWABLE] == true => {
+                self.setters(path, known.unwrap_or(&Map::new()), given)
+            }
             (Some(known), Value::Object(given)) => self.message(path, known, given),
             (None, Value::Object(given)) if given.is_empty() => word(format!("{path} {{}}")),
             // An enum of words: serde's snake_case names back to the variant's.
@@ -138,6 +155,15 @@ impl Writer<'_> {
             (None, Value::Object(_)) => word(format!("wire::Json(serde_json::json!({value}))")),
             _ => self.value(schema, value),
         }
+    }
+
+    /// Builds a type of [`wire::api_types!`], which has no struct literal outside its crate.
+    fn setters(&self, path: String, known: &Map<String, Value>, given: &Map<String, Value>) -> Code {
+        let calls = known.iter().filter_map(|(name, part)| {
+            let value = given.get(name).filter(|value| !self.is_zero(part, value))?;
+            Some((field_name(name), self.value(part, value)))
+        });
+        Code::Chain { start: format!("{path}::default()"), calls: calls.collect() }
     }
 
     fn message(&self, path: String, known: &Map<String, Value>, given: &Map<String, Value>) -> Code {

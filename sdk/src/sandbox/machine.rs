@@ -17,6 +17,10 @@ impl Machine for Sandbox {
         self.lock().random.fill_bytes(out);
     }
 
+    fn active_format(&self) -> crate::Format {
+        self.lock().format
+    }
+
     fn node(&self) -> u64 {
         1
     }

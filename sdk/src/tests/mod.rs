@@ -4,6 +4,7 @@ mod builder;
 mod compute;
 mod delta;
 mod due;
+mod extension;
 mod fetch;
 mod index;
 mod keys;

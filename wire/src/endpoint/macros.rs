@@ -36,6 +36,12 @@
 /// `reads` (a handler or stream that changes nothing: the scope `service:read` is enough for it),
 /// `settles` (its reply waits until what it sent has ended), `shared` (its entities are the whole cluster's, not the
 /// caller's) and `body(bytes)` (a larger request than 1 MiB).
+///
+/// Three more modifiers keep upgrades safe:
+///
+/// - `extends(ReleasedRequest)` declares an [extension](crate::extension) of a released endpoint.
+/// - `replaces(ReleasedRequest)` declares an extension that takes every JSON call of a released handler.
+/// - `since(Format::V4)` refuses calls until that format is active. It is implied for extensions.
 #[macro_export]
 macro_rules! endpoints {
     ($service:ident: $($table:tt)*) => {
@@ -73,6 +79,19 @@ macro_rules! endpoints {
     (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
         $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
     };
+    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} since($format:expr) $($rest:tt)*) => {
+        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
+    };
+    // `EXTENDS` goes first, where `@from_page` looks for it.
+    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
+        $crate::endpoints!(@words $s [$($done,)*] {
+            const EXTENDS: Option<&'static str> = Some(<$released as $crate::Request>::ENDPOINT);
+            $($consts)*
+        } $($rest)*);
+    };
+    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
+        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const REPLACES: bool = true;} extends($released) $($rest)*);
+    };
     (@words $s:ident [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
         $crate::endpoints!(@line $s [$($done,)*] $consts $($rest)*);
     };
@@ -88,14 +107,10 @@ macro_rules! endpoints {
                 self.$skip.into()
             })?
             fn page($field: Vec<$item>, cursor: String) -> $resp {
-                <$resp>::from(($field, cursor))
+                Self::Response { $field, cursor }
             }
         }
-        impl From<(Vec<$item>, String)> for $resp {
-            fn from(($field, cursor): (Vec<$item>, String)) -> $resp {
-                Self { $field, cursor }
-            }
-        }
+        $crate::endpoints!(@from_page $consts $resp, $field, $item);
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::paged::<$req>(),] $($rest)*);
     };
     (@line $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident($req:ty) -> $resp:ty, key new; $($rest:tt)*) => {
@@ -125,6 +140,15 @@ macro_rules! endpoints {
     (@keyed $s:ident [$($done:expr,)*] $consts:tt $kind:ident $name:ident $req:ty, $resp:ty, $words:expr, $key:tt, $($rest:tt)*) => {
         $crate::endpoints!(@request $s $consts $kind $name $req, $resp, $words, $key);
         $crate::endpoints!(@lines $s [$($done,)* $crate::Endpoint::of::<$req>(),] $($rest)*);
+    };
+    // An extension may share its response type with the released endpoint, which has this conversion already.
+    (@from_page {const EXTENDS $($consts:tt)*} $resp:ty, $field:ident, $item:ty) => {};
+    (@from_page $consts:tt $resp:ty, $field:ident, $item:ty) => {
+        impl From<(Vec<$item>, String)> for $resp {
+            fn from(($field, cursor): (Vec<$item>, String)) -> $resp {
+                Self { $field, cursor }
+            }
+        }
     };
     (@unkeyed Command) => { compile_error!("a Command needs a key: `, key field`"); };
     (@unkeyed Query) => { compile_error!("a Query needs a key: `, key field` (a pure function is `Local`)"); };

@@ -4,7 +4,7 @@
 //! zero values, unknown fields ignored. Out: 64-bit integers as decimal strings, every zero value there. The types
 //! themselves stay plain derives. A schema is compiled once, at start.
 
-mod shape;
+pub(crate) mod shape;
 mod show;
 mod take;
 
@@ -101,7 +101,7 @@ impl Fit {
         message.fields.iter().map(info).collect()
     }
 
-    fn root(&self) -> &Shape {
+    pub(crate) fn root(&self) -> &Shape {
         &self.shapes[0]
     }
 }

@@ -50,6 +50,13 @@ pub struct Message {
     pub camel: BTreeMap<String, usize>,
 }
 
+impl Message {
+    /// Returns the field that a caller means by `name`, which is its declared or its camelCase spelling.
+    pub fn field(&self, name: &str) -> Option<&Field> {
+        self.exact.get(name).or_else(|| self.camel.get(name)).map(|&at| &self.fields[at])
+    }
+}
+
 /// A named field.
 #[derive(Debug)]
 pub struct Field {
@@ -216,7 +223,7 @@ impl Fit {
     }
 
     /// Without its `or null`.
-    pub(super) fn bare<'a>(&'a self, shape: &'a Shape) -> &'a Shape {
+    pub(crate) fn bare<'a>(&'a self, shape: &'a Shape) -> &'a Shape {
         match self.resolve(shape) {
             Shape::Maybe(inner) => self.resolve(inner),
             shape => shape,

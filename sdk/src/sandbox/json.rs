@@ -1,0 +1,28 @@
+//! JSON calls to a sandbox, which take the same path as a call over HTTP.
+
+use super::{Sandbox, no_such_endpoint};
+use crate::{Kind, Result};
+use serde_json::Value;
+use wire::fit::Fit;
+use wire::unknown::Strictness;
+
+impl Sandbox {
+    /// Calls a public endpoint by its released name, as an HTTP caller does.
+    ///
+    /// The request passes the [policy for unknown fields](wire::unknown) and goes to the released endpoint or to its
+    /// [extension](wire::extension). In the reply, 64-bit integers are strings. A stream returns an array of its items.
+    pub fn call_json(&self, endpoint: &str, request: Value) -> Result<Value> {
+        let versions = self.lock().service.versions(endpoint).ok_or_else(|| no_such_endpoint(endpoint))?;
+        versions.unknown_fields(&request, Strictness::Lenient)?;
+        let active = self.lock().format;
+        let (endpoint, body) = versions.select(request, active)?;
+        let response = Fit::of(&(endpoint.response)());
+        let to_json = |reply: &[u8]| (endpoint.response_to_json)(reply).map(|reply| response.show(reply));
+        match endpoint.kind {
+            Kind::Stream => {
+                self.items_raw(endpoint.name, body.into(), usize::MAX)?.iter().map(|item| to_json(item)).collect()
+            }
+            _ => to_json(&self.call_raw(endpoint.name, body.into())?),
+        }
+    }
+}

@@ -1,0 +1,134 @@
+//! Extensions: how a released endpoint gains fields or larger limits.
+//!
+//! The types of a released endpoint never change, because Rust programs, older nodes and stored idempotency records
+//! depend on them. An *extension* is a second endpoint in the table, whose request and response have every JSON field
+//! of the released ones and more:
+//!
+//! ```text
+//! Command Schedule(ScheduleRequest) -> ScheduleResponse, key id or new;
+//! extends(ScheduleRequest) Command ScheduleV2(ScheduleV2Request) -> ScheduleResponse, key id or new;
+//! ```
+//!
+//! Rust callers choose between the two by the request type. JSON callers always use the released name, and
+//! [`Versions::select`] chooses for them. An extension has no route, token scope or error id of its own.
+
+mod check;
+
+pub use check::check;
+
+use crate::error::reasons;
+use crate::fit::{Fit, Origin};
+use crate::unknown::{self, Strictness};
+use crate::{Endpoint, Error, Format};
+use serde_json::Value;
+
+/// A released endpoint and its extensions, if it has any: everything that JSON callers reach under one name.
+pub struct Versions {
+    /// The released endpoint, then its extensions from the oldest to the newest.
+    versions: Vec<Version>,
+}
+
+struct Version {
+    endpoint: Endpoint,
+    request: Fit,
+}
+
+impl Versions {
+    /// Collects the extensions of `released` from its service's `table` and compiles their request schemas.
+    pub fn of<'a>(released: &'a Endpoint, table: impl IntoIterator<Item = &'a Endpoint>) -> Versions {
+        let extends = |other: &&Endpoint| other.service == released.service && other.extends == Some(released.name);
+        let mut endpoints: Vec<&Endpoint> = table.into_iter().filter(extends).collect();
+        endpoints.sort_by_key(|endpoint| endpoint.since);
+        endpoints.insert(0, released);
+        let version =
+            |endpoint: &Endpoint| Version { endpoint: endpoint.clone(), request: Fit::of(&(endpoint.request)()) };
+        Versions { versions: endpoints.into_iter().map(version).collect() }
+    }
+
+    /// Returns the released endpoint.
+    pub fn released(&self) -> &Endpoint {
+        &self.versions[0].endpoint
+    }
+
+    /// Returns the newest extension, or the released endpoint if there is none. It has every field and the largest
+    /// body limit, so use it to read a request.
+    pub fn newest(&self) -> &Endpoint {
+        &self.newest_version().endpoint
+    }
+
+    /// Applies the [policy for unknown fields](crate::unknown) to a request as the caller sent it, before coercion.
+    ///
+    /// Returns the paths of the ignored fields, such as `comment` or `entries[].colour`. They are safe to join with
+    /// commas in an HTTP header: unusual bytes are percent-encoded, long names are cut, and there are at most 32.
+    pub fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
+        let Version { endpoint, request: schema } = self.newest_version();
+        unknown::check(self.released(), schema, request, strictness).map_err(|error| error.at(&endpoint.id()))
+    }
+
+    /// Chooses the endpoint for a JSON request, and returns it with the request in its binary encoding.
+    ///
+    /// The released endpoint is chosen whenever it can carry the request, so a call that is retried across an upgrade
+    /// is the same call and returns its first reply. The extension is chosen if:
+    ///
+    /// - the request sets a field that only the extension has to a value other than its default;
+    /// - the request is outside the types or limits of the released endpoint; or
+    /// - the extension's format is `active`, and it only reads or is declared with `replaces`.
+    ///
+    /// A request that needs an extension whose format is not active yet is refused with 503 `upgrade_pending`.
+    pub fn select(&self, request: Value, active: Format) -> Result<(&Endpoint, Vec<u8>), Error> {
+        let (endpoint, body) = self.oldest_fitting(request, active).map_err(|error| error.at(&self.released().id()))?;
+        endpoint.check_format(active)?;
+        Ok((endpoint, body))
+    }
+
+    fn oldest_fitting(&self, request: Value, active: Format) -> Result<(&Endpoint, Vec<u8>), Error> {
+        if let [only] = &self.versions[..] {
+            return Ok((&only.endpoint, only.encode(request)?));
+        }
+        let mut refusal = None;
+        for (version, next) in self.versions.iter().zip(&self.versions[1..]) {
+            let is_superseded = active >= next.endpoint.since && (next.endpoint.reads || next.endpoint.replaces);
+            if is_superseded || self.would_drop_a_field(version, &request) {
+                continue;
+            }
+            match version.accept(request.clone()) {
+                Ok(body) => return Ok((&version.endpoint, body)),
+                Err(error) => refusal = Some(error),
+            }
+        }
+        let newest = self.newest_version();
+        match (newest.accept(request), refusal) {
+            (Ok(body), _) => Ok((&newest.endpoint, body)),
+            // Until the extension can be called, errors state the limits that apply now.
+            (Err(_), Some(refusal)) if active < newest.endpoint.since => Err(refusal),
+            (Err(error), _) => Err(error),
+        }
+    }
+
+    /// Returns whether the request means something else without the fields that `version` lacks.
+    fn would_drop_a_field(&self, version: &Version, request: &Value) -> bool {
+        let Some(known) = unknown::without_unknown(&version.request, request) else { return false };
+        let newest = self.newest_version();
+        newest.encode(known).ok() != newest.encode(request.clone()).ok()
+    }
+
+    fn newest_version(&self) -> &Version {
+        self.versions.last().expect("the released endpoint is always present")
+    }
+}
+
+impl Version {
+    fn encode(&self, request: Value) -> Result<Vec<u8>, Error> {
+        (self.endpoint.request_from_json)(self.request.take(request, Origin::Json)?)
+    }
+
+    /// Encodes the request and checks it against the endpoint's body and field limits.
+    fn accept(&self, request: Value) -> Result<Vec<u8>, Error> {
+        let (body, bytes_max) = (self.encode(request)?, self.endpoint.body_bytes_max);
+        if body.len() > bytes_max {
+            return Err(reasons::TOO_LARGE.refuse(format!("this request holds at most {} MiB", bytes_max >> 20)));
+        }
+        self.endpoint.check(&body)?;
+        Ok(body)
+    }
+}

@@ -1,0 +1,173 @@
+//! The policy for fields of a JSON request that its endpoint does not have.
+//!
+//! Existing programs send harmless extra fields, so an unknown field is normally ignored and reported. It is refused
+//! with 400 `unknown_field` when ignoring it could change what the call acts on:
+//!
+//! - on a destructive call, if a target is left to its default or to "all";
+//! - on any call, if it resembles a target or filter that the request does not give;
+//! - always, in [strict](Strictness::Strict) mode.
+//!
+//! A *target* is a field that selects what the call acts on, such as `id`, `path` or `table`. A call is *destructive*
+//! if its endpoint is declared `frees` or is named with a verb such as `Delete`. All of this is derived from the
+//! endpoint table and the request schema, so a service declares nothing. Free-form JSON has no unknown fields. The
+//! entry point is [`Versions::unknown_fields`](crate::extension::Versions::unknown_fields).
+
+mod names;
+mod targets;
+#[cfg(test)]
+mod tests;
+
+use crate::error::reasons;
+use crate::fit::Fit;
+use crate::fit::shape::{Message, Shape};
+use crate::{Endpoint, Error};
+use serde_json::{Map, Value};
+use targets::Targets;
+
+/// The most ignored fields that are reported for one request.
+const REPORTED_MAX: usize = 32;
+/// The most bytes of a caller's field name that are repeated in a header or an error.
+const NAME_BYTES_MAX: usize = 64;
+
+/// Which unknown fields are refused.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Strictness {
+    /// Only those that could change what the call acts on.
+    #[default]
+    Lenient,
+    /// All of them.
+    Strict,
+}
+
+/// An object of the request, with the type that it should have.
+#[derive(Clone, Copy)]
+struct Object<'a> {
+    message: &'a Message,
+    given: &'a Map<String, Value>,
+}
+
+/// A path into the request. It lives on the stack, so a request without unknown fields allocates nothing.
+enum Path<'a> {
+    Root,
+    Field(&'a Path<'a>, &'a str),
+    /// Any item of a list, or any value of a map.
+    Item(&'a Path<'a>),
+}
+
+pub(crate) fn check(
+    endpoint: &Endpoint,
+    schema: &Fit,
+    request: &Value,
+    strictness: Strictness,
+) -> Result<Vec<String>, Error> {
+    let mut ignored = vec![];
+    visit(schema, schema.root(), request, &Path::Root, &mut |object, path| {
+        let targets = Targets::of(endpoint, schema, object, matches!(path, Path::Root));
+        let unknown = || object.given.iter().filter(|(name, _)| object.message.field(name).is_none());
+        let refuse = |name: &str, advice: String| {
+            Err(reasons::UNKNOWN_FIELD.refuse(format!("unknown field `{}`: {advice}", path.to(name))))
+        };
+        for (name, value) in unknown() {
+            if let Some(intended) = targets.resembled_by(name, value) {
+                return refuse(name, format!("did you mean `{}`?", path.to(&intended)));
+            }
+        }
+        for (name, value) in unknown() {
+            if let Some(advice) = targets.destructive_default().filter(|_| !value.is_null()) {
+                return refuse(name, advice);
+            }
+            if strictness == Strictness::Strict {
+                let nearest = object.message.fields.iter().find(|field| names::is_misspelling(name, &field.name));
+                let guess = nearest.map(|field| format!("; did you mean `{}`?", path.to(&field.name)));
+                return refuse(name, format!("strict mode refuses every unknown field{}", guess.unwrap_or_default()));
+            }
+            if ignored.len() < REPORTED_MAX {
+                let path = path.to(name);
+                if !ignored.contains(&path) {
+                    ignored.push(path);
+                }
+            }
+        }
+        Ok(())
+    })?;
+    Ok(ignored)
+}
+
+/// Calls `found` for each object in `value` that has an unknown field.
+fn visit(
+    schema: &Fit,
+    shape: &Shape,
+    value: &Value,
+    path: &Path,
+    found: &mut dyn FnMut(Object, &Path) -> Result<(), Error>,
+) -> Result<(), Error> {
+    match (schema.bare(shape), value) {
+        (Shape::Message(message), Value::Object(given)) => {
+            if given.keys().any(|name| message.field(name).is_none()) {
+                found(Object { message, given }, path)?;
+            }
+            given.iter().try_for_each(|(name, value)| match message.field(name) {
+                Some(field) => visit(schema, &field.shape, value, &Path::Field(path, &field.name), found),
+                None => Ok(()),
+            })
+        }
+        (Shape::List(item), Value::Array(items)) => {
+            items.iter().try_for_each(|value| visit(schema, item, value, &Path::Item(path), found))
+        }
+        (Shape::Map(item), Value::Object(items)) => {
+            items.values().try_for_each(|value| visit(schema, item, value, &Path::Item(path), found))
+        }
+        // Queries and forms give a nested object or list as JSON text.
+        (shape @ (Shape::Message(_) | Shape::List(_) | Shape::Map(_)), Value::String(text)) => {
+            match serde_json::from_str(text) {
+                Ok(value @ (Value::Object(_) | Value::Array(_))) => visit(schema, shape, &value, path, found),
+                _ => Ok(()),
+            }
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Returns a copy of `request` without the fields that `schema` lacks, or `None` if it has no such field.
+pub(crate) fn without_unknown(schema: &Fit, request: &Value) -> Option<Value> {
+    visit(schema, schema.root(), request, &Path::Root, &mut |_, _| Err(Error::default())).err()?;
+    let mut known = request.clone();
+    prune(schema, schema.root(), &mut known);
+    Some(known)
+}
+
+fn prune(schema: &Fit, shape: &Shape, value: &mut Value) {
+    match (schema.bare(shape), value) {
+        (Shape::Message(message), Value::Object(given)) => {
+            given.retain(|name, value| message.field(name).map(|field| prune(schema, &field.shape, value)).is_some());
+        }
+        (Shape::List(item), Value::Array(items)) => items.iter_mut().for_each(|value| prune(schema, item, value)),
+        (Shape::Map(item), Value::Object(items)) => items.values_mut().for_each(|value| prune(schema, item, value)),
+        _ => {}
+    }
+}
+
+impl Path<'_> {
+    /// Returns the path of the field `name` of the object at this path, in visible ASCII without commas.
+    fn to(&self, name: &str) -> String {
+        let mut path = self.text();
+        if !path.is_empty() {
+            path.push('.');
+        }
+        for byte in name.bytes().take(NAME_BYTES_MAX) {
+            match byte.is_ascii_graphic() && !b",%`\"".contains(&byte) {
+                true => path.push(char::from(byte)),
+                false => path.push_str(&format!("%{byte:02X}")),
+            }
+        }
+        path
+    }
+
+    fn text(&self) -> String {
+        match self {
+            Path::Root => String::new(),
+            Path::Field(outer, name) => outer.to(name),
+            Path::Item(outer) => format!("{}[]", outer.text()),
+        }
+    }
+}

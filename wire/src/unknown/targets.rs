@@ -1,0 +1,169 @@
+//! Finding the targets and filters that a request leaves out, and deciding whether an unknown field stands for one.
+
+use super::Object;
+use super::names::{self, has, words};
+use crate::fit::Fit;
+use crate::fit::shape::{Field, Shape};
+use crate::{Endpoint, Kind};
+use serde_json::Value;
+
+/// An endpoint whose name contains one of these verbs is destructive even if it is not declared `frees`.
+const DESTRUCTIVE: &str = "delete remove drop truncate clear purge erase destroy wipe flush forget prune revoke cancel";
+/// A field whose name ends in one of these words is a target or a guard on every endpoint.
+const TARGETS: &str = "id key path project table index query prefix topic channel group player namespace bucket \
+    collection folder filter parent purpose upload location region category date version match";
+/// On an endpoint that reads stored data, every field is a filter except those that only shape the reply.
+const PRESENTATION: &str = "limit cursor offset order orderby sort format field highlight facet explain expirein";
+/// On a destructive endpoint, every text field is a target except those that start with one of these words. Leaving
+/// them out does not widen what is destroyed beyond the other targets.
+const QUALIFIERS: &str = "if version etag cursor reason note comment description idempotency upload";
+/// An unknown `…_id` that starts with one of these words identifies the request or its cause, and not a target.
+const TRACING: &str = "request req trace span correlation client idempotency transaction tx order invoice payment \
+    external reference ref device app session";
+/// Words for "the thing itself", which callers put before `id` or use instead of it.
+const THINGS: &str = "account record entity item doc document object row entry target job link message";
+/// Unknown objects with these names hold the caller's own data, and not misplaced fields of the request.
+const ANNOTATIONS: &str = "metadata meta context extra trace debug client";
+
+/// The targets and filters that one object of a request does not give.
+pub struct Targets {
+    service: String,
+    missing: Vec<Target>,
+    /// The missing targets of nested objects, as joined words and path: `project` and `file.project`.
+    nested: Vec<(String, String)>,
+    /// Whether the call is destructive and has no fields, so that it always acts on everything.
+    destroys_all: bool,
+}
+
+struct Target {
+    name: String,
+    joined: String,
+    stem: String,
+    /// Whether the field is an identifier, such as `id` or `group_id`.
+    is_id: bool,
+    /// Whether the field names the main subject of the call, so that any identifier may be meant for it.
+    is_subject: bool,
+    /// Whether the call is destructive and falls back to a default or to "all" without this field.
+    widens: bool,
+}
+
+impl Targets {
+    pub fn of(endpoint: &Endpoint, schema: &Fit, object: Object, is_root: bool) -> Targets {
+        let service = words(endpoint.service).concat();
+        let destroys = is_root && (endpoint.frees || words(endpoint.name).iter().any(|word| has(DESTRUCTIVE, word)));
+        let filters = is_root && endpoint.reads && endpoint.kind != Kind::Local;
+        let is_key = |field: &Field| is_root && endpoint.key.split([' ', ',']).any(|word| word == field.name);
+        // A key such as "id or shortURL" needs only one of its fields.
+        let has_key = object.message.fields.iter().any(|field| is_key(field) && object.gives(field));
+        let has_alternative =
+            |field: &Field| has_key && is_key(field) && endpoint.key.contains(" or ") || object.gives_instead_of(field);
+        let mut missing = vec![];
+        for field in object.message.fields.iter().filter(|field| !object.gives(field) && !has_alternative(field)) {
+            let words = words(&field.name);
+            let (joined, last) = (words.concat(), words.last().map_or("", String::as_str));
+            let selects = is_text(schema, &field.shape) && !words.first().is_some_and(|word| has(QUALIFIERS, word));
+            let is_target = is_key(field)
+                || has(TARGETS, last) && joined != "idempotencykey"
+                || has("name to", &joined) && field.must_be_given
+                || filters && !has(PRESENTATION, &joined)
+                || destroys && selects;
+            if is_target {
+                let creates = endpoint.key.ends_with("new");
+                let is_lookup = (filters || destroys) && !has_key && joined == "id";
+                missing.push(Target {
+                    name: field.name.clone(),
+                    stem: names::stem(&words, &service),
+                    is_id: last == "id",
+                    is_subject: is_key(field) && !creates || is_lookup,
+                    // The endpoint's own limits refuse a request that lacks a required field.
+                    widens: destroys && selects && !field.must_be_given,
+                    joined,
+                });
+            }
+        }
+        let destroys_all = destroys && object.message.fields.is_empty();
+        Targets { service, missing, nested: nested(schema, object), destroys_all }
+    }
+
+    /// Returns the missing target that the unknown field `name` probably stands for.
+    pub fn resembled_by(&self, name: &str, value: &Value) -> Option<String> {
+        if is_empty(value) {
+            return None;
+        }
+        let words = words(name);
+        let (joined, stem) = (words.concat(), names::stem(&words, &self.service));
+        let names_an_id = joined.ends_with("id") && words.len() > 1 && !has(TRACING, &words[0]);
+        let names_the_thing = joined == self.service || has(THINGS, &stem) && joined != "message";
+        let wrapped = value.as_object().filter(|_| !has(ANNOTATIONS, &joined));
+        // The tests are ordered from the most to the least certain, so that the best guess is named.
+        let tests: [&dyn Fn(&Target) -> bool; 5] = [
+            &|target| names::is_near(&joined, &target.joined),
+            &|target| names::is_near(&stem, &target.stem) || names::is_synonym(&stem, &target.stem),
+            &|target| target.is_id && (stem == "id" || names_an_id && names_the_thing || joined == self.service),
+            &|target| target.is_subject && (names_an_id || names_the_thing || has("id key name user owner", &stem)),
+            &|target| wrapped.is_some_and(|inner| inner.contains_key(&target.name)),
+        ];
+        let target = tests.iter().find_map(|test| self.missing.iter().find(|target| test(target)));
+        let nested = || self.nested.iter().find(|(name, _)| *name == joined || *name == stem).map(|(_, path)| path);
+        target.map(|target| &target.name).or_else(nested).cloned()
+    }
+
+    /// Returns advice for the caller if the call is destructive and leaves a target to its default or to "all".
+    pub fn destructive_default(&self) -> Option<String> {
+        if self.destroys_all {
+            return Some("this call takes no fields and deletes everything that it covers; remove the field".into());
+        }
+        let widening = self.missing.iter().filter(|target| target.widens);
+        let names: Vec<String> = widening.map(|target| format!("`{}`", target.name)).collect();
+        (!names.is_empty()).then(|| {
+            format!("did you mean {}? Without it, this call deletes a default target or everything", names.join(" or "))
+        })
+    }
+}
+
+impl Object<'_> {
+    fn value(&self, field: &Field) -> Option<&Value> {
+        let camel = || self.message.camel.iter().find(|(_, at)| self.message.fields[**at].name == field.name);
+        let exact = self.given.get(&field.name).filter(|value| !value.is_null());
+        exact.or_else(|| self.given.get(camel()?.0))
+    }
+
+    fn gives(&self, field: &Field) -> bool {
+        self.value(field).is_some_and(|value| !is_empty(value))
+    }
+
+    /// Returns whether an alternative to `field` is given. A field whose doc comment starts with "or" is an
+    /// alternative to the field before it.
+    fn gives_instead_of(&self, field: &Field) -> bool {
+        let is_alternative = |next: &Field| next.doc.starts_with("or ") || next.doc.starts_with("Or ");
+        let mut groups = self.message.fields.chunk_by(|_, next| is_alternative(next));
+        groups.any(|group| group.iter().any(|f| f.name == field.name) && group.iter().any(|f| self.gives(f)))
+    }
+}
+
+/// Lists the targets that are missing from the objects directly inside `object`.
+fn nested(schema: &Fit, object: Object) -> Vec<(String, String)> {
+    let mut missing = vec![];
+    for outer in &object.message.fields {
+        let Shape::Message(message) = schema.bare(&outer.shape) else { continue };
+        let Some(given) = object.value(outer).and_then(Value::as_object) else { continue };
+        for field in message.fields.iter().filter(|field| !Object { message, given }.gives(field)) {
+            let joined = words(&field.name).concat();
+            if has(TARGETS, &joined) {
+                missing.push((joined, format!("{}.{}", outer.name, field.name)));
+            }
+        }
+    }
+    missing
+}
+
+fn is_text(schema: &Fit, shape: &Shape) -> bool {
+    match schema.bare(shape) {
+        Shape::List(item) => matches!(schema.bare(item), Shape::Text),
+        shape => matches!(shape, Shape::Text),
+    }
+}
+
+fn is_empty(value: &Value) -> bool {
+    value.is_null() || value.as_str() == Some("") || value.as_array().is_some_and(Vec::is_empty)
+}
