@@ -1,4 +1,4 @@
-//! Links the program smaller, where this machine's linker and C library can.
+//! Adds linker flags that make the release binary smaller, if this machine's linker and C library support them.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -8,6 +8,10 @@ const FLAGS: [&str; 2] = ["-Wl,--icf=all", "-Wl,-z,pack-relative-relocs"];
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     println!("cargo::rerun-if-changed=build.rs");
+    // The flags slow down linking, which is most of a development build after an edit.
+    if std::env::var("PROFILE")? != "release" {
+        return Ok(());
+    }
     // What is tried here says nothing of another machine, or of a linker chosen by flags.
     let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS")?;
     let sets_linker = flags.split('\x1f').any(|flag| flag.trim_start_matches("-C").starts_with("link"));
