@@ -8,7 +8,7 @@ use std::fmt::Write;
 
 // Include the source file directly, because depending on `node` would build RocksDB.
 #[allow(dead_code, reason = "the door uses more of it")]
-#[path = "../../node/src/http/query.rs"]
+#[path = "../../node/server/src/ingress/http/query.rs"]
 mod query;
 
 fn print(object: &Map<String, Value>, outer: &str, out: &mut String) {

@@ -1,6 +1,7 @@
 //! The services linked into this program: the catalogue, and those of whoever built it.
 
 use sdk::Service;
+use services::user::MailProvider;
 use std::sync::OnceLock;
 
 /// As much a fact of the program as its version, so the same for every node and command of a process.
@@ -22,6 +23,11 @@ pub fn add(own: Vec<Service>) -> Result<(), String> {
 /// All of them.
 pub fn services() -> Vec<Service> {
     services::all().into_iter().chain(OWN.get().into_iter().flatten().cloned()).collect()
+}
+
+/// All of them, with `user` sending its mails through `provider`.
+pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
+    services::user::with_mail(services(), provider)
 }
 
 #[cfg(test)]

@@ -1,0 +1,210 @@
+//! An export on disk.
+//!
+//! | file | |
+//! |---|---|
+//! | `manifest.json` | written last; for each service its key, and the SHA-256 of its rows |
+//! | `SERVICE/rows.jsonl` | a row a line: `key` and `value` for people, `raw_key` and `raw` for an import |
+//! | `SERVICE/blobs/N` | content as it was uploaded; lines say whose it is, and the SHA-256 of each piece |
+
+use crate::failure::Failure;
+use actors::leaving::Portable;
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, BufWriter, Write};
+use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
+use wire::Bytes;
+
+/// Of this layout.
+pub const VERSION: u32 = 1;
+const MANIFEST: &str = "manifest.json";
+const ROWS: &str = "rows.jsonl";
+const BLOBS: &str = "blobs";
+
+#[derive(Serialize, Deserialize)]
+pub struct Manifest {
+    pub version: u32,
+    pub account: String,
+    pub services: Vec<Exported>,
+}
+
+/// One service's part.
+#[derive(Serialize, Deserialize)]
+pub struct Exported {
+    pub service: String,
+    pub rows: u64,
+    pub sha256: String,
+    /// All its rows are of one moment.
+    pub consistent: bool,
+    pub key: Bytes,
+    /// With a damaged key all would seem well until the first secret is read.
+    pub key_sha256: String,
+}
+
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct Line {
+    table: String,
+    entity: String,
+    #[serde(skip_serializing_if = "is_default")]
+    shared: bool,
+    #[serde(skip_serializing_if = "is_default")]
+    due_ns: i64,
+    version: u8,
+    #[serde(skip_serializing_if = "is_default")]
+    raw_key: Bytes,
+    #[serde(skip_serializing_if = "is_default")]
+    raw: Bytes,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    piece: Option<Piece>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct Piece {
+    blob: u64,
+    at: u64,
+    bytes: usize,
+    sha256: String,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+pub fn sha256(bytes: &[u8]) -> String {
+    sdk::hex(&Sha256::digest(bytes))
+}
+
+/// Names the file or folder in an error.
+pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
+    move |why| Failure::Run(format!("{}: {why}", path.display()))
+}
+
+impl Manifest {
+    /// Durably: its owner may erase the account next.
+    pub fn write(&self, dir: &Path) -> io::Result<()> {
+        fs::write(dir.join(MANIFEST), serde_json::to_vec_pretty(self)?)?;
+        [dir.join(MANIFEST), dir.into(), dir.join("..")].iter().try_for_each(|path| File::open(path)?.sync_all())
+    }
+
+    pub fn read(dir: &Path) -> Result<Manifest, Failure> {
+        let path = dir.join(MANIFEST);
+        let bad = |why: String| Failure::Run(format!("{}: {why}", path.display()));
+        let text = fs::read(&path).map_err(|why| bad(format!("{why}: this is no export, or not a whole one")))?;
+        let manifest: Manifest = serde_json::from_slice(&text).map_err(|why| bad(why.to_string()))?;
+        if manifest.version != VERSION {
+            return Err(bad(format!("it has version {}; this program reads {VERSION}", manifest.version)));
+        }
+        match manifest.services.iter().find(|of| sha256(&of.key.0) != of.key_sha256) {
+            Some(of) => Err(bad(format!("the key of {} does not match its checksum", of.service))),
+            None => Ok(manifest),
+        }
+    }
+}
+
+/// A service's folder. Its name comes from a node or a file: it must not lead elsewhere.
+pub fn of_service(dir: &Path, service: &str) -> Result<PathBuf, Failure> {
+    match !service.is_empty() && service.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c)) {
+        true => Ok(dir.join(service)),
+        false => Err(Failure::Run(format!("{service:?} is no service's name"))),
+    }
+}
+
+/// Writes one service's folder.
+pub struct Writer {
+    dir: PathBuf,
+    lines: BufWriter<File>,
+    sum: Sha256,
+    blobs: u64,
+    /// The last blob, and how long it is.
+    blob: Option<(File, u64)>,
+}
+
+impl Writer {
+    pub fn create(dir: &Path) -> io::Result<Writer> {
+        fs::create_dir(dir)?;
+        let lines = BufWriter::new(File::create(dir.join(ROWS))?);
+        Ok(Writer { dir: dir.into(), lines, sum: Sha256::new(), blobs: 0, blob: None })
+    }
+
+    pub fn push(&mut self, row: Portable) -> io::Result<()> {
+        let piece = row.piece.then(|| self.piece(&row)).transpose()?;
+        let Portable { table, entity, shared, due_ns, version, key: raw_key, content, .. } = row;
+        let raw = if row.piece { Bytes::default() } else { content };
+        let mut line = serde_json::to_string(&Line { table, entity, shared, due_ns, version, raw_key, raw, piece })?;
+        // As text: parsed, numbers beyond 64 bits would be rounded.
+        for (name, json) in [("key", row.key_json), ("value", row.value_json)] {
+            if !json.is_empty() {
+                line.insert_str(line.len() - 1, &format!(",\"{name}\":{json}"));
+            }
+        }
+        line.push('\n');
+        self.sum.update(&line);
+        self.lines.write_all(line.as_bytes())
+    }
+
+    /// A blob's pieces come in order, from number 0 on.
+    fn piece(&mut self, row: &Portable) -> io::Result<Piece> {
+        let (mut file, at) = match self.blob.take().filter(|_| !row.key.0.ends_with(&[0; 4])) {
+            Some(begun) => begun,
+            None => {
+                self.blobs += 1;
+                fs::create_dir_all(self.dir.join(BLOBS))?;
+                (File::create(blob(&self.dir, self.blobs))?, 0)
+            }
+        };
+        let content = &row.content.0;
+        file.write_all(content)?;
+        self.blob = Some((file, at + content.len() as u64));
+        Ok(Piece { blob: self.blobs, at, bytes: content.len(), sha256: sha256(content) })
+    }
+
+    /// All of it is on disk; the checksum of its rows.
+    pub fn finish(self) -> io::Result<String> {
+        self.lines.into_inner()?.sync_all()?;
+        let blobs = (1..=self.blobs).map(|n| blob(&self.dir, n)).chain(self.blob.map(|_| self.dir.join(BLOBS)));
+        blobs.chain([self.dir.clone()]).try_for_each(|path| File::open(path)?.sync_all())?;
+        Ok(sdk::hex(&self.sum.finalize()))
+    }
+}
+
+/// The rows of the `wanted` tables in a service's folder. None is given before its checksum has been compared.
+pub fn read(
+    dir: &Path,
+    of: &Exported,
+    wanted: fn(&str) -> bool,
+) -> io::Result<impl Iterator<Item = io::Result<Portable>>> {
+    let mut sum = Sha256::new();
+    io::copy(&mut File::open(dir.join(ROWS))?, &mut sum)?;
+    if sdk::hex(&sum.finalize()) != of.sha256 {
+        return Err(io::Error::other(format!("{ROWS} does not match its checksum")));
+    }
+    let row = move |text: io::Result<String>| {
+        let Line { table, entity, shared, due_ns, version, raw_key: key, raw, piece } = serde_json::from_str(&text?)?;
+        if !wanted(&table) {
+            return Ok(None);
+        }
+        let (content, piece) = (piece.as_ref().map_or(Ok(raw), |piece| piece.read(dir))?, piece.is_some());
+        Ok(Some(Portable { table, entity, key, shared, version, due_ns, content, piece, ..Portable::default() }))
+    };
+    Ok(BufReader::new(File::open(dir.join(ROWS))?).lines().map(row).filter_map(Result::transpose))
+}
+
+impl Piece {
+    fn read(&self, dir: &Path) -> io::Result<Bytes> {
+        let bad = |why: String| io::Error::other(format!("{BLOBS}/{} {why}", self.blob));
+        let mut content = vec![0; self.bytes.min(sdk::blob::PIECE_BYTES)];
+        let read = File::open(blob(dir, self.blob)).and_then(|file| file.read_exact_at(&mut content, self.at));
+        read.map_err(|why| bad(format!("cannot be read: {why}")))?;
+        if sha256(&content) == self.sha256 {
+            Ok(Bytes(content))
+        } else {
+            Err(bad("does not match its checksum".into()))
+        }
+    }
+}
+
+fn blob(dir: &Path, n: u64) -> PathBuf {
+    dir.join(BLOBS).join(n.to_string())
+}

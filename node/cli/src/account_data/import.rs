@@ -1,0 +1,116 @@
+//! `commons import`. Nothing is written before the cluster has said that it can read every row; timers come last, since they
+//! fire as soon as they are there.
+
+use super::folder::{self, Manifest, at};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output::{self, Format};
+use actors::leaving::{EraseRequest, ImportRequest, ROWS_MAX, StoredRequest};
+use client::Client;
+use node_server::accounts::api as accounts;
+use sdk::runtime::TIMERS;
+use std::path::{Path, PathBuf};
+
+/// A call is sent once it has as much: with the largest row on top it is still within its limit.
+const CALL_BYTES: usize = 512 << 10;
+
+#[derive(clap::Args)]
+pub struct Import {
+    /// What `commons export` wrote
+    dir: PathBuf,
+    /// Whose data it becomes; the name it was exported from when not given. It must make no calls meanwhile
+    #[arg(long, value_name = "ACCOUNT")]
+    account: Option<String>,
+    /// Erase all that this account holds here first
+    #[arg(long, requires = "account")]
+    replace: bool,
+    /// Leave out what has a name that is another account's here, such as a short link
+    #[arg(long)]
+    skip_taken: bool,
+}
+
+pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Result<(), Failure> {
+    let (manifest, client) = (&Manifest::read(&asked.dir)?, &super::connect(target).await?);
+    let account = asked.account.as_ref().unwrap_or(&manifest.account);
+    // Rows under a name that nobody has would be those of whoever gets it next.
+    match client.call(accounts::ReadRequest { account: account.clone() }).await {
+        Ok(found) if !found.deleted => {}
+        Err(error) if !error.is(&accounts::NOT_FOUND) => return Err(error.into()),
+        _ => {
+            return Err(Failure::Run(format!(
+                "there is no account {account:?} here: `commons account create` makes one"
+            )));
+        }
+    }
+    if !asked.replace {
+        let stored = client.call(StoredRequest { account: account.clone() }).await?;
+        if let Some(by) = stored.services.first() {
+            let advice = "name another --account, or say --replace to erase all it has";
+            return Err(Failure::Run(format!("account {account:?} has rows in {} already: {advice}", by.service)));
+        }
+    }
+    let check = Pass { client, dir: &asked.dir, manifest, account, dry_run: true };
+    asked.refuse_taken(&check.all().await?)?;
+    if asked.replace {
+        client.call(EraseRequest { account: account.clone() }).await?;
+    }
+    let written = Pass { dry_run: false, ..check }.all().await;
+    let taken = written.and_then(|taken| asked.refuse_taken(&taken).map(|()| taken)).inspect_err(|_| {
+        output::remark(&format!("only a part was imported: begin again with --account {account} --replace"));
+    })?;
+    taken.iter().for_each(|name| output::remark(&format!("left out, for it is another account's: {name}")));
+    super::show(account, manifest, format)
+}
+
+impl Import {
+    fn refuse_taken(&self, taken: &[String]) -> Result<(), Failure> {
+        let Some(first) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
+        let count = taken.len();
+        Err(Failure::Run(format!("{first} is another account's here ({count} in all): --skip-taken leaves those out")))
+    }
+}
+
+/// Once through the whole folder.
+struct Pass<'a> {
+    client: &'a Client,
+    dir: &'a Path,
+    manifest: &'a Manifest,
+    account: &'a str,
+    dry_run: bool,
+}
+
+impl Pass<'_> {
+    /// Returns the names that are taken.
+    async fn all(&self) -> Result<Vec<String>, Failure> {
+        for of in &self.manifest.services {
+            self.client.call(ImportRequest { key: of.key.clone(), ..self.request(&of.service) }).await?;
+        }
+        let taken = self.rows(|table| table != TIMERS).await?;
+        self.rows(|table| table == TIMERS).await?;
+        Ok(taken)
+    }
+
+    async fn rows(&self, wanted: fn(&str) -> bool) -> Result<Vec<String>, Failure> {
+        let mut taken = vec![];
+        for of in &self.manifest.services {
+            let dir = folder::of_service(self.dir, &of.service)?;
+            let mut rows = folder::read(&dir, of, wanted).map_err(at(&dir))?.peekable();
+            while rows.peek().is_some() {
+                let (mut request, mut bytes) = (self.request(&of.service), 0);
+                while let Some(row) = rows.next_if(|_| bytes < CALL_BYTES && request.rows.len() < ROWS_MAX) {
+                    let row = row.map_err(at(&dir))?;
+                    bytes += row.table.len() + row.entity.len() + row.key.0.len() + row.content.0.len();
+                    request.rows.push(row);
+                }
+                let names = self.client.call(request).await?.taken;
+                taken.extend(names.iter().map(|name| format!("{} {name:?}", of.service)));
+            }
+        }
+        Ok(taken)
+    }
+
+    fn request(&self, service: &str) -> ImportRequest {
+        let (account, service) = (self.account.into(), service.into());
+        ImportRequest { account, service, dry_run: self.dry_run, ..Default::default() }
+    }
+}

@@ -1,0 +1,90 @@
+//! `commons services` and `commons describe`: from this binary, or from a node when one is named.
+
+use super::args::Describe;
+use super::connect::ConnectArgs;
+use super::failure::Failure;
+use super::output::{self, Format};
+use super::table::wrapped;
+use node_server::ingress::catalogue::did_you_mean;
+use sdk::describe::{Described, DescribedEndpoint, describe as described};
+use serde_json::{Value, json};
+
+mod labels;
+#[cfg(test)]
+mod pasted;
+pub mod text;
+
+pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let all = catalogue(target).await?;
+    let short = |e: &DescribedEndpoint| json!({"name": e.name, "summary": e.summary, "kind": e.kind, "key": e.key});
+    let listed = all.iter().map(|service| {
+        let endpoints: Vec<Value> = service.endpoints.iter().map(short).collect();
+        json!({"name": service.name, "summary": service.summary, "category": service.category, "endpoints": endpoints})
+    });
+    output::show(format, &Value::Array(listed.collect()), |_| {
+        let rows = all.iter().map(|service| vec![service.name.clone(), service.summary.clone()]);
+        format!("{}\n\n`commons describe SERVICE` shows its endpoints.", wrapped(rows.collect()))
+    })
+}
+
+pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -> Result<(), Failure> {
+    let all = catalogue(target).await?;
+    let Some(name) = &wanted.endpoint else {
+        return output::show(format, service(&all, &wanted.service)?, text::service);
+    };
+    let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
+    output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
+}
+
+async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
+    if target.is_told() { of_node(target).await } else { Ok(described(&crate::linked::services())) }
+}
+
+/// The services of the node that was named.
+pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
+    let services = target.connect().await?.call_json("_", "Services", &json!({})).await?;
+    serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
+}
+
+fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failure> {
+    all.iter().find(|service| service.name.eq_ignore_ascii_case(name)).ok_or_else(|| {
+        let near = did_you_mean(name, all.iter().map(|service| service.name.as_str()));
+        Failure::Usage(format!("there is no service {name:?}{near} (`commons services` lists them)"))
+    })
+}
+
+/// By name, written as people do: an endpoint's case does not matter here.
+pub fn endpoint(all: &[Described], name: &str, endpoint: &str) -> Result<(String, DescribedEndpoint), Failure> {
+    let service = service(all, name)?;
+    let found = service.endpoints.iter().find(|known| known.name.eq_ignore_ascii_case(endpoint));
+    let found = found.ok_or_else(|| {
+        let near = did_you_mean(endpoint, service.endpoints.iter().map(|known| known.name.as_str()));
+        let all: Vec<&str> = service.endpoints.iter().map(|known| known.name.as_str()).collect();
+        Failure::Usage(format!("{} has no endpoint {endpoint:?}{near} (endpoints: {})", service.name, all.join(" ")))
+    })?;
+    Ok((service.name.clone(), found.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing;
+
+    #[test]
+    fn names_are_found_or_the_nearest_is_told() {
+        let all = described(&testing::services());
+        assert_eq!(endpoint(&all, "DEMO", "credit").unwrap().1.name, "Credit");
+        let line = |service: &str, name: &str| match endpoint(&all, service, name) {
+            Err(Failure::Usage(line)) => line,
+            other => panic!("{other:?}"),
+        };
+        assert_eq!(
+            line("dmo", "x"),
+            r#"there is no service "dmo"; did you mean "demo"? (`commons services` lists them)"#
+        );
+        assert_eq!(line("zzzzzzz", "x"), r#"there is no service "zzzzzzz" (`commons services` lists them)"#);
+        let line = line("demo", "Credt");
+        let want = r#"demo has no endpoint "Credt"; did you mean "Credit"? (endpoints: Credit Balance Watch"#;
+        assert!(line.starts_with(want), "{line}");
+    }
+}

@@ -1,0 +1,47 @@
+//! How soon a dead node is started again.
+
+use std::time::Duration;
+
+/// Exits before ready, in a row, that are taken as bad luck.
+const IMMEDIATE_RESTARTS: u32 = 3;
+const LONGEST: Duration = Duration::from_secs(30);
+
+/// Counts how a node ends.
+#[derive(Debug, Default)]
+pub struct Backoff {
+    early: u32,
+}
+
+impl Backoff {
+    /// It got as far as answering.
+    pub fn was_ready(&mut self) {
+        self.early = 0;
+    }
+
+    /// It ended: the wait before the next start.
+    pub fn ended(&mut self, was_ready: bool) -> Duration {
+        if was_ready {
+            return Duration::ZERO;
+        }
+        self.early += 1;
+        match self.early.checked_sub(IMMEDIATE_RESTARTS) {
+            None => Duration::ZERO,
+            Some(n) => Duration::from_secs(1 << n.min(5)).min(LONGEST),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_node_that_never_gets_ready_is_waited_for() {
+        let mut backoff = Backoff::default();
+        let waits: Vec<u64> = (0..9).map(|_| backoff.ended(false).as_secs()).collect();
+        assert_eq!(waits, [0, 0, 1, 2, 4, 8, 16, 30, 30]);
+        backoff.was_ready();
+        assert_eq!((0..5).map(|_| backoff.ended(true).as_secs()).sum::<u64>(), 0);
+        assert_eq!(backoff.ended(false), Duration::ZERO);
+    }
+}

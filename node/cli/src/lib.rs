@@ -1,0 +1,101 @@
+//! The command line. What was asked for goes to stdout, everything else to stderr.
+//!
+//! Exit codes: 0 done · 1 a service or the cluster answered with an error · 2 wrong usage, or no node could be reached.
+
+mod account_data;
+mod args;
+mod call;
+mod complete;
+mod connect;
+mod context;
+mod describe;
+pub mod dev;
+mod failure;
+mod fields;
+mod linked;
+mod logs;
+mod mail;
+mod operate;
+mod outcome;
+mod output;
+mod recover;
+mod rotate;
+mod secret;
+mod serve;
+mod signals;
+mod spinner;
+mod status;
+mod table;
+#[cfg(test)]
+mod testing;
+mod watch;
+
+pub use linked::Linked;
+pub use mail::Mail;
+
+use args::{Cli, Command};
+use clap::Parser;
+use failure::Failure;
+use node_server::VERSION;
+use node_server::bootstrap::formats;
+use std::future::Future;
+use std::process::ExitCode;
+use wire::Formats;
+
+/// Prints `message` as a usage error and returns the exit code for it.
+pub fn usage_error(message: String) -> ExitCode {
+    Failure::Usage(message).tell(output::Format::Table)
+}
+
+/// Runs the command that the process's arguments name, with the services of `linked`.
+pub fn main(linked: Linked) -> ExitCode {
+    linked::register(linked);
+    complete::answer_shell();
+    // clap prints help and wrong usage itself, and ends with 0 or 2.
+    let Cli { target, output, command } = Cli::parse_from(fields::shielded(std::env::args_os()));
+    let format = output.unwrap_or(command.format());
+    let done = match command {
+        Command::Start(start) => serve::start(*start),
+        Command::Dev(dev) => serve::dev(dev),
+        Command::Call(call) => return call::run(call, target, output),
+        Command::Services => on_runtime(describe::services(&target, format)),
+        Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
+        Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
+        Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
+        Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
+        Command::Status => on_runtime(status::run(&target, format)),
+        Command::Nodes => on_runtime(operate::nodes(&target, format)),
+        Command::Groups => on_runtime(operate::groups(&target, format)),
+        Command::Plan(asked) => on_runtime(operate::plan(&target, &asked, format)),
+        Command::Moves => on_runtime(operate::moves(&target, format)),
+        Command::Drain(asked) => on_runtime(operate::drain(&target, &asked, format)),
+        Command::Undrain { node } => on_runtime(operate::undrain(&target, node, format)),
+        Command::Remove(asked) => on_runtime(operate::remove(&target, &asked, format)),
+        Command::Watch(asked) => on_runtime(watch::run(&target, asked, format)),
+        Command::Tree => on_runtime(operate::tree(&target, format)),
+        Command::Parked(asked) => on_runtime(operate::parked(&target, asked, format)),
+        Command::Doctor => on_runtime(operate::doctor(&target, format)),
+        Command::Secret(wanted) => secret::run(wanted, &target),
+        Command::Export(asked) => on_runtime(account_data::export(&target, &asked, format)),
+        Command::Import(asked) => on_runtime(account_data::import(&target, &asked, format)),
+        Command::Repair(repair) => serve::repair(&repair.data),
+        Command::Recover(asked) => recover::run(&asked),
+        Command::Context(verb) => context::run(verb, &target, format),
+        Command::Completion { shell } => complete::script(&shell),
+        Command::Version => {
+            let Formats { oldest, newest } = formats::known();
+            let told = serde_json::json!({ "version": VERSION, "formats": { "oldest": oldest, "newest": newest } });
+            output::show(format, &told, |_| format!("commons {VERSION}, knows {}", formats::known()))
+        }
+    };
+    match done {
+        Ok(()) => ExitCode::SUCCESS,
+        Err(failure) => failure.tell(format),
+    }
+}
+
+/// One thread is enough for one call.
+fn on_runtime<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.map_err(|error| Failure::Usage(format!("cannot start: {error}")))?.block_on(work)
+}

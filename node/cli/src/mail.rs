@@ -1,0 +1,63 @@
+//! The flags of `commons start` that say how mail to users leaves.
+
+use super::failure::Failure;
+use clap::{Args, ValueEnum};
+use std::path::PathBuf;
+
+/// The mail provider that the flags choose. It has no `Debug`, because it may hold an API key.
+pub enum Mail {
+    /// Calls that would send a mail are refused.
+    None,
+    /// Mails are only stored, and `user.Outbox` lists them.
+    Outbox,
+    /// Mails are posted to SendGrid's API at `url`, with `from` as their sender.
+    SendGrid { url: String, key: String, from: String },
+}
+
+#[derive(Args)]
+pub struct MailFlags {
+    /// Who takes the mails of the service user; none when not given. Say the same to every node
+    #[arg(long, value_name = "PROVIDER")]
+    mail: Option<Provider>,
+    /// The sender's address, for --mail sendgrid
+    #[arg(long, value_name = "EMAIL", requires = "mail")]
+    mail_from: Option<String>,
+    /// The file with the API key, for --mail sendgrid
+    #[arg(long, value_name = "FILE", requires = "mail")]
+    mail_key_file: Option<PathBuf>,
+    /// Where --mail sendgrid posts mails; within the reach of --outbound
+    #[arg(long, value_name = "URL", default_value = "https://api.sendgrid.com/v3/mail/send")]
+    mail_url: String,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Provider {
+    /// Calls that would send a mail are refused
+    None,
+    /// Nothing leaves: user.Outbox lists the mails, as with `commons dev`
+    Outbox,
+    /// SendGrid, or a server with its API
+    Sendgrid,
+}
+
+impl MailFlags {
+    pub fn provider(self, is_dev: bool) -> Result<Mail, Failure> {
+        match (self.mail, is_dev) {
+            (Some(Provider::None), _) | (None, false) => Ok(Mail::None),
+            (Some(Provider::Outbox), _) | (None, true) => Ok(Mail::Outbox),
+            (Some(Provider::Sendgrid), _) => self.sendgrid().map_err(Failure::Usage),
+        }
+    }
+
+    fn sendgrid(self) -> Result<Mail, String> {
+        let from = self.mail_from.filter(|from| from.contains('@')).ok_or("--mail sendgrid needs --mail-from EMAIL")?;
+        let file = self.mail_key_file.ok_or("--mail sendgrid needs --mail-key-file FILE")?;
+        let key = std::fs::read_to_string(&file).map_err(|why| format!("--mail-key-file {}: {why}", file.display()))?;
+        let key = key.trim().to_string();
+        if key.is_empty() || !key.bytes().all(|sign| sign.is_ascii_graphic()) {
+            return Err(format!("--mail-key-file {}: must hold the key and nothing else", file.display()));
+        }
+        sdk::fetch::Url::parse(&self.mail_url).map_err(|why| format!("--mail-url: {why}"))?;
+        Ok(Mail::SendGrid { url: self.mail_url, key, from })
+    }
+}

@@ -1,0 +1,181 @@
+//! The operator's commands: what `commons nodes`, `groups`, `plan`, `moves`, `drain`, `undrain`, `remove`, `parked` and
+//! `doctor` print.
+
+mod account;
+mod follow;
+mod parked;
+#[cfg(test)]
+mod tests;
+mod token;
+mod tree;
+
+pub use account::{AccountVerb, account};
+pub use parked::parked;
+pub use token::{Tokens, token};
+pub use tree::tree;
+
+use super::args::{DutyArgs, PlanArgs};
+use super::connect::ConnectArgs;
+use super::failure::Failure;
+use super::output::{self, Format, by_severity, show};
+use super::spinner::Spinner;
+use super::table::table;
+use client::Client;
+use node_server::admin::api::{
+    DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, GroupInfo, GroupsRequest, GroupsResponse, MoveInfo,
+    MovesRequest, MovesResponse, NodeInfo, NodesRequest, NodesResponse, PlanRequest, PlanResponse, RemoveRequest,
+    UndrainRequest,
+};
+use wire::Request;
+
+/// `commons nodes`.
+pub async fn nodes(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &NodesRequest {}).await?;
+    show(format, &told, |NodesResponse { nodes }| {
+        let head = ["node", "state", "leads", "replicas", "zone", "weight", "services", "version", "listen", "http"];
+        let row = |node: &NodeInfo| {
+            let state = [std::slice::from_ref(&node.state), node.yields.as_slice()].concat().join(", ");
+            let replicas = match node.leaving {
+                0 => node.replicas.to_string(),
+                leaving => format!("{} + {leaving} leaving", node.replicas),
+            };
+            let (zone, name) = (or_dash(&node.zone), format!("n{}", node.node));
+            let (leads, weight) = (node.leads.to_string(), node.weight.to_string());
+            let services = if node.services.is_empty() { "none".into() } else { node.services.join(", ") };
+            vec![
+                name,
+                state,
+                leads,
+                replicas,
+                zone,
+                weight,
+                services,
+                node.version.clone(),
+                node.listen.clone(),
+                node.http.clone(),
+            ]
+        };
+        table(&head, nodes.iter().map(row))
+    })
+}
+
+/// `commons groups`.
+pub async fn groups(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &GroupsRequest {}).await?;
+    show(format, &told, |GroupsResponse { groups }| {
+        let row = |group: &GroupInfo| {
+            let replicas = group.replicas.iter().map(|replica| {
+                let role = if replica.role == "voter" { String::new() } else { format!(" {}", replica.role) };
+                let lag = if replica.lag > 0 { format!(" -{}", replica.lag) } else { String::new() };
+                format!("n{}{role}{lag}", replica.node)
+            });
+            let leader = if group.leader == 0 { "none".into() } else { format!("n{}", group.leader) };
+            let name = named(group.group);
+            let replicas = replicas.collect::<Vec<_>>().join(", ");
+            vec![name, leader, group.term.to_string(), group.last.to_string(), replicas]
+        };
+        table(&["group", "leader", "term", "last", "replicas"], groups.iter().map(row))
+    })
+}
+
+/// `commons plan`.
+pub async fn plan(target: &ConnectArgs, asked: &PlanArgs, format: Format) -> Result<(), Failure> {
+    let request = PlanRequest { without: asked.without.clone(), add: asked.add };
+    let told = ask(&target.connect().await?, &request).await?;
+    let names = |nodes: &[u64]| nodes.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(", ");
+    show(format, &told, |PlanResponse { moves }| match moves.is_empty() {
+        true => "nothing would move".into(),
+        false => {
+            let rows =
+                moves.iter().map(|one| vec![named(one.group), or_dash(&names(&one.from)), or_dash(&names(&one.to))]);
+            table(&["group", "from", "to"], rows)
+        }
+    })
+}
+
+/// `commons moves`.
+pub async fn moves(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &MovesRequest {}).await?;
+    show(format, &told, |MovesResponse { moves }| match moves.is_empty() {
+        true => "nothing is on its way".into(),
+        false => table(&["group", "node", "step", "", "waits for"], moves.iter().map(moving)),
+    })
+}
+
+fn moving(one: &MoveInfo) -> Vec<String> {
+    let percent = if one.percent < 0 { String::new() } else { follow::bar(one.percent) };
+    vec![named(one.group), format!("n{}", one.node), one.step.clone(), percent, or_dash(&one.waits_for)]
+}
+
+/// `commons drain`.
+pub async fn drain(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Result<(), Failure> {
+    let client = target.connect().await?;
+    let told = ask(&client, &DrainRequest { node: asked.node, force: asked.force }).await?;
+    let told = if asked.no_wait { told } else { follow::until_done(&client, told).await? };
+    show(format, &told, |told: &DutyResponse| match told.state.as_str() {
+        "drained" => format!(
+            "n{} holds nothing: it can be stopped. commons undrain n{} lets it work again",
+            told.node, told.node
+        ),
+        _ => going_on(told),
+    })
+}
+
+/// `commons undrain`.
+pub async fn undrain(target: &ConnectArgs, node: u64, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &UndrainRequest { node }).await?;
+    show(format, &told, |told: &DutyResponse| format!("n{} works like the others again", told.node))
+}
+
+/// `commons remove`.
+pub async fn remove(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Result<(), Failure> {
+    let client = target.connect().await?;
+    let told = ask(&client, &RemoveRequest { node: asked.node, force: asked.force }).await?;
+    let told = if asked.no_wait { told } else { follow::until_done(&client, told).await? };
+    show(format, &told, |told: &DutyResponse| match told.state.as_str() {
+        "removed" => format!("n{} is no node of the cluster any more: its folder can be deleted", told.node),
+        _ => going_on(told),
+    })
+}
+
+fn going_on(told: &DutyResponse) -> String {
+    let (node, state, replicas) = (told.node, &told.state, told.replicas);
+    format!(
+        "n{node} is {state}: {replicas} replicas are still on it. It goes on by itself; commons moves shows how far it is"
+    )
+}
+
+/// `commons doctor`.
+pub async fn doctor(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &DoctorRequest {}).await?;
+    let errors = told.findings.iter().filter(|one| one.severity == "error").count();
+    show(format, &told, |DoctorResponse { findings }| match findings.is_empty() {
+        true => "nothing to mend".into(),
+        false => {
+            let lines = findings.iter().map(|one| {
+                format!("{}: {}\n  mend: {}", by_severity(&one.severity, &one.severity), one.what, one.mend)
+            });
+            lines.collect::<Vec<_>>().join("\n")
+        }
+    })?;
+    match errors {
+        0 => Ok(()),
+        errors => {
+            Err(Failure::Run(format!("the doctor found {errors} {}", if errors == 1 { "error" } else { "errors" })))
+        }
+    }
+}
+
+/// One call, with a sign of life if it takes a while.
+pub async fn ask<R: Request + Clone>(client: &Client, request: &R) -> Result<R::Response, Failure> {
+    let _spinner = Spinner::start("waiting for the cluster");
+    Ok(client.call(request.clone()).await?)
+}
+
+fn named(group: u64) -> String {
+    if group == 0 { "meta".into() } else { group.to_string() }
+}
+
+fn or_dash(text: &str) -> String {
+    if text.is_empty() { "-".into() } else { output::one_line(text) }
+}

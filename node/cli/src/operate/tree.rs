@@ -1,0 +1,108 @@
+//! `commons tree`: a node's actors as their supervisors see them.
+
+use super::{ask, show};
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output::{Format, bold, one_line};
+use crate::table::columns;
+use actors::tree::{HotEntity, RestingEntity, ServiceShown, ShardShown, TreeRequest, TreeResponse};
+
+pub async fn tree(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let told = ask(&target.connect().await?, &TreeRequest {}).await?;
+    show(format, &told, drawn)
+}
+
+fn drawn(tree: &TreeResponse) -> String {
+    let mut lines = vec![bold(&format!("n{}", tree.node))];
+    let last = tree.services.len().saturating_sub(1);
+    for (n, service) in tree.services.iter().enumerate() {
+        let (branch, below) = if n == last { ("└─", "  ") } else { ("├─", "│ ") };
+        lines.push(format!("{branch} {}{}", service.service, beside(service)));
+        // One that works as it should is no news: their number stands beside the service.
+        let odd: Vec<String> = service.shards.iter().filter(|shard| is_odd(shard)).flat_map(shard).collect();
+        lines.extend(odd.into_iter().map(|line| format!("{below} {line}")));
+    }
+    if !tree.hottest.is_empty() {
+        let row = |HotEntity { service, account, entity, per_second }: &HotEntity| {
+            vec![service.clone(), account.clone(), one_line(entity), per_second.to_string()]
+        };
+        let head = ["service", "account", "busiest entity", "calls/s"].map(String::from).to_vec();
+        lines.push(columns(std::iter::once(head).chain(tree.hottest.iter().map(row)).collect()));
+    }
+    lines.join("\n")
+}
+
+fn beside(service: &ServiceShown) -> String {
+    let running = service.shards.iter().filter(|shard| shard.state == "runs").count();
+    let waiting: u64 = service.shards.iter().map(|shard| shard.waiting).sum();
+    let actors = match running {
+        0 => "  nobody calls it".to_string(),
+        1 => "  1 actor".to_string(),
+        many => format!("  {many} actors"),
+    };
+    if waiting == 0 { actors } else { format!("{actors}, {waiting} commands wait") }
+}
+
+fn is_odd(shard: &ShardShown) -> bool {
+    shard.failures > 0 || !shard.resting.is_empty() || shard.state == "waits"
+}
+
+fn shard(shard: &ShardShown) -> Vec<String> {
+    let mut first = format!("g{} {}", shard.group, shard.state);
+    if shard.starts_in_ms > 0 {
+        first += &format!(", starts again in {} ms", shard.starts_in_ms);
+    }
+    if shard.failures > 0 {
+        first += &format!(", failed {} times, last: {}", shard.failures, one_line(&shard.why));
+    }
+    let rests = |RestingEntity { account, entity, panics, rests_ms }: &RestingEntity| {
+        format!("   {account}/{} panicked {panics} times in a row: rests for {rests_ms} ms", one_line(entity))
+    };
+    std::iter::once(first).chain(shard.resting.iter().map(rests)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_what_is_odd_is_drawn_in_full() {
+        let runs = |group| ShardShown { group, state: "runs".into(), ..Default::default() };
+        let resting = RestingEntity { account: "ann".into(), entity: "k".into(), panics: 4, rests_ms: 200 };
+        let tree = TreeResponse {
+            node: 2,
+            services: vec![
+                ServiceShown {
+                    service: "cache".into(),
+                    shards: vec![
+                        runs(1),
+                        ShardShown { resting: vec![resting], waiting: 7, ..runs(2) },
+                        ShardShown {
+                            state: "waits".into(),
+                            failures: 21,
+                            why: "broken".into(),
+                            starts_in_ms: 900,
+                            ..runs(3)
+                        },
+                    ],
+                },
+                ServiceShown { service: "otp".into(), shards: vec![] },
+            ],
+            hottest: vec![HotEntity {
+                service: "cache".into(),
+                account: "ann".into(),
+                entity: "k".into(),
+                per_second: 9,
+            }],
+        };
+        let want = "n2\n\
+                    ├─ cache  2 actors, 7 commands wait\n\
+                    │  g2 runs\n\
+                    │     ann/k panicked 4 times in a row: rests for 200 ms\n\
+                    │  g3 waits, starts again in 900 ms, failed 21 times, last: broken\n\
+                    └─ otp  nobody calls it\n  \
+                      service  account  busiest entity  calls/s\n  \
+                      cache    ann      k               9";
+        assert_eq!(drawn(&tree), want);
+    }
+}

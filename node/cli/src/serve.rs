@@ -1,0 +1,118 @@
+//! `commons start` and `commons dev`.
+
+use super::args::{Dev, Start};
+use super::failure::Failure;
+use super::spinner::Spinner;
+use super::{logs, output, signals};
+use crate::dev;
+use cluster::meta::Services;
+use node_egress::Reach;
+use node_server::error::StartError;
+use node_server::ingress::{IngressState, http::tls};
+use node_server::start::{Config, Mode, run};
+use std::collections::BTreeSet;
+use std::path::Path;
+
+/// Runs a node until it is told to stop.
+pub fn start(start: Start) -> Result<(), Failure> {
+    logs::start(start.log_format, Some(start.observe.logs.clone()));
+    runtime()?.block_on(async {
+        let (stopper, stop) =
+            signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;
+        if start.with_parent {
+            signals::on_end_of_stdin(stopper.clone());
+        }
+        signals::end_in_time(stop.clone());
+        let (http, listen, data) = (start.http, start.listen, start.data.clone());
+        let mail = start.mail.provider(start.dev)?;
+        let config = Config {
+            data: start.data,
+            http,
+            listen,
+            advertise: start.advertise,
+            public_url: start.public_url,
+            tls: start.tls_cert.zip(start.tls_key).map(|(cert, key)| tls::Files { cert, key }),
+            groups: start.groups,
+            replication: start.replication,
+            observe: *start.observe,
+            mcp: start.mcp,
+            join: start.join,
+            expect: start.expect,
+            secret_file: start.secret_file,
+            ballast: start.ballast,
+            move_rate: start.move_rate,
+            zone: start.zone.unwrap_or_default(),
+            weight: start.weight,
+            services: services(&start.services)?,
+            // On its developer's machine the servers to call are there too.
+            outbound: start.outbound.unwrap_or(if start.dev { Reach::Private } else { Reach::Public }),
+            access: if start.dev { Mode::Dev } else { Mode::Token },
+        };
+        let ready = move |ingress: &IngressState| {
+            let key =
+                if start.dev { "none on this machine".to_string() } else { data.join("token").display().to_string() };
+            let status = ingress.status.status();
+            let nodes = status["nodes"].as_array().map_or(0, Vec::len);
+            let tolerates = status["tolerates_failures"].as_u64().unwrap_or_default();
+            let advice = status["advice"].as_str().unwrap_or_default();
+            tracing::info!(%http, %listen, data = %data.display(), key, "ready; {nodes} nodes, tolerates {tolerates} failures. {advice}");
+        };
+        let ran = run(config, crate::linked::services_with_mail(mail), stop, Box::new(ready)).await;
+        // Kept to the end: a stopper that is dropped stops the node.
+        drop(stopper);
+        ran.map_err(|why| match why {
+            StartError::List(why) => Failure::Usage(why.to_string()),
+            why => Failure::Run(why.to_string()),
+        })
+    })
+}
+
+/// What `--services` says: nothing for all of them, `none`, or names of services that there are.
+fn services(said: &[String]) -> Result<Services, Failure> {
+    let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
+    match said {
+        [] => Ok(Services::All),
+        [none] if none == "none" => Ok(Services::Only(BTreeSet::new())),
+        names => names.iter().map(|name| service(name, &known)).collect::<Result<_, _>>().map(Services::Only),
+    }
+}
+
+fn service(said: &str, known: &[&str]) -> Result<String, Failure> {
+    let name = said.trim().to_lowercase();
+    if known.contains(&name.as_str()) {
+        return Ok(name);
+    }
+    if name == "none" {
+        return Err(Failure::Usage("--services: none stands alone: it is no service".into()));
+    }
+    let nearest = known.iter().min_by_key(|one| strsim::damerau_levenshtein(one, &name)).copied().unwrap_or_default();
+    let all = known.join(", ");
+    Err(Failure::Usage(format!("--services: there is no service {said:?}; did you mean {nearest}? There are {all}")))
+}
+
+/// Cuts a damaged log, because its operator says so.
+pub fn repair(data: &Path) -> Result<(), Failure> {
+    let spinner = Spinner::start("reading the log");
+    let report = node_server::recovery::repair::repair(data).map_err(|why| Failure::Run(why.to_string()))?;
+    drop(spinner);
+    output::line(report.trim_end());
+    Ok(())
+}
+
+/// Runs nodes on this machine until it is told to stop.
+pub fn dev(dev: Dev) -> Result<(), Failure> {
+    logs::start(super::args::LogFormat::Text, None);
+    runtime()?.block_on(async {
+        let (stopper, stop) =
+            signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;
+        let plan =
+            dev::Plan { nodes: dev.nodes, data: dev.data, http: dev.http, listen: dev.listen, outbound: dev.outbound };
+        let ran = dev::run(plan, stop).await;
+        drop(stopper);
+        ran.map_err(|why| Failure::Run(why.to_string()))
+    })
+}
+
+fn runtime() -> Result<tokio::runtime::Runtime, Failure> {
+    tokio::runtime::Runtime::new().map_err(|why| Failure::Run(format!("cannot start threads: {why}")))
+}

@@ -1,0 +1,41 @@
+//! `commons status`: the cluster as a node sees it. People get what matters most; `--output json` has all of it.
+
+use super::connect::ConnectArgs;
+use super::failure::Failure;
+use super::output::{self, Format, by_severity};
+use super::table::{columns, plain, table};
+use serde_json::Value;
+
+pub async fn run(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
+    let status = target.connect().await?.call_json("_", "Status", &serde_json::json!({})).await?;
+    output::show(format, &status, text)
+}
+
+fn text(status: &Value) -> String {
+    let said = |name: &str| plain(&status[name]);
+    let list = |name: &str| status[name].as_array().map(Vec::as_slice).unwrap_or_default();
+    let led = list("groups").iter().filter(|group| !group["leader"].is_null()).count();
+    let free_mib = status["disk"]["free_bytes"].as_u64().unwrap_or(0) >> 20;
+    let facts = [
+        ("cluster", format!("{}, format {}", said("cluster_id"), said("format"))),
+        ("asked", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
+        ("groups", format!("{}; it knows the leaders of {led}", list("groups").len())),
+        ("may fail", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
+    ];
+    let nodes = list("nodes").iter().map(|node| {
+        let cells = ["state", "disk", "groups_led", "replicas", "version", "listen"].map(|name| plain(&node[name]));
+        [format!("n{}", node["id"])].into_iter().chain(cells).collect()
+    });
+    let mut parts = vec![
+        columns(facts.map(|(name, fact)| vec![name.into(), fact]).into()),
+        table(&["node", "state", "disk", "leads", "replicas", "version", "listen"], nodes),
+    ];
+    let warnings = [
+        (status["cut_off"] == true).then_some("this node is cut off from most of the others"),
+        (status["stopping"] == true).then_some("this node is stopping"),
+        status["clock"].as_str(),
+        status["advice"].as_str(),
+    ];
+    parts.extend(warnings.into_iter().flatten().map(|warning| by_severity("warning", warning)));
+    parts.join("\n\n")
+}

@@ -1,0 +1,9 @@
+//! Test fixtures shared with `node-server`. They are included as files, because a cargo feature for them would compile the
+//! server a second time for tests.
+
+#[path = "../../server/src/testing/demo.rs"]
+mod demo;
+#[path = "../../server/src/testing/live_node.rs"]
+pub mod live_node;
+
+pub use demo::*;

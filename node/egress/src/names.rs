@@ -1,0 +1,51 @@
+//! From names to addresses, by the machine's resolver.
+
+use futures::future::BoxFuture;
+use sdk::fetch::Host;
+use std::io;
+use std::net::{SocketAddr, ToSocketAddrs};
+use std::sync::Arc;
+use tokio::sync::{Semaphore, oneshot};
+
+/// Looks a host up; tests have their own.
+pub trait Names: Send + Sync {
+    fn look_up(&self, host: &Host, port: u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
+}
+
+/// A lookup holds a thread for as long as a nameserver keeps silent, also when nobody waits any more: so many at a time.
+const LOOKUPS: usize = 32;
+
+pub struct SystemNames {
+    permits: Arc<Semaphore>,
+}
+
+impl Default for SystemNames {
+    fn default() -> SystemNames {
+        SystemNames { permits: Arc::new(Semaphore::new(LOOKUPS)) }
+    }
+}
+
+impl Names for SystemNames {
+    fn look_up(&self, host: &Host, port: u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>> {
+        let name = match host {
+            Host::Address(address) => {
+                let found = vec![SocketAddr::new(*address, port)];
+                return Box::pin(async { Ok(found) });
+            }
+            Host::Name(name) => name.clone(),
+        };
+        let permits = self.permits.clone();
+        Box::pin(async move {
+            let permit = permits.acquire_owned().await.map_err(io::Error::other)?;
+            let (tell, told) = oneshot::channel();
+            // Not one of the runtime's threads: those are waited for when the node stops.
+            std::thread::Builder::new().name("lookup".into()).spawn(move || {
+                let found = (name.as_str(), port).to_socket_addrs().map(Iterator::collect);
+                drop(permit);
+                // Whoever asked may be gone.
+                let _ = tell.send(found);
+            })?;
+            told.await.map_err(io::Error::other)?
+        })
+    }
+}

@@ -1,0 +1,118 @@
+//! Who may enter: the cluster's own token (P23), a token of an account, or nobody in particular in dev mode on loopback (P21).
+
+use super::caller::{Caller, Proof, unauthorized};
+use super::meter::Meter;
+use super::secret;
+use super::tenant::{LOOKUP_TIMEOUT, Tenant, Tenants};
+use actors::call::Dispatch;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use subtle::ConstantTimeEq;
+use wire::Error;
+
+/// The rule of this node.
+pub struct Access {
+    /// SHA-256 of the token: digests are compared, so neither length nor content shows in the time it takes.
+    token: [u8; 32],
+    account: Arc<str>,
+    /// Dev mode.
+    keyless: bool,
+    tenants: Option<Arc<Tenants>>,
+    pub(crate) meter: Arc<Meter>,
+}
+
+impl Access {
+    /// Whoever shows the token acts for `account`, and may do everything.
+    pub fn with_token(token: &str, account: &str) -> Access {
+        Access {
+            token: secret::digest(token),
+            account: account.into(),
+            keyless: false,
+            tenants: None,
+            meter: Arc::default(),
+        }
+    }
+
+    /// Dev mode: so do callers without a token. For nodes that listen on loopback only.
+    pub fn dev(token: &str, account: &str) -> Access {
+        Access { keyless: true, ..Access::with_token(token, account) }
+    }
+
+    /// Tokens of the registry, which is reached through `inside`, enter as well.
+    pub fn with_accounts(self, inside: Arc<dyn Dispatch>) -> Access {
+        Access { tenants: Some(Tenants::new(inside)), ..self }
+    }
+
+    /// Does a caller of this machine need no key?
+    pub fn is_keyless(&self) -> bool {
+        self.keyless
+    }
+
+    /// Is it the cluster's own token?
+    pub fn is_root(&self, key: &str) -> bool {
+        secret::digest(key).ct_eq(&self.token).into()
+    }
+
+    /// `key` as the caller showed it; `from_loopback`: the connection came from this machine. One 401 for all that is wrong
+    /// with a key; 503 when the registry cannot say.
+    pub async fn check(&self, key: Option<&str>, from_loopback: bool) -> Result<Caller, Error> {
+        let root = |keyless| Ok(Caller(Proof::Root { account: self.account.clone(), keyless }));
+        // Clients that insist on a key send an empty or made-up one: it counts as none.
+        let Some(key) = key.filter(|key| key.starts_with("cmn_")) else {
+            return if self.keyless && from_loopback { root(true) } else { Err(unauthorized()) };
+        };
+        if self.is_root(key) {
+            return root(false);
+        }
+        let tenant = self.tenant(secret::account_of(key).ok_or_else(unauthorized)?).await?;
+        let (digest, mut snapshot) = (secret::digest(key), tenant.latest());
+        if snapshot.token(&digest).is_none() {
+            // It may have been made a moment ago, through another node.
+            snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
+        }
+        let token = snapshot.token(&digest).ok_or_else(unauthorized)?.clone();
+        Ok(Caller(Proof::Token { tenant, digest, token }))
+    }
+
+    /// Anybody, on a public route of `account`, whose quotas count. 401 when there is no such account.
+    pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
+        Ok(Caller(Proof::Anonymous { tenant: self.tenant(account).await? }))
+    }
+
+    async fn tenant(&self, account: &str) -> Result<Arc<Tenant>, Error> {
+        let tenants = self.tenants.as_ref().ok_or_else(unauthorized)?;
+        tenants.find(account).await?.ok_or_else(unauthorized)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whom it acts for, and whether without a key.
+    fn check(access: &Access, key: Option<&str>, from_loopback: bool) -> Result<(String, bool), Error> {
+        let caller = futures::executor::block_on(access.check(key, from_loopback))?;
+        Ok((caller.account().to_string(), caller.is_keyless()))
+    }
+
+    #[test]
+    fn with_a_token_only_the_token_enters() {
+        let access = Access::with_token("cmn_secret", "local");
+        assert_eq!(check(&access, Some("cmn_secret"), false).unwrap(), ("local".into(), false));
+        for key in [None, Some(""), Some("cmn_secre"), Some("cmn_secret "), Some("other")] {
+            let error = check(&access, key, true).unwrap_err();
+            assert_eq!((error.code, error.id.as_str(), error.detail.as_str()), (401, "v1", "Unauthorized"), "{key:?}");
+        }
+    }
+
+    #[test]
+    fn in_dev_mode_no_key_is_fine_and_a_wrong_one_is_not() {
+        let access = Access::dev("cmn_secret", "local");
+        for key in [None, Some(""), Some("M3O_TOKEN")] {
+            assert_eq!(check(&access, key, true).unwrap(), ("local".into(), true), "{key:?}");
+            assert_eq!(check(&access, key, false).unwrap_err().code, 401, "{key:?} from elsewhere");
+        }
+        assert_eq!(check(&access, Some("cmn_secret"), false).unwrap(), ("local".into(), false));
+        assert_eq!(check(&access, Some("cmn_wrong"), true).unwrap_err().code, 401);
+    }
+}

@@ -1,0 +1,130 @@
+//! Somebody who was let in. A connection or a stream outlives that moment, so each call asks again.
+
+use super::api::{Actor, SUSPENDED, Token};
+use super::quota::Share;
+use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
+use super::{interceptor, scope};
+use actors::call::Call;
+use std::sync::Arc;
+use std::time::Instant;
+use wire::error::reasons;
+use wire::{Endpoint, Error, Kind};
+
+/// Cheap to clone.
+#[derive(Clone)]
+pub struct Caller(pub(super) Proof);
+
+#[derive(Clone)]
+pub(super) enum Proof {
+    /// The cluster's own token, or none in dev mode. It needs no row, so that operators get into a cluster that is ill.
+    Root {
+        account: Arc<str>,
+        keyless: bool,
+    },
+    Token {
+        tenant: Arc<Tenant>,
+        digest: [u8; 32],
+        token: Arc<Token>,
+    },
+    /// Anybody, on a public route of this account: the route chooses the endpoint.
+    Anonymous {
+        tenant: Arc<Tenant>,
+    },
+}
+
+pub(super) fn unauthorized() -> Error {
+    reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1")
+}
+
+impl Caller {
+    /// Whose rows its calls are about.
+    pub fn account(&self) -> &Arc<str> {
+        match &self.0 {
+            Proof::Root { account, .. } => account,
+            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } => &tenant.name,
+        }
+    }
+
+    /// It showed no key, in dev mode: the door still has to see that no foreign web page sent it (P21).
+    pub fn is_keyless(&self) -> bool {
+        matches!(self.0, Proof::Root { keyless: true, .. })
+    }
+
+    /// Of a token of the registry.
+    pub fn token_id(&self) -> Option<&str> {
+        if let Proof::Token { token, .. } = &self.0 { Some(&token.id) } else { None }
+    }
+
+    /// As the registry and its audit log name it.
+    pub fn actor(&self) -> Actor {
+        let (token, scopes, expires) = match &self.0 {
+            Proof::Root { .. } => ("root", vec![scope::ADMIN.into()], None),
+            Proof::Token { token, .. } => (token.id.as_str(), token.scopes.clone(), token.expires),
+            Proof::Anonymous { .. } => ("public", Vec::new(), None),
+        };
+        Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
+    }
+
+    /// 403 unless its scopes allow the endpoint.
+    pub fn may(&self, endpoint: &Endpoint) -> Result<(), Error> {
+        match &self.0 {
+            Proof::Root { .. } => Ok(()),
+            Proof::Token { token, .. } => scope::allow(&token.scopes, endpoint),
+            Proof::Anonymous { .. } => scope::allow(&["*".into()], endpoint),
+        }
+    }
+
+    /// For what operators ask outside of endpoints.
+    pub fn need_admin(&self) -> Result<(), Error> {
+        self.check_now().and_then(|()| scope::need(&self.actor().scopes, scope::ADMIN))
+    }
+
+    /// It is still let in, as far as can be said without waiting.
+    pub fn check_now(&self) -> Result<(), Error> {
+        let Some(snapshot) = self.tenant().map(|tenant| tenant.latest()) else { return Ok(()) };
+        if snapshot.asked.elapsed() > TRUSTED { Err(unverified()) } else { self.check(&snapshot) }
+    }
+
+    /// Lets a call in, once it is its turn. The cluster's own token has no limits but the node's.
+    pub(crate) async fn admit(&self, call: &Call) -> Result<Option<Share>, Error> {
+        let Some(tenant) = self.tenant() else { return Ok(None) };
+        // Boxed: its timers would be copied with every future around it.
+        Box::pin(self.admit_of(tenant, call)).await
+    }
+
+    async fn admit_of(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Option<Share>, Error> {
+        let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::outcome::SERVICE, "Metrics");
+        let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
+        let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
+        self.check(&snapshot)?;
+        let quotas = if self.token_id().is_some() { &tenant.own } else { &tenant.visitors };
+        let endpoint = interceptor::charged_as(call)?;
+        let share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
+        // Its turn may have been long in coming.
+        self.check(&tenant.latest()).map(|()| Some(share))
+    }
+
+    /// It is still let in, and until when that needs no other look; `None` = for ever.
+    pub(crate) async fn confirm(&self) -> Result<Option<Instant>, Error> {
+        let Some(tenant) = self.tenant() else { return Ok(None) };
+        let snapshot = tenant.within(TRUSTED, Instant::now() + LOOKUP_TIMEOUT).await?;
+        self.check(&snapshot).map(|()| Some(snapshot.asked + TRUSTED))
+    }
+
+    fn tenant(&self) -> Option<&Arc<Tenant>> {
+        match &self.0 {
+            Proof::Root { .. } => None,
+            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } => Some(tenant),
+        }
+    }
+
+    fn check(&self, snapshot: &Snapshot) -> Result<(), Error> {
+        if matches!(&self.0, Proof::Token { digest, .. } if snapshot.token(digest).is_none()) {
+            return Err(unauthorized());
+        }
+        match snapshot.account.suspended || snapshot.account.deleted {
+            true => Err(SUSPENDED.refuse("Request blocked. The account is suspended").at("v1.blocked")),
+            false => Ok(()),
+        }
+    }
+}

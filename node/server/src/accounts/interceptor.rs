@@ -1,0 +1,121 @@
+//! Calls whose answer depends on who asks: those of `account` and of `_`. Services never learn that; these are told here.
+
+use super::api::Actor;
+use super::meter::Meter;
+use super::private::LogRequest;
+use super::{Caller, SERVICE, SYSTEM, ask, scope, secret, storage};
+use crate::deadline::DEADLINE_MAX;
+use actors::call::{Answer, Call, Dispatch};
+use actors::leaving::{ExportRequest, ImportRequest};
+use actors::outcome::OutcomeRequest;
+use serde_json::json;
+use std::borrow::Cow;
+use std::sync::Arc;
+use std::time::Instant;
+use wire::error::reasons::BAD_REQUEST_ID;
+use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
+use wire::{Endpoint, Error, Outcome};
+
+/// Endpoints of `_` that go into the audit log.
+const AUDITED: &[&str] = &["Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
+const DETAIL_CHARS_MAX: usize = 1024;
+
+/// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts
+/// as a call of one more service, and with a fence as one that stores.
+pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
+    if (call.endpoint.service, call.endpoint.name) != (actors::outcome::SERVICE, "Outcome") {
+        return Ok(Cow::Borrowed(&call.endpoint));
+    }
+    let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+    let mut endpoint = call.endpoint.clone();
+    (endpoint.service, endpoint.reads) = ("~outcome", !asked.fence);
+    Ok(Cow::Owned(endpoint))
+}
+
+/// Hands a call inside whose endpoint the caller may call.
+pub async fn dispatch(inside: &Arc<dyn Dispatch>, meter: &Meter, caller: &Caller, call: Call) -> Result<Answer, Error> {
+    match call.endpoint.service {
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), call)).await,
+        actors::outcome::SERVICE => Box::pin(to_runtime(inside, caller.actor(), call)).await,
+        _ => inside.call(call).await,
+    }
+}
+
+async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call) -> Result<Answer, Error> {
+    let (name, deadline) = (call.endpoint.name, call.deadline);
+    let mut request = (call.endpoint.request_to_json)(&call.body)?;
+    let account = request["account"].as_str().filter(|name| !name.is_empty()).unwrap_or(&by.account).to_string();
+    if account != by.account {
+        scope::need(&by.scopes, scope::ADMIN)?;
+    }
+    match name {
+        "Whoami" => return Ok(Answer::Reply(wire::endpoint::encode(&by)?.into())),
+        "Usage" | "ListTokens" => meter.report(inside, Some(&account)).await,
+        _ => {}
+    }
+    // A request that has no such field takes no notice.
+    request["account"] = json!(account);
+    request["by"] = json!(by);
+    let body = (call.endpoint.request_from_json)(request)?.into();
+    let request_id = apart(&by, &call.request_id);
+    let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
+    if name == "Delete" {
+        let erased = storage::erase(inside, &account, deadline).await.map_err(|error| {
+            let detail = format!("the account is closed, but not all of it is erased ({}): ask again", error.detail);
+            Error { detail, outcome: Outcome::Unknown, ..error }
+        })?;
+        return Ok(Answer::Reply(wire::endpoint::encode(&erased)?.into()));
+    }
+    Ok(answer)
+}
+
+/// All callers meet under one account here: their request ids must not.
+fn apart(by: &Actor, id: &RequestId) -> RequestId {
+    let id = match id {
+        RequestId::None => return RequestId::None,
+        RequestId::Caller(id) => id.clone(),
+        RequestId::Session { client, n, .. } => format!("{client} {n}"),
+    };
+    RequestId::Caller(sdk::hex(&secret::digest(&format!("{} {} {id}", by.account, by.token))))
+}
+
+async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
+    let (service, name) = (call.endpoint.service, call.endpoint.name);
+    if name == "Outcome" {
+        // It tells replies, and can fence calls, of every endpoint of the service.
+        let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
+        scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
+        // A fence writes it once for each service in each group.
+        if asked.id.len() > REQUEST_ID_BYTES_MAX {
+            return Err(BAD_REQUEST_ID.refuse(format!("id: a request id has at most {REQUEST_ID_BYTES_MAX} bytes")));
+        }
+    }
+    if let Some(act) = audited(&call)? {
+        let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();
+        // Beside the act and not before it: these are how a cluster that cannot write is mended.
+        tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail)));
+    }
+    inside.call(call).await
+}
+
+/// What the audit log keeps of a call, if anything. Of exports and imports a service's first call, and never rows or keys.
+fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
+    Ok(match call.endpoint.name {
+        "Export" => {
+            let ExportRequest { account, service, cursor } = wire::endpoint::decode(&call.body)?;
+            cursor.is_empty().then(|| json!({ "account": account, "service": service }))
+        }
+        "Import" => {
+            let ImportRequest { account, service, key, dry_run, .. } = wire::endpoint::decode(&call.body)?;
+            (!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service }))
+        }
+        name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
+        _ => None,
+    })
+}
+
+async fn log(inside: Arc<dyn Dispatch>, line: LogRequest) {
+    if let Err(error) = ask(&*inside, &line, Instant::now() + DEADLINE_MAX).await {
+        tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this act may be missing in the audit log");
+    }
+}

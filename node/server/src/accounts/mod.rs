@@ -1,0 +1,62 @@
+//! Accounts, their tokens, quotas and usage, and the audit log.
+//!
+//! All of it is rows of an ordinary service, `account` ([`registry`]), with one entity an account, kept under a reserved account
+//! that no token acts for. Callers reach it through [`interceptor`], which says who they are. Doors decide by a copy of an account's
+//! rows that is at most a second old ([`tenant`]).
+
+mod access;
+pub mod api;
+mod caller;
+pub(crate) mod interceptor;
+pub(crate) mod meter;
+pub mod private;
+pub(crate) mod quota;
+mod registry;
+pub(crate) mod scope;
+mod secret;
+mod storage;
+mod sweep;
+pub(crate) mod tenant;
+#[cfg(test)]
+mod tests;
+mod usage;
+
+pub use access::Access;
+pub use caller::Caller;
+pub use registry::service;
+pub use tenant::TRUSTED;
+
+use actors::call::{Answer, Call, Dispatch};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Request};
+
+/// The service's name.
+pub const SERVICE: &str = "account";
+/// The account that a cluster begins with, and that its own token acts for.
+pub const LOCAL: &str = "local";
+/// Whose the registry's rows are.
+const SYSTEM: &str = "_";
+
+/// A call of the node's own.
+async fn ask<R: Request>(inside: &dyn Dispatch, request: &R, deadline: Instant) -> Result<R::Response, Error> {
+    let call = Call {
+        account: SYSTEM.into(),
+        endpoint: Endpoint::of::<R>(),
+        request_id: RequestId::None,
+        deadline,
+        trace: Default::default(),
+        body: wire::endpoint::encode(request)?.into(),
+        stale_ok: false,
+    };
+    match inside.call(call).await? {
+        Answer::Reply(reply) => wire::endpoint::decode(&reply),
+        _ => unreachable!("it is no stream, and may not be stale"),
+    }
+}
+
+/// Nothing here is left half changed by a panic.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

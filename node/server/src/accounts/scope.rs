@@ -1,0 +1,51 @@
+//! What a token may do: `SERVICE:VERB`, where the verb is `read`, `write`, an endpoint's name or `*`; or `admin`, which is all.
+//!
+//! `SERVICE` alone is `SERVICE:*`, as M3O has it. The service `*` is every one of the catalogue, so neither `account` nor `_`.
+
+use super::SERVICE;
+use super::api::FORBIDDEN;
+use wire::{Endpoint, Error};
+
+pub const ADMIN: &str = "admin";
+/// For a scraper: `/metrics` and nothing else.
+pub const METRICS: &str = "metrics";
+pub const ANY: &str = "*";
+pub const OPERATORS: &str = actors::outcome::SERVICE;
+
+/// Splits a scope into its service and its verb.
+pub fn parts(scope: &str) -> (&str, &str) {
+    scope.split_once(':').unwrap_or((scope, ANY))
+}
+
+fn grants(held: &[String], service: &str, verb: &str) -> bool {
+    held.iter().any(|scope| {
+        let (of, may) = parts(scope);
+        let is_meant = of == service || (of == ANY && ![SERVICE, OPERATORS, ADMIN, METRICS].contains(&service));
+        scope == ADMIN || (is_meant && (may == ANY || may == verb))
+    })
+}
+
+/// Whoever holds these can do all that `wanted` allows, or else the refusal.
+pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
+    let (service, verb) = parts(wanted);
+    if grants(held, service, verb) { Ok(()) } else { Err(lacks(wanted)) }
+}
+
+/// Whoever holds these may call it, or else the refusal. What depends on the request is [`super::interceptor`]'s to check.
+pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
+    let verb = if endpoint.reads { "read" } else { "write" };
+    match (endpoint.service, endpoint.name) {
+        (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
+        (OPERATORS, "Metrics") => need(held, METRICS),
+        (OPERATORS, _) => need(held, ADMIN),
+        (SERVICE, name) if !["Read", "CreateToken", "ListTokens", "RevokeToken", "Usage"].contains(&name) => {
+            need(held, ADMIN)
+        }
+        (service, name) if grants(held, service, verb) || grants(held, service, name) => Ok(()),
+        (service, _) => Err(lacks(&format!("{service}:{verb}"))),
+    }
+}
+
+fn lacks(scope: &str) -> Error {
+    FORBIDDEN.refuse(format!("Request blocked. This token lacks the scope {scope}")).at("v1.blocked")
+}

@@ -1,0 +1,83 @@
+//! A deleted account is erased a second time, by the cluster itself: calls that were under way may have written behind the first
+//! erasure, and that one may have broken off.
+
+use super::api::Done;
+use super::private::{ErasedRequest, QuietRequest, SweepRequest};
+use crate::deadline::DEADLINE_MAX;
+use actors::leaving::EraseRequest;
+use sdk::{Error, Job, Read, Result, Retry, Service, Tx};
+use std::time::Duration;
+
+/// Of the timer, and of the job.
+const NAME: &str = "sweep";
+/// Beyond the longest call: doors let calls in for another second, and what has run is yet to be committed.
+const MARGIN: Duration = Duration::from_secs(15);
+/// Each attempt goes on with what is left.
+const RESTS: [Duration; 60] = [Duration::from_secs(60); 60];
+
+pub fn declare(service: Service) -> Service {
+    service.command(quiet).job(sweep)
+}
+
+/// For the command that closes an account.
+pub fn schedule(tx: &mut Tx) -> Result<()> {
+    let (account, due) = (tx.key().to_string(), tx.now().plus(DEADLINE_MAX + MARGIN));
+    tx.set_timer(NAME, due, QuietRequest { account })
+}
+
+fn quiet(tx: &mut Tx, req: QuietRequest) -> Result<Done> {
+    tx.start(NAME, SweepRequest { account: req.account }, Retry::after(&RESTS))?;
+    Ok(Done {})
+}
+
+async fn sweep(job: Job, req: SweepRequest) -> Result<()> {
+    let erased = job.call(EraseRequest { account: req.account.clone() }).await;
+    // `account_busy` passes, but as a 409 it would end the job.
+    erased.map_err(|error| Error { code: 503, ..error })?;
+    job.call(ErasedRequest { account: req.account }).await.map(drop)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::accounts::api::{CreateRequest, DeleteRequest};
+    use crate::accounts::private::SnapshotRequest;
+    use actors::leaving::{ACCOUNT_BUSY, EraseResponse};
+    use std::sync::atomic::{AtomicU32, Ordering};
+
+    static ASKED: AtomicU32 = AtomicU32::new(0);
+
+    /// Stands in for `_.Erase`: in a sandbox a job's calls go by the endpoint's name alone.
+    #[derive(Clone, Debug, Default, serde::Serialize, serde::Deserialize, schemars::JsonSchema)]
+    struct Erase {
+        account: String,
+    }
+
+    impl wire::Request for Erase {
+        type Response = EraseResponse;
+        type Kind = wire::endpoint::kind::Local;
+        const SERVICE: &'static str = "account";
+        const ENDPOINT: &'static str = "Erase";
+    }
+
+    fn busy_at_first(_: &sdk::Here, req: Erase) -> Result<EraseResponse> {
+        assert_eq!(req.account, "acme");
+        match ASKED.fetch_add(1, Ordering::Relaxed) {
+            0 => Err(ACCOUNT_BUSY.refuse("not yet").with_outcome(wire::Outcome::Unknown)),
+            _ => Ok(EraseResponse::default()),
+        }
+    }
+
+    #[test]
+    fn a_deleted_account_is_erased_behind_its_last_call_until_that_succeeds() {
+        let sandbox = sdk::Sandbox::new(crate::accounts::service().local(busy_at_first));
+        sandbox.call(CreateRequest { account: "acme".into(), ..Default::default() }).unwrap();
+        sandbox.call(DeleteRequest { account: "acme".into(), by: None }).unwrap();
+        let seen = [DEADLINE_MAX, MARGIN, 2 * RESTS[0], 2 * RESTS[0]].map(|time| {
+            sandbox.advance(time);
+            let told = sandbox.call(SnapshotRequest { account: "acme".into(), revision: 0 }).unwrap();
+            (ASKED.load(Ordering::Relaxed), told.account.erased)
+        });
+        assert_eq!(seen, [(0, false), (1, false), (2, true), (2, true)]);
+    }
+}

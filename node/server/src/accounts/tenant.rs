@@ -1,0 +1,176 @@
+//! What a node knows of the accounts that call it.
+//!
+//! Nobody tells a node of a revocation, so none can be missed: it reads each account in use again and again, linearizably, and
+//! trusts a copy for one second from the moment it *asked* (P22). Cut off, it stops trusting by itself.
+
+use super::api::{Account, NOT_FOUND, Token};
+use super::private::SnapshotRequest;
+use super::quota::Quotas;
+use super::{ask, lock, storage};
+use actors::call::Dispatch;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use tokio::sync::{Notify, Semaphore, watch};
+use tokio::time::{timeout, timeout_at};
+use wire::error::reasons;
+use wire::{Error, Rfc3339 as Time};
+
+/// How long a copy is trusted.
+pub const TRUSTED: Duration = Duration::from_secs(1);
+/// And for reads that may be stale.
+pub const TRUSTED_STALE: Duration = Duration::from_secs(60);
+/// How long a caller waits for a newer copy: an election fits in.
+pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
+const READ_EVERY: Duration = Duration::from_millis(300);
+/// Strangers can cause first reads, so only so many are under way.
+const FIRST_READS: usize = 64;
+
+/// An account at one moment.
+pub struct Snapshot {
+    /// It has all that was done before this.
+    pub asked: Instant,
+    pub account: Account,
+    now: Time,
+    revision: u64,
+    tokens: Arc<BTreeMap<[u8; 32], Arc<Token>>>,
+}
+
+impl Snapshot {
+    async fn read(inside: &dyn Dispatch, account: &str, last: Option<&Snapshot>) -> Result<Arc<Snapshot>, Error> {
+        let asked = Instant::now();
+        let request = SnapshotRequest { account: account.into(), revision: last.map_or(0, |last| last.revision) };
+        let told = ask(inside, &request, asked + LOOKUP_TIMEOUT).await?;
+        let tokens = match told.tokens {
+            Some(all) => Arc::new(all.into_iter().map(|hashed| (hashed.digest, Arc::new(hashed.token))).collect()),
+            None => last.map(|last| last.tokens.clone()).unwrap_or_default(),
+        };
+        Ok(Arc::new(Snapshot { asked, account: told.account, now: told.now, revision: told.revision, tokens }))
+    }
+
+    /// The token with this digest, unless it has expired by the registry's clock.
+    pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<Token>> {
+        self.tokens
+            .get(digest)
+            .filter(|token| token.expires.is_none_or(|end| self.now.plus(self.asked.elapsed()) < end))
+    }
+}
+
+/// An account in use on this node.
+pub struct Tenant {
+    pub name: Arc<str>,
+    pub(super) inside: Arc<dyn Dispatch>,
+    /// Its limits hold once for its tokens and once for its public links: strangers cannot use up what is its own.
+    pub own: Quotas,
+    pub visitors: Quotas,
+    /// It may store more or less than was last measured.
+    pub(super) wrote: AtomicBool,
+    used: AtomicBool,
+    snapshot: watch::Sender<Arc<Snapshot>>,
+    hurry: Notify,
+}
+
+impl Tenant {
+    /// However old.
+    pub fn latest(&self) -> Arc<Snapshot> {
+        self.snapshot.borrow().clone()
+    }
+
+    /// A copy that was no older than `age` when this was called; 503 if none comes by `deadline`.
+    pub async fn within(&self, age: Duration, deadline: Instant) -> Result<Arc<Snapshot>, Error> {
+        let (now, latest) = (Instant::now(), self.latest());
+        let will_do = |snapshot: &Arc<Snapshot>| snapshot.asked + age >= now;
+        if will_do(&latest) {
+            return Ok(latest);
+        }
+        let mut copies = self.snapshot.subscribe();
+        self.hurry.notify_one();
+        match timeout_at(deadline.min(now + LOOKUP_TIMEOUT).into(), copies.wait_for(will_do)).await {
+            Ok(Ok(snapshot)) => Ok(snapshot.clone()),
+            _ => Err(unverified()),
+        }
+    }
+
+    /// Reads again and again; returns after a minute or two in which nobody has shown a token of it.
+    async fn follow(&self) {
+        while self.used.swap(false, Ordering::Relaxed) {
+            let since = Instant::now();
+            while since.elapsed() < TRUSTED_STALE {
+                let _ = timeout(READ_EVERY, self.hurry.notified()).await;
+                if let Ok(newer) = Snapshot::read(&*self.inside, &self.name, Some(&self.latest())).await {
+                    self.snapshot.send_replace(newer);
+                }
+            }
+        }
+    }
+}
+
+/// The registry cannot be read just now.
+pub fn unverified() -> Error {
+    reasons::NO_QUORUM
+        .refuse("this node cannot check the account just now: ask again, or another node")
+        .retry_after_ms(200)
+        .at("v1")
+}
+
+/// All that are in use.
+pub struct Tenants {
+    inside: Arc<dyn Dispatch>,
+    known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
+    first_reads: Semaphore,
+}
+
+impl Tenants {
+    pub fn new(inside: Arc<dyn Dispatch>) -> Arc<Tenants> {
+        Arc::new(Tenants { inside, known: Mutex::default(), first_reads: Semaphore::new(FIRST_READS) })
+    }
+
+    /// `None`: there is no such account; that leaves nothing behind.
+    pub async fn find(self: &Arc<Tenants>, name: &str) -> Result<Option<Arc<Tenant>>, Error> {
+        if let Some(tenant) = lock(&self.known).get(name) {
+            tenant.used.store(true, Ordering::Relaxed);
+            return Ok(Some(tenant.clone()));
+        }
+        let _turn = timeout(LOOKUP_TIMEOUT, self.first_reads.acquire()).await.map_err(|_| unverified())?;
+        match Snapshot::read(&*self.inside, name, None).await {
+            Ok(first) => Ok(Some(lock(&self.known).entry(name.into()).or_insert_with(|| self.start(first)).clone())),
+            Err(error) if error.is(&NOT_FOUND) => Ok(None),
+            Err(_) => Err(unverified()),
+        }
+    }
+
+    fn start(self: &Arc<Tenants>, first: Arc<Snapshot>) -> Arc<Tenant> {
+        let tenant = Arc::new(Tenant {
+            name: first.account.account.as_str().into(),
+            inside: self.inside.clone(),
+            own: Quotas::new("own"),
+            visitors: Quotas::new("visitors"),
+            wrote: AtomicBool::new(true),
+            used: AtomicBool::new(true),
+            snapshot: watch::Sender::new(first),
+            hurry: Notify::new(),
+        });
+        tokio::spawn(self.clone().keep(tenant.clone()));
+        tenant
+    }
+
+    async fn keep(self: Arc<Tenants>, tenant: Arc<Tenant>) {
+        let following = async {
+            loop {
+                tenant.follow().await;
+                let mut known = lock(&self.known);
+                // The map's and this task's: no connection or stream has one, and under the lock nobody gets one.
+                if Arc::strong_count(&tenant) == 2 {
+                    return drop(known.remove(&tenant.name));
+                }
+                tenant.used.store(true, Ordering::Relaxed);
+            }
+        };
+        tokio::select! {
+            biased;
+            () = following => {}
+            () = storage::watch(&tenant) => {}
+        }
+    }
+}

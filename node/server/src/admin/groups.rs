@@ -1,0 +1,56 @@
+//! The groups and their replicas.
+
+use super::api::{GroupInfo, GroupsResponse, ReplicaInfo};
+use super::nodes::is_dead;
+use cluster::meta::request::{GroupReport, Overview};
+use cluster::topology::{Placed, Stage};
+use wire::ids::{GroupId, NodeId};
+
+/// All of them.
+pub fn groups(seen: &Overview) -> GroupsResponse {
+    GroupsResponse { groups: seen.meta.topology.all().map(|group| shown(seen, group)).collect() }
+}
+
+fn shown(seen: &Overview, group: GroupId) -> GroupInfo {
+    let leader = leader(seen, group);
+    let replicas = seen.meta.topology.of(group).map(|placed| ReplicaInfo {
+        replica: placed.replica.0,
+        node: placed.node.0,
+        role: role(leader.map(|(_, report)| report), placed).into(),
+        lag: leader.and_then(|(_, report)| lag(report, placed)).map_or(-1, |lag| lag as i64),
+    });
+    GroupInfo {
+        group: group.0,
+        leader: leader.map_or(0, |(node, _)| node.0),
+        term: leader.map_or(0, |(_, report)| report.term.0),
+        last: leader.map_or(0, |(_, report)| report.last.0),
+        replicas: replicas.collect(),
+    }
+}
+
+/// Who leads the group, by what was heard just now, and what it says of it.
+pub fn leader(seen: &Overview, group: GroupId) -> Option<(NodeId, &GroupReport)> {
+    let alive = seen.heard.iter().filter(|heard| !is_dead(seen, heard.report.node));
+    let reports = alive.flat_map(|heard| heard.report.groups.iter().map(|report| (heard.report.node, report)));
+    reports.filter(|(_, report)| report.group == group && report.leads.is_some()).max_by_key(|(_, report)| report.term)
+}
+
+fn role(leader: Option<&GroupReport>, placed: &Placed) -> &'static str {
+    let conf = leader.and_then(|report| report.leads.as_ref());
+    match (placed.stage, conf) {
+        (Stage::Leaving, _) => "leaving",
+        (Stage::Here, None) => "placed",
+        (Stage::Here, Some(conf)) if conf.voters.contains(&placed.replica) => "voter",
+        (Stage::Here, Some(conf)) if conf.contains(placed.replica) => "learner",
+        (Stage::Here, Some(_)) => "coming",
+    }
+}
+
+/// Entries that the replica lacks.
+pub fn lag(leader: &GroupReport, placed: &Placed) -> Option<u64> {
+    if placed.replica == leader.replica {
+        return Some(0);
+    }
+    let peer = leader.peers.iter().find(|peer| peer.replica == placed.replica)?;
+    Some(leader.last.0.saturating_sub(peer.matched.0))
+}

@@ -1,0 +1,154 @@
+//! What operators ask and want of the cluster: endpoints of the runtime's own service `_`, called like any other over HTTP,
+//! RPC and the command line. Whoever leads meta answers, through whichever node is asked.
+//!
+//! Everything shown is worked out here from one [`Overview`], by pure functions.
+
+pub mod api;
+mod doctor;
+pub mod groups;
+pub mod moves;
+pub mod nodes;
+mod plan;
+pub mod removed;
+#[cfg(test)]
+mod tests;
+
+use actors::call::{Answer as CallAnswer, Call, Dispatch};
+use actors::parked::{ParkedRequest, ParkedResponse};
+use api::{
+    DoctorRequest, DrainRequest, DutyResponse, GroupsRequest, MovesRequest, NodesRequest, PlanRequest, RemoveRequest,
+    UndrainRequest,
+};
+use bytes::Bytes;
+use cluster::member::Member;
+use cluster::meta::request::{Answer, Ask, Overview};
+use cluster::meta::{Duty, Meta};
+use serde::Serialize;
+use std::time::{Duration, Instant};
+use wire::error::reasons;
+use wire::ids::NodeId;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Outcome, Reason, Request};
+
+/// What is wanted cannot be, or not of this cluster: the detail says why and what to do.
+pub const REFUSED: Reason = Reason::bad_request("refused");
+/// Whoever leads meta could not be asked.
+pub const NO_ANSWER: Reason = Reason::unavailable("no_meta_leader");
+
+/// A new leader of meta knows how all nodes are within this.
+const KNOWN_WITHIN: Duration = Duration::from_secs(5);
+const LOOK_AGAIN: Duration = Duration::from_millis(50);
+/// The doctor waits no longer for what groups say.
+const PARKED_WITHIN: Duration = Duration::from_secs(1);
+
+/// The endpoints, for the catalogue.
+pub fn endpoints() -> [Endpoint; 8] {
+    [
+        Endpoint::of::<NodesRequest>(),
+        Endpoint::of::<GroupsRequest>(),
+        Endpoint::of::<PlanRequest>(),
+        Endpoint::of::<MovesRequest>(),
+        Endpoint::of::<DrainRequest>(),
+        Endpoint::of::<UndrainRequest>(),
+        Endpoint::of::<RemoveRequest>(),
+        Endpoint::of::<DoctorRequest>(),
+    ]
+}
+
+/// Answers a call of one of [`endpoints`]. `services` names the services of this binary, for the doctor.
+pub async fn answer(
+    member: &Member,
+    router: &dyn Dispatch,
+    services: &[&'static str],
+    call: &Call,
+) -> Result<Bytes, Error> {
+    match call.endpoint.name {
+        NodesRequest::ENDPOINT => encode(&nodes::nodes(&look(member, call).await?)),
+        GroupsRequest::ENDPOINT => encode(&groups::groups(&look(member, call).await?)),
+        MovesRequest::ENDPOINT => encode(&moves::moves(&look(member, call).await?)),
+        DoctorRequest::ENDPOINT => {
+            let (seen, parked) = futures::join!(look(member, call), parked(router, call));
+            encode(&doctor::doctor(&seen?, services, parked.as_ref()))
+        }
+        PlanRequest::ENDPOINT => {
+            let asked: PlanRequest = wire::endpoint::decode(&call.body)?;
+            encode(&plan::plan(&look(member, call).await?.meta, &asked).map_err(|why| REFUSED.refuse(why))?)
+        }
+        DrainRequest::ENDPOINT => {
+            let asked: DrainRequest = wire::endpoint::decode(&call.body)?;
+            set(member, asked.node, Some(Duty::Drain), asked.force).await
+        }
+        UndrainRequest::ENDPOINT => {
+            let asked: UndrainRequest = wire::endpoint::decode(&call.body)?;
+            set(member, asked.node, None, false).await
+        }
+        RemoveRequest::ENDPOINT => {
+            let asked: RemoveRequest = wire::endpoint::decode(&call.body)?;
+            set(member, asked.node, Some(Duty::Leave), asked.force).await
+        }
+        name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
+    }
+}
+
+/// Messages that are parked, the first of them. None when that is not known: a group without a leader is a finding of its own.
+async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
+    let asked = Call {
+        endpoint: Endpoint::of::<ParkedRequest>(),
+        body: encode(&ParkedRequest::default()).ok()?,
+        request_id: RequestId::None,
+        deadline: call.deadline.min(Instant::now() + PARKED_WITHIN),
+        ..call.clone()
+    };
+    match router.call(asked).await.ok()? {
+        CallAnswer::Reply(reply) => wire::endpoint::decode(&reply).ok(),
+        _ => None,
+    }
+}
+
+fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {
+    wire::endpoint::encode(value).map(Bytes::from)
+}
+
+async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
+    let give_up = call.deadline.min(Instant::now() + KNOWN_WITHIN);
+    loop {
+        match member.ask_leader(&Ask::Overview).await {
+            Ok(Answer::Overview(overview)) => return Ok(overview),
+            // tidy: sleep because nobody tells when every node has reported
+            Ok(Answer::NotYet(_)) if Instant::now() + LOOK_AGAIN < give_up => tokio::time::sleep(LOOK_AGAIN).await,
+            Ok(Answer::NotYet(why)) | Err(why) => return Err(nobody(&why)),
+            Ok(other) => return Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
+        }
+    }
+}
+
+async fn set(member: &Member, node: u64, duty: Option<Duty>, force: bool) -> Result<Bytes, Error> {
+    if node == 0 {
+        return Err(REFUSED.refuse("node: which one? A node's number, such as 3"));
+    }
+    let node = NodeId(node);
+    match member.ask_leader(&Ask::Duty { node, duty, force }).await {
+        Ok(Answer::Meta(Some(meta))) => encode(&held(&meta, node)),
+        Ok(Answer::Refused(why)) => Err(REFUSED.refuse(why)),
+        Ok(Answer::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
+        Ok(other) => Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
+        // Asked again it is the same: what is wanted of a node may be said twice.
+        Err(why) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
+    }
+}
+
+fn nobody(why: &str) -> Error {
+    NO_ANSWER.refuse(format!("whoever leads the registry cannot be asked just now: {why}"))
+}
+
+fn held(meta: &Meta, node: NodeId) -> DutyResponse {
+    let replicas = meta.topology.placed.iter().filter(|placed| placed.node == node).count();
+    let state = match (meta.duties.get(&node), meta.removed.contains(&node)) {
+        (_, true) => "removed",
+        (Some(Duty::Drain), _) if replicas == 0 => "drained",
+        (Some(Duty::Drain), _) => "draining",
+        (Some(Duty::Leave), _) => "leaving",
+        (None, _) => "working",
+    };
+    DutyResponse { node: node.0, state: state.into(), replicas: replicas as u64 }
+}

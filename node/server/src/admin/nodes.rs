@@ -1,0 +1,54 @@
+//! The nodes.
+
+use super::api::{NodeInfo, NodesResponse};
+use super::held;
+use cluster::meta::request::{Heard, Overview};
+use cluster::meta::{NodeRow, Services};
+use cluster::topology::Stage;
+use wire::ids::NodeId;
+
+/// A node whose last report is older counts as dead.
+const DEAD_AFTER_MS: u64 = 2_500;
+
+/// All of them.
+pub fn nodes(seen: &Overview) -> NodesResponse {
+    NodesResponse { nodes: seen.meta.nodes.iter().map(|row| shown(seen, row)).collect() }
+}
+
+fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
+    let heard = heard(seen, row.node);
+    let count = |stage| {
+        let on = seen.meta.topology.placed.iter().filter(|placed| placed.node == row.node && placed.stage == stage);
+        on.count() as u64
+    };
+    let yields = heard.iter().flat_map(|heard| &heard.report.yields);
+    let leads = heard.map_or(0, |heard| heard.report.groups.iter().filter(|group| group.leads.is_some()).count());
+    NodeInfo {
+        node: row.node.0,
+        state: if is_dead(seen, row.node) { "dead".into() } else { held(&seen.meta, row.node).state },
+        yields: yields.map(|reason| format!("{reason:?}").to_lowercase()).collect(),
+        leads: if is_dead(seen, row.node) { 0 } else { leads as u64 },
+        replicas: count(Stage::Here),
+        leaving: count(Stage::Leaving),
+        zone: row.zone.clone(),
+        weight: row.weight,
+        services: match &row.services {
+            Services::All => vec!["all".into()],
+            Services::Only(those) => those.iter().cloned().collect(),
+        },
+        version: row.version.clone(),
+        listen: row.listen.clone(),
+        http: row.http.clone(),
+        heard_ms: heard.map_or(-1, |heard| i64::try_from(heard.age_ms).unwrap_or(i64::MAX)),
+    }
+}
+
+/// What the node last said.
+pub fn heard(seen: &Overview, node: NodeId) -> Option<&Heard> {
+    seen.heard.iter().find(|heard| heard.report.node == node)
+}
+
+/// Nothing was heard of it just now.
+pub fn is_dead(seen: &Overview, node: NodeId) -> bool {
+    heard(seen, node).is_none_or(|heard| heard.age_ms > DEAD_AFTER_MS)
+}

@@ -1,0 +1,373 @@
+//! How a node is put together: engines, consensus, network, meta, actors. The doors go in front of what comes out.
+
+mod peers;
+mod read_damage;
+
+use crate::VERSION;
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::formats;
+use crate::disk;
+use crate::status::NodeStatus;
+use actors::machine::Me;
+use actors::router::{GroupSeat, Router};
+use cluster::consensus::Settings;
+use cluster::gossip::Gossip;
+use cluster::group::Group;
+use cluster::member::{self, Member};
+use cluster::meta::{self, DataKey, Meta, NodeRow, Services};
+use cluster::node::threads::{self, OnFatal, Running};
+use cluster::node::{Fsync, Origin, Parts};
+use cluster::topology::Topology;
+use cluster::transport::{self, Network};
+use cluster::trust::rotation::FollowError;
+use cluster::trust::{Keyring, TrustError};
+use node_egress::Reach;
+use peers::{Incoming, OnTelemetry, PeerClient, PeerHandler, outward};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use storage::disk::Disk;
+use storage::log::{Log, Options, Recovered};
+use storage::state::Engine;
+use wire::ids::{ClusterId, GroupId, Incarnation, NodeId, ReplicaId};
+
+/// Log bytes kept in memory for one replica before its state is flushed and the log purged.
+const WINDOW_BYTES_MAX: usize = 4 << 20;
+/// A cluster of one answers from the start: it leads everything within this time, or says what is in the way.
+const ALONE_WITHIN: Duration = Duration::from_secs(10);
+
+/// What a node is put together from.
+pub struct NodeParts {
+    pub engine: Arc<dyn Engine>,
+    pub disk: Arc<dyn Disk>,
+    /// Where the cluster is kept as last known.
+    pub folder: PathBuf,
+    pub cluster: ClusterId,
+    pub node: NodeId,
+    pub incarnation: Incarnation,
+    /// The folder was made just now: make the log too. Never otherwise: a log made anew has forgotten its votes.
+    pub is_new: bool,
+    /// The cluster as last known; `None` in a folder that founds one.
+    pub kept: Option<CachedMeta>,
+    /// What callers show at every door of the cluster.
+    pub token: String,
+    /// Groups and replication of a cluster that is founded now.
+    pub groups: u16,
+    pub replication: u8,
+    /// Where browsers reach the cluster.
+    pub public_url: String,
+    /// Addresses told to others.
+    pub http: String,
+    pub listen: String,
+    pub zone: String,
+    /// Its share of replicas, at least 1.
+    pub weight: u32,
+    /// Whose handlers and jobs it runs.
+    pub services: Services,
+    /// Whom its handlers may call.
+    pub outbound: Reach,
+    /// Bytes kept for deletes on a full disk, if the operator says how many.
+    pub ballast: Option<u64>,
+    /// Bytes a second that it sends for joins and drains.
+    pub move_rate: u64,
+    pub keyring: Keyring,
+}
+
+/// Both engines are there and agree; nothing runs yet.
+pub struct Opened {
+    node_parts: NodeParts,
+    parts: Parts,
+    started: Instant,
+    random: StdRng,
+}
+
+/// A node that answers calls, doors aside.
+pub struct Assembled {
+    pub router: Router,
+    pub status: Arc<NodeStatus>,
+    pub network: Network,
+    pub member: Member,
+    watch: disk::Watch,
+    running: Running,
+    living: tokio::task::JoinHandle<()>,
+    /// Kept for the network, which does not.
+    incoming: Arc<Incoming>,
+}
+
+/// Why a node does not start. Each sentence says what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum AssemblyError {
+    #[error("{0}")]
+    Log(#[from] storage::log::OpenError),
+    #[error("{0}")]
+    Owner(#[from] storage::replica::OwnerError),
+    #[error("{0}")]
+    Parts(#[from] cluster::node::OpenError),
+    #[error("{0}")]
+    Meta(#[from] meta::MetaError),
+    #[error("{0}")]
+    Actors(#[from] actors::router::StartError),
+    #[error("the network between nodes: {0}")]
+    Network(std::io::Error),
+    #[error("watching how much room the disk has: {0}")]
+    Room(std::io::Error),
+    #[error("keeping what is known of the cluster: {0}")]
+    Kept(std::io::Error),
+    #[error("the cluster's key: {0}")]
+    Key(#[from] TrustError),
+    #[error("{0}")]
+    Secret(#[from] FollowError),
+}
+
+impl AssemblyError {
+    /// What this node's disks hold is damaged or gone; its peers may have it.
+    pub fn is_damage(&self) -> bool {
+        use cluster::node::OpenError;
+        match self {
+            AssemblyError::Log(error) => error.damage().is_some() || matches!(error, storage::log::OpenError::NoLog),
+            AssemblyError::Parts(OpenError::State(error)) => error.is_damage(),
+            AssemblyError::Parts(OpenError::Damage(_) | OpenError::StateLost | OpenError::LogLost(_)) => true,
+            // Written by a newer program, perhaps: that one reads it.
+            AssemblyError::Parts(OpenError::Members(..)) => false,
+            AssemblyError::Owner(storage::replica::OwnerError::Rows(error)) => error.is_damage(),
+            _ => false,
+        }
+    }
+}
+
+impl Opened {
+    /// Recovers what the engines hold, or founds a cluster of one in them. When it returns the founding is on disk.
+    pub fn new(node_parts: NodeParts) -> Result<Opened, AssemblyError> {
+        let mut random = StdRng::from_os_rng();
+        // Before the log is opened, which writes to it.
+        storage::replica::claim(&*node_parts.engine, node_parts.cluster, node_parts.node, node_parts.is_new)?;
+        let (log, recovered) = open_log(&node_parts, random.random())?;
+        report(&recovered);
+        let settings = Settings {
+            boot: node_parts.incarnation.0,
+            seed: random.random(),
+            window_bytes_max: WINDOW_BYTES_MAX,
+            ..Settings::default()
+        };
+        let started = Instant::now();
+        let origin = match &node_parts.kept {
+            Some(cached) => Origin::Joined(cached.meta.topology.groups),
+            None if node_parts.is_new => Origin::Founded(node_parts.groups),
+            // Founded, and stopped before that was kept: all of it is there, or it is a loss.
+            None => Origin::Joined(0),
+        };
+        let parts = Parts::open_as(origin, node_parts.engine.clone(), log, recovered, settings, started.elapsed())?;
+        Ok(Opened { node_parts, parts, started, random })
+    }
+
+    /// Starts threads, network and actors. Returns at once when there are other nodes to find; alone, once everything is
+    /// led and applied here.
+    pub async fn start(
+        self,
+        services: Vec<sdk::Service>,
+        gossip: Arc<OnceLock<Gossip>>,
+        on_fatal: OnFatal,
+    ) -> Result<Assembled, AssemblyError> {
+        let Opened { node_parts, parts, started, mut random } = self;
+        let me = node_parts.row();
+        let running = threads::start(parts, node_parts.engine.clone(), started, on_fatal.clone());
+        // Before anything is written: a disk may be full from the start.
+        let watch = disk::watch(
+            &node_parts.folder,
+            node_parts.ballast,
+            node_parts.engine.clone(),
+            running.room.clone(),
+            running.yields.clone(),
+        )
+        .map_err(AssemblyError::Room)?;
+        let cached = match node_parts.kept.clone() {
+            Some(cached) => cached,
+            None => {
+                let meta = found(&running, &me, &node_parts, &mut random).await?;
+                let cached = CachedMeta { floor: ReplicaId(0), lost: false, meta };
+                cached_meta::save(&node_parts.folder, &node_parts.keyring, &cached).map_err(AssemblyError::Kept)?;
+                cached
+            }
+        };
+        let key = open_key(&node_parts, &cached)?;
+        let incoming = Arc::new(Incoming::default());
+        let _ = incoming.driver.set(running.driver.clone());
+        let _ = incoming.receiver.set(running.receiver.clone());
+        let network = node_parts.network(&incoming, gossip.clone()).map_err(AssemblyError::Network)?;
+        let alone = cached.meta.nodes.iter().all(|row| row.node == node_parts.node);
+        let member = Member::new(node_parts.member(cached, me), &running, network.clone());
+        read_damage::watch(&*node_parts.engine, member.meta(), on_fatal);
+        let _ = incoming.member.set(member.clone());
+        let _ = running.way.set(outward(&network, &member, tokio::runtime::Handle::current()));
+        let living = tokio::spawn(member.clone().run());
+        if alone {
+            wait_alone(&running, &member).await;
+        }
+        let NodeParts { node, incarnation, outbound, public_url, .. } = node_parts;
+        let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
+        let meta = member.meta();
+        let outbound = node_egress::of(
+            outbound,
+            Arc::new(move || {
+                let meta = meta.borrow();
+                meta.nodes.iter().flat_map(|row| node_egress::reached_at(&row.listen, &row.http)).collect()
+            }),
+        );
+        let surroundings = Arc::new(actors::surroundings::Real);
+        let me = Me { node, incarnation, public_url: public_url.into(), outbound, surroundings };
+        let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
+        let _ = incoming.router.set(router.clone());
+        let status = NodeStatus {
+            cluster: node_parts.cluster,
+            node: node_parts.node,
+            engine: node_parts.engine,
+            handles: running.handles.clone(),
+            slots: running.slots.clone(),
+            log: running.log_counters.clone(),
+            member: member.clone(),
+            network: network.clone(),
+            gossip,
+            hot: router.hot(),
+        };
+        Ok(Assembled { router, status: Arc::new(status), network, member, watch, running, living, incoming })
+    }
+}
+
+impl Assembled {
+    /// From now on `on_telemetry` answers other nodes' questions, and `on_fsync` hears of the log's writes.
+    pub(crate) fn report_to(&self, on_telemetry: OnTelemetry, on_fsync: Box<dyn Fn(Fsync) + Send + Sync>) {
+        let _ = self.incoming.telemetry.set(on_telemetry);
+        let _ = self.running.on_fsync.set(on_fsync);
+    }
+
+    /// Lets actors and threads finish what they have, then closes the engines. Doors are closed before.
+    pub fn stop(self) {
+        self.router.stop();
+        self.living.abort();
+        self.network.stop();
+        drop((self.status, self.member, self.watch, self.incoming));
+        self.running.stop();
+    }
+}
+
+impl NodeParts {
+    fn row(&self) -> NodeRow {
+        NodeRow {
+            node: self.node,
+            incarnation: self.incarnation,
+            listen: self.listen.clone(),
+            http: self.http.clone(),
+            version: VERSION.into(),
+            zone: self.zone.clone(),
+            weight: self.weight,
+            services: self.services.clone(),
+            formats: formats::known(),
+        }
+    }
+
+    fn member(&self, cached: CachedMeta, me: NodeRow) -> member::Parts {
+        let (folder, keyring, floor) = (self.folder.clone(), self.keyring.clone(), cached.floor);
+        member::Parts {
+            cluster: self.cluster,
+            me,
+            floor,
+            engine: self.engine.clone(),
+            token: self.token.clone(),
+            meta: Arc::new(cached.meta),
+            save: Box::new(move |meta| {
+                // First: what is kept, and all that is written from now on, may be of it.
+                storage::folder::raise(&folder, meta.active).map_err(std::io::Error::other)?;
+                cached_meta::save(&folder, &keyring, &CachedMeta { floor, lost: false, meta: meta.clone() })
+            }),
+        }
+    }
+
+    fn network(&self, incoming: &Arc<Incoming>, gossip: Arc<OnceLock<Gossip>>) -> std::io::Result<Network> {
+        let me = transport::Me {
+            cluster: Some(self.cluster),
+            node: self.node,
+            incarnation: self.incarnation,
+            formats: formats::known(),
+        };
+        // Gossip hears of a new address before meta can be told of it: all nodes may have moved.
+        let known = Arc::downgrade(incoming);
+        let book = Arc::new(move |node: NodeId| {
+            let seen = gossip.get().and_then(|gossip| gossip.seen().into_iter().find(|s| s.member.node == node));
+            let row = known.upgrade().and_then(|known| known.member.get()?.meta().borrow().node(node).cloned());
+            match (seen, row) {
+                (Some(seen), Some(row)) if seen.member.incarnation < row.incarnation => Some(row.listen),
+                (Some(seen), _) => Some(seen.member.listen),
+                (None, row) => row.map(|row| row.listen),
+            }
+        });
+        Network::start(me, self.keyring.clone(), book, Arc::new(PeerHandler(Arc::downgrade(incoming))), self.move_rate)
+    }
+}
+
+fn open_log(node_parts: &NodeParts, log_id: u64) -> Result<(Log, Recovered), storage::log::OpenError> {
+    let options = Options::new(node_parts.cluster, node_parts.node);
+    let options = if node_parts.is_new { options.create(log_id) } else { options };
+    Log::open(node_parts.disk.clone(), &options)
+}
+
+fn report(recovered: &Recovered) {
+    if let Some(torn) = &recovered.torn {
+        tracing::info!(?torn, "the log's last batch was torn by a crash and cut: nobody had been told of it");
+    }
+}
+
+async fn found(
+    running: &Running,
+    me: &NodeRow,
+    node_parts: &NodeParts,
+    random: &mut StdRng,
+) -> Result<Meta, meta::MetaError> {
+    let missing = || meta::MetaError::Missing("replica here");
+    let group = running.handles.get(&GroupId::META).ok_or_else(missing)?;
+    let store = running.stores.get(&GroupId::META).ok_or_else(missing)?;
+    let now_ns = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos() as i64;
+    let topology =
+        Topology { replication: node_parts.replication, ..Topology::founded(node_parts.node, node_parts.groups) };
+    let key = DataKey::founding(random.random(), me.formats.newest, &node_parts.keyring);
+    let meta = Meta::founding(me.clone(), topology, key);
+    meta::found(group, store, &meta, random.random(), now_ns).await
+}
+
+/// The cluster's key. A node that came in under the secret before goes the way of the others first.
+fn open_key(node_parts: &NodeParts, cached: &CachedMeta) -> Result<[u8; 32], AssemblyError> {
+    let (keyring, key) = (&node_parts.keyring, &cached.meta.data_key);
+    if let (Err(TrustError::OtherSecret(_)), Some(rotation)) = (key.open(keyring), &cached.meta.rotation) {
+        while keyring.follow(rotation)? {
+            cached_meta::save(&node_parts.folder, keyring, cached).map_err(AssemblyError::Kept)?;
+        }
+    }
+    Ok(key.open(keyring)?)
+}
+
+/// Whoever starts a node alone finds it answering. If others joined meanwhile, this is no longer the point.
+async fn wait_alone(running: &Running, member: &Member) {
+    let mut registered = member.registered();
+    let all = async {
+        let _ = registered.wait_for(Result::is_ok).await;
+        for handle in running.handles.values() {
+            while meta::caught_up(handle).await.is_err() && handle.leader().is_none() {
+                tokio::task::yield_now().await;
+            }
+        }
+    };
+    if tokio::time::timeout(ALONE_WITHIN, all).await.is_err() {
+        tracing::warn!(waits = ?*member.registered().borrow(), "this node does not lead all of its groups yet");
+    }
+}
+
+fn seats(running: &Running) -> BTreeMap<GroupId, GroupSeat> {
+    let seat = |(group, handle): (&GroupId, &cluster::node::Handle)| {
+        let rows = running.slots.get(group)?.clone();
+        let handle: Arc<dyn Group> = Arc::new(handle.clone());
+        Some((*group, GroupSeat { handle, rows }))
+    };
+    running.handles.iter().filter_map(seat).collect()
+}

@@ -1,0 +1,172 @@
+//! What this node is to others, and they to it: the router's calls and meta's questions over one network.
+
+use crate::bootstrap::formation;
+use actors::peers::{PeerError, Peers};
+use actors::router::Router;
+use bytes::Bytes;
+use cluster::member::{Member, kind};
+use cluster::node::{Driver, Receiver, messages};
+use cluster::skew::Standing;
+use cluster::transport::{CallError, Inbound, Network};
+use futures::future::BoxFuture;
+use std::sync::{Arc, OnceLock, Weak};
+use std::time::{Duration, Instant};
+use wire::Error;
+use wire::error::reasons;
+use wire::ids::{GroupId, NodeId};
+
+/// For longer than this without a quorum, and a node is cut off (P22).
+const CUT_OFF: Duration = Duration::from_secs(1);
+
+/// Answers another node's request for this node's traces, logs or load.
+pub type OnTelemetry = Box<dyn Fn(&[u8]) -> Result<Bytes, Error> + Send + Sync>;
+
+/// What comes in from other nodes. Its parts are there one after the other while the node starts.
+#[derive(Default)]
+pub struct Incoming {
+    pub driver: OnceLock<Arc<Driver>>,
+    pub receiver: OnceLock<Receiver>,
+    pub member: OnceLock<Member>,
+    pub router: OnceLock<Router>,
+    pub telemetry: OnceLock<OnTelemetry>,
+}
+
+/// As the network holds it: its parts hold the network, and nothing would ever end if both held on.
+pub struct PeerHandler(pub Weak<Incoming>);
+
+impl PeerHandler {
+    fn get(&self) -> Result<Arc<Incoming>, Error> {
+        self.0.upgrade().ok_or_else(|| reasons::STOPPING.refuse("this node is stopping").retry_after_ms(100))
+    }
+}
+
+#[async_trait::async_trait]
+impl Inbound for PeerHandler {
+    fn raft(&self, from: NodeId, frame: Bytes) {
+        let Some(incoming) = self.0.upgrade() else { return };
+        let Some(driver) = incoming.driver.get() else { return };
+        match messages(frame) {
+            Some(inputs) => driver.tell(inputs),
+            None => tracing::warn!(%from, "a consensus frame does not decode"),
+        }
+    }
+
+    async fn call(&self, from: NodeId, what: u8, body: Bytes, time_left: Duration) -> Result<Bytes, Error> {
+        let starting = || reasons::NO_LEADER.refuse("this node is starting").retry_after_ms(100);
+        let incoming = self.get()?;
+        match what {
+            kind::ROUTER => incoming.router.get().ok_or_else(starting)?.remote(from, body, time_left).await,
+            kind::META => incoming.member.get().ok_or_else(starting)?.answer(&body).await,
+            kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
+            // Whatever it is of the list of: no cluster is founded while there is one.
+            kind::FORM => formation::member(),
+            other => Err(reasons::BAD_BODY.refuse(format!("no call of kind {other}: is this node older?"))),
+        }
+    }
+
+    async fn snapshot(
+        &self,
+        from: NodeId,
+        head: Bytes,
+        mut chunks: tokio::sync::mpsc::Receiver<Bytes>,
+        have: tokio::sync::watch::Sender<Option<u64>>,
+    ) -> Result<(), String> {
+        let incoming = self.get().map_err(|error| error.to_string())?;
+        let receiver = incoming.receiver.get().cloned().ok_or("this node is starting")?;
+        let have = move |next| _ = have.send_replace(Some(next));
+        let taken = tokio::task::spawn_blocking(move || receiver.receive(&head, have, || chunks.blocking_recv())).await;
+        match taken {
+            Ok(Ok(())) => Ok(()),
+            Ok(Err(why)) => {
+                tracing::warn!(%from, %why, "a snapshot was not taken");
+                Err(why.to_string())
+            }
+            Err(panic) => Err(panic.to_string()),
+        }
+    }
+}
+
+/// The router's way to other routers.
+pub struct PeerClient {
+    pub me: NodeId,
+    pub network: Network,
+    pub member: Member,
+}
+
+impl Peers for PeerClient {
+    fn me(&self) -> NodeId {
+        self.me
+    }
+
+    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+        let network = self.network.clone();
+        Box::pin(async move {
+            network.call(to, kind::ROUTER, body, deadline).await.map_err(|error| match error {
+                CallError::NotSent(why) => PeerError::NotSent(why),
+                CallError::Lost(why) => PeerError::Lost(why),
+                CallError::Refused(error) => PeerError::Refused(error),
+                CallError::TimedOut => PeerError::TimedOut,
+            })
+        })
+    }
+
+    fn cut_off(&self) -> bool {
+        self.member.cut_off(CUT_OFF)
+    }
+
+    fn clock_off(&self) -> Option<Error> {
+        let standing = self.member.clock();
+        if standing == Standing::Unknown {
+            return Some(
+                reasons::NO_LEADER
+                    .refuse("this node has not compared its clock with another's yet")
+                    .retry_after_ms(100),
+            );
+        }
+        let off = matches!(standing, Standing::Off(_));
+        let why = off.then(|| standing.says()).flatten()?;
+        Some(reasons::CLOCK_OFF.refuse(why).retry_after_ms(1000))
+    }
+
+    fn clock_agreed(&self, _: i64) -> Option<i64> {
+        self.member.clock_agreed()
+    }
+
+    fn no_room(&self, group: GroupId) -> Option<Error> {
+        let room = self.member.room();
+        if !room.refuses(group) {
+            return None;
+        }
+        let nodes: Vec<_> = room.full_nodes().iter().map(|node| node.to_string()).collect();
+        let (me, free) = (self.me, room.free_bytes());
+        let detail = format!(
+            "the disk of {} is full ({me} has {free} bytes free): delete something, give it a larger disk, or add a node; reads and deletes go on",
+            if nodes.is_empty() { me.to_string() } else { nodes.join(" and ") }
+        );
+        Some(reasons::DISK_FULL.refuse(detail).retry_after_ms(5000))
+    }
+}
+
+/// What consensus says to other nodes, and how its snapshots get there.
+pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Handle) -> cluster::node::Outward {
+    let (raft, bulk, meta) = (network.clone(), network.clone(), member.meta());
+    let of = meta.clone();
+    let node_of = Arc::new(move |group, replica| of.borrow().topology.node_of(group, replica));
+    let ship_to = node_of.clone();
+    cluster::node::Outward {
+        node_of,
+        send: Arc::new(move |node, frame| raft.raft(node, frame)),
+        ship: Arc::new(move |group, to, freight, ended| {
+            let Some(node) = ship_to(group, to) else { return ended(false) };
+            let network = bulk.clone();
+            runtime.spawn(async move {
+                let urgent = group == wire::ids::GroupId::META;
+                let sent = network.snapshot(node, urgent, freight).await;
+                if let Err(why) = &sent {
+                    tracing::warn!(%group, %node, %why, "a snapshot did not arrive");
+                }
+                ended(sent.is_ok());
+            });
+        }),
+    }
+}

@@ -1,0 +1,34 @@
+//! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
+
+use cluster::meta::Meta;
+use cluster::node::Fatal;
+use cluster::node::threads::OnFatal;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+use storage::state::Engine;
+use tokio::sync::watch;
+
+/// For calls that met damage to be answered by others.
+const STOP_DELAY: Duration = Duration::from_millis(500);
+
+/// Damage that a read meets counts like damage at a start, if others have what this node has: it ends, and begins anew. A
+/// lone node goes on and answers with the error, since all else it holds is whole.
+pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
+    let met = AtomicBool::new(false);
+    engine.on_damage(Box::new(move |error| {
+        if meta.borrow().nodes.len() < 2 || met.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        tracing::error!(%error, "a read met damage; the others have what this node holds, and it ends to begin anew");
+        let (on_fatal, fatal) = (on_fatal.clone(), Fatal::State(error.clone()));
+        let end = move || {
+            // tidy: sleep because the calls that met it are being asked for elsewhere, by way of this node
+            std::thread::sleep(STOP_DELAY);
+            on_fatal(fatal);
+        };
+        if let Err(error) = std::thread::Builder::new().name("damage".into()).spawn(end) {
+            tracing::error!(%error, "it cannot end");
+        }
+    }));
+}

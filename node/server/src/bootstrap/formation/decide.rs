@@ -1,0 +1,167 @@
+//! What follows from what the others of the list have said. Pure.
+//!
+//! **Why there is never a second cluster.** Only the first of the list founds, and only when all others have said twice, in the
+//! same two processes' lives, that they belong to no cluster and that it is this process which they find at the first
+//! address. So there was a moment, between the two rounds, at which nobody of the list belonged to any cluster. To become
+//! a member after that moment a node must be let in by a member, and who it asks is of the list. (An answer to a question
+//! asked *before* that moment cannot be under way: see [`super::waiting`].) So the first new member was let in by the
+//! only one that can be one without being let in: this process, in the cluster it founded.
+//!
+//! No clock is in this: whoever is silent is waited for, for ever.
+
+use super::list::List;
+use super::messages::Answer;
+use std::collections::BTreeMap;
+
+/// What all others answered to one question; an error says why there is no answer.
+pub type Round = BTreeMap<String, Result<Answer, String>>;
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Next {
+    /// All are here and nobody has a cluster.
+    Found,
+    /// There is a cluster: it lets this node in, or nobody does.
+    Join,
+    /// For whom or what.
+    Wait(Vec<String>),
+    /// This list will never come together.
+    Refused { by: String, why: String },
+}
+
+/// `life` is this process.
+pub fn next(list: &List, life: u64, before: &Round, now: &Round) -> Next {
+    for (address, heard) in now {
+        match heard {
+            Ok(Answer::Refused(why)) => return Next::Refused { by: address.clone(), why: why.clone() },
+            Ok(Answer::Forming { at, .. }) if at != address => {
+                let why = format!("the node there goes by {at}, which is in the list too: name each node once");
+                return Next::Refused { by: address.clone(), why };
+            }
+            _ => {}
+        }
+    }
+    if now.values().any(|heard| matches!(heard, Ok(Answer::Member))) {
+        return Next::Join;
+    }
+    let mut waits: Vec<String> =
+        list.others().filter_map(|address| Some(format!("{address}: {}", missing(now.get(address))?))).collect();
+    if !list.is_first() {
+        if waits.is_empty() {
+            waits.push(format!("{}: it is to found the cluster", list.first()));
+        }
+        return Next::Wait(waits);
+    }
+    for address in list.others() {
+        match (lives(before.get(address)), lives(now.get(address))) {
+            (Some(then), Some(now)) if then == now && now.1 == Some(life) => {}
+            (_, Some((_, found))) if found != Some(life) => {
+                waits.push(format!("{address}: it has not found this process at {} yet", list.own()));
+            }
+            (_, Some(_)) => waits.push(format!("{address}: it has said so only once")),
+            _ => {}
+        }
+    }
+    if waits.is_empty() { Next::Found } else { Next::Wait(waits) }
+}
+
+fn lives(heard: Option<&Result<Answer, String>>) -> Option<(u64, Option<u64>)> {
+    match heard {
+        Some(Ok(Answer::Forming { life, first, .. })) => Some((*life, *first)),
+        _ => None,
+    }
+}
+
+/// What is in the way there, if anything.
+fn missing(heard: Option<&Result<Answer, String>>) -> Option<String> {
+    match heard {
+        Some(Ok(Answer::Forming { .. })) => None,
+        Some(Ok(Answer::Joining)) => {
+            Some("it was started with --join and without --expect: start it with the same --expect".into())
+        }
+        Some(Ok(Answer::Entering)) => Some("it is just being let into a cluster".into()),
+        Some(Ok(Answer::Member)) => Some("it belongs to a cluster".into()),
+        Some(Ok(Answer::Refused(why)) | Err(why)) => Some(why.clone()),
+        None => Some("not asked yet".into()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const ME: u64 = 7;
+
+    fn list(own: &str) -> List {
+        List::of(3, &["a:1", "b:1", "c:1"].map(String::from), own).unwrap()
+    }
+
+    fn forming(at: &str, life: u64, first: Option<u64>) -> (String, Result<Answer, String>) {
+        (at.into(), Ok(Answer::Forming { at: at.into(), life, first }))
+    }
+
+    fn said(at: &str, answer: Answer) -> (String, Result<Answer, String>) {
+        (at.into(), Ok(answer))
+    }
+
+    fn round<const N: usize>(heard: [(String, Result<Answer, String>); N]) -> Round {
+        heard.into()
+    }
+
+    fn ready() -> Round {
+        round([forming("b:1", 1, Some(ME)), forming("c:1", 2, Some(ME))])
+    }
+
+    #[test]
+    fn the_first_founds_once_all_others_have_said_twice_that_they_are_nobodys() {
+        assert_eq!(next(&list("a:1"), ME, &ready(), &ready()), Next::Found);
+        assert!(matches!(next(&list("a:1"), ME, &Round::new(), &ready()), Next::Wait(_)), "once is not enough");
+        let alone = List::of(1, &[], "a:1").unwrap();
+        assert_eq!(next(&alone, ME, &Round::new(), &Round::new()), Next::Found);
+    }
+
+    #[test]
+    fn nobody_but_the_first_ever_founds() {
+        let all = round([forming("a:1", ME, None), forming("c:1", 2, Some(ME))]);
+        let Next::Wait(waits) = next(&list("b:1"), 1, &all, &all) else { panic!() };
+        assert_eq!(waits, ["a:1: it is to found the cluster"]);
+    }
+
+    #[test]
+    fn whoever_is_missing_is_named_and_waited_for() {
+        let now = round([forming("b:1", 1, Some(ME)), ("c:1".into(), Err("connection refused".into()))]);
+        assert_eq!(next(&list("a:1"), ME, &now, &now), Next::Wait(vec!["c:1: connection refused".into()]));
+    }
+
+    #[test]
+    fn a_member_among_them_means_joining_and_never_founding() {
+        let now = round([said("b:1", Answer::Member), forming("c:1", 2, Some(ME))]);
+        assert_eq!(next(&list("a:1"), ME, &ready(), &now), Next::Join);
+        let now = round([said("b:1", Answer::Entering), forming("c:1", 2, Some(ME))]);
+        assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Wait(_)));
+        let now = round([said("b:1", Answer::Joining), forming("c:1", 2, Some(ME))]);
+        assert!(matches!(next(&list("a:1"), ME, &now, &now), Next::Wait(_)));
+    }
+
+    #[test]
+    fn another_life_between_the_rounds_begins_them_anew() {
+        let now = round([forming("b:1", 9, Some(ME)), forming("c:1", 2, Some(ME))]);
+        assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Wait(_)));
+        assert_eq!(next(&list("a:1"), ME, &now, &now), Next::Found);
+    }
+
+    #[test]
+    fn who_is_not_the_one_that_the_others_find_at_the_first_address_does_not_found() {
+        let now = round([forming("b:1", 1, Some(8)), forming("c:1", 2, Some(ME))]);
+        let Next::Wait(waits) = next(&list("a:1"), ME, &now, &now) else { panic!() };
+        assert_eq!(waits, ["b:1: it has not found this process at a:1 yet"]);
+    }
+
+    #[test]
+    fn other_lists_and_two_names_of_one_node_are_refused() {
+        let now = round([said("b:1", Answer::Refused("another list".into())), forming("c:1", 2, Some(ME))]);
+        assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Refused { by, .. } if by == "b:1"));
+        let mut now = ready();
+        now.insert("c:1".into(), forming("b:1", 1, Some(ME)).1);
+        assert!(matches!(next(&list("a:1"), ME, &ready(), &now), Next::Refused { by, .. } if by == "c:1"));
+    }
+}

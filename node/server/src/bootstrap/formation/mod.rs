@@ -1,0 +1,88 @@
+//! `--expect N`: N nodes that are started in any order become one cluster, and never two (P20).
+//!
+//! All get the same list. The first of it, in the order of the strings, founds; the others join it as they would join any
+//! cluster. [`decide`] has the rule and why it holds, [`waiting`] what a node without a cluster answers, this file the loop.
+
+mod decide;
+mod list;
+mod messages;
+pub mod waiting;
+
+pub use list::{List, ListError};
+pub use messages::Answer;
+
+use crate::bootstrap::join::{Joined, Joiner, Refused, said_by};
+use cluster::member::kind;
+use cluster::trust::Keyring;
+use decide::{Next, Round, next};
+use futures::future::join_all;
+use messages::Ask;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use tokio::time::sleep_until;
+use waiting::Waiting;
+
+const EVERY: Duration = Duration::from_millis(100);
+
+/// What became of a node that had no cluster.
+pub enum Formed {
+    /// It is to found the cluster.
+    Founds,
+    Joined(Box<Joined>),
+}
+
+/// Asks until all of the list are there, or one of them belongs to a cluster that lets this node in.
+pub async fn form(list: &List, waiting: &Waiting, keyring: &Keyring) -> Result<Formed, Refused> {
+    let others: Vec<String> = list.others().cloned().collect();
+    let mut joiner = Joiner::new(&others, keyring);
+    let mut before = Round::new();
+    loop {
+        let mut turn = waiting.turn.lock().await;
+        let now = round(list, keyring).await;
+        if let Some(Ok(Answer::Forming { life, .. })) = now.get(list.first()) {
+            turn.first = Some(*life);
+        }
+        let waits = match next(list, waiting.life, &before, &now) {
+            Next::Refused { by, why } => return Err(Refused { by, why }),
+            Next::Found => {
+                turn.over = true;
+                return Ok(Formed::Founds);
+            }
+            Next::Join => match joiner.ask().await? {
+                Ok(joined) => {
+                    turn.over = true;
+                    return Ok(Formed::Joined(Box::new(joined)));
+                }
+                Err(waits) => waits,
+            },
+            Next::Wait(waits) => waits,
+        };
+        drop(turn);
+        joiner.strangers(now.values().filter_map(|heard| heard.as_ref().err()), others.len())?;
+        joiner.say(&waits, || {
+            let (founds, command) = (list.first(), list.command());
+            format!(
+                "waiting for all nodes of the list before {founds} founds the cluster; start those missing: {command}"
+            )
+        });
+        before = now;
+        sleep_until((Instant::now() + EVERY).into()).await;
+    }
+}
+
+/// Asks all others at once.
+async fn round(list: &List, keyring: &Keyring) -> Round {
+    let ask = Ask { list: list.addresses().clone(), from: list.own().into() };
+    let body = bytes::Bytes::from(wire::codec::encode(&ask).unwrap_or_default());
+    let asked = list.others().map(|address| {
+        let body = body.clone();
+        async move { (address.clone(), said_by(address, keyring, kind::FORM, &body).await) }
+    });
+    join_all(asked).await.into_iter().collect::<BTreeMap<_, _>>()
+}
+
+/// What a node that belongs to a cluster answers, whoever asks.
+pub fn member() -> Result<bytes::Bytes, wire::Error> {
+    let answer = wire::codec::encode(&Answer::Member);
+    answer.map(bytes::Bytes::from).map_err(|why| wire::error::reasons::BAD_BODY.refuse(why.to_string()))
+}

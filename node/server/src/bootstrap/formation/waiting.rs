@@ -1,0 +1,146 @@
+//! What a node without a cluster answers on its port.
+//!
+//! The answer "I belong to no cluster" to the first of the list, which may found on it, is given only while no question of
+//! this node's own is under way: an answer that lets it in may already be on its way to it otherwise, and it would join
+//! that cluster after having said that it joins none. [`Turn`] is held while this node asks. Answers to others need no
+//! turn, for nobody founds on them; and the first itself is never asked by a first, so nobody waits in a circle.
+
+use super::list::{List, shown};
+use super::messages::{Answer, Ask};
+use bytes::Bytes;
+use cluster::member::kind;
+use cluster::meta::request::Answer as Meta;
+use cluster::transport::Inbound;
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+use tokio::sync::mpsc::Receiver;
+use wire::Error;
+use wire::error::reasons;
+use wire::ids::NodeId;
+
+/// Hosts remembered for having been told in the log.
+const REMEMBERED: usize = 64;
+
+/// Held while this node asks.
+#[derive(Default)]
+pub struct Turn {
+    /// Somebody has let it in, or it founds: it is nobody's no more.
+    pub over: bool,
+    /// The process that it last found at the first address of the list.
+    pub first: Option<u64>,
+}
+
+/// A node that belongs to no cluster. Clones are the same.
+#[derive(Clone)]
+pub struct Waiting {
+    /// Without one it joins whoever lets it in.
+    pub list: Option<Arc<List>>,
+    /// Random: this process.
+    pub life: u64,
+    pub turn: Arc<tokio::sync::Mutex<Turn>>,
+    told: Arc<Mutex<BTreeSet<String>>>,
+}
+
+impl Waiting {
+    pub fn new(list: Option<List>) -> Waiting {
+        Waiting { list: list.map(Arc::new), life: rand::random(), turn: Arc::default(), told: Arc::default() }
+    }
+
+    async fn answer(&self, ask: &Ask) -> Answer {
+        let Some(list) = &self.list else { return Answer::Joining };
+        if ask.list != *list.addresses() {
+            let (theirs, ours) = (shown(&ask.list), shown(list.addresses()));
+            let mut told = self.told.lock().unwrap_or_else(PoisonError::into_inner);
+            if told.len() < REMEMBERED && told.insert(ask.from.clone()) {
+                tracing::error!(
+                    from = ask.from,
+                    theirs,
+                    ours,
+                    "a node was started with another list, and is refused: all nodes need the same --expect and --join"
+                );
+            }
+            return Answer::Refused(format!(
+                "different lists: it was started with --join {ours}, this node with {theirs}; start all with the same"
+            ));
+        }
+        let turn = if ask.from == list.first() { Some(self.turn.lock().await) } else { self.turn.try_lock().ok() };
+        match turn {
+            Some(turn) if turn.over => Answer::Entering,
+            turn => Answer::Forming { at: list.own().into(), life: self.life, first: turn.and_then(|turn| turn.first) },
+        }
+    }
+}
+
+#[async_trait::async_trait]
+impl Inbound for Waiting {
+    fn raft(&self, _: NodeId, _: Bytes) {}
+
+    async fn call(&self, _: NodeId, what: u8, body: Bytes, _: Duration) -> Result<Bytes, Error> {
+        let answer = match what {
+            kind::FORM => {
+                let ask = wire::codec::decode(&body);
+                let ask: Ask = ask.map_err(|why| reasons::BAD_BODY.refuse(format!("a node of a list: {why}")))?;
+                wire::codec::encode(&self.answer(&ask).await)
+            }
+            kind::META => wire::codec::encode(&Meta::NotYet(match &self.list {
+                Some(list) => format!("it waits for a cluster of {} itself", shown(list.addresses())),
+                None => "it waits to be let into a cluster itself".into(),
+            })),
+            _ => return Err(reasons::NO_LEADER.refuse("this node belongs to no cluster yet").retry_after_ms(500)),
+        };
+        answer.map(Bytes::from).map_err(|why| reasons::BAD_BODY.refuse(why.to_string()))
+    }
+
+    async fn snapshot(
+        &self,
+        _: NodeId,
+        _: Bytes,
+        _: Receiver<Bytes>,
+        _: tokio::sync::watch::Sender<Option<u64>>,
+    ) -> Result<(), String> {
+        Err("this node belongs to no cluster yet".into())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt;
+
+    fn waiting(own: &str) -> Waiting {
+        Waiting::new(Some(List::of(2, &["a:1".into(), "b:1".into()], own).unwrap()))
+    }
+
+    fn ask(from: &str) -> Ask {
+        Ask { list: ["a:1", "b:1"].map(String::from).into(), from: from.into() }
+    }
+
+    #[test]
+    fn the_first_gets_no_answer_while_a_question_of_this_nodes_own_is_under_way() {
+        let node = waiting("b:1");
+        let mut turn = node.turn.try_lock().unwrap();
+        turn.first = Some(5);
+        let asked = ask("a:1");
+        let mut answer = Box::pin(node.answer(&asked));
+        assert_eq!((&mut answer).now_or_never(), None);
+        drop(turn);
+        let life = node.life;
+        assert_eq!(answer.now_or_never(), Some(Answer::Forming { at: "b:1".into(), life, first: Some(5) }));
+    }
+
+    #[test]
+    fn whoever_was_let_in_never_says_again_that_it_is_nobodys() {
+        let node = waiting("b:1");
+        node.turn.try_lock().unwrap().over = true;
+        assert_eq!(node.answer(&ask("a:1")).now_or_never(), Some(Answer::Entering));
+    }
+
+    #[test]
+    fn another_list_is_refused_with_both_and_a_node_without_one_only_joins() {
+        let other = Ask { list: ["a:1", "c:1"].map(String::from).into(), from: "c:1".into() };
+        let Some(Answer::Refused(why)) = waiting("a:1").answer(&other).now_or_never() else { panic!() };
+        assert!(why.contains("a:1, b:1") && why.contains("a:1, c:1"), "{why}");
+        assert_eq!(Waiting::new(None).answer(&other).now_or_never(), Some(Answer::Joining));
+    }
+}

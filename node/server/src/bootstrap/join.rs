@@ -1,0 +1,140 @@
+//! How an empty folder becomes a node of a cluster that is there: it asks the nodes it was told of until one says who it is.
+//!
+//! It never makes a cluster, whatever takes how long (P20); every wait says whom it waits for, since when, and what ends it.
+
+use crate::bootstrap::formats;
+use cluster::member::kind;
+use cluster::meta::Meta;
+use cluster::meta::request::{Answer, Ask};
+use cluster::transport::{self, Me};
+use cluster::trust::Keyring;
+use serde::de::DeserializeOwned;
+use std::time::{Duration, Instant};
+use tokio::time::sleep_until;
+use wire::ids::{ClusterId, NodeId};
+
+const EVERY: Duration = Duration::from_millis(200);
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+/// Nobody at the addresses given is of this node's secret, or release, for so long: it is the wrong one.
+const STRANGERS_FOR: Duration = Duration::from_secs(2);
+const SAY_FIRST: Duration = Duration::from_secs(1);
+const SAY_EVERY: Duration = Duration::from_secs(5);
+
+/// Who this node is from now on.
+pub struct Joined {
+    pub cluster: ClusterId,
+    pub node: NodeId,
+    pub meta: Meta,
+    /// What callers show at every door of it.
+    pub token: String,
+}
+
+/// It will never be let in like this.
+#[derive(Debug, thiserror::Error)]
+#[error("{by} refused: {why}")]
+pub struct Refused {
+    pub by: String,
+    pub why: String,
+}
+
+/// Asks until it is answered.
+pub async fn join(seeds: &[String], keyring: &Keyring) -> Result<Joined, Refused> {
+    let mut joiner = Joiner::new(seeds, keyring);
+    loop {
+        let waits = match joiner.ask().await? {
+            Ok(joined) => return Ok(joined),
+            Err(waits) => waits,
+        };
+        joiner.strangers(waits.iter(), waits.len())?;
+        joiner.say(&waits, || {
+            "waiting to be let into the cluster: start a node at one of these addresses, or give others with --join"
+                .into()
+        });
+        sleep_until((Instant::now() + EVERY).into()).await;
+    }
+}
+
+/// Whom it asks, since when, and when it last said so.
+pub struct Joiner<'a> {
+    seeds: &'a [String],
+    keyring: &'a Keyring,
+    addresses: Vec<String>,
+    started: Instant,
+    say_at: Instant,
+}
+
+impl<'a> Joiner<'a> {
+    pub fn new(seeds: &'a [String], keyring: &'a Keyring) -> Joiner<'a> {
+        let started = Instant::now();
+        // A node that was started at the same time answers soon.
+        Joiner { seeds, keyring, addresses: seeds.to_vec(), started, say_at: started + SAY_FIRST }
+    }
+
+    /// Asks all of them once, and whom they name. The inner error says what each of them is waited for.
+    pub async fn ask(&mut self) -> Result<Result<Joined, Vec<String>>, Refused> {
+        let body = wire::codec::encode(&Ask::Join(formats::known())).map(bytes::Bytes::from).unwrap_or_default();
+        let mut waits = Vec::new();
+        let mut at = 0;
+        while let Some(address) = self.addresses.get(at).cloned() {
+            at += 1;
+            match said_by(&address, self.keyring, kind::META, &body).await {
+                Ok(Answer::Joined { cluster, node, meta, token }) => {
+                    return Ok(Ok(Joined { cluster, node, meta, token }));
+                }
+                Ok(Answer::Refused(why)) => return Err(Refused { by: address, why }),
+                Ok(Answer::NotYet(why)) => waits.push(format!("{address}: {why}")),
+                Ok(Answer::Elsewhere(Some((node, listen)))) => {
+                    waits.push(format!("{address}: {node} at {listen} may know"));
+                    if !self.addresses.contains(&listen) {
+                        self.addresses.push(listen);
+                    }
+                }
+                Ok(Answer::Elsewhere(None)) => waits.push(format!("{address}: its cluster has no leader just now")),
+                Ok(other) => waits.push(format!("{address}: an answer that makes no sense here: {other:?}")),
+                Err(why) => waits.push(format!("{address}: {why}")),
+            }
+        }
+        // A node that moved is looked for where it was told to be, first of all.
+        self.addresses.truncate(self.seeds.len().max(4));
+        Ok(Err(waits))
+    }
+
+    /// Refuses once all of so many that were asked have been strangers for a while.
+    pub fn strangers<'b>(&self, waits: impl Iterator<Item = &'b String>, asked: usize) -> Result<(), Refused> {
+        let waits: Vec<&String> = waits.collect();
+        let all = |mark: &str| waits.len() == asked && waits.iter().all(|wait| wait.contains(mark));
+        if asked == 0 || self.started.elapsed() < STRANGERS_FOR {
+            return Ok(());
+        }
+        let why = if all(transport::OTHER_SECRET) {
+            "wrong secret: this node's is not that of the cluster there. Give it that one with --secret-file".into()
+        } else if all(transport::OTHER_FORMAT) {
+            waits[0].clone()
+        } else {
+            return Ok(());
+        };
+        Err(Refused { by: self.seeds.join(", "), why })
+    }
+
+    /// Says, now and then, for whom it waits.
+    pub fn say(&mut self, waits: &[String], what: impl FnOnce() -> String) {
+        if Instant::now() >= self.say_at {
+            self.say_at = Instant::now() + SAY_EVERY;
+            tracing::warn!(since_s = self.started.elapsed().as_secs(), waits = waits.join("; "), "{}", what());
+        }
+    }
+}
+
+/// What a node answers to one question of somebody who has no cluster.
+pub async fn said_by<A: DeserializeOwned>(
+    address: &str,
+    keyring: &Keyring,
+    kind: u8,
+    body: &bytes::Bytes,
+) -> Result<A, String> {
+    let nobody = Me::asking(None, formats::known());
+    let deadline = Instant::now() + ANSWER_WITHIN;
+    let answer = transport::ask(address, keyring, nobody, kind, body.clone(), deadline).await;
+    let answer = answer.map_err(|error| error.to_string())?;
+    wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))
+}

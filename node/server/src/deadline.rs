@@ -1,0 +1,15 @@
+//! Call deadlines: the default, the maximum, and the grace period after which the ingress answers by itself.
+
+use std::time::Duration;
+
+/// How long a call may take when its caller does not say.
+pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
+/// How long it may take at most: an answer that comes later finds nobody.
+pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
+/// The runtime answers a late call itself and knows whether it ran; this much later the door gives up on it.
+pub const DEADLINE_GRACE: Duration = Duration::from_millis(200);
+
+/// How long a call has: what its caller says, within bounds.
+pub fn time_for(asked: Option<Duration>) -> Duration {
+    asked.unwrap_or(DEADLINE_DEFAULT).min(DEADLINE_MAX)
+}

@@ -1,0 +1,192 @@
+//! Watches how much room the disks of the data folder have. A full disk never locks itself: what only grows is refused by
+//! name while there is still room to delete, and a ballast is kept for when even that is gone.
+
+mod ballast;
+mod limits;
+
+use ballast::Ballast;
+use cluster::node::{Level, Room, Yield, Yields};
+use limits::Limits;
+use rustix::fs::statvfs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
+use std::thread::{self, JoinHandle};
+use std::time::Duration;
+use storage::state::{Engine, Stats};
+
+/// How often it is looked: what can be written in between must fit into what is left when the disk counts as full.
+const EVERY: Duration = Duration::from_millis(100);
+/// While it is full, so many looks between two tries to get room out of deleted rows.
+const RECLAIM_EVERY: u32 = 30;
+/// Both engines, which may be mounts of their own.
+const PARTS: [&str; 2] = ["log", "state"];
+
+/// Before the folder is opened: on a disk at its end the ballast goes first, since opening writes.
+pub fn make_way(data: &Path) {
+    let Ok(disk) = Disk::of(data) else { return };
+    if disk.free >= Limits::of(disk.bytes, None).full {
+        return;
+    }
+    // The state engine's own too, which it makes anew when it is open: the folder is written to before that.
+    for ballast in [Ballast::of(data, 0), Ballast::of(&data.join("state"), 0)].into_iter().filter(Ballast::is_there) {
+        match ballast.give_back() {
+            Ok(()) => tracing::warn!(free = disk.free, "the disk is full: the ballast is given back"),
+            Err(error) => tracing::error!(%error, "the disk is full, and the ballast cannot be given back"),
+        }
+    }
+}
+
+/// Bytes this process may still write to the disk a folder is on.
+pub fn free(folder: &Path) -> io::Result<u64> {
+    Ok(Disk::of(folder)?.free)
+}
+
+/// Looks until it is dropped; nothing here holds the engine after that.
+pub struct Watch {
+    stop: Option<Sender<()>>,
+    thread: Option<JoinHandle<()>>,
+}
+
+impl Drop for Watch {
+    fn drop(&mut self) {
+        drop(self.stop.take());
+        if let Some(thread) = self.thread.take() {
+            let _ = thread.join();
+        }
+    }
+}
+
+/// Begins to look; what it finds is known when this returns.
+pub fn watch(
+    data: &Path,
+    ballast: Option<u64>,
+    engine: Arc<dyn Engine>,
+    room: Room,
+    yields: Yields,
+) -> io::Result<Watch> {
+    let mut monitor =
+        Monitor { data: data.into(), ballast, engine, room, yields, reclaiming: Arc::default(), looks: 0 };
+    monitor.look();
+    let (stop, stopped) = channel();
+    let thread = thread::Builder::new().name("room".into()).spawn(move || {
+        while stopped.recv_timeout(EVERY) == Err(RecvTimeoutError::Timeout) {
+            monitor.look();
+        }
+    })?;
+    Ok(Watch { stop: Some(stop), thread: Some(thread) })
+}
+
+struct Monitor {
+    data: PathBuf,
+    /// Its size, if the operator says one.
+    ballast: Option<u64>,
+    engine: Arc<dyn Engine>,
+    room: Room,
+    yields: Yields,
+    reclaiming: Arc<AtomicBool>,
+    looks: u32,
+}
+
+impl Monitor {
+    fn look(&mut self) {
+        let home = match Disk::of(&self.data) {
+            Ok(home) => home,
+            Err(error) => return tracing::warn!(%error, "the disk does not say how much room it has"),
+        };
+        let before = self.room.level();
+        let limits = Limits::of(home.bytes, self.ballast);
+        let ballast = Ballast::of(&self.data, limits.ballast);
+        self.trim(&limits, &ballast, home.free);
+        // What the ballast holds by now.
+        let home = Disk::of(&self.data).unwrap_or(home);
+        let (mut level, mut free) = (limits.level(before, home.free, ballast.missing()), home.free);
+        for part in PARTS {
+            let Ok(disk) = Disk::of(&self.data.join(part)) else { continue };
+            if disk.id != home.id {
+                level = level.max(Limits::of(disk.bytes, Some(0)).level(before, disk.free, 0));
+                free = free.min(disk.free);
+            }
+        }
+        self.room.found(level, free);
+        if level != before {
+            say(before, level, free, &self.data);
+        }
+        self.yields.set(Yield::Full, level >= Level::Full);
+        self.looks = if level >= Level::Full { self.looks + 1 } else { 0 };
+        if self.looks % RECLAIM_EVERY == 1 {
+            self.reclaim(free);
+        }
+    }
+
+    /// The ballast is given back at the end of the disk, and made once there is room.
+    fn trim(&self, limits: &Limits, ballast: &Ballast, free: u64) {
+        let missing = ballast.missing();
+        if limits.is_end(free) && ballast.is_there() {
+            match ballast.give_back() {
+                Ok(()) => tracing::warn!(free, "the disk is at its end: the ballast is given back, for deletes"),
+                Err(error) => tracing::error!(%error, "the disk is at its end, and the ballast cannot be given back"),
+            }
+        } else if missing > 0 && limits.has_room_for_ballast(free, missing) {
+            match ballast.make() {
+                Ok(()) => tracing::info!(bytes = limits.ballast, "a ballast is set aside, for deletes on a full disk"),
+                Err(error) => tracing::debug!(%error, "no ballast can be set aside"),
+            }
+        }
+    }
+
+    /// Deleted rows take room until they are compacted away. On a thread of its own: it may take long.
+    fn reclaim(&self, free: u64) {
+        if self.reclaiming.swap(true, Ordering::Relaxed) {
+            return;
+        }
+        let (engine, reclaiming) = (self.engine.clone(), self.reclaiming.clone());
+        let run = move || {
+            let before: Stats = engine.stats();
+            engine.reclaim(free);
+            tracing::debug!(?before, after = ?engine.stats(), "deleted rows were compacted away");
+            reclaiming.store(false, Ordering::Relaxed);
+        };
+        if let Err(error) = thread::Builder::new().name("reclaim".into()).spawn(run) {
+            self.reclaiming.store(false, Ordering::Relaxed);
+            tracing::warn!(%error, "deleted rows cannot be compacted away");
+        }
+    }
+}
+
+fn say(before: Level, level: Level, free: u64, data: &Path) {
+    let data = data.display();
+    match level {
+        Level::Fine => tracing::info!(free, %data, "there is room on the disk again"),
+        Level::Low if before > Level::Low => tracing::warn!(free, %data, "the disk has room again, but little"),
+        Level::Low => tracing::warn!(free, %data, "the disk has little room left: delete something, or add a node"),
+        Level::Full => tracing::error!(
+            free,
+            %data,
+            "the disk is full: what only grows is refused, deletes and reads go on; delete something, or add a node"
+        ),
+        Level::Spent => {
+            tracing::error!(free, %data, "the disk is full to the end: free room on it beside this node's data")
+        }
+    }
+}
+
+/// The file system a folder is on.
+#[derive(Clone, Copy, Debug)]
+struct Disk {
+    id: u64,
+    bytes: u64,
+    /// For this process: what the system keeps for root is not counted.
+    free: u64,
+}
+
+impl Disk {
+    fn of(folder: &Path) -> io::Result<Disk> {
+        use std::os::unix::fs::MetadataExt;
+        let disk = statvfs(folder)?;
+        let id = std::fs::metadata(folder)?.dev();
+        Ok(Disk { id, bytes: disk.f_blocks * disk.f_frsize, free: disk.f_bavail * disk.f_frsize })
+    }
+}

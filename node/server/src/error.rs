@@ -1,0 +1,71 @@
+//! The error of starting a node, which repair and recovery share because they open the same files.
+
+use crate::assembly::AssemblyError;
+use crate::bootstrap::cached_meta::CachedMetaError;
+use crate::bootstrap::{formation, join};
+use cluster::gossip;
+use cluster::trust::file as secrets;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use storage::folder::FolderError;
+use wire::ids::NodeId;
+
+/// Why the node did not start or did not stop well. Each sentence says what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error("{0}")]
+    Folder(#[from] FolderError),
+    #[error("{0}")]
+    State(#[from] storage::state::rocks::OpenError),
+    #[error("the log's folder {}: {error}", folder.display())]
+    LogFolder { folder: PathBuf, error: std::io::Error },
+    #[error("{0}")]
+    Assembly(#[from] AssemblyError),
+    #[error(
+        "cannot listen on {0} ({1}): is another node or program there? Give this one other addresses with --http and --listen"
+    )]
+    Listen(SocketAddr, std::io::Error),
+    #[error("dev mode answers without a token, so it listens on loopback only: {0} is none")]
+    NotLoopback(SocketAddr),
+    #[error(
+        "--listen {0} is every address of this machine: say with --advertise HOST:PORT which of them others reach it at"
+    )]
+    Unreachable(SocketAddr),
+    #[error("{} is nobody's data folder yet: there is nothing to repair", .0.display())]
+    NoNode(PathBuf),
+    #[error("{0}")]
+    Secret(#[from] secrets::FileError),
+    #[error("{0}")]
+    Trust(#[from] cluster::trust::TrustError),
+    #[error("{0}")]
+    Kept(#[from] CachedMetaError),
+    #[error("{} is missing: it says which cluster this node belongs to. Put it back, or join with an empty folder as a new node", .0.display())]
+    KeptLost(PathBuf),
+    #[error("{0}")]
+    Joining(#[from] join::Refused),
+    #[error("{0}")]
+    List(#[from] formation::ListError),
+    #[error(
+        "{node} runs at {elsewhere} right now: this folder is a copy of its folder. Delete the copy, and join with an empty folder as a new node"
+    )]
+    Twin { node: NodeId, elsewhere: String },
+    #[error("{0}")]
+    Tls(String),
+    #[error("gossip: {0}")]
+    Gossip(#[from] gossip::GossipError),
+    #[error("{0}: {1}")]
+    File(&'static str, std::io::Error),
+}
+
+impl StartError {
+    /// What this node's disks hold is damaged or gone.
+    pub(crate) fn is_damage(&self) -> bool {
+        use storage::state::rocks::OpenError;
+        match self {
+            StartError::State(OpenError::Lost { .. }) => true,
+            StartError::State(OpenError::Engine(error)) => error.is_damage(),
+            StartError::Assembly(error) => error.is_damage(),
+            _ => false,
+        }
+    }
+}

@@ -1,0 +1,126 @@
+//! Replies in zstd or gzip, for who asks. Only text that is whole: streams would be held up, and ranges count plain bytes.
+
+use super::reply;
+use axum::body::HttpBody;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::response::Response;
+use std::io::{self, Write};
+use std::sync::Arc;
+use tokio::sync::Semaphore;
+use wire::error::reasons;
+
+/// Less fits into one packet as it is.
+const BYTES_MIN: u64 = 1024;
+/// More is compressed beside the threads that answer calls …
+const INLINE_BYTES_MAX: usize = 32 << 10;
+/// … so many at a time; further ones go out as they are.
+const AT_ONCE: usize = 4;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Coding {
+    Gzip,
+    Zstd,
+}
+
+/// One for all connections of a door.
+pub struct Compressor {
+    permits: Arc<Semaphore>,
+}
+
+impl Compressor {
+    pub fn new() -> Compressor {
+        Compressor { permits: Arc::new(Semaphore::new(AT_ONCE)) }
+    }
+
+    /// What a request with these headers takes.
+    pub fn wanted(headers: &HeaderMap) -> Option<Coding> {
+        Coding::chosen(headers.get(header::ACCEPT_ENCODING)?.to_str().ok()?)
+    }
+
+    pub async fn compress(&self, coding: Option<Coding>, mut response: Response) -> Response {
+        if !is_worth_it(&response) {
+            return response;
+        }
+        response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept-Encoding"));
+        match coding {
+            Some(coding) => packed(coding, response, self.permits.clone()).await,
+            None => response,
+        }
+    }
+}
+
+async fn packed(coding: Coding, response: Response, permits: Arc<Semaphore>) -> Response {
+    let (mut parts, body) = response.into_parts();
+    let Ok(plain) = axum::body::to_bytes(body, usize::MAX).await else {
+        return reply::error(
+            &reasons::PANICKED.refuse("the reply broke off").with_outcome(wire::Outcome::Ran).at("v1"),
+        );
+    };
+    let Some(packed) = pack(coding, plain.clone(), permits).await else {
+        return Response::from_parts(parts, plain.into());
+    };
+    parts.headers.insert(header::CONTENT_ENCODING, HeaderValue::from_static(coding.name()));
+    parts.headers.insert(header::CONTENT_LENGTH, packed.len().into());
+    // A strong tag promises the same bytes.
+    let etag = text(&parts.headers, header::ETAG);
+    if etag.starts_with('"')
+        && let Ok(weak) = format!("W/{etag}").parse()
+    {
+        parts.headers.insert(header::ETAG, weak);
+    }
+    Response::from_parts(parts, packed.into())
+}
+
+async fn pack(coding: Coding, plain: bytes::Bytes, permits: Arc<Semaphore>) -> Option<Vec<u8>> {
+    if plain.len() <= INLINE_BYTES_MAX {
+        return coding.encode(&plain).ok();
+    }
+    let permit = permits.try_acquire_owned().ok()?;
+    tokio::task::spawn_blocking(move || (coding.encode(&plain), permit)).await.ok()?.0.ok()
+}
+
+fn is_worth_it(response: &Response) -> bool {
+    let (headers, media) = (response.headers(), text(response.headers(), header::CONTENT_TYPE));
+    response.status() == StatusCode::OK
+        && response.body().size_hint().exact().is_some_and(|bytes| bytes >= BYTES_MIN)
+        && ["text", "json", "xml"].iter().any(|word| media.contains(word))
+        && !headers.contains_key(header::CONTENT_ENCODING)
+        && !headers.contains_key(header::ACCEPT_RANGES)
+        && !text(headers, header::CACHE_CONTROL).contains("no-transform")
+}
+
+fn text(headers: &HeaderMap, name: HeaderName) -> &str {
+    headers.get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
+}
+
+impl Coding {
+    /// By the weights of `Accept-Encoding`; of equals, zstd.
+    fn chosen(accepted: &str) -> Option<Coding> {
+        let weight = |wanted: &str| {
+            let mut entries = accepted.split(',').map(|entry| entry.split_once(';').unwrap_or((entry, "q=1")));
+            let (_, weight) = entries.find(|(name, _)| name.trim().eq_ignore_ascii_case(wanted))?;
+            Some(weight.split_once('=').and_then(|(_, q)| q.trim().parse::<f32>().ok()).unwrap_or(0.0))
+        };
+        let (zstd, gzip) = (weight("zstd").unwrap_or(0.0), weight("gzip").or_else(|| weight("*")).unwrap_or(0.0));
+        let (best, coding) = if zstd >= gzip { (zstd, Coding::Zstd) } else { (gzip, Coding::Gzip) };
+        (best > 0.0 && best >= weight("identity").unwrap_or(0.0)).then_some(coding)
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Coding::Gzip => "gzip",
+            Coding::Zstd => "zstd",
+        }
+    }
+
+    fn encode(self, plain: &[u8]) -> io::Result<Vec<u8>> {
+        match self {
+            Coding::Zstd => zstd::bulk::compress(plain, 1),
+            Coding::Gzip => {
+                let mut encoder = flate2::write::GzEncoder::new(vec![], flate2::Compression::fast());
+                encoder.write_all(plain)?;
+                encoder.finish()
+            }
+        }
+    }
+}

@@ -1,0 +1,73 @@
+//! `GET /`: the version for programs, the web console for browsers. `/console/…`: its files, and what it reads about services.
+//!
+//! The console (`node/console/`) is a client of the JSON API like any other. Nothing here asks for a key or knows any account's data.
+
+mod accept;
+mod assets;
+mod catalogue;
+
+use super::{public, reply};
+use crate::VERSION;
+use crate::ingress::IngressState;
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, header};
+use axum::middleware::{self, Next};
+use axum::response::Response;
+use axum::routing::{get, post};
+use serde_json::json;
+use std::sync::Arc;
+
+/// Only the node's own files run, they talk to nobody else, and the browser refuses to make markup or code of any string.
+const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; \
+    base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
+
+const HEADERS: [(&str, &str); 5] = [
+    ("content-security-policy", POLICY),
+    ("x-content-type-options", "nosniff"),
+    ("referrer-policy", "no-referrer"),
+    ("cache-control", "no-cache"),
+    ("cross-origin-opener-policy", "same-origin"),
+];
+
+/// All of its paths.
+pub fn routes(ingress: &Arc<IngressState>) -> Router<Arc<IngressState>> {
+    Router::new()
+        .route("/", get(root))
+        .route("/console/catalogue", get(catalogue::index))
+        .route("/console/catalogue/{service}", get(catalogue::service))
+        .route("/console/snippets/{service}/{endpoint}", post(catalogue::snippets))
+        .route("/console/{*file}", get(assets::file))
+        .route_layer(middleware::from_fn_with_state(ingress.clone(), guard))
+}
+
+async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next: Next) -> Response {
+    let (mut parts, body) = request.into_parts();
+    // A link from elsewhere may lead here; what is opened so cannot be read by the page that had the link.
+    if is_opened(&parts.headers) {
+        parts.headers.remove("sec-fetch-site");
+    }
+    if let Err(refused) = public::admit(&ingress, &parts) {
+        return reply::error(&refused);
+    }
+    let mut response = next.run(Request::from_parts(parts, body)).await;
+    for (name, value) in HEADERS {
+        response.headers_mut().insert(name, HeaderValue::from_static(value));
+    }
+    response
+}
+
+/// Somebody opened it in a window of its own.
+fn is_opened(headers: &HeaderMap) -> bool {
+    let says = |name: &str, what: &str| headers.get(name).is_some_and(|value| value == what);
+    says("sec-fetch-mode", "navigate") && says("sec-fetch-dest", "document")
+}
+
+async fn root(headers: HeaderMap) -> Response {
+    let mut response = match accept::prefers_html(&headers) {
+        true => assets::named("index.html", &headers),
+        false => reply::json(StatusCode::OK, &json!({ "version": VERSION })),
+    };
+    response.headers_mut().append(header::VARY, HeaderValue::from_static("Accept"));
+    response
+}

@@ -1,0 +1,79 @@
+//! What the console reads about services: the descriptions that `/openapi.json` is made from, one service at a time, for the whole
+//! document is megabytes.
+
+use crate::VERSION;
+use crate::ingress::catalogue::did_you_mean;
+use crate::ingress::http::{call, explore, public, reply};
+use crate::ingress::{IngressState, json as text};
+use axum::body::Body;
+use axum::extract::{Path, State, rejection::PathRejection};
+use axum::http::StatusCode;
+use axum::response::Response;
+use sdk::describe::{Described, DescribedEndpoint, rust, shell};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use wire::fit::{Fit, Origin};
+use wire::{Error, error::reasons};
+
+/// Enough of every service to search in.
+pub async fn index(State(ingress): State<Arc<IngressState>>) -> Response {
+    let services: Vec<Value> = ingress.catalogue.described().iter().map(listed).collect();
+    answer(Ok(json!({"version": VERSION, "keyless": public::is_keyless(&ingress), "services": services})))
+}
+
+fn listed(service: &Described) -> Value {
+    let brief = |one: &DescribedEndpoint| json!({"name": one.name, "summary": one.summary, "kind": one.kind});
+    json!({
+        "name": service.name,
+        "display_name": service.display_name,
+        "category": service.category,
+        "summary": service.summary,
+        "endpoints": service.endpoints.iter().map(brief).collect::<Vec<_>>(),
+    })
+}
+
+/// All about one.
+pub async fn service(State(ingress): State<Arc<IngressState>>, name: call::Named) -> Response {
+    answer(name.map_err(|wrong| call::no_path(&wrong)).and_then(|Path(name)| Ok(json!(find(&ingress, &name)?))))
+}
+
+/// The request in the body as curl, CLI and Rust. Nothing is called.
+pub async fn snippets(
+    State(ingress): State<Arc<IngressState>>,
+    names: Result<Path<(String, String)>, PathRejection>,
+    body: Body,
+) -> Response {
+    let written = async {
+        let Path((service, name)) = names.map_err(|wrong| call::no_path(&wrong))?;
+        let endpoint = find(&ingress, &service)?.endpoints.iter().find(|endpoint| endpoint.name == name);
+        let missing = || reasons::NO_SUCH_ENDPOINT.refuse(format!("{service} has no endpoint {name:?}"));
+        Ok(write(&service, endpoint.ok_or_else(missing)?, text::body(&explore::small_body(body).await?)?))
+    };
+    answer(written.await)
+}
+
+fn write(service: &str, endpoint: &DescribedEndpoint, typed: Value) -> Value {
+    let fit = Fit::of(&endpoint.request);
+    // What is half typed is shown as it is: sending it says what is wrong.
+    let request = fit.take_part(typed.clone(), Origin::Json).unwrap_or(typed);
+    json!({
+        "curl": shell::curl(service, &endpoint.name, &request),
+        "cli": shell::command(service, &endpoint.name, &fit.fields(), &request),
+        "rust": rust::call(service, endpoint.kind, &endpoint.request, &request),
+    })
+}
+
+fn find<'a>(ingress: &'a IngressState, name: &str) -> Result<&'a Described, Error> {
+    let all = ingress.catalogue.described();
+    all.iter().find(|service| service.name == name).ok_or_else(|| {
+        let hint = did_you_mean(name, all.iter().map(|service| service.name.as_str()));
+        reasons::NO_SUCH_SERVICE.refuse(format!("there is no service {name:?}{hint}"))
+    })
+}
+
+fn answer(result: Result<Value, Error>) -> Response {
+    match result {
+        Ok(value) => reply::json(StatusCode::OK, &value),
+        Err(error) => reply::error(&error.at("v1")),
+    }
+}

@@ -1,0 +1,193 @@
+//! The files of `file` as plain bytes: `PUT`, `GET`, `HEAD` and `DELETE` of `/v1/file/PROJECT/PATH`, of any size.
+//!
+//! A `PUT` that breaks off can go on: under its `Idempotency-Key`, `HEAD` tells how much has arrived (`Upload-Offset`), and another
+//! `PUT` that says the same sends the rest (the names are those of draft-ietf-httpbis-resumable-upload). A `GET` goes on with
+//! `Range` and `If-Range`; `If-Match` and `If-None-Match` hold for both.
+
+pub mod get;
+pub mod put;
+pub mod range;
+#[cfg(test)]
+mod tests;
+
+use super::call::{self, Named, no_path};
+use super::{headers, origin, reply};
+use crate::accounts::Caller;
+use crate::accounts::api::STORAGE_QUOTA;
+use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
+use crate::request::IngressRequest;
+use axum::extract::{Path, Request, State};
+use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
+use axum::response::Response;
+use services::file::{CHANGED, DeleteRequest};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::{Error, Source};
+
+/// How long one part of a file may take to be read or written, whoever leads just then.
+pub const PART_WITHIN: Duration = Duration::from_secs(30);
+pub const AGAIN: Duration = Duration::from_millis(200);
+
+pub const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
+pub const UPLOAD_COMPLETE: HeaderName = HeaderName::from_static("upload-complete");
+
+/// A file, and who asks for it.
+struct FileTarget {
+    project: String,
+    path: String,
+    caller: Caller,
+    trace: Trace,
+}
+
+/// `/v1/file/…`: the service's endpoints as anywhere; what is no endpoint is a file.
+pub async fn answer(State(ingress): State<Arc<IngressState>>, rest: Named, request: Request) -> Response {
+    let rest = match &rest {
+        Ok(Path(rest)) => rest.as_str(),
+        Err(wrong) => return reply::error(&no_path(wrong)),
+    };
+    let endpoint = match rest.split_once('/') {
+        None => Some(rest),
+        // `POST /v1/file/File/Save`, as M3O's own OpenAPI files have it; no file is called with POST.
+        Some((again, name)) if again.eq_ignore_ascii_case("file") && request.method() == Method::POST => Some(name),
+        Some(_) => None,
+    };
+    let answered = match (endpoint, rest.split_once('/')) {
+        (None, Some((project, path))) => file(&ingress, project, path, request).await,
+        (name, _) => {
+            let found = ingress.catalogue.find("file", name.unwrap_or_default()).cloned();
+            call::answer(&ingress, found, request).await
+        }
+    };
+    answered.unwrap_or_else(|error| reply::error(&error))
+}
+
+async fn file(ingress: &Arc<IngressState>, project: &str, path: &str, request: Request) -> Result<Response, Error> {
+    let (parts, body) = request.into_parts();
+    let kind = if parts.method == Method::GET { wire::Kind::Query } else { wire::Kind::Command };
+    let caller = origin::enter(ingress, &parts, Some(kind)).await?;
+    let trace = headers::trace(&parts.headers);
+    let target = Arc::new(FileTarget { project: project.into(), path: path.into(), caller, trace });
+    let id = headers::request_id(&parts.headers)?;
+    match (&parts.method, id) {
+        (&Method::PUT, upload) => put::put(ingress, target, upload, &parts, body).await.map_err(unmet),
+        (&Method::HEAD, RequestId::Caller(upload)) => put::how_far(ingress, &target, upload).await,
+        (&Method::GET | &Method::HEAD, _) => get::get(ingress, &target, &parts).await,
+        (&Method::DELETE, id) => delete(ingress, &target, id, &parts).await.map_err(unmet),
+        (method, _) => {
+            let refused = METHOD.refuse(format!("{method} is not for files: use PUT, GET, HEAD or DELETE")).at("v1");
+            let mut response = reply::error(&refused);
+            let allowed = axum::http::HeaderValue::from_static("PUT, GET, HEAD, DELETE, OPTIONS");
+            response.headers_mut().insert(header::ALLOW, allowed);
+            Ok(response)
+        }
+    }
+}
+
+async fn delete(ingress: &IngressState, target: &FileTarget, id: RequestId, parts: &Parts) -> Result<Response, Error> {
+    if target.path.is_empty() || target.path.ends_with('/') {
+        return Err(bad("this is a folder: file.Delete deletes all below it").at("file.delete"));
+    }
+    // Asked twice, it must not delete what somebody has put there meanwhile.
+    let id = match id {
+        RequestId::None => RequestId::Caller(format!("{:032x}", rand::random::<u128>())),
+        id => id,
+    };
+    let (project, path) = (target.project.clone(), target.path.clone());
+    let request = DeleteRequest { project, path, if_version: if_version(parts)?, ..Default::default() };
+    target.call(ingress, &request, id).await?;
+    Ok(empty(StatusCode::NO_CONTENT))
+}
+
+/// A version as `ETag`.
+fn tag(version: i64) -> String {
+    format!("\"{version}\"")
+}
+
+/// `If-Match` and `If-None-Match` of a write, as the service has them.
+fn if_version(parts: &Parts) -> Result<i64, Error> {
+    let header = |name| parts.headers.get(name).map(|value| value.to_str().unwrap_or_default().trim());
+    match (header(header::IF_MATCH), header(header::IF_NONE_MATCH)) {
+        (None, None) => Ok(0),
+        (None, Some("*")) => Ok(-1),
+        (Some(tag), None) if !tag.contains(['*', ',']) => {
+            let version = tag.strip_prefix('"').and_then(|tag| tag.strip_suffix('"')).and_then(|tag| tag.parse().ok());
+            // A tag that no file has.
+            Ok(version.filter(|&version| version > 0).unwrap_or(i64::MAX))
+        }
+        _ => Err(bad("If-Match takes the one ETag that GET gave, If-None-Match only *")),
+    }
+}
+
+/// What such a header asked for is not so: HTTP has a code of its own for that.
+fn unmet(error: Error) -> Error {
+    if error.is(&CHANGED) { Error { code: 412, ..error } } else { error }
+}
+
+fn bad(rule: &str) -> Error {
+    reasons::BAD_BODY.refuse(rule).at("file.upload")
+}
+
+pub fn empty(status: StatusCode) -> Response {
+    let mut response = Response::new(axum::body::Body::empty());
+    *response.status_mut() = status;
+    response
+}
+
+impl FileTarget {
+    /// Calls an endpoint of the service as whoever asks; again, while the cluster says "not now": with an id, or for what may be
+    /// done twice.
+    async fn call<R: wire::Request>(
+        &self,
+        ingress: &IngressState,
+        request: &R,
+        id: RequestId,
+    ) -> Result<R::Response, Error> {
+        let deadline = Instant::now() + PART_WITHIN;
+        loop {
+            match self.enter(ingress, request, id.clone(), deadline).await {
+                Ok((_, IngressResponse::Reply(reply) | IngressResponse::Stale(reply))) => {
+                    return wire::endpoint::decode(&reply);
+                }
+                Ok((resolved, IngressResponse::Items(_))) => {
+                    return Err(reasons::BAD_BODY.refuse("a stream has no reply").at(&resolved.id));
+                }
+                Err(error) if is_passing(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep_until((Instant::now() + AGAIN).into()).await;
+                }
+                Err(error) => return Err(error),
+            }
+        }
+    }
+
+    async fn enter<R: wire::Request>(
+        &self,
+        ingress: &IngressState,
+        request: &R,
+        request_id: RequestId,
+        deadline: Instant,
+    ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
+        let resolved = ingress.catalogue.find(R::SERVICE, R::ENDPOINT)?.clone();
+        let body = wire::endpoint::encode(request)?.into();
+        let (caller, trace) = (self.caller.clone(), self.trace);
+        let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
+        let answered = call::run(ingress, &resolved, entering).await?;
+        Ok((resolved, answered))
+    }
+}
+
+/// The cluster says "not now".
+pub fn is_passing(error: &Error) -> bool {
+    let is_full = error.is(&reasons::DISK_FULL) || error.is(&STORAGE_QUOTA);
+    error.source == Source::Cluster && matches!(error.code, 429 | 503) && !is_full
+}
+
+/// A header that holds a whole number; `None`: it is not there.
+pub fn number(parts: &Parts, name: HeaderName) -> Result<Option<i64>, Error> {
+    let Some(value) = parts.headers.get(&name) else { return Ok(None) };
+    let number = value.to_str().ok().filter(|text| text.bytes().all(|byte| byte.is_ascii_digit()));
+    let number = number.and_then(|text| text.parse().ok());
+    number.map(Some).ok_or_else(|| bad(&format!("{name}: must be a whole number")))
+}

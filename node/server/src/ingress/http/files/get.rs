@@ -1,0 +1,149 @@
+//! A file that goes out, or a part of it.
+
+use super::range::{self, Wanted};
+use super::{FileTarget, PART_WITHIN, empty, tag};
+use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::{IngressResponse, IngressState, Items};
+use axum::body::Body;
+use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
+use axum::response::Response;
+use bytes::Bytes;
+use services::file::{CHANGED, DownloadRequest, DownloadResponse};
+use std::io;
+use std::time::Instant;
+use tokio::sync::mpsc;
+use wire::error::reasons;
+use wire::rpc::RequestId;
+use wire::{Error, Reason};
+
+/// No byte of the file is in the range that was asked for.
+pub const NO_SUCH_RANGE: Reason = Reason { code: 416, word: "no_such_range" };
+/// So often a file may change between a look at it and its first byte.
+const CHANGES: usize = 5;
+
+pub(super) async fn get(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
+    let mut changes = 0;
+    loop {
+        match answer(ingress, target, parts).await {
+            Err(error) if error.is(&CHANGED) && changes < CHANGES => changes += 1,
+            answered => return answered,
+        }
+    }
+}
+
+async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
+    let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
+    // One byte tells length and version.
+    let (about, _) = open(ingress, target, (0, 1), 0).await?;
+    let etag = tag(about.version);
+    let is_same =
+        |tags: &str| tags.split(',').any(|tag| tag.trim().trim_start_matches("W/") == etag || tag.trim() == "*");
+    if header(header::IF_MATCH).is_some_and(|tags| !is_same(tags)) {
+        return Err(Error { code: 412, ..CHANGED.refuse("the file has another ETag by now").at("file.download") });
+    }
+    let size = about.size.unsigned_abs();
+    let mut response = if header(header::IF_NONE_MATCH).is_some_and(is_same) {
+        empty(StatusCode::NOT_MODIFIED)
+    } else {
+        // A range of another version than the caller has begun with is of no use to it.
+        let asked = header(header::RANGE)
+            .filter(|_| parts.method == Method::GET && header(header::IF_RANGE).is_none_or(|tag| tag.trim() == etag));
+        match range::parse(asked, size) {
+            Wanted::All => content(ingress, target, parts, &about, (0, size)).await?,
+            Wanted::Part(from, length) => {
+                let mut response = content(ingress, target, parts, &about, (from, length)).await?;
+                *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+                let range = format!("bytes {from}-{}/{size}", from + length - 1);
+                response.headers_mut().insert(header::CONTENT_RANGE, value(&range));
+                response
+            }
+            Wanted::Nothing => {
+                let refused = NO_SUCH_RANGE.refuse(format!("Range: the file has {size} bytes")).at("file.download");
+                let mut response = crate::ingress::http::reply::error(&refused);
+                response.headers_mut().insert(header::CONTENT_RANGE, value(&format!("bytes */{size}")));
+                return Ok(response);
+            }
+        }
+    };
+    let headers = response.headers_mut();
+    headers.insert(header::ETAG, value(&etag));
+    headers.insert(header::ACCEPT_RANGES, HeaderValue::from_static("bytes"));
+    // Whatever somebody has put there is not run on the pages of this node.
+    headers.insert(header::CONTENT_TYPE, HeaderValue::from_static("application/octet-stream"));
+    headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+    headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static("sandbox"));
+    Ok(response)
+}
+
+fn value(text: &str) -> HeaderValue {
+    HeaderValue::from_str(text).expect("digits and letters")
+}
+
+async fn content(
+    ingress: &IngressState,
+    target: &FileTarget,
+    parts: &Parts,
+    about: &DownloadResponse,
+    (from, length): (u64, u64),
+) -> Result<Response, Error> {
+    let mut response = match parts.method == Method::HEAD || length == 0 {
+        true => Response::new(Body::empty()),
+        false => {
+            let (first, items) = open(ingress, target, (from, length), about.version).await?;
+            let (out, pieces) = mpsc::channel(1);
+            tokio::spawn(carry(first, items, out));
+            Response::new(Body::from_stream(futures::stream::unfold((pieces, length), next)))
+        }
+    };
+    response.headers_mut().insert(header::CONTENT_LENGTH, length.into());
+    Ok(response)
+}
+
+/// The first piece, and the others.
+async fn open(
+    ingress: &IngressState,
+    target: &FileTarget,
+    (from, length): (u64, u64),
+    if_version: i64,
+) -> Result<(DownloadResponse, Items), Error> {
+    let (project, path) = (target.project.clone(), target.path.clone());
+    let request = DownloadRequest { project, path, from: from as i64, length: length as i64, if_version };
+    let (resolved, answered) = target.enter(ingress, &request, RequestId::None, Instant::now() + PART_WITHIN).await?;
+    let IngressResponse::Items(mut items) = answered else {
+        return Err(reasons::BAD_BODY.refuse("a download is a stream").at(&resolved.id));
+    };
+    match items.recv().await {
+        Some(first) => Ok((wire::endpoint::decode(&first.map_err(|error| error.at(&resolved.id))?)?, items)),
+        None => Err(reasons::STORAGE.refuse("the file has no beginning").at(&resolved.id)),
+    }
+}
+
+/// Brings the pieces to hyper, which does not ask for one that it cannot send: somebody else has to see that a reader takes nothing.
+async fn carry(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::Result<Bytes>>) {
+    let mut piece = Some(Ok(first));
+    while let Some(carried) = piece {
+        let carried = carried.map(|piece: DownloadResponse| piece.content.0.into()).map_err(io::Error::other);
+        if !matches!(tokio::time::timeout(TAKES_WITHIN, out.send(carried)).await, Ok(Ok(()))) {
+            return;
+        }
+        piece = tokio::select! {
+            biased;
+            () = out.closed() => return,
+            item = items.recv() => item.map(|item| item.and_then(|item| wire::endpoint::decode(&item))),
+        };
+    }
+}
+
+type Left = (mpsc::Receiver<io::Result<Bytes>>, u64);
+
+/// hyper's side. An error cuts the answer off: its length was told, so nobody takes it for whole.
+pub async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)> {
+    match pieces.recv().await {
+        Some(piece) => {
+            let left = left.saturating_sub(piece.as_ref().map_or(0, |piece| piece.len() as u64));
+            Some((piece, (pieces, left)))
+        }
+        None if left == 0 => None,
+        None => Some((Err(io::Error::new(io::ErrorKind::TimedOut, "the reader took nothing")), (pieces, 0))),
+    }
+}

@@ -1,0 +1,226 @@
+//! A file that comes in: part by part, never whole in memory.
+
+use super::{FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, if_version, number};
+use crate::ingress::http::reply;
+use crate::ingress::{IngressState, TOO_SLOW};
+use crate::limiter::Counted;
+use axum::body::Body;
+use axum::http::{HeaderValue, StatusCode, header, request::Parts};
+use axum::response::Response;
+use bytes::BytesMut;
+use http_body_util::BodyExt;
+use sdk::blob::{self, PIECE_BYTES, WRONG_PLACE};
+use services::file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
+use std::sync::Arc;
+use std::time::Duration;
+use wire::error::reasons;
+use wire::rpc::RequestId;
+use wire::{Error, Request};
+
+/// Whoever sends nothing for so long has gone.
+const SENDS_WITHIN: Duration = Duration::from_secs(30);
+
+/// What is left of a body that was refused is read for so long: who still sends would lose the answer with the connection.
+const DRAINS_FOR: Duration = Duration::from_secs(2);
+
+/// An upload under way.
+struct Upload {
+    ingress: Arc<IngressState>,
+    target: Arc<FileTarget>,
+    name: String,
+    /// Its caller knows the name, and may go on with what has arrived.
+    is_named: bool,
+    at: i64,
+    /// [`UploadResponse::digest`] of what is in front.
+    digest: String,
+    if_version: i64,
+    /// There is something to drop, should this end here.
+    is_begun: bool,
+}
+
+pub(super) async fn put(
+    ingress: &Arc<IngressState>,
+    target: Arc<FileTarget>,
+    upload: RequestId,
+    parts: &Parts,
+    mut body: Body,
+) -> Result<Response, Error> {
+    let told = take(ingress, target, upload, parts, &mut body).await;
+    if told.is_err() {
+        drain(body);
+    }
+    told
+}
+
+/// Reads what is left of a body that was refused.
+pub fn drain(mut body: Body) {
+    tokio::spawn(tokio::time::timeout(DRAINS_FOR, async move { while let Some(Ok(_)) = body.frame().await {} }));
+}
+
+async fn take(
+    ingress: &Arc<IngressState>,
+    target: Arc<FileTarget>,
+    upload: RequestId,
+    parts: &Parts,
+    body: &mut Body,
+) -> Result<Response, Error> {
+    check(parts)?;
+    let at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
+    let length = number(parts, header::CONTENT_LENGTH)?;
+    if at.saturating_add(length.unwrap_or(0)) as u64 > FILE_BYTES_MAX {
+        return Err(TOO_LARGE.refuse(format!("file over {FILE_BYTES_MAX} bytes")).at("file.upload"));
+    }
+    let _permit = ingress.gate.enter(Counted::Upload, 0).map_err(|error| error.at("file.upload"))?;
+    let (name, is_named) = match upload {
+        RequestId::Caller(name) => (name, true),
+        // With a space nobody is told later what became of it.
+        _ => (format!(" {:032x}", rand::random::<u128>()), false),
+    };
+    let if_version = if_version(parts)?;
+    let (ingress, digest) = (ingress.clone(), String::new());
+    let mut upload = Upload { ingress, target, name, is_named, at, digest, if_version, is_begun: false };
+    let mut pieces = Pieces::of(body, length);
+    let resolved =
+        if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
+    upload.digest.clone_from(&resolved.digest);
+    let kept = match resolved.version {
+        0 => upload.take(&mut pieces).await?,
+        // Its answer was lost: the same again is not done again.
+        _ if at == 0 && pieces.digest().await? == resolved.digest => resolved,
+        _ if at == 0 => return Err(reasons::ID_REUSED.refuse("another file came under this key").at("file.upload")),
+        _ => return Err(WRONG_PLACE.refuse("the upload has ended").at("file.upload")),
+    };
+    let shown = upload.ingress.catalogue.find(UploadRequest::SERVICE, UploadRequest::ENDPOINT)?;
+    Ok(reply::json(StatusCode::OK, &shown.shown(&wire::endpoint::encode(&kept)?)?))
+}
+
+/// A body, piece by piece.
+pub struct Pieces<'a> {
+    body: &'a mut Body,
+    waiting: BytesMut,
+    arrived: i64,
+    /// What `Content-Length` says.
+    length: Option<i64>,
+}
+
+impl Pieces<'_> {
+    pub fn of(body: &mut Body, length: Option<i64>) -> Pieces<'_> {
+        Pieces { body, waiting: BytesMut::new(), arrived: 0, length }
+    }
+
+    /// The next one, and whether it is the last, which alone may be short or empty.
+    pub async fn next(&mut self) -> Result<(Vec<u8>, bool), Error> {
+        loop {
+            if self.waiting.len() > PIECE_BYTES {
+                return Ok((self.waiting.split_to(PIECE_BYTES).to_vec(), false));
+            }
+            let frame = tokio::time::timeout(SENDS_WITHIN, self.body.frame()).await;
+            let frame = frame.map_err(|_| {
+                let detail = format!("nothing came for {} s: go on with it", SENDS_WITHIN.as_secs());
+                TOO_SLOW.refuse(detail).at("file.upload")
+            })?;
+            let Some(frame) = frame else { break };
+            let frame = frame.map_err(|error| bad(&format!("the body broke off: {error}")))?;
+            // Trailers say nothing to us.
+            if let Ok(data) = frame.into_data() {
+                self.arrived += data.len() as i64;
+                self.waiting.extend_from_slice(&data);
+            }
+        }
+        // An HTTP/2 client may take its request back, which looks like an end.
+        if self.length.is_some_and(|length| length != self.arrived) {
+            return Err(bad(&format!("the body ended after {} bytes: Content-Length says more", self.arrived)));
+        }
+        Ok((self.waiting.split().to_vec(), true))
+    }
+
+    /// That of all of them, as the service has it.
+    async fn digest(&mut self) -> Result<String, Error> {
+        let mut digest = [0; 32];
+        loop {
+            let (piece, is_last) = self.next().await?;
+            if !piece.is_empty() {
+                digest = blob::digest(digest, &piece);
+            }
+            if is_last {
+                return Ok(sdk::hex(&digest));
+            }
+        }
+    }
+}
+
+/// What a `PUT` may say and we do not do.
+fn check(parts: &Parts) -> Result<(), Error> {
+    if parts.headers.contains_key(header::CONTENT_RANGE) {
+        return Err(bad(
+            "Content-Range: a PUT is of the whole file; to go on with one that broke off, say Upload-Offset",
+        ));
+    }
+    match parts.headers.get(UPLOAD_COMPLETE) {
+        Some(complete) if complete != "?1" => Err(bad("Upload-Complete: a PUT sends all the rest")),
+        _ => Ok(()),
+    }
+}
+
+impl Upload {
+    async fn take(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
+        loop {
+            let (content, last) = pieces.next().await?;
+            let sent = content.len() as i64;
+            let request = UploadRequest { content: wire::Bytes(content), last, ..self.request() };
+            // A part that is there already changes nothing. The last one ends the upload, and is done once for the same content in
+            // front of it; with a space the id is no other caller's, and belongs to the one given.
+            let id = match last {
+                true => RequestId::Caller(format!("{} {} {} {}", self.name, self.at, self.digest, self.if_version)),
+                false => RequestId::None,
+            };
+            self.is_begun = true;
+            let kept = self.send(request, id).await?;
+            self.is_begun = !last;
+            if last {
+                return Ok(kept);
+            }
+            self.at += sent;
+            self.digest = kept.digest;
+        }
+    }
+
+    fn request(&self) -> UploadRequest {
+        let Upload { target, name, at, if_version, .. } = self;
+        let (project, path) = (target.project.clone(), target.path.clone());
+        UploadRequest { project, path, upload: name.clone(), at: *at, if_version: *if_version, ..Default::default() }
+    }
+
+    async fn send(&self, request: UploadRequest, id: RequestId) -> Result<UploadResponse, Error> {
+        self.target.call(&self.ingress, &request, id).await
+    }
+}
+
+impl Drop for Upload {
+    /// Nobody will go on with one that has no name.
+    fn drop(&mut self) {
+        if self.is_named || !self.is_begun {
+            return;
+        }
+        let (ingress, target) = (self.ingress.clone(), self.target.clone());
+        let (project, path, upload) = (target.project.clone(), target.path.clone(), self.name.clone());
+        tokio::spawn(async move {
+            let request = DeleteRequest { project, path, upload, ..Default::default() };
+            // If it fails, the upload is dropped in a day.
+            let _ = target.call(&ingress, &request, RequestId::None).await;
+        });
+    }
+}
+
+/// What has arrived of an upload, and whether that is all; 404 when nothing has.
+pub(super) async fn how_far(ingress: &IngressState, target: &FileTarget, upload: String) -> Result<Response, Error> {
+    let request =
+        UploadRequest { project: target.project.clone(), path: target.path.clone(), upload, ..Default::default() };
+    let UploadResponse { received, version, .. } = target.call(ingress, &request, RequestId::None).await?;
+    let is_known = received > 0 || version > 0;
+    let mut response = empty(if is_known { StatusCode::NO_CONTENT } else { StatusCode::NOT_FOUND });
+    response.headers_mut().insert(UPLOAD_OFFSET, received.into());
+    let complete = HeaderValue::from_static(if version > 0 { "?1" } else { "?0" });
+    response.headers_mut().insert(UPLOAD_COMPLETE, complete);
+    Ok(response)
+}

@@ -1,0 +1,161 @@
+//! `POST /mcp`: the catalogue's endpoints as tools for agents (Model Context Protocol, streamable HTTP).
+//!
+//! Off unless the node is started with `--mcp SCOPES`. There are no sessions: any node answers any request, with one JSON
+//! reply. Clients of revisions that begin with `initialize` are answered too. Absent: OAuth (a token is sent as ever),
+//! resources, prompts, and streams as tools.
+
+mod tools;
+
+use super::{body, origin, reply};
+use crate::VERSION;
+use crate::accounts::{Caller, scope};
+use crate::ingress::{Catalogue, IngressState, METHOD, NO_SUCH_PATH, TEXT_BYTES_MAX, json, scopes};
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, Method, StatusCode, header, request::Parts};
+use axum::response::{IntoResponse, Response};
+use serde_json::{Value, json};
+use std::sync::Arc;
+use wire::Error;
+
+/// The newest first. All but that one begin with `initialize`.
+const REVISIONS: [&str; 4] = ["2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26"];
+const REVISION_HEADER: &str = "mcp-protocol-version";
+const REVISION_META: &str = "io.modelcontextprotocol/protocolVersion";
+/// How long a client may keep the list of tools.
+const TTL_MS: u64 = 60_000;
+const INSTRUCTIONS: &str = "Each tool is an endpoint of a Commons service. Replies carry 64-bit integers as strings. An error's \
+    `outcome` says whether the call ran; if it is `unknown`, repeat a write only under the same `_request_id`.";
+
+const PARSE_ERROR: i32 = -32700;
+const INVALID_REQUEST: i32 = -32600;
+const METHOD_NOT_FOUND: i32 = -32601;
+const INVALID_PARAMS: i32 = -32602;
+const HEADER_MISMATCH: i32 = -32020;
+const UNSUPPORTED_REVISION: i32 = -32022;
+
+/// An error of the protocol. A service's is a tool's result instead, so that the model reads it.
+struct Fault {
+    status: StatusCode,
+    code: i32,
+    message: String,
+}
+
+/// Checks one of the scopes of `--mcp` against `services`.
+pub fn parse_scope(scope: &str, services: &[sdk::Service]) -> Result<String, String> {
+    if [Some(scope::ADMIN), Some(crate::accounts::SERVICE)].contains(&scope.split(':').next()) {
+        return Err("only the catalogue's services are offered as tools".into());
+    }
+    scopes::check(scope, &Catalogue::new(services)).map(|()| scope.into()).map_err(|error| error.detail)
+}
+
+pub async fn answer(State(ingress): State<Arc<IngressState>>, request: Request) -> Response {
+    serve(&ingress, request).await.unwrap_or_else(|error| reply::error(&error.at("mcp")))
+}
+
+async fn serve(ingress: &IngressState, request: Request) -> Result<Response, Error> {
+    if ingress.mcp.is_empty() {
+        return Err(
+            NO_SUCH_PATH.refuse("MCP is off on this node: start it with --mcp SCOPES, such as --mcp cache,wallet:read")
+        );
+    }
+    let (parts, sent) = request.into_parts();
+    if parts.method != Method::POST {
+        let refused = METHOD.refuse("this MCP server has no sessions and no event stream: use POST").at("mcp");
+        return Ok(([(header::ALLOW, "POST")], reply::error(&refused)).into_response());
+    }
+    let caller = origin::enter(ingress, &parts, None).await?;
+    let mut arriving = ingress.gate.arriving();
+    let bytes = body::bytes(&parts.headers, sent, TEXT_BYTES_MAX, &mut arriving).await?;
+    let revision = header(&parts.headers, REVISION_HEADER).map(str::to_string);
+    let (id, result) = match json::text(&bytes).and_then(json::parse) {
+        Err(error) => (Value::Null, Err(Fault::malformed(PARSE_ERROR, error.detail))),
+        // A notification: none asks for anything that a server without sessions would do.
+        Ok(message) if message["method"].is_string() && message.get("id").is_none() => {
+            return Ok(StatusCode::ACCEPTED.into_response());
+        }
+        Ok(message) => (message["id"].clone(), result(ingress, &caller, parts, message).await),
+    };
+    Ok(match result {
+        Ok(result) => {
+            reply::sensitive(reply::json(StatusCode::OK, &json!({"jsonrpc": "2.0", "id": id, "result": result})))
+        }
+        Err(Fault { status, code, message }) => {
+            let mut error = json!({"code": code, "message": message});
+            if code == UNSUPPORTED_REVISION {
+                error["data"] = json!({"supported": REVISIONS, "requested": revision});
+            }
+            reply::json(status, &json!({"jsonrpc": "2.0", "id": id, "error": error}))
+        }
+    })
+}
+
+async fn result(ingress: &IngressState, caller: &Caller, parts: Parts, mut message: Value) -> Result<Value, Fault> {
+    let is_newest = check(&parts.headers, &message)? == Some(REVISIONS[0]);
+    let (params, server) = (message["params"].take(), json!({"name": "commons", "version": VERSION}));
+    let mut result = match message["method"].as_str().unwrap_or_default() {
+        "server/discover" => json!({
+            "supportedVersions": REVISIONS, "capabilities": {"tools": {}}, "instructions": INSTRUCTIONS,
+            "cacheScope": "private", "ttlMs": TTL_MS,
+        }),
+        "initialize" => json!({
+            "protocolVersion": REVISIONS[1..].iter().find(|ours| params["protocolVersion"] == **ours).unwrap_or(&REVISIONS[1]),
+            "capabilities": {"tools": {}}, "instructions": INSTRUCTIONS, "serverInfo": server,
+        }),
+        "ping" => json!({}),
+        "tools/list" => json!({"tools": tools::list(ingress, caller), "cacheScope": "private", "ttlMs": TTL_MS}),
+        "tools/call" => {
+            let fault = |message| Fault { status: StatusCode::OK, code: INVALID_PARAMS, message };
+            tools::call(ingress, parts, params).await.map_err(fault)?
+        }
+        _ => {
+            // To an older client 404 means that its session has ended.
+            let status = if is_newest { StatusCode::NOT_FOUND } else { StatusCode::OK };
+            return Err(Fault {
+                status,
+                code: METHOD_NOT_FOUND,
+                message: "this server offers tools and nothing else".into(),
+            });
+        }
+    };
+    if is_newest {
+        result["resultType"] = "complete".into();
+        result["_meta"] = json!({"io.modelcontextprotocol/serverInfo": server});
+    }
+    Ok(result)
+}
+
+/// The revision that a well-formed request names.
+fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>, Fault> {
+    let (id, params) = (&message["id"], &message["params"]);
+    if message["jsonrpc"] != "2.0" || !message["method"].is_string() || !(id.is_string() || id.is_number()) {
+        return Err(Fault::malformed(INVALID_REQUEST, "one JSON-RPC 2.0 request is expected, with a method and an id"));
+    }
+    let (revision, said) = (header(headers, REVISION_HEADER), &params["_meta"][REVISION_META]);
+    if revision == Some(REVISIONS[0]) || !said.is_null() {
+        // A gateway in front decides by these headers: the body must not say something else.
+        for (name, value) in
+            [(REVISION_HEADER, said), ("mcp-method", &message["method"]), ("mcp-name", &params["name"])]
+        {
+            if !value.is_null() && header(headers, name) != value.as_str() {
+                return Err(Fault::malformed(
+                    HEADER_MISMATCH,
+                    format!("the header {name} must say what the body says"),
+                ));
+            }
+        }
+    }
+    match revision.is_none_or(|revision| REVISIONS.contains(&revision)) {
+        true => Ok(revision),
+        false => Err(Fault::malformed(UNSUPPORTED_REVISION, "unsupported protocol version")),
+    }
+}
+
+fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+impl Fault {
+    fn malformed(code: i32, message: impl Into<String>) -> Fault {
+        Fault { status: StatusCode::BAD_REQUEST, code, message: message.into() }
+    }
+}

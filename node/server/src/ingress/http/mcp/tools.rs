@@ -1,0 +1,82 @@
+//! Endpoints as tools, named `wallet_Credit`. A tool's call is an HTTP call like any other from the key check on.
+
+use crate::accounts::{Caller, scope};
+use crate::ingress::http::body::Given;
+use crate::ingress::http::call::{Admitted, run};
+use crate::ingress::http::reply;
+use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint, check_request_id};
+use axum::http::request::Parts;
+use sdk::describe::DescribedEndpoint;
+use serde_json::{Value, json};
+use std::sync::Arc;
+use std::time::Instant;
+use wire::error::reasons;
+use wire::rpc::RequestId;
+use wire::{Error, Kind};
+
+/// An argument of every tool that writes: a model cannot set `Idempotency-Key`.
+const REQUEST_ID: &str = "_request_id";
+
+/// What the operator has opened to agents, whoever calls. Neither `_` nor `account` is among the described services.
+fn offered(ingress: &IngressState) -> impl Iterator<Item = (&Arc<ResolvedEndpoint>, &DescribedEndpoint)> {
+    let all = ingress
+        .catalogue
+        .described()
+        .iter()
+        .flat_map(|service| service.endpoints.iter().map(move |one| (service, one)));
+    all.filter(|(_, one)| one.kind != Kind::Stream && one.not_yet.is_empty())
+        .filter_map(|(service, one)| Some((ingress.catalogue.find(&service.name, &one.name).ok()?, one)))
+        .filter(|(resolved, _)| scope::allow(&ingress.mcp, &resolved.endpoint).is_ok())
+}
+
+/// Those of them that this caller may use.
+pub fn list(ingress: &IngressState, caller: &Caller) -> Vec<Value> {
+    let allowed = offered(ingress).filter(|(resolved, _)| caller.may(&resolved.endpoint).is_ok());
+    allowed.map(|(resolved, described)| tool(resolved, described)).collect()
+}
+
+fn tool(ResolvedEndpoint { endpoint, .. }: &ResolvedEndpoint, described: &DescribedEndpoint) -> Value {
+    let mut schema = described.request.clone();
+    wire::limits::open_api(&mut schema);
+    if !endpoint.reads {
+        let doc = "a new random id without spaces for each action; repeating a call under its id does not do it twice";
+        schema["properties"][REQUEST_ID] = json!({"type": "string", "description": doc});
+    }
+    json!({
+        "name": format!("{}_{}", endpoint.service, endpoint.name),
+        "description": format!("{}\n\n{}", described.summary, described.doc).trim(),
+        "inputSchema": schema,
+        "annotations": {"readOnlyHint": endpoint.reads},
+    })
+}
+
+/// The tool's result, good or bad. An error: there is no such tool.
+pub async fn call(ingress: &IngressState, parts: Parts, mut params: Value) -> Result<Value, String> {
+    let name = params["name"].as_str().and_then(|name| name.rsplit_once('_'));
+    let found =
+        offered(ingress).find(|(resolved, _)| name == Some((resolved.endpoint.service, resolved.endpoint.name)));
+    let (resolved, _) = found.ok_or("name: there is no such tool; tools/list names those there are")?;
+    let answer = enter(ingress, &parts, resolved, params["arguments"].take()).await;
+    let (is_error, told) = (answer.is_err(), answer.unwrap_or_else(|error| reply::object(&error.at(&resolved.id))));
+    Ok(json!({"content": [{"type": "text", "text": told.to_string()}], "structuredContent": told, "isError": is_error}))
+}
+
+async fn enter(
+    ingress: &IngressState,
+    parts: &Parts,
+    resolved: &Arc<ResolvedEndpoint>,
+    mut arguments: Value,
+) -> Result<Value, Error> {
+    let admitted = Admitted::check(ingress, parts, Ok(resolved.clone())).await?;
+    let id = arguments.as_object_mut().and_then(|fields| fields.shift_remove(REQUEST_ID)).filter(|id| !id.is_null());
+    let given = if arguments.is_null() { Given::Nothing } else { Given::Json(arguments) };
+    let mut entering = admitted.entering(given, Instant::now())?;
+    if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {
+        check_request_id(id)?;
+        entering.request_id = RequestId::Caller(id.into());
+    }
+    match run(ingress, resolved, entering).await? {
+        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => resolved.shown(&reply),
+        IngressResponse::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
+    }
+}

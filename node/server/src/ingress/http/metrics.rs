@@ -1,0 +1,36 @@
+//! `GET /metrics`: the endpoint `_.Metrics` as plain text, for whoever may call that.
+
+use super::body::Given;
+use super::call::{self, Admitted};
+use super::reply;
+use crate::ingress::{IngressResponse, IngressState};
+use crate::request::IngressRequest;
+use crate::telemetry::api::{MetricsRequest, MetricsResponse};
+use axum::extract::State;
+use axum::http::{header, request::Parts};
+use axum::response::{IntoResponse, Response};
+use std::sync::Arc;
+use std::time::Instant;
+use wire::error::reasons;
+use wire::{Error, Request};
+
+const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";
+
+pub async fn answer(State(ingress): State<Arc<IngressState>>, parts: Parts) -> Response {
+    match scrape(&ingress, &parts).await {
+        Ok(MetricsResponse { text }) => ([(header::CONTENT_TYPE, OPENMETRICS)], text).into_response(),
+        Err(error) => reply::error(&error),
+    }
+}
+
+async fn scrape(ingress: &IngressState, parts: &Parts) -> Result<MetricsResponse, Error> {
+    let found = ingress.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
+    let admitted = Admitted::check(ingress, parts, found).await?;
+    let resolved = admitted.resolved.clone();
+    // Metrics are wanted most when the quorum has just gone.
+    let entering = IngressRequest { stale_ok: true, ..admitted.entering(Given::Nothing, Instant::now())? };
+    match call::run(ingress, &resolved, entering).await? {
+        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("metrics came as a stream")),
+    }
+}

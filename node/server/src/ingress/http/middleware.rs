@@ -1,0 +1,53 @@
+//! What every request passes, whoever answers it: CORS, the count, compression.
+//!
+//! Plain calls, not axum's layers: each of those boxes the request anew, and four cost a tenth of a write.
+
+use super::compress::Compressor;
+use super::public_routes::{PublicRouter, Routes};
+use super::{call, cors, routes};
+use crate::ingress::IngressState;
+use axum::Router;
+use axum::extract::Request;
+use axum::response::{IntoResponse, Response};
+use std::sync::Arc;
+use tower::ServiceExt;
+
+/// The door without its socket.
+pub struct Middleware {
+    ingress: Arc<IngressState>,
+    own: Router,
+    public_router: Option<PublicRouter>,
+    compressor: Compressor,
+}
+
+impl Middleware {
+    /// `public`: the services' routes, which come before the node's own paths.
+    pub fn new(ingress: Arc<IngressState>, public: Option<Routes>) -> Arc<Middleware> {
+        let public_router = public.map(|public| PublicRouter::new(public, ingress.clone()));
+        Arc::new(Middleware {
+            own: routes::router(ingress.clone()),
+            ingress,
+            public_router,
+            compressor: Compressor::new(),
+        })
+    }
+
+    pub async fn answer(&self, request: Request) -> Response {
+        let (asked, coding) = (cors::Asked::of(&request), Compressor::wanted(request.headers()));
+        let (mut parts, body) = request.into_parts();
+        let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
+        let request = Request::from_parts(parts, body);
+        let mut response = if asked.is_question {
+            ().into_response()
+        } else if let Some(resolved) = routes::plain_call(&self.ingress, &request).filter(|_| visited.is_none()) {
+            call::to(&self.ingress, Ok(resolved), request).await
+        } else {
+            visited.unwrap_or(&self.own).clone().oneshot(request).await.into_response()
+        };
+        asked.answer(response.headers_mut());
+        if visited.is_none() {
+            self.ingress.calls.responded(response.status().as_u16());
+        }
+        self.compressor.compress(coding, response).await
+    }
+}

@@ -1,0 +1,187 @@
+//! The services' public routes ([`sdk::public`]): no key is asked, and none is looked at.
+//!
+//! A route answers below `/NAME/` of any host, and at the root of `NAME.` + the public URL's host, where nothing else does.
+
+mod get;
+mod put;
+mod sandboxing;
+
+use super::{call, files, public, reply};
+use crate::deadline::DEADLINE_DEFAULT;
+use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
+use crate::request::IngressRequest;
+use actors::surroundings::{Real, Surroundings};
+use axum::Router;
+use axum::extract::{Extension, Request, State};
+use axum::http::{HeaderValue, Method, header, request::Parts};
+use axum::response::Response;
+use sdk::Service;
+use sdk::fetch::{Host, Url};
+use sdk::public::{NO_SUCH_LINK, Routed, Served, Site, Visit};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::sync::Semaphore;
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::{Error, Source};
+
+/// Pieces that wait for their readers. Apart from the gate's bounds: strangers who read slowly take no caller's place.
+const PIECES_HELD_MAX: usize = 1024;
+
+/// All public routes of a node.
+pub struct Routes {
+    by_name: BTreeMap<&'static str, (Routed, Arc<ResolvedEndpoint>)>,
+    site: Site,
+    /// The public URL's host, if that is a name.
+    domain: Option<String>,
+    held: Arc<Semaphore>,
+}
+
+/// Whose origin a reply has.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Origin {
+    /// That of the console and the API.
+    Node,
+    /// The route's own host.
+    Route,
+}
+
+/// A request that is a route's.
+#[derive(Clone)]
+struct Found {
+    routed: Routed,
+    resolved: Arc<ResolvedEndpoint>,
+    origin: Origin,
+    /// Path and query behind the route's name.
+    rest: String,
+}
+
+/// Somebody whose address was good.
+struct PublicRequest {
+    ingress: Arc<IngressState>,
+    found: Found,
+    account: Arc<str>,
+    visit: Visit,
+}
+
+impl Routes {
+    pub fn new(services: &[Service], site: Site) -> Routes {
+        let mut by_name = BTreeMap::new();
+        for routed in services.iter().flat_map(Service::routes) {
+            let (name, resolved) = (routed.route.name(), Arc::new(ResolvedEndpoint::of(routed.endpoint.clone())));
+            assert!(by_name.insert(name, (routed.clone(), resolved)).is_none(), "two routes are called /{name}");
+        }
+        let domain = match Url::parse(site.url()) {
+            Ok(Url { host: Host::Name(name), .. }) => Some(name),
+            _ => None,
+        };
+        Routes { by_name, site, domain, held: Arc::new(Semaphore::new(PIECES_HELD_MAX)) }
+    }
+
+    fn find(&self, parts: &Parts) -> Option<Found> {
+        let target = parts.uri.path_and_query()?.as_str().strip_prefix('/')?;
+        let found = |name: &str, origin, rest: &str| {
+            let (routed, resolved) = self.by_name.get(name)?.clone();
+            Some(Found { routed, resolved, origin, rest: rest.into() })
+        };
+        let host = public::host(parts).to_ascii_lowercase();
+        let label = host.split(':').next()?.split_once('.').filter(|(_, of)| Some(*of) == self.domain.as_deref());
+        let by_host = label.and_then(|(name, _)| found(name, Origin::Route, target));
+        by_host.or_else(|| target.split_once('/').and_then(|(name, rest)| found(name, Origin::Node, rest)))
+    }
+}
+
+/// The routes, ready to answer.
+pub(super) struct PublicRouter {
+    routes: Arc<Routes>,
+    router: Router,
+}
+
+impl PublicRouter {
+    pub fn new(routes: Routes, ingress: Arc<IngressState>) -> PublicRouter {
+        let routes = Arc::new(routes);
+        PublicRouter { router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
+    }
+
+    /// Who answers, if the request is a route's.
+    pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
+        let found = self.routes.find(parts)?;
+        parts.extensions.insert(found);
+        Some(&self.router)
+    }
+}
+
+async fn answer(
+    State((routes, ingress)): State<(Arc<Routes>, Arc<IngressState>)>,
+    Extension(found): Extension<Found>,
+    request: Request,
+) -> Response {
+    let (parts, mut body) = request.into_parts();
+    let (route, service) = (found.routed.route, found.resolved.endpoint.service);
+    let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
+    let answered = async {
+        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(Real.wall_ns()))?;
+        let mut public_request = PublicRequest { ingress, found, account, visit };
+        public_request.visit.is_head = parts.method == Method::HEAD;
+        match (&parts.method, route.is_upload()) {
+            (&Method::GET | &Method::HEAD, false) => get::get(public_request, &parts, &routes.held).await,
+            (&Method::PUT, true) => put::put(public_request, &parts, &mut body).await,
+            (&Method::HEAD, true) => put::how_far(public_request).await,
+            (method, _) => Err(METHOD.refuse(format!("{method} is not for this link: use {allowed}"))),
+        }
+    };
+    let mut response = answered.await.unwrap_or_else(|error| {
+        files::put::drain(body);
+        reply::error(&Error { id: service.into(), ..error })
+    });
+    if response.status() == METHOD.code {
+        response.headers_mut().insert(header::ALLOW, HeaderValue::from_static(allowed));
+    }
+    sandboxing::every_reply(response.headers_mut());
+    response
+}
+
+impl PublicRequest {
+    /// Asks the route's endpoint once, as the account that made the link.
+    async fn ask(&self, request_id: RequestId) -> Result<Served, Error> {
+        let caller = self.ingress.access.visitor(&self.account).await.map_err(for_strangers)?;
+        let body = (self.found.routed.request)(&self.visit)?.into();
+        // Strangers do not say what is traced.
+        let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
+        let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
+        match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_strangers)? {
+            IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
+            IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
+        }
+    }
+
+    /// Asks again while the cluster says "not now": a transfer that is under way outlasts an election.
+    async fn insist(&self, request_id: RequestId) -> Result<Served, Error> {
+        let deadline = Instant::now() + files::PART_WITHIN;
+        loop {
+            match self.ask(request_id.clone()).await {
+                Err(error) if files::is_passing(&error) && Instant::now() < deadline => {
+                    tokio::time::sleep_until((Instant::now() + files::AGAIN).into()).await;
+                }
+                answer => return answer,
+            }
+        }
+    }
+}
+
+/// What the cluster says of an account or of its nodes may name them.
+fn for_strangers(error: Error) -> Error {
+    // Whether it is suspended or gone is the account's own business.
+    if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
+        return NO_SUCH_LINK.refuse("not found");
+    }
+    let is_about_the_request = error.source == Source::Service || matches!(error.code, 400 | 409 | 413);
+    if is_about_the_request { error } else { Error { detail: error.status().into(), ..error } }
+}
+
+/// A service's word as a header.
+fn value(text: &str) -> Result<HeaderValue, Error> {
+    HeaderValue::from_str(text).map_err(|_| reasons::PANICKED.refuse("the service's answer fits into no header"))
+}

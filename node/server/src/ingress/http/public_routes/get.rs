@@ -1,0 +1,146 @@
+//! A redirect, or content: whole, a range of it, or the word that the visitor has it already.
+
+use super::{PublicRequest, sandboxing, value};
+use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::files::empty;
+use crate::ingress::http::files::get::{NO_SUCH_RANGE, next};
+use crate::ingress::http::files::range::{self, Wanted};
+use crate::ingress::http::reply;
+use crate::limiter;
+use axum::body::Body;
+use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
+use axum::response::Response;
+use bytes::Bytes;
+use sdk::blob::PIECE_BYTES;
+use sdk::public::Served;
+use std::io;
+use std::ops::Range;
+use std::sync::Arc;
+use tokio::sync::{Semaphore, mpsc};
+use wire::rpc::RequestId;
+use wire::{Error, Reason};
+
+const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
+/// What hyper is given at a time: it keeps that for as long as a reader who takes nothing stays.
+const HANDED_BYTES_MAX: usize = 32 << 10;
+
+pub async fn get(mut public_request: PublicRequest, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
+    // Once only: a visit may count, or use something up.
+    let served = public_request.ask(RequestId::None).await?;
+    if !served.location.is_empty() {
+        return redirect(&served.location);
+    }
+    let etag = format!("\"{}\"", served.etag);
+    if said(parts, header::IF_MATCH).is_some_and(|tags| !names(tags, &etag)) {
+        return Err(CHANGED.refuse("If-Match: the content has another ETag by now"));
+    }
+    let mut response = described(&public_request, &served, &etag)?;
+    if said(parts, header::IF_NONE_MATCH).is_some_and(|tags| names(&tags.replace("W/", ""), &etag)) {
+        *response.status_mut() = StatusCode::NOT_MODIFIED;
+        response.headers_mut().insert(header::CONTENT_LENGTH, served.size.into());
+        return Ok(response);
+    }
+    let goes_on = !public_request.visit.is_head && said(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
+    let span = match range::parse(said(parts, header::RANGE).filter(|_| goes_on), served.size) {
+        Wanted::All => 0..served.size,
+        Wanted::Nothing => return no_such_range(served.size),
+        Wanted::Part(from, length) => {
+            *response.status_mut() = StatusCode::PARTIAL_CONTENT;
+            let range = format!("bytes {from}-{}/{}", from + length - 1, served.size);
+            response.headers_mut().insert(header::CONTENT_RANGE, value(&range)?);
+            from..from + length
+        }
+    };
+    response.headers_mut().insert(header::CONTENT_LENGTH, (span.end - span.start).into());
+    if !public_request.visit.is_head {
+        public_request.visit.etag.clone_from(&served.etag);
+        *response.body_mut() = body(public_request, served, span, held)?;
+    }
+    Ok(response)
+}
+
+fn said(parts: &Parts, name: HeaderName) -> Option<&str> {
+    parts.headers.get(name).map(|value| value.to_str().unwrap_or_default())
+}
+
+fn names(tags: &str, etag: &str) -> bool {
+    tags.split(',').map(str::trim).any(|tag| tag == etag || tag == "*")
+}
+
+fn redirect(location: &str) -> Result<Response, Error> {
+    let mut response = empty(StatusCode::FOUND);
+    response.headers_mut().insert(header::LOCATION, value(location)?);
+    response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("private, max-age=0"));
+    Ok(response)
+}
+
+fn no_such_range(size: u64) -> Result<Response, Error> {
+    let mut response = reply::error(&NO_SUCH_RANGE.refuse(format!("Range: there are {size} bytes")).at("v1"));
+    response.headers_mut().insert(header::CONTENT_RANGE, value(&format!("bytes */{size}"))?);
+    Ok(response)
+}
+
+fn described(public_request: &PublicRequest, served: &Served, etag: &str) -> Result<Response, Error> {
+    let cached = match served.max_age {
+        // A cache would answer after the link has expired.
+        _ if public_request.found.routed.route.is_signed() => "private, no-cache".into(),
+        0 => "private, no-cache".into(),
+        secs => format!("public, max-age={secs}{}", if served.immutable { ", immutable" } else { "" }),
+    };
+    let (content_type, disposition) = sandboxing::describe(&served.content_type, public_request.found.origin);
+    let mut response = empty(StatusCode::OK);
+    response.headers_mut().extend([
+        (header::ETAG, value(etag)?),
+        (header::CACHE_CONTROL, value(&cached)?),
+        (header::CONTENT_TYPE, value(&content_type)?),
+        (header::CONTENT_DISPOSITION, HeaderValue::from_static(disposition)),
+        (header::ACCEPT_RANGES, HeaderValue::from_static("bytes")),
+    ]);
+    Ok(response)
+}
+
+fn body(public_request: PublicRequest, first: Served, span: Range<u64>, held: &Arc<Semaphore>) -> Result<Body, Error> {
+    let length = span.end - span.start;
+    if leading_bytes(&first, &span).len() as u64 == length {
+        return Ok(leading_bytes(&first, &span).to_vec().into());
+    }
+    let permit = held.clone().try_acquire_many_owned(first.content.0.len().div_ceil(PIECE_BYTES).max(1) as u32);
+    let permit = permit.map_err(|_| limiter::full("too many downloads are under way on this node".into()))?;
+    let (out, carried) = mpsc::channel(1);
+    tokio::spawn(async move {
+        // A body that ends early is cut off, and its length was told: nobody takes it for whole.
+        if let Err(why) = carry(public_request, first, span, &out).await {
+            tracing::debug!(%why, "a public download broke off");
+        }
+        drop(permit);
+    });
+    Ok(Body::from_stream(futures::stream::unfold((carried, length), next)))
+}
+
+async fn carry(
+    mut public_request: PublicRequest,
+    mut piece: Served,
+    mut span: Range<u64>,
+    out: &mpsc::Sender<io::Result<Bytes>>,
+) -> io::Result<()> {
+    while !span.is_empty() {
+        if leading_bytes(&piece, &span).is_empty() {
+            public_request.visit.at = span.start as i64;
+            piece = public_request.insist(RequestId::None).await.map_err(io::Error::other)?;
+        }
+        let bytes = Bytes::copy_from_slice(leading_bytes(&piece, &span));
+        if piece.etag != public_request.visit.etag || bytes.is_empty() {
+            return Err(io::Error::other("the content changed meanwhile"));
+        }
+        span.start += bytes.len() as u64;
+        out.send_timeout(Ok(bytes), TAKES_WITHIN).await.map_err(io::Error::other)?;
+    }
+    Ok(())
+}
+
+/// The first bytes of `span`, if the piece has them.
+fn leading_bytes<'a>(piece: &'a Served, span: &Range<u64>) -> &'a [u8] {
+    let rest =
+        span.start.checked_sub(piece.at).and_then(|from| piece.content.0.get(from as usize..)).unwrap_or_default();
+    &rest[..rest.len().min(HANDED_BYTES_MAX).min((span.end - span.start) as usize)]
+}

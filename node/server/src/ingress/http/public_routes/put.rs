@@ -1,0 +1,70 @@
+//! A signed upload: piece by piece, in one `PUT` or in several (the headers are those of [`files`](crate::ingress::http::files)).
+
+use super::{PublicRequest, value};
+use crate::ingress::http::files::put::Pieces;
+use crate::ingress::http::files::{UPLOAD_COMPLETE, UPLOAD_OFFSET, empty, number};
+use crate::limiter::Counted;
+use axum::body::Body;
+use axum::http::{HeaderValue, StatusCode, Version, header, request::Parts};
+use axum::response::Response;
+use sdk::blob::PIECE_BYTES;
+use sdk::public::Served;
+use wire::Error;
+use wire::error::reasons::BAD_BODY;
+use wire::rpc::RequestId;
+
+pub async fn put(mut public_request: PublicRequest, parts: &Parts, body: &mut Body) -> Result<Response, Error> {
+    let length = number(parts, header::CONTENT_LENGTH)?;
+    let completes = completes(parts, length)?;
+    let _permit = public_request.ingress.gate.enter(Counted::Upload, 0)?;
+    // Before the body is asked for: who waits for `100 Continue` sends nothing in vain.
+    public_request.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
+    public_request.ask(RequestId::None).await?;
+    let mut pieces = Pieces::of(body, length);
+    loop {
+        let (content, ends) = pieces.next().await?;
+        (public_request.visit.content, public_request.visit.is_last) = (content, ends && completes);
+        // Any other piece may come twice. With a space the id is no caller's.
+        let id = match public_request.visit.is_last {
+            true => RequestId::Caller(format!(" {:032x}", rand::random::<u128>())),
+            false => RequestId::None,
+        };
+        let served = public_request.insist(id).await?;
+        if ends {
+            return progress(&served);
+        }
+        public_request.visit.at += PIECE_BYTES as i64;
+    }
+}
+
+/// Whether the upload ends with this request.
+fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
+    if parts.headers.contains_key(header::CONTENT_RANGE) {
+        return Err(BAD_BODY.refuse("Content-Range: to send a part, say Upload-Offset"));
+    }
+    // There a request that is taken back looks like one that has ended.
+    if parts.version == Version::HTTP_2 && length.is_none() {
+        return Err(BAD_BODY.refuse("Content-Length: must be given over HTTP/2"));
+    }
+    match parts.headers.get(UPLOAD_COMPLETE).map(HeaderValue::as_bytes) {
+        None | Some(b"?1") => Ok(true),
+        Some(b"?0") if length.is_some_and(|length| length % PIECE_BYTES as i64 == 0) => Ok(false),
+        _ => Err(BAD_BODY.refuse(format!("Upload-Complete: ?1, or ?0 with a multiple of {PIECE_BYTES} bytes"))),
+    }
+}
+
+pub async fn how_far(public_request: PublicRequest) -> Result<Response, Error> {
+    progress(&public_request.ask(RequestId::None).await?)
+}
+
+/// Only what is complete has a tag.
+fn progress(served: &Served) -> Result<Response, Error> {
+    let mut response = empty(StatusCode::OK);
+    let headers = response.headers_mut();
+    headers.insert(UPLOAD_OFFSET, served.size.into());
+    headers.insert(UPLOAD_COMPLETE, HeaderValue::from_static(if served.etag.is_empty() { "?0" } else { "?1" }));
+    if !served.etag.is_empty() {
+        headers.insert(header::ETAG, value(&format!("\"{}\"", served.etag))?);
+    }
+    Ok(response)
+}

@@ -1,0 +1,76 @@
+//! Which path leads where.
+
+use super::{call, console, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
+use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, ResolvedEndpoint};
+use axum::Router;
+use axum::extract::{Request, State};
+use axum::http::{Method, StatusCode};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{any, get};
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+/// Who is on the other end; put into each request by the connection.
+#[derive(Clone, Copy, Debug)]
+pub struct Peer(pub SocketAddr);
+
+/// The node's own paths.
+pub fn router(ingress: Arc<IngressState>) -> Router {
+    Router::new()
+        .merge(console::routes(&ingress))
+        .route("/openapi.json", openapi::route(&ingress))
+        .route("/publicapi/explore/{what}", any(explore::answer))
+        .route("/healthz", get(|| async { "ok\n" }))
+        .route("/readyz", get(ready))
+        .route("/status", get(status))
+        .route("/metrics", get(metrics::answer))
+        .route("/mcp", any(mcp::answer))
+        .route("/v1/_/outcome/{id}", any(outcome::answer))
+        .route("/v1/api/{*rest}", any(keys::answer))
+        .route("/v1/file/{*rest}", any(files::answer))
+        .route("/v1/{service}/{endpoint}", any(call::short))
+        .route("/v1/{service}/{again}/{endpoint}", any(call::long))
+        .fallback(no_such_path)
+        .method_not_allowed_fallback(wrong_method)
+        .with_state(ingress)
+}
+
+/// The endpoint of a `POST /v1/{service}/{Endpoint}` that [`router`] would lead to `call::short`: nearly every request is one.
+pub fn plain_call(ingress: &IngressState, request: &Request) -> Option<Arc<ResolvedEndpoint>> {
+    let (service, endpoint) = request.uri().path().strip_prefix("/v1/")?.split_once('/')?;
+    let is_plain = request.method() == Method::POST && !matches!(service, "api" | "file");
+    ingress.catalogue.exact(service, endpoint).filter(|_| is_plain).cloned()
+}
+
+async fn ready(State(ingress): State<Arc<IngressState>>) -> Response {
+    match ingress.status.ready() {
+        Ok(()) => "ready\n".into_response(),
+        Err(why) => (StatusCode::SERVICE_UNAVAILABLE, format!("not ready: {why}\n")).into_response(),
+    }
+}
+
+async fn status(State(ingress): State<Arc<IngressState>>, request: Request) -> Response {
+    let (parts, _) = request.into_parts();
+    match origin::enter(&ingress, &parts, None).await.and_then(|caller| caller.need_admin()) {
+        Ok(()) => reply::json(StatusCode::OK, &ingress.status.status()),
+        Err(refused) => reply::error(&refused),
+    }
+}
+
+async fn no_such_path(State(ingress): State<Arc<IngressState>>, request: Request) -> Response {
+    let detail = format!(
+        "No such API: there is no path {:?}; endpoints are at /v1/{{service}}/{{Endpoint}}",
+        request.uri().path()
+    );
+    let error = NO_SUCH_PATH.refuse(detail).at("v1");
+    let (parts, _) = request.into_parts();
+    match handshake::is_asked(&parts) {
+        true => handshake::accept(ingress, parts, Err(error)),
+        false => reply::error(&error),
+    }
+}
+
+async fn wrong_method(request: Request) -> Response {
+    let detail = format!("{} is not for {}: use GET", request.method(), request.uri().path());
+    reply::error(&METHOD.refuse(detail).at("v1"))
+}

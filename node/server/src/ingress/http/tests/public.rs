@@ -1,0 +1,191 @@
+//! What is shown without a key: the page, the OpenAPI document, the catalogue of M3O's clients.
+
+use super::*;
+use crate::ingress::Catalogue;
+use sdk::Service;
+
+const BROWSER: &str = "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8";
+
+fn with(services: &[Service]) -> Arc<IngressState> {
+    ingress(Fake::echo(), |ingress| ingress.catalogue = Catalogue::new(services))
+}
+
+async fn page(ingress: &Arc<IngressState>, host: &str) -> Reply {
+    let mut asked = request("GET", "/", &[("accept", BROWSER)], "");
+    asked.headers_mut().insert("host", host.parse().unwrap());
+    send(ingress, asked).await
+}
+
+async fn explore(what: &str, body: &str) -> Value {
+    let reply =
+        send(&with(&services::all()), request("POST", &format!("/publicapi/explore/{what}"), &[], body.to_string()))
+            .await;
+    assert_eq!(reply.code, 200, "{what} {body}: {}", reply.text);
+    reply.json()
+}
+
+fn names(answer: &Value) -> Vec<&str> {
+    answer["apis"].as_array().unwrap().iter().map(|api| api["name"].as_str().unwrap()).collect()
+}
+
+#[tokio::test]
+async fn browsers_get_the_page_and_programs_the_version() {
+    let server = with(&services::all());
+    let reply = page(&server, "127.0.0.1:9").await;
+    assert_eq!((reply.code, reply.header("content-type")), (200, "text/html; charset=utf-8"));
+    let vary: Vec<_> = reply.headers.get_all("vary").iter().collect();
+    assert_eq!(vary, ["Accept", "Origin"]);
+    assert!(reply.text.contains("/console/main.js"), "{}", reply.text);
+    let reply = send(&server, request("GET", "/", &[("accept", "*/*")], "")).await;
+    assert_eq!(reply.json(), json!({"version": crate::VERSION}));
+    assert_eq!(send(&server, request("POST", "/", &[("accept", BROWSER)], "")).await.code, 405);
+}
+
+#[tokio::test]
+async fn the_page_runs_only_the_nodes_own_files_and_makes_markup_of_nothing() {
+    let server = with(&services::all());
+    let reply = page(&server, "localhost\"><b>").await;
+    assert_eq!(reply.text, include_str!("../../../../../console/index.html"), "nothing is written into it");
+    let policy = reply.header("content-security-policy");
+    for rule in ["default-src 'none';", "script-src 'self';", "frame-ancestors 'none';", "trusted-types 'none'"] {
+        assert!(policy.contains(rule) && !policy.contains("unsafe"), "{policy}");
+    }
+    let script = send(&server, request("GET", "/console/main.js", &[], "")).await;
+    assert_eq!((script.code, script.header("content-type")), (200, "text/javascript; charset=utf-8"));
+    for (tag, code) in [(script.header("etag"), 304), ("W/\"older\"", 200)] {
+        assert_eq!(send(&server, request("GET", "/console/main.js", &[("if-none-match", tag)], "")).await.code, code);
+    }
+    for path in ["/console/../Cargo.toml", "/console/nothing.js", "/console/catalogue/wallt"] {
+        assert_eq!(send(&server, request("GET", path, &[], "")).await.json()["code"], 404, "{path}");
+    }
+}
+
+#[tokio::test]
+async fn the_console_is_told_of_services_and_given_calls_as_code() {
+    let server = with(&services::all());
+    let wallet = send(&server, request("GET", "/console/catalogue/wallet", &[], "")).await;
+    assert!(wallet.text.contains("Add to a wallet.") && wallet.header("x-content-type-options") == "nosniff");
+    let path = "/console/snippets/wallet/Credit";
+    let code = send(&server, request("POST", path, &[], r#"{"amount":"9007199254740993"}"#)).await.json();
+    assert_eq!(code["cli"], "commons call wallet Credit --amount 9007199254740993");
+    assert!(code["rust"].as_str().unwrap().contains("amount: 9007199254740993,"), "{code}");
+    for (body, code) in [(r#"{"amount":[{}],"metadata":7}"#, 200), ("{", 400), (&" ".repeat(20_000), 413)] {
+        assert_eq!(send(&server, request("POST", path, &[], body.to_string())).await.code, code);
+    }
+    assert_eq!(send(&server, request("POST", "/console/snippets/wallet/Nothing", &[], "{}")).await.code, 404);
+}
+
+#[tokio::test]
+async fn the_document_is_for_the_address_asked() {
+    let server = with(&services::all());
+    let reply = send(&server, request("GET", "/openapi.json", &[("x-forwarded-proto", "https")], "")).await;
+    assert_eq!((reply.code, reply.header("content-type")), (200, "application/json"));
+    let mut want = sdk::describe::openapi::openapi(&services::all(), crate::VERSION);
+    want["servers"] = json!([{"url": "https://localhost:8080"}]);
+    assert_eq!(reply.json(), want);
+    let mut asked = request("GET", "/openapi.json", &[], "");
+    asked.headers_mut().insert("host", "a\"b".parse().unwrap());
+    assert_eq!(send(&server, asked).await.json()["servers"][0]["url"], "http://localhost:8080");
+    let dev = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
+    let document = send(&dev, request("GET", "/openapi.json", &[], "")).await.json();
+    assert_eq!(document["security"], json!([{"bearer": []}, {"basic": []}, {}]), "dev mode asks for no key");
+}
+
+#[tokio::test]
+async fn the_catalogue_is_listed_and_searched_as_m3o_does() {
+    let index = explore("Index", "{}").await;
+    let all = names(&index);
+    assert!(all.is_sorted() && all.contains(&"wallet"), "{all:?}");
+    let cache = index["apis"].as_array().unwrap().iter().find(|api| api["name"] == "cache").unwrap();
+    assert_eq!(
+        (&cache["category"], &cache["display_name"], &cache["icon"]),
+        (&json!("storage"), &json!("Cache"), &json!(""))
+    );
+    assert_eq!(cache["endpoints"][0], json!({"name": "Cache.Get"}));
+    let page = explore("Index", r#"{"limit":"1","offset":1}"#).await;
+    assert_eq!(names(&page), all[1..2]);
+    // `wallet` has it in an endpoint, `cache` only in its description.
+    let found = explore("Search", r#"{"search_term":"WALLET"}"#).await;
+    assert_eq!(names(&found)[0], "wallet");
+    assert_eq!(
+        names(&explore("Search", r#"{"search_term":"wallet","categories":["storage"]}"#).await),
+        Vec::<&str>::new()
+    );
+    assert_eq!(
+        names(&explore("Search", r#"{"categories":["Storage"]}"#).await),
+        ["cache", "db", "file", "lists", "notes", "search", "secret", "space"]
+    );
+    let shelves = explore("ListCategories", "").await;
+    assert!(shelves["categories"].as_array().unwrap().contains(&json!("finance")), "{shelves}");
+    let prices = explore("Pricing", "{}").await;
+    let cache = prices["prices"].as_array().unwrap().iter().find(|price| price["name"] == "cache").unwrap();
+    assert_eq!((&cache["pricing"]["Cache.ListKeys"], &cache["quotas"]["Cache.Get"]), (&json!("0"), &json!("0")));
+}
+
+#[tokio::test]
+async fn names_come_before_endpoints_and_those_before_descriptions() {
+    use crate::testing::{BalanceRequest, WatchRequest};
+    let by_summary = Service::new("aaa", "keeps a demo");
+    // Its endpoint is Demo.Watch in the catalogue's words: found by "watch" alone.
+    let by_endpoint = Service::new("demo", "x").not_yet::<WatchRequest>("y").not_yet::<BalanceRequest>("y");
+    let by_name = Service::new("watchers", "z");
+    let server = with(&[by_summary, by_endpoint, by_name, Service::new("bbb", "to watch")]);
+    let reply = send(&server, request("GET", "/publicapi/explore/search?search_term=watch", &[], "")).await;
+    assert_eq!(names(&reply.json()), ["watchers", "demo", "bbb"]);
+    let reply = send(&server, request("GET", "/publicapi/explore/Search?search_term=demo", &[], "")).await;
+    assert_eq!(names(&reply.json()), ["demo", "aaa"]);
+}
+
+#[tokio::test]
+async fn a_services_documents_are_json_in_strings() {
+    let api = explore("API", r#"{"name":"Wallet"}"#).await;
+    assert_eq!((&api["summary"]["name"], &api["api"]["id"]), (&json!("wallet"), &json!("wallet")));
+    let inside = |name: &str| serde_json::from_str::<Value>(api["api"][name].as_str().unwrap()).unwrap();
+    let document = inside("open_api_json");
+    assert_eq!(document["servers"][0]["url"], "http://localhost:8080/v1");
+    assert!(document["paths"]["/wallet/Wallet/Credit"]["post"].is_object());
+    assert_eq!(document["security"], json!([{"bearer": []}]));
+    assert_eq!(inside("examples_json")["credit"][0]["response"], json!({"balance": "10"}));
+    assert_eq!(inside("postman_json")["item"][0]["request"]["method"], "POST");
+    let server = with(&services::all());
+    for (path, body, code) in [
+        ("API", r#"{"name":"wallt"}"#, 404),
+        ("Nothing", "{}", 404),
+        ("Index", "{", 400),
+        ("Index", r#"{"limit":"x"}"#, 400),
+        ("Index", &"x".repeat(20_000), 413),
+    ] {
+        let reply = send(&server, request("POST", &format!("/publicapi/explore/{path}"), &[], body.to_string())).await;
+        assert_eq!((reply.code, &reply.json()["id"]), (code, &json!("v1")), "{path} {}", reply.text);
+    }
+    let form = [("content-type", "application/x-www-form-urlencoded")];
+    let reply = send(&server, request("POST", "/publicapi/explore/API?name=cache", &form, "name=wallet")).await;
+    assert_eq!(reply.json()["api"]["name"], "wallet", "the body wins");
+}
+
+#[tokio::test]
+async fn no_foreign_page_reads_a_developers_node() {
+    let server = ingress(Fake::echo(), |ingress| ingress.access = Access::dev(TOKEN, "local"));
+    let (wrong, right) = ("Bearer cmn_wrong", format!("Bearer {TOKEN}"));
+    let origin = ("origin", "http://evil.example");
+    let site = ("sec-fetch-site", "cross-site");
+    for path in ["/", "/console/catalogue", "/console/main.js", "/openapi.json", "/publicapi/explore/Index"] {
+        assert_eq!(send(&server, request("GET", path, &[], "")).await.code, 200, "{path}");
+        for foreign in [vec![origin], vec![site], vec![origin, ("authorization", wrong)], vec![("origin", "null")]] {
+            let reply = send(&server, request("GET", path, &foreign, "")).await;
+            assert_eq!((reply.code, &reply.json()["reason"]), (403, &json!("foreign_origin")), "{path} {foreign:?}");
+        }
+        let mut rebound = request("GET", path, &[], "");
+        rebound.headers_mut().insert("host", "evil.example".parse().unwrap());
+        assert_eq!(send(&server, rebound).await.code, 403, "{path}");
+        assert_eq!(
+            send(&server, request("GET", path, &[origin, ("authorization", &right)], "")).await.code,
+            200,
+            "{path}"
+        );
+    }
+    let opened = [site, ("sec-fetch-mode", "navigate"), ("sec-fetch-dest", "document"), ("accept", BROWSER)];
+    assert_eq!(send(&server, request("GET", "/", &opened, "")).await.code, 200, "a link may lead here");
+    let framed = [site, ("sec-fetch-mode", "navigate"), ("sec-fetch-dest", "iframe"), ("accept", BROWSER)];
+    assert_eq!(send(&server, request("GET", "/", &framed, "")).await.code, 403, "but nobody frames it");
+}

@@ -1,0 +1,198 @@
+//! The ingress: the node's two listeners, [`http`] and [`rpc`], and the path that every call takes from either of them.
+//!
+//! A listener authenticates its caller, resolves the endpoint in the [`Catalogue`] and decodes the body. It then calls
+//! [`IngressState::enter`], which checks scopes, field limits and quotas, counts the call and dispatches it.
+
+pub mod catalogue;
+pub mod http;
+pub mod json;
+pub mod rpc;
+mod scopes;
+#[cfg(test)]
+mod tests;
+
+pub use catalogue::{Catalogue, ResolvedEndpoint};
+
+use crate::accounts::quota::Share;
+use crate::accounts::{Access, Caller, interceptor};
+use crate::limiter::{AdmissionLimiter, Counted, Permit};
+use crate::request::IngressRequest;
+use crate::status::Status;
+use actors::call::{Answer, Call, Dispatch};
+use bytes::Bytes;
+use futures::FutureExt;
+use sdk::runtime::{RawItems, Taker};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::error::reasons;
+use wire::ids::{ClusterId, NodeId};
+use wire::rpc::REQUEST_ID_BYTES_MAX;
+use wire::{Endpoint, Error, Kind, Outcome, Reason};
+
+/// The longest request as text, unless its endpoint takes larger ones: JSON is wordier than what it says.
+pub const TEXT_BYTES_MAX: usize = 8 << 20;
+/// How long calls under way may take once the node stops.
+pub const DRAIN: Duration = Duration::from_secs(5);
+
+/// The wrong method for a path.
+pub const METHOD: Reason = Reason { code: 405, word: "method_not_allowed" };
+/// The request did not arrive in time.
+pub const TOO_SLOW: Reason = Reason { code: 408, word: "request_too_slow" };
+/// A content type or encoding we do not read.
+pub const MEDIA: Reason = Reason { code: 415, word: "unsupported_media" };
+/// No such path.
+pub const NO_SUCH_PATH: Reason = Reason::not_found("no_such_path");
+
+/// Who answers: told to clients in the handshake.
+#[derive(Clone, Copy, Debug)]
+pub struct Identity {
+    pub cluster: ClusterId,
+    pub node: NodeId,
+}
+
+/// Everything a door needs; one for all doors of a node.
+pub struct IngressState {
+    pub identity: Identity,
+    pub catalogue: Catalogue,
+    pub access: Access,
+    pub gate: Arc<AdmissionLimiter>,
+    pub dispatch: Arc<dyn Dispatch>,
+    pub status: Arc<dyn Status>,
+    pub calls: Arc<crate::telemetry::Calls>,
+    /// Scopes of the endpoints that are MCP tools; none: there is no `/mcp`.
+    pub mcp: Vec<String>,
+}
+
+/// What a door hands to its caller.
+pub enum IngressResponse {
+    Reply(Bytes),
+    /// Of rows that may be behind.
+    Stale(Bytes),
+    Items(Items),
+}
+
+/// Items of a live stream, which counts as one while this is held.
+pub struct Items {
+    items: RawItems,
+    caller: Caller,
+    _held: (Permit, Option<Share>),
+}
+
+impl Items {
+    /// The next item, or how the stream ended: also by its token's end. Cancel-safe.
+    pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
+        loop {
+            let trusted_until = match self.caller.confirm().await {
+                Ok(Some(until)) => until,
+                Ok(None) => return self.items.recv().await,
+                Err(refused) => return Some(Err(refused)),
+            };
+            if let Ok(item) = tokio::time::timeout_at(trusted_until.into(), self.items.recv()).await {
+                return item;
+            }
+        }
+    }
+
+    /// One that is there already.
+    pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
+        self.caller.check_now().ok().and_then(|()| self.items.ready())
+    }
+
+    /// For saying what the reader has taken.
+    pub fn taker(&self) -> Taker {
+        self.items.taker()
+    }
+}
+
+impl IngressState {
+    /// Hands the call inside. A panic on the way is an answer like any other; the caller's door watches the deadline.
+    pub fn enter(
+        &self,
+        resolved: &Arc<ResolvedEndpoint>,
+        mut call: IngressRequest,
+    ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
+        let observed = self.calls.begin(&resolved.endpoint, &mut call);
+        self.let_in(resolved, call).inspect(move |answer| observed.end(answer.as_ref().err()))
+    }
+
+    fn let_in(
+        &self,
+        resolved: &Arc<ResolvedEndpoint>,
+        call: IngressRequest,
+    ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
+        let counted = if resolved.endpoint.kind == Kind::Stream { Counted::Stream } else { Counted::Call };
+        let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
+        let permit = self.check(&caller, &resolved.endpoint, &body).and_then(|()| self.gate.enter(counted, body.len()));
+        let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
+        let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
+        let (resolved, inside, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
+        async move {
+            let named = |error: Error| error.at(&resolved.id);
+            let mut permit = permit.map_err(named)?;
+            let mut share = caller.admit(&call).await?;
+            let pending = AssertUnwindSafe(interceptor::dispatch(&inside, &meter, &caller, call));
+            let answer = pending.catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
+            meter.count(&caller, &resolved.endpoint, answer.is_err());
+            Ok(match answer.map_err(named)? {
+                Answer::Reply(bytes) => IngressResponse::Reply(bytes),
+                Answer::Stale(bytes) => IngressResponse::Stale(bytes),
+                Answer::Items(items) => {
+                    permit.shrink();
+                    share.iter_mut().for_each(Share::leave_window);
+                    IngressResponse::Items(Items { items, caller, _held: (permit, share) })
+                }
+            })
+        }
+    }
+
+    /// Scopes and limits of fields are enforced here: every call from outside passes, in binary by now.
+    fn check(&self, caller: &Caller, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+        caller.may(endpoint)?;
+        check_size(endpoint, body.len())?;
+        endpoint.check(body)?;
+        scopes::check_names(endpoint, body, &self.catalogue)
+    }
+}
+
+/// The rule for a request in binary, over every door.
+pub fn check_size(endpoint: &Endpoint, bytes: usize) -> Result<(), Error> {
+    match bytes > endpoint.body_bytes_max {
+        true => Err(too_large(endpoint.body_bytes_max)),
+        false => Ok(()),
+    }
+}
+
+/// How long a request of this endpoint may be as text.
+pub fn text_bytes_max(endpoint: &Endpoint) -> usize {
+    TEXT_BYTES_MAX.max(2 * endpoint.body_bytes_max)
+}
+
+/// A request holds more than that.
+pub fn too_large(bytes_max: usize) -> Error {
+    reasons::TOO_LARGE.refuse(format!("this request holds at most {} MiB", bytes_max >> 20))
+}
+
+fn panicked() -> Error {
+    tracing::error!("a call panicked on its way to its service: this is a bug of the node");
+    reasons::PANICKED.refuse("the node failed on the way to the service").with_outcome(Outcome::Unknown)
+}
+
+/// The door gave up waiting: what that says about the call depends on what it may have done.
+pub fn too_late(resolved: &ResolvedEndpoint) -> Error {
+    let harmless = matches!(resolved.endpoint.kind, Kind::Query | Kind::Gather | Kind::Local);
+    let outcome = if harmless { Outcome::NotRun } else { Outcome::Unknown };
+    let error =
+        reasons::DEADLINE.refuse("the call's time is over; ask again under the same request id to learn its outcome");
+    error.with_outcome(outcome).at(&resolved.id)
+}
+
+/// The rule for ids that callers give, over every door.
+pub fn check_request_id(id: &str) -> Result<(), Error> {
+    let visible = id.bytes().all(|byte| byte.is_ascii_graphic());
+    if visible && (1..=REQUEST_ID_BYTES_MAX).contains(&id.len()) {
+        return Ok(());
+    }
+    let rule = format!("a request id is 1 to {REQUEST_ID_BYTES_MAX} visible ASCII letters without spaces");
+    Err(reasons::BAD_REQUEST_ID.refuse(rule))
+}

@@ -1,0 +1,45 @@
+//! The port of a node that belongs to no cluster yet: other nodes may ask how it waits, clients are told to come later.
+
+use super::arrive::{Arrived, arrive};
+use super::hello::turn_away_waiting;
+use super::{Limits, Trust};
+use std::convert::Infallible;
+use std::sync::Arc;
+use tokio::net::TcpListener;
+use tokio::sync::Semaphore;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep_until, timeout};
+
+/// Serves until dropped; the listener stays, and so do connections that have not been accepted.
+pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible {
+    let limits = Limits::default();
+    let (capacity, mut connections) = (Arc::new(Semaphore::new(limits.spare)), JoinSet::new());
+    loop {
+        let accepted = tokio::select! {
+            biased;
+            Some(_) = connections.join_next(), if !connections.is_empty() => continue,
+            accepted = listener.accept() => accepted,
+        };
+        let Ok((stream, peer)) = accepted else {
+            // Out of file descriptors, perhaps: accepting again at once would spin.
+            sleep_until(Instant::now() + limits.hello_within / 100).await;
+            continue;
+        };
+        let Ok(slot) = capacity.clone().try_acquire_owned() else { continue };
+        let trust = trust.clone();
+        connections.spawn(async move {
+            let _permit = slot;
+            match timeout(limits.hello_within, arrive(stream, peer, &trust)).await {
+                Ok(Ok(Arrived::Node(stream))) => {
+                    if let Some(nodes) = &trust.nodes {
+                        nodes(stream, peer).await;
+                    }
+                }
+                Ok(Ok(Arrived::Client(stream))) => turn_away_waiting(stream).await,
+                Ok(Ok(Arrived::Plain(stream, _) | Arrived::Exposed(stream))) => turn_away_waiting(stream).await,
+                Ok(Ok(Arrived::Gone)) | Err(_) => {}
+                Ok(Err(why)) => tracing::debug!(%peer, why, "turned away"),
+            }
+        });
+    }
+}

@@ -1,0 +1,42 @@
+//! Checks the service and endpoint names in token scopes and quotas against this node's catalogue, to catch typos.
+
+use super::catalogue::{Catalogue, did_you_mean};
+use crate::accounts::SERVICE;
+use crate::accounts::api::BAD_SCOPE;
+use crate::accounts::scope::{ADMIN, ANY, METRICS, OPERATORS, parts};
+use wire::{Endpoint, Error};
+
+/// Refuses scopes and quotas of what this node's catalogue does not have.
+pub fn check_names(endpoint: &Endpoint, body: &[u8], catalogue: &Catalogue) -> Result<(), Error> {
+    if endpoint.service != SERVICE {
+        return Ok(());
+    }
+    let request = (endpoint.request_to_json)(body)?;
+    let list = |field: &str| request[field].as_array().into_iter().flatten();
+    list("scopes").filter_map(|scope| scope.as_str()).try_for_each(|wanted| check(wanted, catalogue))?;
+    let mut services = list("quotas").filter_map(|quota| quota["service"].as_str()).filter(|name| !name.is_empty());
+    services.try_for_each(|service| check_service("quotas", service, catalogue))
+}
+
+/// Refuses a scope that would allow nothing: it is a typo.
+pub fn check(scope: &str, catalogue: &Catalogue) -> Result<(), Error> {
+    let (service, verb) = parts(scope);
+    if ![ADMIN, METRICS].contains(&scope) && service != ANY {
+        check_service("scopes", service, catalogue)?;
+    }
+    let is_endpoint = || catalogue.find(service, verb).is_ok_and(|resolved| resolved.endpoint.name == verb);
+    match ["read", "write", ANY].contains(&verb) || is_endpoint() {
+        true => Ok(()),
+        false => Err(BAD_SCOPE.refuse(format!("scopes: {verb:?} is not read, write, * or an endpoint of {service}"))),
+    }
+}
+
+/// Refuses a `field` that names no service.
+fn check_service(field: &str, service: &str, catalogue: &Catalogue) -> Result<(), Error> {
+    let names = || catalogue.names().filter(|name| *name != OPERATORS);
+    if names().any(|name| name == service) {
+        return Ok(());
+    }
+    let hint = did_you_mean(service, names());
+    Err(BAD_SCOPE.refuse(format!("{field}: there is no service {service:?}{hint}")))
+}

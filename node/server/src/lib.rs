@@ -1,0 +1,50 @@
+//! The server of a Commons node: everything between the network and the actor runtime.
+//!
+//! The server links no service. [`start::run`] takes the services as an argument, so editing one does not recompile this
+//! crate. The exception is `file`, whose request types the HTTP listener needs for plain uploads and downloads.
+//!
+//! This crate is internal: programs use the package `node`, which re-exports the stable part of it.
+//!
+//! Each module imports only modules that are further down in this table.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`start`] | the stages of running a node, and its configuration |
+//! | [`ingress`] | the HTTP and RPC listeners, and the checks that every call passes |
+//! | `system` | the dispatcher of the operator's service `_` |
+//! | [`telemetry`] | metrics, traces and log lines |
+//! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
+//! | [`recovery`] | replacing damaged engines, `commons repair` and `commons recover` |
+//! | [`error`] | why a node did not start |
+//! | [`assembly`] | the wiring of engines, consensus, network and actors |
+//! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
+//! | [`request`] | an authenticated request |
+//! | [`accounts`] | accounts, tokens, authentication, quotas and usage |
+//! | [`status`], `disk` | the node's status report; the monitor of free disk space |
+//! | [`limiter`], [`deadline`], [`shutdown`] | node-wide admission limits; call deadlines; the shutdown signal |
+
+// `testing::live_node` is shared with the tests of `node-cli`, so it names this crate as they do.
+#[cfg(test)]
+extern crate self as node_server;
+
+pub mod accounts;
+pub mod admin;
+pub mod assembly;
+pub mod bootstrap;
+pub mod deadline;
+mod disk;
+pub mod error;
+pub mod ingress;
+pub mod limiter;
+pub mod recovery;
+pub mod request;
+pub mod shutdown;
+pub mod start;
+pub mod status;
+mod system;
+pub mod telemetry;
+#[cfg(test)]
+mod testing;
+
+/// The release of Commons, as the node reports it to clients and to other nodes.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -1,0 +1,289 @@
+//! `commons recover --lost-quorum`: one node goes on alone with what it holds, because its operator says that the others never
+//! come back (P19).
+//!
+//! It becomes another node of another cluster: new secret, new cluster id, a node number and replica ids that were never used.
+//! So whatever of the old cluster turns up again is a stranger to it. The new folder is built inside the old one and put in
+//! its place by one rename ([`storage::folder::Draft`]); the old one is kept beside it.
+
+mod others;
+mod quorum;
+
+pub use others::{Other, Reachability};
+
+use crate::assembly::AssemblyError;
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::formats;
+use crate::disk;
+use crate::error::StartError;
+use actors::host::Committed;
+use actors::shard::{Lanes, Mended};
+use cluster::meta::{self, DataKey, Meta, MetaError};
+use cluster::node::{Copied, Fatal, Heir, OpenError, Survivor, survivors};
+use cluster::trust::file::{self as secrets, FILE, Secrets};
+use cluster::trust::{Keyring, Secret};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use storage::disk::RealDisk;
+use storage::folder::{Folder, FolderError, Identity};
+use storage::log::{Log, LogBatch, Options};
+use storage::replica::OwnerError;
+use storage::state::Engine;
+use storage::state::rocks::{Presence, Rocks, Settings};
+use wire::ids::{ClusterId, GroupId, NodeId};
+
+/// A new log, and room to work in.
+const ROOM_BYTES: u64 = 128 << 20;
+
+/// Why it is not done. Nothing was changed.
+#[derive(Debug, thiserror::Error)]
+pub enum RecoverError {
+    /// The folder, or what is in it, cannot be used.
+    #[error("{0}")]
+    Start(Box<StartError>),
+    #[error("{} is no node's data folder: there is nothing to recover", .0.display())]
+    NoNode(PathBuf),
+    #[error("{} is a cluster of one: there is nothing to recover. Start it with commons start --data", .0.display())]
+    Alone(PathBuf),
+    #[error(
+        "a quorum still answers: {who}, and this node. Nothing is lost: start this node again (commons start --data {}), and take lost nodes out with commons remove", data.display()
+    )]
+    Quorum { data: PathBuf, who: String },
+    #[error(
+        "nobody else answers, and this node alone is a quorum of every group. Nothing is lost: start it (commons start --data {}), and take lost nodes out with commons remove", .0.display()
+    )]
+    Enough(PathBuf),
+    #[error(
+        "{} holds no rows of any group: nothing can be recovered from it. Try another node's folder", .0.display()
+    )]
+    Nothing(PathBuf),
+    #[error(
+        "what was in {} was damaged and is set aside there: nothing can be recovered from it. Try another node's folder", .0.display()
+    )]
+    SetAside(PathBuf),
+    #[error(
+        "the new state takes about {needs} bytes beside the old one, and the disk of {} has {free} free: make room, then try again", data.display()
+    )]
+    NoRoom { data: PathBuf, needs: u64, free: u64 },
+    #[error("copying what is here: {0}")]
+    Copying(#[from] Fatal),
+    #[error("messages between entities cannot be read: {0}")]
+    Lanes(String),
+    #[error("{0}: {1}")]
+    File(&'static str, io::Error),
+}
+
+/// What was found.
+pub enum Assessment {
+    /// A recovery that was interrupted is finished by now.
+    Finished(Done),
+    /// It could be done.
+    Possible(Box<Plan>),
+}
+
+/// A recovery that is possible.
+pub struct Plan {
+    data: PathBuf,
+    folder: Folder,
+    pub me: Identity,
+    /// The cluster as this node, and whoever answered, last knew it.
+    pub meta: Meta,
+    pub survivors: Vec<Survivor>,
+    pub others: Vec<Other>,
+    /// The cluster's key, which kept replies are sealed under: it stays.
+    data_key: [u8; 32],
+    engine: Arc<dyn Engine>,
+}
+
+/// Who lives in the folder now.
+pub struct Done {
+    pub cluster: ClusterId,
+    pub node: NodeId,
+    /// The old node's engines.
+    pub aside: PathBuf,
+}
+
+/// Looks what could be recovered, and whether it should be. Changes nothing that a start would not.
+pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
+    if !data.is_dir() {
+        return Err(RecoverError::NoNode(data.to_path_buf()));
+    }
+    let folder = Folder::open(data, formats::known())?;
+    let Some(me) = folder.identity().cloned() else { return Err(RecoverError::NoNode(data.to_path_buf())) };
+    if let Some(aside) = folder.recovered() {
+        return Ok(Assessment::Finished(Done { cluster: me.cluster, node: me.node, aside: aside.to_path_buf() }));
+    }
+    let keyring = secrets::settle(data, None, secrets::Fresh::MustExist).map_err(StartError::from)?.keyring();
+    let keyring = keyring.map_err(StartError::from)?;
+    let cached = cached_meta::load(data, &keyring).map_err(StartError::from)?;
+    if cached.as_ref().is_some_and(|cached| cached.lost) {
+        return Err(RecoverError::SetAside(data.to_path_buf()));
+    }
+    if !me.complete {
+        return Err(RecoverError::Nothing(data.to_path_buf()));
+    }
+    let engine = Rocks::open(&folder.state(), Presence::MustExist, &Settings::default()).map_err(StartError::from)?;
+    let engine: Arc<dyn Engine> = Arc::new(engine);
+    let survivors = read(&folder, &me, &engine)?;
+    let meta = newest(cached, &survivors)?.filter(|meta| meta.nodes.iter().any(|row| row.node != me.node));
+    let Some(meta) = meta else { return Err(RecoverError::Alone(data.to_path_buf())) };
+    let (meta, others) = others::ask(meta, &me, &keyring).await;
+    refuse_if_it_goes_on(data, &me, &meta, &survivors, &others)?;
+    if survivors.is_empty() {
+        return Err(RecoverError::Nothing(data.to_path_buf()));
+    }
+    // Before anything is said to be possible: without it nothing kept opens again.
+    let data_key = meta.data_key.open(&keyring).map_err(StartError::from)?;
+    let folder_of = data.to_path_buf();
+    Ok(Assessment::Possible(Box::new(Plan { data: folder_of, folder, me, meta, survivors, others, data_key, engine })))
+}
+
+/// What both engines hold, the log closed again.
+fn read(folder: &Folder, me: &Identity, engine: &Arc<dyn Engine>) -> Result<Vec<Survivor>, RecoverError> {
+    storage::replica::claim(&**engine, me.cluster, me.node, false)?;
+    let (_, recovered) = Log::open(disk(folder.log())?, &Options::new(me.cluster, me.node))?;
+    Ok(survivors(engine, &recovered)?)
+}
+
+/// The newest that is known here.
+fn newest(cached: Option<CachedMeta>, survivors: &[Survivor]) -> Result<Option<Meta>, RecoverError> {
+    let held = survivors.iter().find(|one| one.group == GroupId::META).map(Survivor::meta).transpose();
+    let held = match held {
+        // Founded, and stopped before anything was written.
+        Err(MetaError::Missing(_)) => None,
+        held => held?,
+    };
+    let known = held.into_iter().chain(cached.map(|cached| cached.meta));
+    Ok(known.max_by_key(Meta::version))
+}
+
+fn refuse_if_it_goes_on(
+    data: &Path,
+    me: &Identity,
+    meta: &Meta,
+    survivors: &[Survivor],
+    others: &[Other],
+) -> Result<(), RecoverError> {
+    let answer = others.iter().filter(|other| matches!(other.reachability, Reachability::Answers));
+    let there = answer.clone().map(|other| other.node).chain([me.node]).collect();
+    let (data, who) = (data.to_path_buf(), answer.map(Other::to_string).collect::<Vec<_>>().join(", "));
+    let known = survivors.iter().map(|survivor| (survivor.group, survivor.memberships.clone())).collect();
+    match quorum::left(meta, &known, &there) {
+        quorum::Left::Nothing => Ok(()),
+        quorum::Left::OfMeta => Err(RecoverError::Quorum { data, who }),
+        quorum::Left::OfAll => Err(RecoverError::Enough(data)),
+    }
+}
+
+impl Plan {
+    /// What is here of a group.
+    pub fn of(&self, group: GroupId) -> Option<&Survivor> {
+        self.survivors.iter().find(|survivor| survivor.group == group)
+    }
+
+    /// Does it: a crash on the way leaves the old node as it was, or the new one.
+    pub fn carry_out(self) -> Result<Done, RecoverError> {
+        let mut random = StdRng::from_os_rng();
+        self.has_room()?;
+        let mut meta = self.meta.clone();
+        let floor = meta.topology.next_replica;
+        let (cluster, node) = (ClusterId(random.random()), meta::recover::alone(&mut meta, self.me.node));
+        let new = Secrets::new(Secret::random(), Vec::new());
+        let keyring: Keyring = new.clone().keyring().map_err(StartError::from)?;
+        meta.data_key = DataKey::founding(self.data_key, meta.active, &keyring);
+        let draft = self.folder.draft()?;
+        let heirs = self.copy(&draft.state(), cluster, node, &meta)?;
+        let options = Options::new(cluster, node).create(random.random());
+        let (mut log, _) = Log::open(disk(draft.log())?, &options)?;
+        let batch = LogBatch { appends: heirs.iter().map(Heir::log).collect() };
+        log.append(&batch).and_then(|()| log.seal_idle()).map_err(Fatal::from)?;
+        drop(log);
+        secrets::save(&draft.dir().join(FILE), &new).map_err(StartError::from)?;
+        cached_meta::save(draft.dir(), &keyring, &CachedMeta { floor, lost: false, meta })
+            .map_err(|error| RecoverError::File("what is known of the cluster", error))?;
+        let Plan { mut folder, survivors, engine, .. } = self;
+        // Closed before it is moved.
+        drop((survivors, engine));
+        let aside = folder.succeed(draft, cluster, node)?;
+        Ok(Done { cluster, node, aside })
+    }
+
+    fn has_room(&self) -> Result<(), RecoverError> {
+        let needs = self.engine.stats().live_bytes.saturating_add(ROOM_BYTES);
+        let free =
+            disk::free(&self.data).map_err(|error| RecoverError::File("looking how much room there is", error))?;
+        if free < needs { Err(RecoverError::NoRoom { data: self.data.clone(), needs, free }) } else { Ok(()) }
+    }
+
+    /// A replica of each group in a new state engine, on disk and closed when it returns.
+    fn copy(&self, state: &Path, cluster: ClusterId, node: NodeId, meta: &Meta) -> Result<Vec<Heir>, RecoverError> {
+        let engine = Rocks::open(state, Presence::MayCreate, &Settings::default()).map_err(StartError::from)?;
+        let engine: Arc<dyn Engine> = Arc::new(engine);
+        storage::replica::claim(&*engine, cluster, node, true)?;
+        let mut copied = Vec::new();
+        for placed in &meta.topology.placed {
+            copied.push(match self.of(placed.group) {
+                Some(survivor) => survivor.inherit(&engine, placed.replica)?,
+                None => Copied::empty(&engine, placed.group, placed.replica)?,
+            });
+        }
+        let mut mended = lanes(&copied)?;
+        mended.ops.insert(GroupId::META, meta::recover::rows(meta)?);
+        let close = |copied: Copied| {
+            let ops = mended.ops.remove(&copied.group).unwrap_or_default();
+            copied.close(ops)
+        };
+        let heirs = copied.into_iter().map(close).collect::<Result<_, _>>()?;
+        engine.flush().map_err(Fatal::from)?;
+        Ok(heirs)
+    }
+}
+
+/// What makes the lanes of messages among the groups fit again: each went back to a moment of its own.
+fn lanes(copied: &[Copied]) -> Result<Mended, RecoverError> {
+    let mut lanes = Lanes::default();
+    for Copied { group, store, .. } in copied.iter().filter(|copied| copied.group != GroupId::META) {
+        let read = store.view(|rows| Ok(lanes.read(*group, &Committed(rows)))).map_err(Fatal::from)?;
+        read.map_err(|error| RecoverError::Lanes(error.to_string()))?;
+    }
+    let mended = lanes.mend().map_err(|error| RecoverError::Lanes(error.to_string()))?;
+    if mended.lost > 0 {
+        tracing::warn!(
+            messages = mended.lost,
+            "what these messages between entities did is lost with their receivers' newest rows"
+        );
+    }
+    Ok(mended)
+}
+
+fn disk(folder: PathBuf) -> Result<Arc<RealDisk>, StartError> {
+    let disk = RealDisk::open(&folder).map_err(|error| StartError::LogFolder { folder, error })?;
+    Ok(Arc::new(disk))
+}
+
+/// What a start would say of it is what is said here.
+macro_rules! as_at_a_start {
+    ($($error:ty),*) => { $(
+        impl From<$error> for RecoverError {
+            fn from(error: $error) -> RecoverError {
+                StartError::from(AssemblyError::from(error)).into()
+            }
+        }
+    )* };
+}
+
+as_at_a_start!(storage::log::OpenError, OwnerError, OpenError, MetaError);
+
+impl From<StartError> for RecoverError {
+    fn from(error: StartError) -> RecoverError {
+        RecoverError::Start(Box::new(error))
+    }
+}
+
+impl From<FolderError> for RecoverError {
+    fn from(error: FolderError) -> RecoverError {
+        StartError::from(error).into()
+    }
+}

@@ -1,0 +1,102 @@
+//! Who of the cluster is still there.
+
+use crate::bootstrap::formats;
+use cluster::member::kind;
+use cluster::meta::Meta;
+use cluster::meta::request::{Answer, Ask};
+use cluster::transport::{self, Me};
+use cluster::trust::Keyring;
+use futures::future::join_all;
+use std::collections::BTreeSet;
+use std::fmt;
+use std::time::{Duration, Instant};
+use storage::folder::Identity;
+use tokio::time::sleep_until;
+use wire::ids::{Incarnation, NodeId};
+
+const ANSWER_WITHIN: Duration = Duration::from_secs(3);
+/// Who is silent is asked again: it may just be busy, or starting.
+const TRIES: usize = 3;
+const EVERY: Duration = Duration::from_millis(700);
+
+/// A node, and what was heard of it.
+#[derive(Clone, Debug)]
+pub struct Other {
+    pub node: NodeId,
+    pub listen: String,
+    pub reachability: Reachability,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Reachability {
+    /// It is there, and of this cluster.
+    Answers,
+    /// Somebody is there who holds another secret.
+    Stranger(String),
+    /// Nobody, or somebody of another cluster.
+    Silent(String),
+}
+
+impl fmt::Display for Other {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} at {}", self.node, self.listen)
+    }
+}
+
+/// Asks all nodes that meta knows but this one, and those that a newer meta knows which is heard of on the way.
+pub async fn ask(mut meta: Meta, me: &Identity, keyring: &Keyring) -> (Meta, Vec<Other>) {
+    let mut reachability: Vec<Other> = Vec::new();
+    loop {
+        let asked: BTreeSet<(NodeId, &String)> = reachability.iter().map(|other| (other.node, &other.listen)).collect();
+        let fresh = meta.nodes.iter().filter(|row| row.node != me.node && !asked.contains(&(row.node, &row.listen)));
+        let knocks = join_all(fresh.map(|row| knock(row.node, row.listen.clone(), me, keyring))).await;
+        if knocks.is_empty() {
+            reachability.retain(|other| meta.node(other.node).is_some_and(|row| row.listen == other.listen));
+            return (meta, reachability);
+        }
+        reachability.extend(knocks);
+        for other in reachability.iter().filter(|other| other.reachability == Reachability::Answers) {
+            if let Some(newer) = newer(&other.listen, &meta, me, keyring).await {
+                meta = newer;
+            }
+        }
+    }
+}
+
+fn nobody(me: &Identity) -> Me {
+    Me { cluster: Some(me.cluster), node: NodeId(0), incarnation: Incarnation(0), formats: formats::known() }
+}
+
+async fn knock(node: NodeId, listen: String, me: &Identity, keyring: &Keyring) -> Other {
+    let mut reachability = Reachability::Silent(String::new());
+    for attempt in 0..TRIES {
+        if attempt > 0 {
+            sleep_until((Instant::now() + EVERY).into()).await;
+        }
+        reachability = match transport::knock(&listen, keyring, nobody(me)).await {
+            Ok(None) => Reachability::Answers,
+            Ok(Some(refusal)) => match refusal.word() {
+                "trust" => Reachability::Stranger(refusal.to_string()),
+                "joining" | "other_cluster" | "stranger" => Reachability::Silent(refusal.to_string()),
+                // It holds this cluster's secret, whatever else keeps it from talking.
+                _ => Reachability::Answers,
+            },
+            Err(why) => Reachability::Silent(why),
+        };
+        if !matches!(reachability, Reachability::Silent(_)) {
+            break;
+        }
+    }
+    Other { node, listen, reachability }
+}
+
+/// What a node knows that is newer. One that does not say is there all the same.
+async fn newer(listen: &str, meta: &Meta, me: &Identity, keyring: &Keyring) -> Option<Meta> {
+    let body = wire::codec::encode(&Ask::Get { newer_than: meta.version() }).ok()?;
+    let deadline = Instant::now() + ANSWER_WITHIN;
+    let answer = transport::ask(listen, keyring, nobody(me), kind::META, body.into(), deadline).await.ok()?;
+    match wire::codec::decode(&answer).ok()? {
+        Answer::Meta(newer) => newer,
+        _ => None,
+    }
+}

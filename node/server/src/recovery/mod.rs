@@ -1,0 +1,13 @@
+//! Recovery from damaged disks and lost nodes.
+//!
+//! | situation | module | who decides |
+//! |---|---|---|
+//! | One node's engines are damaged, and other nodes hold the same data. | `damage` | the node, at its next start |
+//! | The log of a single-node cluster is damaged. | [`repair`] | the operator: `commons repair` |
+//! | A majority of the nodes is gone for good. | [`lost_quorum`] | the operator: `commons recover --lost-quorum` |
+//!
+//! The last two can lose acknowledged writes, which is why they never run by themselves.
+
+pub(crate) mod damage;
+pub mod lost_quorum;
+pub mod repair;

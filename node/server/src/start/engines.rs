@@ -1,0 +1,106 @@
+//! Opens the storage engines of a data directory: the log and the state engine. If they are damaged and other nodes hold
+//! the same data, they are replaced.
+
+use super::{Config, open_files};
+use crate::assembly::{NodeParts, Opened};
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::error::StartError;
+use crate::recovery::damage;
+use crate::shutdown;
+use cluster::trust::Keyring;
+use std::sync::Arc;
+use storage::disk::RealDisk;
+use storage::folder::Folder;
+use storage::state::rocks::{Presence, Rocks, Settings};
+use wire::ids::NodeId;
+
+/// Opens the folder. One whose engines are damaged, in a cluster of several, is set aside: its peers have what it had,
+/// and the cluster gives it new replicas (P17). `None`: stopped while it waited for that.
+pub async fn open_or_replace(
+    mut folder: Folder,
+    config: &Config,
+    mut cached: Option<CachedMeta>,
+    keyring: &Keyring,
+    token: &str,
+    mut stop: shutdown::Stop,
+) -> Result<Option<(Folder, Opened)>, StartError> {
+    if let Some(reason) = damage::noted(&config.data)
+        && let Some(cached) = cached.as_mut().filter(|cached| cached.meta.nodes.len() > 1)
+    {
+        tracing::error!(%reason, "this node stopped because what it holds is damaged");
+        cached.lost = true;
+    }
+    loop {
+        if let Some(before) = cached.as_ref().filter(|cached| cached.lost) {
+            cached = tokio::select! {
+                biased;
+                () = stop.wait() => return Ok(None),
+                replaced = damage::replace(&mut folder, before, &config.data, &config.join, keyring) => Some(replaced?),
+            };
+        }
+        let opening = tokio::task::spawn_blocking({
+            let (config, keyring, cached, token) = (config.clone(), keyring.clone(), cached.clone(), token.to_string());
+            move || {
+                let opened = open(&mut folder, &config, cached, keyring, token);
+                (folder, opened)
+            }
+        });
+        let (back, opened) = opening.await.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
+        folder = back;
+        match (opened, cached.as_mut()) {
+            (Ok(opened), _) => {
+                damage::forget(&config.data);
+                return Ok(Some((folder, opened)));
+            }
+            (Err(error), Some(cached)) if error.is_damage() && cached.meta.nodes.len() > 1 => {
+                tracing::error!(%error, "what this node holds is damaged; the others have it");
+                cached.lost = true;
+            }
+            (Err(error), _) => return Err(error),
+        }
+    }
+}
+
+fn open(
+    folder: &mut Folder,
+    config: &Config,
+    cached: Option<CachedMeta>,
+    keyring: Keyring,
+    token: String,
+) -> Result<Opened, StartError> {
+    let identity = folder.identity().expect("settled above").clone();
+    if cached.is_none() && identity.node != NodeId(1) {
+        // Only the founder has ever been without: anybody else would take an empty folder for a new cluster.
+        return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
+    }
+    let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
+    let settings = Settings { open_files: open_files::for_engine(), ..Settings::default() };
+    let engine = Arc::new(Rocks::open(&folder.state(), presence, &settings)?);
+    let disk = RealDisk::open(folder.log()).map_err(|error| StartError::LogFolder { folder: folder.log(), error })?;
+    let opened = Opened::new(NodeParts {
+        engine,
+        disk: Arc::new(disk),
+        folder: config.data.clone(),
+        cluster: identity.cluster,
+        node: identity.node,
+        incarnation: identity.incarnation,
+        is_new: !identity.complete,
+        kept: cached,
+        token,
+        groups: config.groups,
+        replication: config.replication,
+        public_url: config.browser_url(),
+        http: config.http.to_string(),
+        listen: config.advertised(),
+        zone: config.zone.clone(),
+        weight: config.weight,
+        services: config.services.clone(),
+        outbound: config.outbound,
+        ballast: config.ballast,
+        move_rate: config.move_rate,
+        keyring,
+    })?;
+    // Founded and on disk: from now on a missing engine is a loss, never a beginning.
+    folder.complete()?;
+    Ok(opened)
+}

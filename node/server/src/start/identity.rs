@@ -1,0 +1,97 @@
+//! Gives a data directory its identity: the cluster secret, a cluster id and a node id. An empty directory gets them by
+//! creating a cluster or by joining one.
+
+use super::Config;
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::formation::waiting::Waiting;
+use crate::bootstrap::formation::{self, Formed, List};
+use crate::bootstrap::join::{self, Joined};
+use crate::bootstrap::{formats, token};
+use crate::error::StartError;
+use crate::ingress::rpc;
+use crate::shutdown;
+use cluster::transport::{Me, Network};
+use cluster::trust::{Keyring, file as secrets};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use std::sync::Arc;
+use storage::folder::Folder;
+use tokio::net::TcpListener;
+use wire::ids::{ClusterId, NodeId};
+
+/// The cluster's secret: made by whoever founds a cluster, given to everybody else.
+pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, StartError> {
+    let fresh = if founds { secrets::Fresh::MayCreate } else { secrets::Fresh::MustExist };
+    if let Some(given) = config.secret_file.as_ref().filter(|_| !settled) {
+        // Nobody's folder yet: what an earlier try left there may be the wrong one.
+        secrets::save(&config.data.join(secrets::FILE), &secrets::load(given)?)?;
+    }
+    let secrets = secrets::settle(&config.data, config.secret_file.as_deref(), fresh)?;
+    Ok(secrets.keyring()?)
+}
+
+/// Gives an empty folder its node: the first of a new cluster, or one more of a cluster that is there.
+pub async fn establish(
+    folder: &mut Folder,
+    cached: Option<CachedMeta>,
+    list: Option<List>,
+    config: &Config,
+    keyring: &Keyring,
+    listener: &TcpListener,
+    mut stop: shutdown::Stop,
+) -> Result<Option<CachedMeta>, StartError> {
+    if folder.identity().is_some() {
+        return Ok(cached);
+    }
+    let formed = match &list {
+        None if config.join.is_empty() => Formed::Founds,
+        _ => tokio::select! {
+            biased;
+            () = stop.wait() => return Ok(None),
+            formed = wait_for_cluster(list, config, keyring, listener) => formed?,
+        },
+    };
+    let Formed::Joined(joined) = formed else {
+        folder.settle(formats::known().newest, ClusterId(StdRng::from_os_rng().random()), NodeId(1))?;
+        return Ok(None);
+    };
+    let Joined { cluster, node, meta, token } = *joined;
+    tracing::info!(%cluster, %node, "let into the cluster");
+    let (active, floor) = (meta.active, meta.topology.next_replica);
+    let cached = CachedMeta { floor, lost: false, meta };
+    // One key opens every door of a cluster.
+    token::adopt(&config.data, &token).map_err(|e| StartError::File("the token", e))?;
+    // Before the identity: whoever has one knows its cluster.
+    cached_meta::save(&config.data, keyring, &cached)
+        .map_err(|e| StartError::File("what is known of the cluster", e))?;
+    folder.settle(active, cluster, node)?;
+    Ok(Some(cached))
+}
+
+/// Waits, and meanwhile tells others that do how it waits.
+async fn wait_for_cluster(
+    list: Option<List>,
+    config: &Config,
+    keyring: &Keyring,
+    listener: &TcpListener,
+) -> Result<Formed, StartError> {
+    let waiting = Waiting::new(list);
+    let nobody = Me::asking(None, formats::known());
+    let book = Arc::new(|_: NodeId| None);
+    let network = Network::start(nobody, keyring.clone(), book, Arc::new(waiting.clone()), config.move_rate)
+        .map_err(|e| StartError::File("the network between nodes", e))?;
+    let trust = super::serve::trust(keyring.clone(), &network);
+    let formed = async {
+        match &waiting.list {
+            Some(list) => formation::form(list, &waiting, keyring).await,
+            None => join::join(&config.join, keyring).await.map(|joined| Formed::Joined(Box::new(joined))),
+        }
+    };
+    let formed = tokio::select! {
+        biased;
+        formed = formed => formed,
+        never = rpc::serve_waiting(listener, &trust) => match never {},
+    };
+    network.stop();
+    Ok(formed?)
+}

@@ -1,0 +1,175 @@
+//! Runs a node, from opening its data directory to closing it.
+//!
+//! [`run`] goes through these stages:
+//!
+//! 1. `prepare` validates the configuration, locks the data directory, loads the cluster secret and binds the ports.
+//! 2. `identity::establish` creates or joins a cluster if the directory is empty.
+//! 3. `refuse_duplicate` checks that no other process runs as this node.
+//! 4. `engines::open_or_replace` opens the log and the state engine.
+//! 5. `launch` starts consensus, the actors and gossip.
+//! 6. `serve::until_stopped` answers calls, and on shutdown hands over leaderships and drains the listeners.
+//! 7. `close` stops the actors, the engines and gossip.
+
+mod config;
+mod engines;
+mod identity;
+mod open_files;
+#[cfg(test)]
+mod secrecy_tests;
+mod serve;
+
+pub use config::{Config, Mode};
+
+use crate::admin::removed;
+use crate::assembly::{Assembled, Opened};
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::formation::List;
+use crate::bootstrap::{discovery, duplicates, formats, token};
+use crate::error::StartError;
+use crate::ingress::{IngressState, http};
+use crate::recovery::damage;
+use crate::shutdown::Stop;
+use crate::{accounts, disk};
+use cluster::gossip::Gossip;
+use cluster::node::threads::OnFatal;
+use cluster::trust::Keyring;
+use sdk::Service;
+use std::net::SocketAddr;
+use std::path::Path;
+use std::sync::{Arc, OnceLock};
+use storage::folder::{Folder, Identity};
+use tokio::net::TcpListener;
+
+/// Called once, when the node first answers calls.
+pub type OnReady = Box<dyn FnOnce(&IngressState) + Send>;
+
+/// The node's bound ports.
+struct Listeners {
+    http: TcpListener,
+    /// With it, `http` speaks TLS only.
+    tls: Option<http::tls::Tls>,
+    rpc: TcpListener,
+}
+
+/// The result of the first stage. No engine is open yet.
+struct Prepared {
+    folder: Folder,
+    /// The nodes of `--expect`, if the data directory is empty.
+    expected: Option<List>,
+    keyring: Keyring,
+    cached: Option<CachedMeta>,
+    listeners: Listeners,
+}
+
+/// Runs a node that offers `services` until `stop` fires; then lets the calls in flight finish and closes the node.
+pub async fn run(mut config: Config, services: Vec<Service>, stop: Stop, ready: OnReady) -> Result<(), StartError> {
+    let Prepared { mut folder, expected, keyring, cached, listeners } = prepare(&mut config).await?;
+    let cached =
+        identity::establish(&mut folder, cached, expected, &config, &keyring, &listeners.rpc, stop.clone()).await?;
+    let Some(identity) = folder.identity() else {
+        // The node was stopped before a cluster admitted it.
+        return Ok(());
+    };
+    let token = token::load_or_create(&config.data).map_err(|e| StartError::File("the token", e))?;
+    refuse_duplicate(identity, cached.as_ref(), &config, &keyring).await?;
+    let opened = engines::open_or_replace(folder, &config, cached, &keyring, &token, stop.clone()).await?;
+    let Some((folder, opened)) = opened else { return Ok(()) };
+    let identity = folder.identity().expect("an opened data directory has an identity").clone();
+    let node = launch(opened, &services, &config, &identity, &keyring).await?;
+    let ingress = serve::ingress_state(&config, &node, &services, &token);
+    let served = serve::until_stopped(listeners, ingress, &node, &services, keyring, stop, ready).await;
+    close(node).await;
+    // The directory stays locked until the engines are closed.
+    drop(folder);
+    served.map_err(|e| StartError::File("a door", e))
+}
+
+/// Does everything that can fail without the engines. Sets `config.listen` to the address that was actually bound.
+async fn prepare(config: &mut Config) -> Result<Prepared, StartError> {
+    config.validate()?;
+    let tls = config.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
+    open_files::raise();
+    disk::make_way(&config.data);
+    let folder = Folder::open(&config.data, formats::known())?;
+    let has_identity = folder.identity().is_some();
+    // A directory that has an identity ignores --join and --expect: it only ever is that node.
+    let expect = config.expect.filter(|_| !has_identity);
+    let expected = expect.map(|nodes| List::of(nodes, &config.join, &config.advertised())).transpose()?;
+    let creates_cluster = !has_identity && expected.as_ref().map_or(config.join.is_empty(), List::is_alone);
+    let keyring = identity::keyring(config, has_identity, creates_cluster)?;
+    // An interrupted join may have left metadata in a directory without an identity. It is ignored.
+    let cached = if has_identity { cached_meta::load(&config.data, &keyring)? } else { None };
+    // The ports are bound first, because a node that cannot be reached need not open its engines.
+    let listeners = Listeners { http: listen(config.http).await?, tls, rpc: listen(config.listen).await? };
+    config.listen = listeners.rpc.local_addr().map_err(|e| StartError::Listen(config.listen, e))?;
+    write_pid(&config.data).map_err(|e| StartError::File("the pid file", e))?;
+    Ok(Prepared { folder, expected, keyring, cached, listeners })
+}
+
+/// Fails if another process runs as this node, which happens when a data directory was copied.
+async fn refuse_duplicate(
+    identity: &Identity,
+    cached: Option<&CachedMeta>,
+    config: &Config,
+    keyring: &Keyring,
+) -> Result<(), StartError> {
+    match duplicates::find(identity, cached, &config.advertised(), keyring).await {
+        Some(elsewhere) => Err(StartError::Twin { node: identity.node, elsewhere }),
+        None => Ok(()),
+    }
+}
+
+/// Starts consensus, the actors and gossip, and the tasks that end the process if this node is duplicated or removed.
+async fn launch(
+    opened: Opened,
+    services: &[Service],
+    config: &Config,
+    identity: &Identity,
+    keyring: &Keyring,
+) -> Result<Assembled, StartError> {
+    let gossip: Arc<OnceLock<Gossip>> = Arc::default();
+    let routed = [services, &[accounts::service()]].concat();
+    let node = opened.start(routed, gossip.clone(), on_fatal(&config.data)).await?;
+    let settings = discovery::Settings {
+        data: &config.data,
+        seeds: &config.join,
+        listen: config.listen,
+        advertise: config.advertise.clone(),
+        http: config.http,
+        zone: config.zone.clone(),
+    };
+    discovery::begin(settings, identity, &node.member, keyring, &gossip)?;
+    tokio::spawn(duplicates::watch(config.data.clone(), gossip));
+    tokio::spawn(removed::watch(node.member.clone(), identity.node));
+    Ok(node)
+}
+
+/// Stops the actors and the engines, and then gossip unless a task still holds it.
+async fn close(node: Assembled) {
+    tracing::info!("calls are answered; closing the engines");
+    let gossip = node.status.gossip.clone();
+    tokio::task::spawn_blocking(move || node.stop())
+        .await
+        .unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic()));
+    if let Some(gossip) = Arc::into_inner(gossip).and_then(OnceLock::into_inner) {
+        gossip.stop();
+    }
+}
+
+async fn listen(address: SocketAddr) -> Result<TcpListener, StartError> {
+    TcpListener::bind(address).await.map_err(|e| StartError::Listen(address, e))
+}
+
+fn write_pid(data: &Path) -> std::io::Result<()> {
+    std::fs::write(data.join("pid"), format!("{}\n", std::process::id()))
+}
+
+/// Half a node would answer from the past, or never: the process ends, and says why.
+fn on_fatal(data: &Path) -> OnFatal {
+    let data = data.to_path_buf();
+    Arc::new(move |fatal| {
+        tracing::error!(%fatal, "this node stops: going on could answer \"done\" for what is not on disk");
+        damage::note(&data, &fatal);
+        std::process::exit(1);
+    })
+}

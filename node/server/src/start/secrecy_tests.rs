@@ -1,0 +1,69 @@
+//! The cluster's key is in no file of a node but under the secret: from the first moment on, and behind a change of the secret.
+
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::formats;
+use crate::testing::live_node::{TIMEOUT, TempDir, keyring, live};
+use cluster::member::kind;
+use cluster::meta::DataKey;
+use cluster::meta::request::{Answer, Ask};
+use cluster::transport::{self, Me};
+use cluster::trust::rotation::Begin;
+use cluster::trust::{Keyring, Secret, file};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+use tokio::time::{interval, timeout};
+
+fn cached(data: &Path) -> CachedMeta {
+    cached_meta::load(data, &keyring(data)).unwrap().expect("it was kept")
+}
+
+/// Changes the secret at once, and waits until the old one is given up.
+async fn rotate(data: &Path, listen: String) {
+    let (keyring, new) = (keyring(data), Secret::random());
+    let begin = Ask::Rotate(Begin::new(&keyring, &new, Duration::ZERO));
+    let (me, body) = (Me::asking(None, formats::known()), wire::codec::encode(&begin).unwrap().into());
+    let answer = transport::ask(&listen, &keyring, me, kind::META, body, Instant::now() + TIMEOUT).await.unwrap();
+    assert!(matches!(wire::codec::decode(&answer).unwrap(), Answer::Meta(Some(_))));
+    let given_up = async {
+        let mut look = interval(Duration::from_millis(20));
+        while std::fs::read_to_string(data.join(file::FILE)).unwrap() != new.text() + "\n" {
+            look.tick().await;
+        }
+    };
+    timeout(TIMEOUT, given_up).await.expect("the old secret is given up");
+}
+
+fn files(folder: &Path, found: &mut Vec<PathBuf>) {
+    for entry in std::fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() { files(&path, found) } else { found.push(path) }
+    }
+}
+
+/// Looks through the whole folder.
+fn lies_in(data: &Path, bytes: &[u8]) -> Vec<PathBuf> {
+    let mut all = vec![];
+    files(data, &mut all);
+    all.retain(|path| std::fs::read(path).unwrap().windows(bytes.len()).any(|part| part == bytes));
+    all
+}
+
+#[test]
+fn the_key_lies_nowhere_in_the_clear_whatever_the_secret() {
+    let dir = TempDir(std::env::temp_dir().join(format!("commons-secrecy-{}", std::process::id())));
+    let data = dir.0.join("data");
+    live(&data, async |_| {});
+    let first = keyring(&data);
+    let before = cached(&data).meta.data_key;
+    let key = before.open(&first).unwrap();
+    assert_eq!(lies_in(&data, &key), Vec::<PathBuf>::new());
+    let DataKey::Wrapped(wrap) = &before else { panic!("{before:?}") };
+    assert!(!lies_in(&data, wrap).is_empty(), "it is looked for in the right place");
+    live(&data, async |listen| rotate(&data, listen).await);
+    let after = cached(&data).meta.data_key;
+    let (now, DataKey::Wrapped(wrap)) = (keyring(&data), &after) else { panic!("{after:?}") };
+    assert_ne!(now.current(), first.current());
+    assert_eq!(Keyring::named_in(wrap).unwrap(), now.current().key_id());
+    assert_eq!(after.open(&now).unwrap(), key, "the same key, whatever it is under");
+    assert_eq!(lies_in(&data, &key), Vec::<PathBuf>::new());
+}

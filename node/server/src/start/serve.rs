@@ -1,0 +1,132 @@
+//! The serving stage of a node: it builds the ingress, answers calls until shutdown, and then drains the listeners.
+
+use super::{Config, Listeners, Mode, OnReady};
+use crate::accounts::{self, Access};
+use crate::assembly::Assembled;
+use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
+use crate::shutdown;
+use crate::system::SystemDispatch;
+use crate::telemetry::Observer;
+use cluster::gossip::Gossip;
+use cluster::member::Member;
+use cluster::transport::Network;
+use cluster::trust::Keyring;
+use sdk::Service;
+use std::io;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+/// How long a stopping node whose listeners are closed waits for the calls that other nodes forwarded to it.
+const PEER_DRAIN: Duration = Duration::from_secs(3);
+/// How long a stopping node waits for other nodes to take over the groups that it leads.
+const HAND_OVER: Duration = Duration::from_secs(5);
+
+/// Starts telemetry, and builds the state that both listeners share.
+pub fn ingress_state(config: &Config, node: &Assembled, services: &[Service], token: &str) -> Arc<IngressState> {
+    let observer = Observer::start(node, &config.observe);
+    let access = match config.access {
+        Mode::Token => Access::with_token(token, accounts::LOCAL),
+        Mode::Dev => Access::dev(token, accounts::LOCAL),
+    };
+    let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
+    let dispatch = Arc::new(SystemDispatch {
+        member: node.member.clone(),
+        router: Arc::new(node.router.clone()),
+        observer,
+        services: services.iter().map(Service::name).collect(),
+    });
+    Arc::new(IngressState {
+        identity: Identity { cluster: node.status.cluster, node: node.status.node },
+        catalogue: Catalogue::new(services),
+        access: access.with_accounts(dispatch.clone()),
+        gate,
+        calls,
+        mcp: config.mcp.clone(),
+        dispatch,
+        status: node.status.clone(),
+    })
+}
+
+/// Answers calls until `stop`. When it returns, the listeners are closed and usage is reported.
+pub async fn until_stopped(
+    listeners: Listeners,
+    ingress: Arc<IngressState>,
+    node: &Assembled,
+    services: &[Service],
+    keyring: Keyring,
+    stop: shutdown::Stop,
+    ready: OnReady,
+) -> io::Result<()> {
+    let gossip = node.status.gossip.clone();
+    let readiness = tokio::spawn(report_readiness(ingress.clone(), node.member.clone(), gossip, ready));
+    let trust = trust(keyring, &node.network);
+    // The listeners have a signal of their own, because they stay open while leaderships are handed over.
+    let (closer, closing) = shutdown::channel();
+    let routes = http::public_routes::Routes::new(services, node.router.site().clone());
+    let (http_result, rpc_result, (), ()) = tokio::join!(
+        http::serve(listeners.http, ingress.clone(), routes, listeners.tls, closing.clone()),
+        rpc::serve_with(listeners.rpc, ingress.clone(), rpc::Limits::default(), Some(trust), closing.clone()),
+        hand_over(closer, stop, &node.member),
+        ingress.access.meter.run(&*ingress.dispatch, closing),
+    );
+    ingress.access.meter.report(&*ingress.dispatch, None).await;
+    drop(ingress);
+    if !node.network.drain(PEER_DRAIN).await {
+        tracing::warn!("other nodes' calls were still under way after {} s", PEER_DRAIN.as_secs());
+    }
+    readiness.abort();
+    http_result.and(rpc_result)
+}
+
+/// Once `stop` says so: first others lead what this node leads, while all doors answer; then the doors close.
+async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, member: &Member) {
+    stop.wait().await;
+    listeners.leave();
+    let since = std::time::Instant::now();
+    let left = member.hand_over_all(HAND_OVER).await;
+    match left {
+        0 => tracing::info!(after_ms = since.elapsed().as_millis(), "nothing is led here any more; the doors close"),
+        _ => tracing::info!(groups = left, "nobody else can lead these groups just now; the doors close"),
+    }
+    listeners.stop();
+}
+
+/// Who may speak to this node as what.
+pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
+    let network = network.clone();
+    let nodes: rpc::Nodes = Arc::new(move |stream, peer| {
+        let network = network.clone();
+        Box::pin(async move {
+            if let Err(why) = network.serve(stream, peer).await {
+                tracing::debug!(%peer, %why, "a node's connection ended");
+            }
+        })
+    });
+    rpc::Trust { keyring, nodes: Some(nodes) }
+}
+
+/// Says when the node is ready, and while it is not, what it waits for.
+async fn report_readiness(ingress: Arc<IngressState>, member: Member, gossip: Arc<OnceLock<Gossip>>, ready: OnReady) {
+    const LOOK: Duration = Duration::from_millis(20);
+    const SAY: Duration = Duration::from_secs(5);
+    let started = std::time::Instant::now();
+    let mut looks = tokio::time::interval(LOOK);
+    let mut said = started;
+    while let Err(waits) = ingress.status.ready() {
+        looks.tick().await;
+        if said.elapsed() >= SAY {
+            said = std::time::Instant::now();
+            tracing::warn!(since_s = started.elapsed().as_secs(), %waits, "not ready yet");
+        }
+    }
+    ready(&ingress);
+    let mut meta = member.meta();
+    loop {
+        if let Some(gossip) = gossip.get() {
+            gossip.set_topology_version(meta.borrow_and_update().version());
+        }
+        if meta.changed().await.is_err() {
+            return;
+        }
+    }
+}

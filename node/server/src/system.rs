@@ -1,0 +1,60 @@
+//! The system service `_`, which operators call like any other service.
+//!
+//! Its endpoints belong to three parts of the node: the router (outcomes, dead letters, export and import, system tables),
+//! [`admin`] and [`telemetry`]. This module lists them all, and sends each call to the part that owns its endpoint.
+//!
+//! Two other modules know `_`. The interceptor in `accounts` audits some of its calls before they arrive here, and the RPC
+//! listener answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
+
+use crate::admin;
+use crate::telemetry::{self, Observer};
+use actors::call::{Answer, Call, Dispatch, Pending};
+use actors::outcome::SERVICE;
+use actors::router::Router;
+use cluster::member::Member;
+use std::sync::Arc;
+use wire::Endpoint;
+
+/// All endpoints of `_`, for the catalogue.
+pub fn endpoints() -> impl Iterator<Item = Endpoint> {
+    Router::own_endpoints().into_iter().chain(admin::endpoints()).chain(telemetry::endpoints())
+}
+
+/// Answers the calls of `_` that the node implements, and passes every other call to the router.
+pub struct SystemDispatch {
+    pub member: Member,
+    pub router: Arc<dyn Dispatch>,
+    pub observer: Arc<Observer>,
+    /// The names of this binary's services.
+    pub services: Arc<[&'static str]>,
+}
+
+impl Dispatch for SystemDispatch {
+    fn call(&self, call: Call) -> Pending {
+        let is_among = |endpoints: &[Endpoint]| endpoints.iter().any(|endpoint| endpoint.name == call.endpoint.name);
+        if call.endpoint.service != SERVICE || is_among(&Router::own_endpoints()) {
+            return self.router.call(call);
+        }
+        if is_among(&telemetry::endpoints()) {
+            let observer = self.observer.clone();
+            return Box::pin(async move { observer.answer(&call).await.map(Answer::Reply) });
+        }
+        let (member, router, services) = (self.member.clone(), self.router.clone(), self.services.clone());
+        Box::pin(async move { admin::answer(&member, &*router, &services, &call).await.map(Answer::Reply) })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The names of nested types are part of an endpoint's schema hash, which released clients send.
+    #[test]
+    fn renamed_types_keep_their_released_schema_names() {
+        let schemas: String =
+            endpoints().map(|endpoint| serde_json::to_string(&(endpoint.response)()).unwrap()).collect();
+        for name in ["NodeShown", "GroupShown", "ReplicaShown", "MoveShown", "SpanShown"] {
+            assert!(schemas.contains(&format!("#/$defs/{name}")), "{name} is missing");
+        }
+    }
+}

@@ -1,0 +1,271 @@
+//! Calls as the doors see them: all are counted, some are traced, slow and failed ones are logged.
+//!
+//! Labels come from the program (endpoints, codes, reasons), never from callers: the number of series is bounded.
+
+use super::Settings;
+use super::api::EndpointLoad;
+use super::metrics::{Labels, seconds};
+use crate::request::IngressRequest;
+use actors::ring::Ring;
+use actors::trace::{ABANDONED, Span, Tracer, is_on};
+use prometheus_client::metrics::counter::Counter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::registry::Registry;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::{Duration, Instant};
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error};
+
+/// Calls a second that are traced because their callers ask: any account may, and none may slow the node down by it.
+const ASKED_PER_SECOND: u32 = 1000;
+/// When everything is slow, the log must not be the next thing that is.
+const LOGGED_PER_SECOND: u32 = 10;
+const SLOW_CALLS_KEPT: usize = 1000;
+/// As nginx counts a caller that hung up.
+const ABANDONED_CODE: u16 = 499;
+
+/// Service and endpoint.
+type Name = (&'static str, &'static str);
+
+/// One for all doors of a node.
+pub struct Calls {
+    pub(super) tracer: Arc<Tracer>,
+    /// Calls that were slow or failed. Apart from other spans, so that they stay longer.
+    pub(super) slow: Ring<Span>,
+    slow_from: Duration,
+    sampled: PerSecond,
+    asked: PerSecond,
+    logged: PerSecond,
+    tallies: RwLock<BTreeMap<Name, Tally>>,
+    counts: Family<Labels, Counter>,
+    errors: Family<Labels, Counter>,
+    durations: Family<Labels, Histogram>,
+    responses: Family<[(&'static str, u16); 1], Counter>,
+}
+
+/// An endpoint's series, at hand without building labels.
+struct Tally {
+    count: Counter,
+    duration: Histogram,
+    duration_us: Counter,
+    refused: Counter,
+    failed: Counter,
+}
+
+/// A call under way. It is counted when dropped, so also if its caller hangs up.
+pub struct Observed {
+    calls: Arc<Calls>,
+    name: Name,
+    account: Arc<str>,
+    request_id: Option<String>,
+    began: Instant,
+    deadline: Instant,
+    span: Option<Box<Span>>,
+    /// Code and reason.
+    ended: Option<(u16, Cow<'static, str>)>,
+}
+
+impl Default for Calls {
+    fn default() -> Calls {
+        Calls::new(Arc::new(Tracer::new(Default::default(), Default::default())), &Settings::default())
+    }
+}
+
+impl Calls {
+    pub(super) fn new(tracer: Arc<Tracer>, settings: &Settings) -> Calls {
+        Calls {
+            tracer,
+            slow: Ring::new(SLOW_CALLS_KEPT),
+            slow_from: Duration::from_millis(settings.slow_call_ms),
+            sampled: PerSecond::new(settings.traces_per_second),
+            asked: PerSecond::new(ASKED_PER_SECOND),
+            logged: PerSecond::new(LOGGED_PER_SECOND),
+            tallies: RwLock::default(),
+            counts: Family::default(),
+            errors: Family::default(),
+            durations: Family::new_with_constructor(seconds),
+            responses: Family::default(),
+        }
+    }
+
+    /// Decides whether the call is traced, and sets its trace context accordingly.
+    pub fn begin(self: &Arc<Calls>, endpoint: &Endpoint, call: &mut IngressRequest) -> Observed {
+        let (name, began) = ((endpoint.service, endpoint.name), Instant::now());
+        let parent = match is_on(&call.trace) {
+            true => self.asked.take(began).then_some(call.trace),
+            false => (!is_own(name) && self.sampled.take(began)).then(new_trace),
+        };
+        let request_id = match &call.request_id {
+            RequestId::Caller(id) if !endpoint.sensitive => Some(id.clone()),
+            _ => None,
+        };
+        let span = parent.map(|parent| Box::new(self.span(parent, name, call.caller.account(), began)));
+        call.trace = span.as_ref().map(|span| span.context).unwrap_or_default();
+        let (account, deadline) = (call.caller.account().clone(), call.deadline);
+        Observed { calls: self.clone(), name, account, request_id, began, deadline, span, ended: None }
+    }
+
+    /// Counts an HTTP response. A request with a wrong key, path or body shows only here: it never becomes a call.
+    pub fn responded(&self, code: u16) {
+        self.responses.get_or_create(&[("code", code)]).inc();
+    }
+
+    pub(super) fn register(&self, registry: &mut Registry) {
+        registry.register("calls", "Calls through this node's doors that have ended", self.counts.clone());
+        registry.register("call_errors", "Calls that ended with an error; 499: the caller left", self.errors.clone());
+        registry.register(
+            "call_duration_seconds",
+            "From door to reply; a stream until it is live",
+            self.durations.clone(),
+        );
+        registry.register("http_responses", "Responses of the HTTP door, on any path", self.responses.clone());
+    }
+
+    pub(super) fn load(&self) -> Vec<EndpointLoad> {
+        let tallies = self.tallies.read().unwrap_or_else(PoisonError::into_inner);
+        let load =
+            tallies.iter().filter(|(name, _)| !is_own(**name)).map(|((service, endpoint), tally)| EndpointLoad {
+                endpoint: format!("{service}.{endpoint}"),
+                calls: tally.count.get(),
+                refused: tally.refused.get(),
+                failed: tally.failed.get(),
+                duration_us: tally.duration_us.get(),
+            });
+        load.collect()
+    }
+
+    fn span(&self, parent: Trace, (service, endpoint): Name, account: &Arc<str>, began: Instant) -> Span {
+        Span {
+            at_door: true,
+            ..self.tracer.span(parent, account.clone(), format!("{service}.{endpoint}").into(), began)
+        }
+    }
+
+    fn count(&self, name: Name, code: u16, reason: &str, took: Duration) {
+        let labels = || vec![("service", name.0.to_string()), ("endpoint", name.1.to_string())];
+        if code >= 400 {
+            let mut labels = labels();
+            labels.extend([("code", code.to_string()), ("reason", reason.to_string())]);
+            self.errors.get_or_create(&labels).inc();
+        }
+        if let Some(tally) = self.tallies.read().unwrap_or_else(PoisonError::into_inner).get(&name) {
+            return tally.add(code, took);
+        }
+        let first = || Tally {
+            count: self.counts.get_or_create_owned(&labels()),
+            duration: self.durations.get_or_create_owned(&labels()),
+            duration_us: Counter::default(),
+            refused: Counter::default(),
+            failed: Counter::default(),
+        };
+        self.tallies.write().unwrap_or_else(PoisonError::into_inner).entry(name).or_insert_with(first).add(code, took);
+    }
+}
+
+impl Tally {
+    fn add(&self, code: u16, took: Duration) {
+        self.count.inc();
+        self.duration.observe(took.as_secs_f64());
+        self.duration_us.inc_by(took.as_micros() as u64);
+        if code >= 400 {
+            (if code < 500 { &self.refused } else { &self.failed }).inc();
+        }
+    }
+}
+
+impl Observed {
+    /// The call has its answer.
+    pub fn end(mut self, error: Option<&Error>) {
+        self.ended = Some(error.map_or((200, "".into()), |error| (error.code, error.reason.clone())));
+    }
+
+    /// The reason and never the detail: that may quote the request.
+    fn log(&self, span: &Span, code: u16) {
+        tracing::warn!(
+            account = &*self.account,
+            endpoint = &*span.name,
+            took_ms = span.took.as_millis() as u64,
+            code,
+            reason = Some(&*span.error).filter(|reason| !reason.is_empty()),
+            request_id = self.request_id,
+            trace = sdk::hex(&span.context.trace),
+            "{}",
+            if code >= 500 { "failed call" } else { "slow call" }
+        );
+    }
+}
+
+impl Drop for Observed {
+    fn drop(&mut self) {
+        let (calls, now) = (&self.calls, Instant::now());
+        let took = now - self.began;
+        let (code, reason) = self.ended.take().unwrap_or_else(|| match now < self.deadline {
+            true => (ABANDONED_CODE, ABANDONED.into()),
+            false => (reasons::DEADLINE.code, reasons::DEADLINE.word.into()),
+        });
+        calls.count(self.name, code, &reason, took);
+        let is_logged = (took >= calls.slow_from || code >= 500) && !is_own(self.name) && calls.logged.take(now);
+        let mut span = match self.span.take() {
+            Some(span) => *span,
+            None if is_logged => calls.span(new_trace(), self.name, &self.account, self.began),
+            None => return,
+        };
+        (span.took, span.error) = (took, reason);
+        span.attributes.push(("code", code.to_string()));
+        span.attributes.extend(self.request_id.clone().map(|id| ("request_id", id)));
+        if is_logged {
+            self.log(&span, code);
+            calls.slow.push(span.clone());
+        }
+        calls.tracer.spans.push(span);
+    }
+}
+
+/// Left out where an operator who watches would mostly see their own calls.
+fn is_own((service, _): Name) -> bool {
+    service == actors::outcome::SERVICE
+}
+
+fn new_trace() -> Trace {
+    Trace { trace: rand::random(), span: [0; 8] }
+}
+
+/// Admits the first so many in each second. Saying no writes nothing, so busy threads do not contend.
+struct PerSecond {
+    most: u64,
+    since: Instant,
+    /// Second `s` owns the tickets from `s * most` up to the next second's.
+    next_ticket: AtomicU64,
+}
+
+impl PerSecond {
+    fn new(most: u32) -> PerSecond {
+        PerSecond { most: most.into(), since: Instant::now(), next_ticket: AtomicU64::new(0) }
+    }
+
+    fn take(&self, now: Instant) -> bool {
+        let first = (now - self.since).as_secs() * self.most;
+        let advance = |next: u64| Some(next.max(first) + 1).filter(|next| *next <= first + self.most);
+        self.next_ticket.fetch_update(Relaxed, Relaxed, advance).is_ok()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn so_many_a_second_and_nothing_is_saved_up() {
+        for most in [0, 3] {
+            let limit = PerSecond::new(most);
+            let taken = |ms| (0..9).filter(|_| limit.take(limit.since + Duration::from_millis(ms))).count() as u32;
+            assert_eq!([0, 999, 1000, 60_000, 59_999].map(taken), [most, 0, most, most, 0]);
+        }
+    }
+}

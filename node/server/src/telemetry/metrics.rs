@@ -1,0 +1,202 @@
+//! One scrape, in OpenMetrics. Gauges are read when it is asked for, so that none goes stale.
+//!
+//! No series is by group, account or entity: those grow without bound. `commons groups` and `commons tree` show them.
+
+use super::{Observer, process};
+use crate::limiter::Counted;
+use crate::status::Status;
+use crate::{VERSION, admin};
+use actors::sys::Backlog;
+use cluster::group::Group;
+use cluster::meta::request::{Answer, Ask, Overview};
+use cluster::node::Level;
+use prometheus_client::metrics::counter::ConstCounter;
+use prometheus_client::metrics::family::Family;
+use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
+use prometheus_client::metrics::histogram::Histogram;
+use prometheus_client::metrics::info::Info;
+use prometheus_client::registry::Registry;
+use std::collections::BTreeMap;
+use std::sync::PoisonError;
+use std::sync::atomic::AtomicU64;
+use std::time::Duration;
+use tokio::time::timeout;
+
+/// What needs the disk or another node is left out after this long: a scrape is wanted most when those are in trouble.
+const TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(super) type Labels = Vec<(&'static str, String)>;
+
+/// For durations from a fast disk's fsync to a call's usual deadline.
+pub(super) fn seconds() -> Histogram {
+    Histogram::new([0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0])
+}
+
+/// A registry that takes plain numbers.
+struct Sheet<'a>(&'a mut Registry);
+
+impl Sheet<'_> {
+    fn gauge(&mut self, name: &str, help: &str, value: u64) {
+        self.0.register(name, help, ConstGauge::new(value as f64));
+    }
+
+    fn counter(&mut self, name: &str, help: &str, value: u64) {
+        self.0.register(name, help, ConstCounter::new(value));
+    }
+
+    fn gauges(&mut self, name: &str, help: &str, label: &'static str, values: Vec<(&str, f64)>) {
+        let family = Family::<Labels, Gauge<f64, AtomicU64>>::default();
+        for (which, value) in values {
+            family.get_or_create(&vec![(label, which.into())]).set(value);
+        }
+        self.0.register(name, help, family);
+    }
+}
+
+impl Observer {
+    pub(super) async fn scrape(&self) -> String {
+        let router = self.router.clone();
+        let (overview, waiting) = tokio::join!(
+            timeout(TIMEOUT, self.status.member.ask_leader(&Ask::Overview)),
+            timeout(TIMEOUT, tokio::task::spawn_blocking(move || router.backlog())),
+        );
+        let mut registry = Registry::default();
+        process(&mut Sheet(registry.sub_registry_with_prefix("process")));
+        let sheet = &mut Sheet(registry.sub_registry_with_prefix("commons"));
+        self.calls.register(sheet.0);
+        self.fsyncs.register(sheet.0);
+        self.node(sheet);
+        self.queues(sheet);
+        self.storage(sheet);
+        self.network(sheet);
+        if let Ok(Ok(Answer::Overview(overview))) = overview {
+            cluster(sheet, &overview);
+        }
+        if let Ok(Ok(Ok(waiting))) = waiting {
+            backlog(sheet, &waiting);
+        }
+        let mut text = String::new();
+        prometheus_client::encoding::text::encode(&mut text, &registry).expect("a string takes whatever is written");
+        text
+    }
+
+    fn node(&self, sheet: &mut Sheet) {
+        let status = &self.status;
+        let labels: Labels = vec![
+            ("version", VERSION.into()),
+            ("node", status.node.to_string()),
+            ("cluster_id", status.cluster.to_string()),
+        ];
+        sheet.0.register("node", "Which node this is", Info::new(labels));
+        sheet.gauge("uptime_seconds", "Since this node started", self.started.elapsed().as_secs());
+        sheet.gauge("ready", "1 while /readyz answers 200", status.ready().is_ok().into());
+        let led = status.handles.values().filter(|handle| handle.leading().is_some());
+        sheet.gauge("groups_led", "Groups that this node leads", led.count() as u64);
+        let replicas = status.slots.values().filter(|slot| slot.get().is_some());
+        sheet.gauge("replicas", "Replicas on this node", replicas.count() as u64);
+        let offsets = self.nodes().into_iter().filter_map(|node| status.member.clock_offset_ms(node));
+        let offset = offsets.map(i64::unsigned_abs).max().unwrap_or(0) as f64 / 1000.0;
+        sheet.0.register(
+            "clock_offset_seconds",
+            "The largest difference to another node's clock",
+            ConstGauge::new(offset),
+        );
+        sheet.counter("spans_exported", "Spans that the OTLP collector took", self.exported.sent.get());
+        sheet.counter("spans_dropped", "Spans that never reached the OTLP collector", self.exported.dropped.get());
+    }
+
+    fn queues(&self, sheet: &mut Sheet) {
+        let kinds = [
+            ("call", Counted::Call),
+            ("stream", Counted::Stream),
+            ("socket", Counted::Socket),
+            ("upload", Counted::Upload),
+        ];
+        let inside = kinds.map(|(name, kind)| (name, self.gate.inside(kind) as f64));
+        sheet.gauges("in_flight", "What the doors have let in and has not ended", "kind", inside.into());
+        let queued = self.router.queued().into_iter().map(|(service, count)| (service, count as f64));
+        sheet.gauges("mailbox_commands", "Commands that wait for their shard", "service", queued.collect());
+        sheet.gauge("shards", "Shards that have an actor", self.router.active_shards().len() as u64);
+        let runtime = tokio::runtime::Handle::current().metrics();
+        sheet.gauge("runtime_tasks", "Async tasks that are alive", runtime.num_alive_tasks() as u64);
+        sheet.gauge(
+            "runtime_queued_tasks",
+            "Async tasks in the queue that all workers share",
+            runtime.global_queue_depth() as u64,
+        );
+    }
+
+    fn storage(&self, sheet: &mut Sheet) {
+        let log = *self.status.log.lock().unwrap_or_else(PoisonError::into_inner);
+        sheet.counter("log_written_bytes", "Written to the log, padding included", log.bytes);
+        let state = self.status.engine.stats();
+        sheet.gauge("state_rows", "Rows on this node, estimated", state.rows);
+        sheet.gauge("state_bytes", "Rows on disk", state.live_bytes);
+        sheet.gauge("state_unflushed_bytes", "Rows that are only in memory and in the log", state.unflushed_bytes);
+        sheet.gauge("state_cache_bytes", "Memory held for reading", state.cache_bytes);
+        sheet.gauge("state_compaction_backlog_bytes", "What compaction has to rewrite", state.compaction_backlog_bytes);
+        let is_stalled = state.writes_stopped || state.write_rate_limit.is_some();
+        sheet.gauge("state_stalled", "1 while writes are slowed or stopped for compaction", is_stalled.into());
+        let room = self.status.member.room();
+        sheet.gauge("disk_free_bytes", "Free on the data folder's disk", room.free_bytes());
+        sheet.gauge("disk_low", "1 while the disk is nearly full", (room.level() == Level::Low).into());
+        sheet.gauge(
+            "disk_full",
+            "1 while the disk is too full for writes",
+            matches!(room.level(), Level::Full | Level::Spent).into(),
+        );
+    }
+
+    fn network(&self, sheet: &mut Sheet) {
+        let links = self.status.network.counters();
+        let dropped = links.raft_dropped_full + links.raft_dropped_unreachable + links.raft_dropped_too_long;
+        sheet.counter("raft_frames_sent", "Consensus frames sent to other nodes", links.raft_sent);
+        sheet.counter("raft_frames_received", "Consensus frames from other nodes", links.raft_received);
+        sheet.counter("raft_frames_dropped", "Consensus frames that could not be sent", dropped);
+        sheet.counter("peer_dials_failed", "Tries to connect to another node that failed", links.failed);
+        sheet.counter("snapshots_sent", "Snapshots sent to other nodes", links.snapshots_sent);
+        sheet.counter("snapshots_received", "Snapshots from other nodes", links.snapshots_received);
+    }
+}
+
+/// The same on every node that reaches the leader of meta: aggregate with `max`, not `sum`.
+fn cluster(sheet: &mut Sheet, overview: &Overview) {
+    let (nodes, groups) = (admin::nodes::nodes(overview).nodes, admin::groups::groups(overview).groups);
+    let count = |state| (state, nodes.iter().filter(|node| node.state == state).count() as f64);
+    let states = ["working", "draining", "drained", "leaving", "dead"].map(count);
+    sheet.gauges("cluster_nodes", "The cluster's nodes", "state", states.into());
+    let leaderless = groups.iter().filter(|group| group.leader == 0).count();
+    sheet.gauge("cluster_leaderless_groups", "Groups that nobody leads", leaderless as u64);
+    let lag = groups.iter().flat_map(|group| &group.replicas).filter(|replica| replica.role == "voter");
+    let lag = lag.fold(0, |most, replica| replica.lag.max(most));
+    sheet.gauge("cluster_lag_entries", "Entries that the voter furthest behind lacks", lag as u64);
+    sheet.gauge("cluster_moves", "Replicas that come or go", admin::moves::moves(overview).moves.len() as u64);
+}
+
+/// Of the groups that this node leads, so that sums over nodes count nothing twice.
+fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
+    let mut by_service = |name, help, value: fn(&Backlog) -> f64| {
+        sheet.gauges(name, help, "service", services.iter().map(|(service, one)| (*service, value(one))).collect());
+    };
+    by_service("outbox_messages", "Messages that their senders still keep", |one| one.messages as f64);
+    by_service("outbox_age_seconds", "How long the oldest message has waited", |one| one.message_age.as_secs_f64());
+    by_service("timer_delay_seconds", "How late the most overdue timer is", |one| one.timer_delay.as_secs_f64());
+    by_service("parked_messages", "Refused messages that wait for an operator, up to 100 a group", |one| {
+        one.parked as f64
+    });
+}
+
+/// Under the names that every Prometheus client gives them.
+fn process(sheet: &mut Sheet) {
+    if let Some(usage) = process::usage() {
+        sheet.0.register("cpu_seconds", "Processor time, user and system", ConstCounter::new(usage.cpu.as_secs_f64()));
+        sheet.gauge("resident_memory_bytes", "Resident memory", usage.resident_bytes);
+        sheet.gauge("threads", "Threads of the system", usage.threads);
+    }
+    if let Some(open) = process::open_files() {
+        sheet.gauge("open_fds", "Open files and sockets", open as u64);
+    }
+    if let Some(most) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current {
+        sheet.gauge("max_fds", "How many may be open", most);
+    }
+}

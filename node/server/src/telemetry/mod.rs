@@ -1,0 +1,216 @@
+//! What a node has seen: metrics, traces, slow calls and log lines.
+//!
+//! Each node keeps its own, in bounded memory, and loses them when it stops. The node that is asked collects the others'
+//! parts. That needs no quorum: a cluster in trouble can still be looked at.
+
+pub mod api;
+mod calls;
+mod fsyncs;
+mod logs;
+mod metrics;
+mod otlp;
+mod process;
+mod spans;
+
+pub use calls::Calls;
+pub use logs::{LEVELS, Logs};
+
+use crate::assembly::Assembled;
+use crate::limiter::AdmissionLimiter;
+use crate::status::NodeStatus;
+use actors::call::Call;
+use actors::router::Router;
+use api::{
+    LogsRequest, MetricsRequest, MetricsResponse, NodeLoad, TopRequest, TopResponse, TraceRequest, TracesRequest,
+};
+use bytes::Bytes;
+use cluster::member::kind;
+use fsyncs::Fsyncs;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::ids::NodeId;
+use wire::{Endpoint, Error, Request};
+
+/// A node that takes longer to give its part counts as unreachable.
+const ANSWER_WITHIN: Duration = Duration::from_secs(2);
+const SLOW_CALL_MS: u64 = 1000;
+const TRACES_PER_SECOND: u32 = 10;
+
+/// What `commons start` is told about it. The variables also reach the nodes of `commons dev`.
+#[derive(Clone, Debug, clap::Args)]
+#[group(id = "observe")]
+pub struct Settings {
+    /// Log calls that take this long or longer
+    #[arg(long, env = "COMMONS_SLOW_CALL_MS", value_name = "MS", default_value_t = SLOW_CALL_MS)]
+    pub slow_call_ms: u64,
+    /// Trace up to so many calls a second, beside those whose callers ask for it
+    #[arg(long, env = "COMMONS_TRACES_PER_SECOND", value_name = "N", default_value_t = TRACES_PER_SECOND)]
+    pub traces_per_second: u32,
+    /// Send spans to this OpenTelemetry collector (OTLP/HTTP), as http://localhost:4318, with the headers in OTEL_EXPORTER_OTLP_HEADERS
+    #[arg(long, env = "COMMONS_OTLP_ENDPOINT", value_name = "URL", value_parser = otlp::Collector::parse)]
+    pub otlp_endpoint: Option<otlp::Collector>,
+    /// Where log lines are kept; whoever sets up logging adds it as a layer.
+    #[arg(skip)]
+    pub logs: Logs,
+}
+
+impl Default for Settings {
+    fn default() -> Settings {
+        Settings {
+            slow_call_ms: SLOW_CALL_MS,
+            traces_per_second: TRACES_PER_SECOND,
+            otlp_endpoint: None,
+            logs: Logs::default(),
+        }
+    }
+}
+
+/// Answers operators and other nodes. Its tasks end when it is dropped.
+pub struct Observer {
+    /// For the doors to report to.
+    pub calls: Arc<Calls>,
+    /// For the doors to use.
+    pub gate: Arc<AdmissionLimiter>,
+    fsyncs: Arc<Fsyncs>,
+    logs: Logs,
+    exported: otlp::Counters,
+    router: Router,
+    status: Arc<NodeStatus>,
+    started: Instant,
+    _tasks: JoinSet<()>,
+}
+
+/// What one node asks another. In JSON, so that neighbouring releases understand as much as they have in common.
+#[derive(Serialize, Deserialize)]
+enum Question {
+    Trace([u8; 16]),
+    Traces(TracesRequest),
+    Logs(LogsRequest),
+    Load,
+    /// These entries carried traced commands: record the fsyncs that made them durable.
+    Traced(Vec<fsyncs::Traced>),
+}
+
+/// The endpoints, for the catalogue.
+pub fn endpoints() -> [Endpoint; 5] {
+    [
+        Endpoint::of::<TraceRequest>(),
+        Endpoint::of::<TracesRequest>(),
+        Endpoint::of::<LogsRequest>(),
+        Endpoint::of::<TopRequest>(),
+        Endpoint::of::<MetricsRequest>(),
+    ]
+}
+
+impl Observer {
+    /// Begins to watch `node`.
+    pub fn start(node: &Assembled, settings: &Settings) -> Arc<Observer> {
+        let (tracer, status) = (node.router.tracer(), node.status.clone());
+        let (fsyncs, exported) = (Arc::new(Fsyncs::new(tracer.clone())), otlp::Counters::default());
+        let mut tasks = JoinSet::new();
+        tasks.spawn(fsyncs.clone().run(status.node, node.network.clone(), node.member.meta()));
+        if let Some(collector) = settings.otlp_endpoint.clone() {
+            tasks.spawn(collector.export(tracer.clone(), status.cluster, status.node, exported.clone()));
+        }
+        let observer = Arc::new(Observer {
+            calls: Arc::new(Calls::new(tracer, settings)),
+            gate: AdmissionLimiter::usual(),
+            fsyncs: fsyncs.clone(),
+            logs: settings.logs.clone(),
+            exported,
+            router: node.router.clone(),
+            status,
+            started: Instant::now(),
+            _tasks: tasks,
+        });
+        let answering = observer.clone();
+        node.report_to(
+            Box::new(move |question| answering.answer_node(question)),
+            Box::new(move |fsync| fsyncs.record(fsync)),
+        );
+        observer
+    }
+
+    /// Answers a call of one of [`endpoints`].
+    pub async fn answer(&self, call: &Call) -> Result<Bytes, Error> {
+        let reply = match call.endpoint.name {
+            TraceRequest::ENDPOINT => encode(&self.trace(decode(&call.body)?).await?),
+            TracesRequest::ENDPOINT => encode(&self.traces(decode(&call.body)?).await),
+            LogsRequest::ENDPOINT => encode(&self.log_lines(decode(&call.body)?).await?),
+            MetricsRequest::ENDPOINT => encode(&MetricsResponse { text: self.scrape().await }),
+            TopRequest::ENDPOINT => {
+                let (nodes, unreachable) = self.ask(self.nodes(), &Question::Load).await;
+                encode(&TopResponse { nodes, unreachable })
+            }
+            name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
+        };
+        reply.map(Bytes::from)
+    }
+
+    /// This node's part of an answer.
+    pub fn answer_node(&self, question: &[u8]) -> Result<Bytes, Error> {
+        let unknown = |why| reasons::BAD_BODY.refuse(format!("not a question that this node knows: {why}"));
+        Ok(match serde_json::from_slice(question).map_err(unknown)? {
+            Question::Trace(id) => json(&self.spans_of(id)),
+            Question::Traces(asked) => json(&self.recent_calls(&asked)),
+            Question::Logs(asked) => json(&self.logs.select(self.status.node, &asked)?),
+            Question::Load => json(&[self.load()]),
+            Question::Traced(entries) => {
+                self.fsyncs.expect(entries);
+                Bytes::new()
+            }
+        })
+    }
+
+    /// What `nodes` answer, all in one list, and those that do not.
+    async fn ask<T: DeserializeOwned>(&self, nodes: Vec<NodeId>, question: &Question) -> (Vec<T>, Vec<u64>) {
+        let (mut all, mut unreachable) = (vec![], vec![]);
+        let answers = futures::future::join_all(nodes.iter().map(|node| self.ask_node(*node, json(question)))).await;
+        for (node, answer) in nodes.iter().zip(answers) {
+            match answer.and_then(|answer| serde_json::from_slice::<Vec<T>>(&answer).ok()) {
+                Some(part) => all.extend(part),
+                None => unreachable.push(node.0),
+            }
+        }
+        (all, unreachable)
+    }
+
+    async fn ask_node(&self, node: NodeId, question: Bytes) -> Option<Bytes> {
+        if node == self.status.node {
+            return self.answer_node(&question).ok();
+        }
+        self.status.network.call(node, kind::OBSERVE, question, Instant::now() + ANSWER_WITHIN).await.ok()
+    }
+
+    fn nodes(&self) -> Vec<NodeId> {
+        self.router.meta().nodes.iter().map(|row| row.node).collect()
+    }
+
+    fn load(&self) -> NodeLoad {
+        let (usage, (fsyncs, fsync_us)) = (process::usage().unwrap_or_default(), self.fsyncs.totals());
+        NodeLoad {
+            node: self.status.node.0,
+            uptime_ms: self.started.elapsed().as_millis() as u64,
+            cpu_ms: usage.cpu.as_millis() as u64,
+            memory_bytes: usage.resident_bytes,
+            fsyncs,
+            fsync_us,
+            waiting: self.router.queued().values().sum::<usize>() as u64,
+            endpoints: self.calls.load(),
+        }
+    }
+}
+
+fn json(value: &impl Serialize) -> Bytes {
+    serde_json::to_vec(value).expect("numbers and strings always encode").into()
+}
+
+/// A request's `limit`, which the door has checked.
+fn page(limit: i64) -> usize {
+    if limit <= 0 { actors::parked::PAGE as usize } else { limit as usize }
+}

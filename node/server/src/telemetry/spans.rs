@@ -1,0 +1,77 @@
+//! `_.Trace` and `_.Traces`: spans, collected from all nodes.
+
+use super::api::{SpanInfo, SpansResponse, TraceRequest, TracesRequest};
+use super::{Observer, Question, page};
+use actors::surroundings::{Real, Surroundings};
+use actors::trace::Span;
+use sdk::hex;
+use std::cmp::Reverse;
+use std::time::Instant;
+use wire::error::reasons;
+use wire::ids::NodeId;
+use wire::{Error, Reason, Rfc3339};
+
+/// No node that answered has a span of this trace.
+const NO_SUCH_TRACE: Reason = Reason::not_found("no_such_trace");
+/// Of one trace on one node: a caller may send any number of calls under one id.
+const SPANS_MAX: usize = 1000;
+
+impl Observer {
+    pub(super) async fn trace(&self, TraceRequest { id }: TraceRequest) -> Result<SpansResponse, Error> {
+        let is_hex = id.len() == 32 && id.bytes().all(|digit| digit.is_ascii_hexdigit());
+        let number = u128::from_str_radix(&id, 16).ok().filter(|_| is_hex);
+        let number = number.ok_or_else(|| reasons::BAD_FIELD.refuse("id: a trace's id is 32 hex digits"))?;
+        let (mut spans, unreachable) = self.ask::<SpanInfo>(self.nodes(), &Question::Trace(number.to_be_bytes())).await;
+        if spans.is_empty() {
+            let who = if unreachable.is_empty() { "no node" } else { "some nodes do not answer, and no other" };
+            let detail =
+                format!("{who} has trace {id}: its call is still under way, was not traced, or is too long ago");
+            return Err(NO_SUCH_TRACE.refuse(detail));
+        }
+        spans.sort_by_key(|span| span.start);
+        Ok(SpansResponse { spans, unreachable })
+    }
+
+    pub(super) async fn traces(&self, asked: TracesRequest) -> SpansResponse {
+        let limit = page(asked.limit);
+        let (mut spans, unreachable) = self.ask::<SpanInfo>(self.nodes(), &Question::Traces(asked)).await;
+        spans.sort_by_key(|span| Reverse(span.start));
+        spans.truncate(limit);
+        SpansResponse { spans, unreachable }
+    }
+
+    /// This node's part of a trace, in the order in which it was recorded.
+    pub(super) fn spans_of(&self, id: [u8; 16]) -> Vec<SpanInfo> {
+        self.fsyncs.resolve();
+        let wanted = |span: &Span| span.context.trace == id;
+        let mut spans = self.calls.tracer.spans.newest(SPANS_MAX, wanted);
+        if spans.is_empty() {
+            spans = self.calls.slow.newest(SPANS_MAX, wanted);
+        }
+        spans.reverse();
+        shown(&spans, self.status.node)
+    }
+
+    pub(super) fn recent_calls(&self, asked: &TracesRequest) -> Vec<SpanInfo> {
+        let spans = if asked.slow { &self.calls.slow } else { &self.calls.tracer.spans };
+        shown(&spans.newest(page(asked.limit), |span| span.at_door), self.status.node)
+    }
+}
+
+/// With ids as text and the time of day.
+pub(super) fn shown(spans: &[Span], node: NodeId) -> Vec<SpanInfo> {
+    let (now, now_ns) = (Instant::now(), Real.wall_ns());
+    let shown = spans.iter().map(|span| SpanInfo {
+        trace: hex(&span.context.trace),
+        span: hex(&span.context.span),
+        parent: if span.parent == [0; 8] { String::new() } else { hex(&span.parent) },
+        node: node.0,
+        name: span.name.to_string(),
+        start: Rfc3339(now_ns - (now - span.began).as_nanos() as i64),
+        duration_us: span.took.as_micros() as u64,
+        account: span.account.to_string(),
+        error: span.error.to_string(),
+        attributes: span.attributes.iter().map(|(name, value)| (name.to_string(), value.clone())).collect(),
+    });
+    shown.collect()
+}

@@ -1,0 +1,31 @@
+//! The entry points of the `commons` binary.
+//!
+//! The exit code is 0 on success, 1 if a service or the cluster answered with an error, and 2 on wrong usage or if no node
+//! could be reached.
+
+use crate::linked;
+use node_cli::{Linked, Mail};
+use sdk::Service;
+use services::user::MailProvider;
+use std::process::ExitCode;
+
+/// Runs the command line with your own services beside the built-in ones, as `examples/poll` does. Call it once.
+pub fn main_with(own: Vec<Service>) -> ExitCode {
+    match linked::add(own) {
+        Ok(()) => main(),
+        Err(why) => node_cli::usage_error(why),
+    }
+}
+
+/// Runs the command line with the built-in services.
+pub fn main() -> ExitCode {
+    node_cli::main(Linked { services: linked::services, services_with_mail })
+}
+
+fn services_with_mail(mail: Mail) -> Vec<Service> {
+    linked::services_with_mail(match mail {
+        Mail::None => MailProvider::None,
+        Mail::Outbox => MailProvider::Outbox,
+        Mail::SendGrid { url, key, from } => MailProvider::SendGrid { url, key, from },
+    })
+}

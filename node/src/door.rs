@@ -1,0 +1,36 @@
+//! The former name of [`crate::ingress`], with the former names of its items.
+
+pub use crate::ingress::shutdown::{self as stop, Stop, Stopper};
+pub use crate::ingress::*;
+// A type alias would not let callers import the variants.
+pub use crate::ingress::IngressResponse as Answered;
+
+#[deprecated(note = "renamed to `ingress::IngressState`")]
+pub type Doors = IngressState;
+#[deprecated(note = "renamed to `ingress::IngressRequest`")]
+pub type Entering = IngressRequest;
+#[deprecated(note = "renamed to `ingress::ResolvedEndpoint`")]
+pub type Known = ResolvedEndpoint;
+#[deprecated(note = "renamed to `ingress::limiter::AdmissionLimiter`")]
+pub type Gate = limiter::AdmissionLimiter;
+
+pub mod access {
+    pub use crate::ingress::Access;
+}
+
+pub mod catalogue {
+    pub use crate::ingress::catalogue::*;
+
+    #[deprecated(note = "renamed to `ingress::ResolvedEndpoint`")]
+    pub type Known = ResolvedEndpoint;
+}
+
+#[deprecated(note = "renamed to `ingress::limiter`")]
+pub mod gate {
+    pub use crate::ingress::limiter::*;
+
+    #[deprecated(note = "renamed to `ingress::limiter::AdmissionLimiter`")]
+    pub type Gate = AdmissionLimiter;
+    #[deprecated(note = "renamed to `ingress::limiter::Permit`")]
+    pub type Pass = Permit;
+}
