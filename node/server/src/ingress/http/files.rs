@@ -19,7 +19,7 @@ use crate::request::IngressRequest;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
-use services::file::{CHANGED, DeleteRequest};
+use service_file::{CHANGED, DeleteRequest};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;

@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::{HeaderValue, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
 use bytes::Bytes;
-use services::file::{CHANGED, DownloadRequest, DownloadResponse};
+use service_file::{CHANGED, DownloadRequest, DownloadResponse};
 use std::io;
 use std::time::Instant;
 use tokio::sync::mpsc;

@@ -10,7 +10,7 @@ use axum::response::Response;
 use bytes::BytesMut;
 use http_body_util::BodyExt;
 use sdk::blob::{self, PIECE_BYTES, WRONG_PLACE};
-use services::file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
+use service_file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::error::reasons;
