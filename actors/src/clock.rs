@@ -1,7 +1,7 @@
 //! The clock commands, queries and expiry live by (P13).
 
+use crate::env::Env;
 use crate::peers::Peers;
-use crate::surroundings::Surroundings;
 use sdk::Time;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
@@ -16,7 +16,7 @@ const CATCH_UP: u32 = 20;
 ///
 /// Pure: both clocks are handed in, so that the simulation can play with them.
 #[derive(Clone, Debug)]
-pub struct Hand {
+pub struct SlewedClock {
     time_ns: i64,
     /// Where the monotonic clock was then.
     at: Duration,
@@ -25,9 +25,16 @@ pub struct Hand {
     leapt: bool,
 }
 
-impl Hand {
-    pub fn new(wall_ns: i64, at: Duration) -> Hand {
-        Hand { time_ns: wall_ns, at, ceiling_ns: wall_ns.saturating_add(LEAP_MAX.as_nanos() as i64), leapt: false }
+pub type Hand = SlewedClock; // TEMPORARY-ALIAS
+
+impl SlewedClock {
+    pub fn new(wall_ns: i64, at: Duration) -> SlewedClock {
+        SlewedClock {
+            time_ns: wall_ns,
+            at,
+            ceiling_ns: wall_ns.saturating_add(LEAP_MAX.as_nanos() as i64),
+            leapt: false,
+        }
     }
 
     /// The cluster was at `time` before: not earlier than that.
@@ -65,45 +72,45 @@ impl Hand {
 }
 
 /// The steady clock, as tokio has it: a simulation holds it.
-pub(crate) fn steady() -> Instant {
+pub(crate) fn monotonic_now() -> Instant {
     tokio::time::Instant::now().into_std()
 }
 
-/// A node's clock: a [`Hand`] over the machine's clocks, which is set once the node's peers agree with its wall clock.
+/// A node's clock: a [`SlewedClock`] over the machine's clocks, which is set once the node's peers agree with its wall clock.
 pub struct Clock {
     started: Instant,
     /// And whether it is set.
-    hand: Mutex<(Hand, bool)>,
-    surroundings: Arc<dyn Surroundings>,
+    slewed: Mutex<(SlewedClock, bool)>,
+    env: Arc<dyn Env>,
     peers: Arc<dyn Peers>,
 }
 
 impl Clock {
-    pub fn new(surroundings: Arc<dyn Surroundings>, peers: Arc<dyn Peers>) -> Clock {
-        Clock { started: steady(), hand: Mutex::new((Hand::new(0, Duration::ZERO), false)), surroundings, peers }
+    pub fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>) -> Clock {
+        Clock { started: monotonic_now(), slewed: Mutex::new((SlewedClock::new(0, Duration::ZERO), false)), env, peers }
     }
 
-    /// As [`Hand::not_before`].
+    /// As [`SlewedClock::not_before`].
     pub fn not_before(&self, time: Time) {
-        self.hand.lock().unwrap_or_else(|broken| broken.into_inner()).0.not_before(time);
+        self.slewed.lock().unwrap_or_else(|broken| broken.into_inner()).0.not_before(time);
     }
 
-    /// Now, for what is written to a group that has `seen` some time ([`Hand::catch_up`]); `None` until the clock is set.
+    /// Now, for what is written to a group that has `seen` some time ([`SlewedClock::catch_up`]); `None` until the clock is set.
     pub fn now_after(&self, seen: Time) -> Option<Time> {
-        let (hand, is_set) = &mut *self.hand.lock().unwrap_or_else(|broken| broken.into_inner());
-        let (wall_ns, at) = (self.surroundings.wall_ns(), steady() - self.started);
+        let (slewed, is_set) = &mut *self.slewed.lock().unwrap_or_else(|broken| broken.into_inner());
+        let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
         if !*is_set {
-            (*hand, *is_set) = (Hand::new(self.peers.clock_agreed(wall_ns)?.max(hand.time_ns), at), true);
+            (*slewed, *is_set) = (SlewedClock::new(self.peers.clock_agreed(wall_ns)?.max(slewed.time_ns), at), true);
         }
         // First, so that the time since it last moved is not added to what it catches up.
-        hand.move_to(wall_ns, at);
-        hand.catch_up(seen, wall_ns);
-        Some(wire::Rfc3339(hand.time_ns))
+        slewed.move_to(wall_ns, at);
+        slewed.catch_up(seen, wall_ns);
+        Some(wire::Rfc3339(slewed.time_ns))
     }
 
     /// Until it is set this is the wall clock, of which nothing is remembered.
     pub fn now(&self) -> Time {
-        self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.surroundings.wall_ns()))
+        self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
     }
 }
 
@@ -117,7 +124,7 @@ mod tests {
     #[test]
     fn it_follows_but_neither_goes_back_nor_leaps() {
         let after =
-            |wall: i64| Hand::new(START, Duration::ZERO).move_to(START + wall, Duration::from_secs(1)).0 - START;
+            |wall: i64| SlewedClock::new(START, Duration::ZERO).move_to(START + wall, Duration::from_secs(1)).0 - START;
         assert_eq!(after(SECOND), SECOND);
         assert_eq!(after(-5 * SECOND), 0);
         assert_eq!(after(86_400 * SECOND), SECOND + SECOND / 20 + SECOND / 2);
@@ -127,41 +134,41 @@ mod tests {
     fn it_catches_up_at_once_as_far_as_both_a_group_and_the_wall_have_come() {
         let tomorrow = START + 86_400 * SECOND;
         for (seen, wall) in [(START, tomorrow), (tomorrow, START)] {
-            let mut hand = Hand::new(START - 86_400 * SECOND, Duration::ZERO);
-            hand.catch_up(wire::Rfc3339(seen), wall);
-            assert_eq!(hand.move_to(wall, Duration::ZERO).0, START);
+            let mut slewed = SlewedClock::new(START - 86_400 * SECOND, Duration::ZERO);
+            slewed.catch_up(wire::Rfc3339(seen), wall);
+            assert_eq!(slewed.move_to(wall, Duration::ZERO).0, START);
         }
     }
 
     #[test]
     fn p13_asking_often_does_not_make_it_leap() {
-        let mut hand = Hand::new(START, Duration::ZERO);
+        let mut slewed = SlewedClock::new(START, Duration::ZERO);
         let tomorrow = START + 86_400 * SECOND;
-        let last = (1..=100_000).map(|n| hand.move_to(tomorrow, Duration::from_micros(n * 10))).max().unwrap().0;
+        let last = (1..=100_000).map(|n| slewed.move_to(tomorrow, Duration::from_micros(n * 10))).max().unwrap().0;
         assert!(last - START <= SECOND + SECOND / 20 + SECOND / 2, "a second passed, it moved {} ns", last - START);
     }
 
     #[test]
     fn it_catches_up_slowly_and_may_leap_again_later() {
-        let mut hand = Hand::new(START, Duration::ZERO);
+        let mut slewed = SlewedClock::new(START, Duration::ZERO);
         // The wall leaps 10 s ahead: 9.5 s are caught up in 190 s.
         let at = |secs: u64| (START + (secs as i64 + 10) * SECOND, Duration::from_secs(secs));
         for secs in 1..=180 {
-            hand.move_to(at(secs).0, at(secs).1);
+            slewed.move_to(at(secs).0, at(secs).1);
         }
-        assert!(hand.time_ns < at(180).0);
+        assert!(slewed.time_ns < at(180).0);
         for secs in 181..=400 {
-            hand.move_to(at(secs).0, at(secs).1);
+            slewed.move_to(at(secs).0, at(secs).1);
         }
-        assert_eq!(hand.time_ns, at(400).0);
-        assert_eq!(hand.move_to(at(400).0 + SECOND / 2, at(400).1).0, at(400).0 + SECOND / 2);
+        assert_eq!(slewed.time_ns, at(400).0);
+        assert_eq!(slewed.move_to(at(400).0 + SECOND / 2, at(400).1).0, at(400).0 + SECOND / 2);
     }
 
     #[test]
     fn a_clock_set_back_stands_and_goes_on_where_the_wall_catches_up() {
-        let mut hand = Hand::new(START, Duration::ZERO);
-        assert_eq!(hand.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START);
+        let mut slewed = SlewedClock::new(START, Duration::ZERO);
+        assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START);
         // Set right again a minute later: that minute did pass.
-        assert_eq!(hand.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
+        assert_eq!(slewed.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
     }
 }

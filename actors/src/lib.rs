@@ -1,26 +1,23 @@
 //! How services run: supervised actors over consensus groups, and the one way a call takes to reach them.
 
 mod actor;
+mod aliases; // TEMPORARY-ALIAS
 pub mod call;
 pub mod clock;
-pub mod host;
+pub mod driver;
+pub mod env;
+mod in_flight;
 pub mod invariants;
-#[cfg(test)]
-mod kit;
-pub mod leaving;
-pub mod machine;
-mod mailbox;
-pub mod outcome;
-pub mod parcel;
-pub mod parked;
+pub mod messaging;
+pub mod node_services;
 pub mod peers;
 pub mod ring;
 pub mod router;
 mod rows;
 pub mod shard;
-mod supervisor;
-pub mod surroundings;
-pub mod sys;
+pub mod system;
+#[cfg(test)]
+mod test_service;
 pub mod trace;
-pub mod tree;
-mod words;
+
+pub use aliases::*; // TEMPORARY-ALIAS

@@ -51,15 +51,15 @@ pub enum PeerError {
 
 /// A cluster of one: there are no others.
 #[derive(Clone, Copy, Debug)]
-pub struct Alone(NodeId);
+pub struct NoPeers(NodeId);
 
-impl Alone {
-    pub fn new(me: NodeId) -> Alone {
-        Alone(me)
+impl NoPeers {
+    pub fn new(me: NodeId) -> NoPeers {
+        NoPeers(me)
     }
 }
 
-impl Peers for Alone {
+impl Peers for NoPeers {
     fn me(&self) -> NodeId {
         self.0
     }

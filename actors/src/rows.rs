@@ -27,19 +27,19 @@ impl Rows for Committed<'_> {
 
 /// The same, remembering the last few that were asked for: a command that writes a row has mostly just read it, and the kit
 /// reads it again for its indexes and its end.
-pub(crate) struct Recent<'a> {
+pub(crate) struct CachedRows<'a> {
     rows: Committed<'a>,
     last: RefCell<[(Vec<u8>, Option<Bytes>); 4]>,
 }
 
-impl Recent<'_> {
-    pub(crate) fn of(rows: Committed<'_>) -> Recent<'_> {
+impl CachedRows<'_> {
+    pub(crate) fn of(rows: Committed<'_>) -> CachedRows<'_> {
         // No row has the empty key.
-        Recent { rows, last: RefCell::default() }
+        CachedRows { rows, last: RefCell::default() }
     }
 }
 
-impl Rows for Recent<'_> {
+impl Rows for CachedRows<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         let mut last = self.last.borrow_mut();
         if let Some((_, row)) = last.iter().find(|(known, _)| known == key) {

@@ -4,7 +4,7 @@
 //! step. Spans name endpoints, accounts, groups and nodes: never an entity, a body or an error's detail.
 
 use crate::call::Call;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::ring::Ring;
 use cluster::entry::ProposalId;
 use std::borrow::Cow;
@@ -71,7 +71,7 @@ pub struct Tracer {
 }
 
 /// A span under way, or nothing for a call that is not traced. It is recorded when dropped.
-pub(crate) struct Open<'a> {
+pub(crate) struct OpenSpan<'a> {
     tracer: &'a Tracer,
     span: Option<Box<Span>>,
 }
@@ -110,17 +110,17 @@ impl Tracer {
     }
 
     /// Begins a step of `call`.
-    pub(crate) fn open(&self, call: &Call, name: &'static str) -> Open<'_> {
+    pub(crate) fn open(&self, call: &Call, name: &'static str) -> OpenSpan<'_> {
         let span = is_on(&call.trace).then(|| {
-            let span = self.span(call.trace, call.account.clone(), name.into(), steady());
+            let span = self.span(call.trace, call.account.clone(), name.into(), monotonic_now());
             let attributes = vec![("endpoint", format!("{}.{}", call.endpoint.service, call.endpoint.name))];
             Box::new(Span { error: ABANDONED.into(), attributes, ..span })
         });
-        Open { tracer: self, span }
+        OpenSpan { tracer: self, span }
     }
 }
 
-impl Open<'_> {
+impl OpenSpan<'_> {
     /// Adds an attribute.
     pub(crate) fn with(mut self, name: &'static str, value: u64) -> Self {
         if let Some(span) = &mut self.span {
@@ -146,7 +146,7 @@ impl Open<'_> {
         let (Some(span), Some(stages)) = (&self.span, stages) else { return };
         let record = |name: &'static str, from: Instant, to: Option<&Instant>| {
             let mut stage = self.tracer.span(span.context, span.account.clone(), name.into(), from);
-            stage.took = to.copied().unwrap_or_else(steady).saturating_duration_since(from);
+            stage.took = to.copied().unwrap_or_else(monotonic_now).saturating_duration_since(from);
             let context = stage.context;
             self.tracer.spans.push(stage);
             context
@@ -165,10 +165,10 @@ impl Open<'_> {
     }
 }
 
-impl Drop for Open<'_> {
+impl Drop for OpenSpan<'_> {
     fn drop(&mut self) {
         if let Some(span) = self.span.take() {
-            self.tracer.spans.push(Span { took: steady().saturating_duration_since(span.began), ..*span });
+            self.tracer.spans.push(Span { took: monotonic_now().saturating_duration_since(span.began), ..*span });
         }
     }
 }

@@ -8,7 +8,7 @@
 use super::Router;
 use super::message::{self, Message, Remote, Topic};
 use super::start::Watched;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use bytes::Bytes;
 use futures::future::join_all;
 use sdk::Error;
@@ -132,7 +132,7 @@ impl Bus {
 
     /// Messages of node `from`; whether anybody listens to each.
     pub(super) fn tell_here(&self, from: NodeId, messages: Vec<Message>) -> Vec<bool> {
-        let (mut here, now) = (self.here(), steady());
+        let (mut here, now) = (self.here(), monotonic_now());
         let mut told = vec![];
         for message in messages {
             let heard = here.tell(&message);
@@ -147,7 +147,7 @@ impl Bus {
 
     /// Node `from` has a listener after all.
     pub(super) fn heard_of(&self, from: NodeId, topic: Topic) {
-        let (mut there, now) = (self.there(), steady());
+        let (mut there, now) = (self.there(), monotonic_now());
         let place = (from, topic);
         there.nobody.remove(&place);
         there.called_back.insert(place, now);
@@ -157,7 +157,7 @@ impl Bus {
     /// What a node said of messages that were sent at `sent`.
     fn said(&self, node: NodeId, sent: Instant, messages: Vec<Message>, heard: &[bool]) {
         let mut there = self.there();
-        there.forget(steady());
+        there.forget(monotonic_now());
         for (message, _) in messages.into_iter().zip(heard).filter(|(_, heard)| !**heard) {
             let place = (node, message.to);
             // Its word may have been overtaken by a later one.
@@ -174,7 +174,7 @@ impl Router {
         let message = Message { to, body: wire::Bytes(body.to_vec()) };
         self.inner.bus.here().tell(&message);
         let others: Vec<NodeId> = {
-            let (there, now, meta) = (self.inner.bus.there(), steady(), self.inner.meta.borrow());
+            let (there, now, meta) = (self.inner.bus.there(), monotonic_now(), self.inner.meta.borrow());
             let listens = |node: &NodeId| {
                 *node != self.inner.me
                     && there.nobody.get(&(*node, message.to.clone())).is_none_or(|until| *until <= now)
@@ -272,7 +272,7 @@ async fn carry(router: Watched, node: NodeId, mut messages: mpsc::Receiver<Sent>
             together.push(message);
             waiting.push((arrived, room));
         }
-        let sent = steady();
+        let sent = monotonic_now();
         let frame = message::encode(&Remote::Tell(together.clone()));
         let answer = match frame {
             Ok(frame) => router.inner.peers.call(node, frame, sent + TOLD_WITHIN).await.ok(),

@@ -2,12 +2,12 @@
 
 use super::aim::{Aim, Needs, Spot};
 use super::message::{self, Remote, Told};
-use super::{Inner, Router, ServiceSeat, no_leader};
+use super::{Inner, Router, ServiceEntry, no_leader};
+use crate::actor::mailbox::Pushed;
+use crate::actor::supervisor::SupervisorMessage;
 use crate::call::Call;
-use crate::clock::steady;
-use crate::mailbox::Pushed;
-use crate::parcel::{Arrived, Carrier, Hinders, Launch, Parcel, Receipt, ReceiptTo};
-use crate::supervisor::Order;
+use crate::clock::monotonic_now;
+use crate::messaging::{Ack, AckCallback, IncomingBatch, Launch, MessageBatch, OutboxRelay, TimerBlockers};
 use bytes::Bytes;
 use sdk::Error;
 use std::sync::{Arc, OnceLock, Weak};
@@ -42,15 +42,15 @@ impl Post {
     }
 }
 
-impl Carrier for Post {
-    fn carry(&self, parcel: Parcel, tries: u32, done: ReceiptTo) {
+impl OutboxRelay for Post {
+    fn carry(&self, parcel: MessageBatch, tries: u32, done: AckCallback) {
         let router = self.0.get().and_then(Weak::upgrade).map(|inner| Router { inner });
         // A first try for a shard here needs no task of its own.
         if let Some(router) = router.as_ref().filter(|_| tries == 0)
             && let Ok(seat) = router.receiver_here(&parcel)
         {
             let mut done = Unanswered(Some(done));
-            return router.hand_in(seat, parcel, Box::new(move |receipt| done.tell(receipt)));
+            return router.hand_in(seat, parcel, Box::new(move |ack| done.tell(ack)));
         }
         tokio::spawn(async move {
             if tries > 0 {
@@ -70,19 +70,19 @@ impl Carrier for Post {
         router.inner.runtime.clone().spawn(async move { router.launch(launch).await });
     }
 
-    fn hinders(&self, group: GroupId) -> Hinders {
-        let Some(inner) = self.0.get().and_then(Weak::upgrade) else { return Hinders::default() };
-        Hinders { clock_off: inner.peers.clock_off().is_some(), no_room: inner.peers.no_room(group) }
+    fn hinders(&self, group: GroupId) -> TimerBlockers {
+        let Some(inner) = self.0.get().and_then(Weak::upgrade) else { return TimerBlockers::default() };
+        TimerBlockers { clock_off: inner.peers.clock_off().is_some(), no_room: inner.peers.no_room(group) }
     }
 }
 
 /// A shard that fails with a parcel in hand drops its reply: the lane must hear all the same.
-struct Unanswered(Option<ReceiptTo>);
+struct Unanswered(Option<AckCallback>);
 
 impl Unanswered {
-    fn tell(&mut self, receipt: Option<Receipt>) {
+    fn tell(&mut self, ack: Option<Ack>) {
         if let Some(done) = self.0.take() {
-            done(receipt);
+            done(ack);
         }
     }
 }
@@ -94,8 +94,8 @@ impl Drop for Unanswered {
 }
 
 /// As routers send it to each other.
-pub fn packed(parcel: Parcel) -> Result<Bytes, Error> {
-    message::encode(&Remote::Parcel(parcel))
+pub fn packed(parcel: MessageBatch) -> Result<Bytes, Error> {
+    message::encode(&Remote::MessageBatch(parcel))
 }
 
 impl Router {
@@ -113,7 +113,7 @@ impl Router {
             account,
             endpoint: letter.endpoint,
             request_id: RequestId::None,
-            deadline: steady() + LAUNCH_TIME,
+            deadline: monotonic_now() + LAUNCH_TIME,
             trace: Trace::default(),
             body,
             stale_ok: false,
@@ -124,8 +124,8 @@ impl Router {
     }
 
     /// `None`: nobody says that any of it was taken.
-    async fn deliver(&self, parcel: Parcel) -> Option<Receipt> {
-        let (group, deadline) = (parcel.to.group, steady() + TRY);
+    async fn deliver(&self, parcel: MessageBatch) -> Option<Ack> {
+        let (group, deadline) = (parcel.to.group, monotonic_now() + TRY);
         let mut aim = Aim::at(group, Needs::Leader);
         loop {
             let (node, told) = match aim.next(&self.inner) {
@@ -136,17 +136,17 @@ impl Router {
                 Spot::There(node) => {
                     let message = packed(parcel.clone()).ok()?;
                     let bytes = self.inner.peers.call(node, message, deadline).await.ok();
-                    let told: Told<Receipt> = bytes.and_then(|bytes| wire::endpoint::decode(&bytes).ok())?;
+                    let told: Told<Ack> = bytes.and_then(|bytes| wire::endpoint::decode(&bytes).ok())?;
                     (node, told)
                 }
                 Spot::Nowhere => return None,
             };
             match told.what {
-                Ok(receipt) => {
+                Ok(ack) => {
                     if node != self.inner.me {
                         self.inner.hints.set(group, node);
                     }
-                    return Some(receipt);
+                    return Some(ack);
                 }
                 Err(error) if error.outcome == Outcome::NotRun => {
                     self.inner.learn(group, node, told.leader);
@@ -158,7 +158,7 @@ impl Router {
     }
 
     /// The parcel's service, if its group is led here.
-    fn receiver_here(&self, parcel: &Parcel) -> Result<&ServiceSeat, Error> {
+    fn receiver_here(&self, parcel: &MessageBatch) -> Result<&ServiceEntry, Error> {
         if let Some(off) = self.inner.peers.clock_off() {
             return Err(off);
         }
@@ -170,24 +170,25 @@ impl Router {
         })
     }
 
-    fn hand_in(&self, seat: &ServiceSeat, parcel: Parcel, reply: ReceiptTo) {
+    fn hand_in(&self, seat: &ServiceEntry, parcel: MessageBatch, reply: AckCallback) {
         let group = parcel.to.group;
         let Some(mailbox) = seat.mailboxes.get(&group) else { return reply(None) };
-        let arrived = Arrived { parcel, no_room: self.inner.peers.no_room(group), reply };
-        if mailbox.put(arrived) == Pushed::NeedsActor && seat.supervisor.cast(Order::Start(group)).is_err() {
+        let arrived = IncomingBatch { parcel, no_room: self.inner.peers.no_room(group), reply };
+        if mailbox.put(arrived) == Pushed::NeedsActor && seat.supervisor.cast(SupervisorMessage::Start(group)).is_err()
+        {
             let stopping = reasons::STOPPING.refuse("the node is stopping");
             mailbox.abandon().into_iter().for_each(|waiting| waiting.reply.send(Err(stopping.clone())));
         }
     }
 
     /// Hands a parcel to its shard, which must be led here.
-    pub(super) async fn parcel_here(&self, parcel: Parcel, deadline: Instant) -> Result<Receipt, Error> {
-        let (to, receipt) = oneshot::channel();
+    pub(super) async fn parcel_here(&self, parcel: MessageBatch, deadline: Instant) -> Result<Ack, Error> {
+        let (to, ack) = oneshot::channel();
         // Its carrier may have stopped waiting.
-        self.hand_in(self.receiver_here(&parcel)?, parcel, Box::new(move |receipt| drop(to.send(receipt))));
+        self.hand_in(self.receiver_here(&parcel)?, parcel, Box::new(move |ack| drop(to.send(ack))));
         let lost = || reasons::LEADER_LOST.refuse("leadership was lost on the way").with_outcome(Outcome::Unknown);
-        match tokio::time::timeout_at(deadline.into(), receipt).await {
-            Ok(Ok(Some(receipt))) => Ok(receipt),
+        match tokio::time::timeout_at(deadline.into(), ack).await {
+            Ok(Ok(Some(ack))) => Ok(ack),
             _ => Err(lost()),
         }
     }

@@ -4,7 +4,7 @@ use super::Router;
 use super::follow::Trusts;
 use super::message::Topic;
 use crate::call::{Answer, Call};
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::shard::Mutant;
 use bytes::Bytes;
 use futures::FutureExt;
@@ -72,7 +72,7 @@ impl Router {
         // It lives as long as its reader reads: each call in it has a time of its own. Opened again under the same id it is another
         // stream, whose calls say other things. They are not traced: the trace would never end.
         let cx = self.cx(&Call {
-            deadline: steady() + FOR_EVER,
+            deadline: monotonic_now() + FOR_EVER,
             request_id: RequestId::None,
             trace: Trace::default(),
             ..call.clone()
@@ -174,7 +174,7 @@ impl Caller for Inside {
         // The nth inner call of a retried handler is the same call (P12).
         let n = self.calls.fetch_add(1, Ordering::Relaxed);
         let request_id = match &self.request_id {
-            _ if self.router.inner.surroundings.has(Mutant::NoInnerIds) => RequestId::None,
+            _ if self.router.inner.env.has(Mutant::NoInnerIds) => RequestId::None,
             RequestId::None => RequestId::None,
             // No caller's own id has a space, so none of them can be this one; a session's begins with it, so that it has
             // no caller's in front.
@@ -185,7 +185,7 @@ impl Caller for Inside {
             account: self.account.clone(),
             endpoint,
             request_id,
-            deadline: self.deadline.min(steady() + CALL_TIME_MAX),
+            deadline: self.deadline.min(monotonic_now() + CALL_TIME_MAX),
             trace: self.trace,
             body,
             // Its reply would not say so.
@@ -217,7 +217,7 @@ impl Caller for Inside {
             account: self.account.clone(),
             endpoint,
             request_id: RequestId::None,
-            deadline: self.deadline.min(steady() + time + CALL_TIME_MAX),
+            deadline: self.deadline.min(monotonic_now() + time + CALL_TIME_MAX),
             trace: self.trace,
             body,
             stale_ok: false,

@@ -5,9 +5,9 @@ use super::entity::{READ_TRY, of};
 use super::message::{self, Asked, Remote, Reply, Told};
 use super::mixed::Codec;
 use super::tries::{Miss, Tries};
-use super::{Inner, Router, ServiceSeat};
+use super::{Inner, Router, ServiceEntry};
 use crate::call::{Answer, Call};
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use sdk::Error;
 use std::collections::BTreeMap;
@@ -45,7 +45,7 @@ struct There<'a> {
 impl Sent {
     /// The node with the least to do for this one, of those that answer.
     fn pick(&self, nodes: impl Iterator<Item = NodeId>) -> Option<NodeId> {
-        let (loads, now) = (self.lock(), steady());
+        let (loads, now) = (self.lock(), monotonic_now());
         nodes.min_by_key(|node| {
             let load = loads.get(node);
             let shunned = load.is_some_and(|load| load.shunned.is_some_and(|at| now.duration_since(at) < SHUNNED));
@@ -62,7 +62,7 @@ impl Sent {
     }
 
     fn shun(&self, node: NodeId, shunned: bool) {
-        self.lock().entry(node).or_default().shunned = shunned.then(steady);
+        self.lock().entry(node).or_default().shunned = shunned.then(monotonic_now);
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<NodeId, Load>> {
@@ -81,7 +81,7 @@ impl Drop for There<'_> {
 impl Inner {
     /// Does this node run the code of a service? So says what all nodes know of it. All run the registry of accounts.
     pub(super) fn runs(&self, service: &str) -> bool {
-        service == crate::leaving::STAYS
+        service == crate::system::account_data::ACCOUNT_SERVICE
             || self.meta.borrow().node(self.me).is_none_or(|row| row.services.runs(service))
     }
 
@@ -94,7 +94,7 @@ impl Inner {
 
 impl Router {
     /// Runs it on a node that runs its service.
-    pub(super) async fn elsewhere(&self, seat: &ServiceSeat, call: Call) -> Result<Answer, Error> {
+    pub(super) async fn elsewhere(&self, seat: &ServiceEntry, call: Call) -> Result<Answer, Error> {
         let inner = &*self.inner;
         inner.budget.earn();
         let streams = call.endpoint.kind == Kind::Stream;
@@ -128,7 +128,7 @@ impl Router {
 
     async fn code_there(
         &self,
-        seat: &ServiceSeat,
+        seat: &ServiceEntry,
         call: &Call,
         node: NodeId,
         until: Instant,
@@ -193,14 +193,14 @@ impl Router {
     }
 
     /// A call of another node, for code that this one runs.
-    pub(super) fn taken(&self, asked: Asked, deadline: Instant) -> Result<(&ServiceSeat, Call, Codec), Error> {
+    pub(super) fn taken(&self, asked: Asked, deadline: Instant) -> Result<(&ServiceEntry, Call, Codec), Error> {
         let Asked { of, request_id, .. } = asked;
         let seat = self.seat_of(&of)?;
         if !self.inner.runs(seat.service.name()) {
             let (me, service) = (self.inner.me, seat.service.name());
             return Err(reasons::NOT_RUN.refuse(format!("{me} does not run {service} (--services)")));
         }
-        if deadline <= steady() {
+        if deadline <= monotonic_now() {
             return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
         }
         let (endpoint, _) = seat.endpoint(&of.endpoint)?;

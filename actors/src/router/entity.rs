@@ -5,9 +5,9 @@ use super::follow::Follow;
 use super::message::{self, Asked, Of, Remote, Reply, Told};
 use super::mixed::Codec;
 use super::tries::{Miss, Tries};
-use super::{Router, RunQuery, ServiceSeat, boxed};
+use super::{Router, RunQuery, ServiceEntry, boxed};
 use crate::call::Call;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use crate::shard::RunCommand;
 use bytes::Bytes;
@@ -41,7 +41,7 @@ pub(super) struct Answered {
 
 /// A call, and where it belongs.
 pub(super) struct Entity<'a> {
-    pub(super) seat: &'a ServiceSeat,
+    pub(super) seat: &'a ServiceEntry,
     pub(super) call: Call,
     pub(super) entity: Arc<str>,
     pub(super) group: GroupId,
@@ -54,7 +54,7 @@ impl Entity<'_> {
     }
 
     /// How long another node may take to answer a read.
-    fn patience(&self) -> Duration {
+    fn idle_config(&self) -> Duration {
         match &self.run {
             RunEntity::Follow(follow) => follow.time + 2 * READ_TRY,
             _ => 2 * READ_TRY,
@@ -63,7 +63,7 @@ impl Entity<'_> {
 }
 
 impl Router {
-    pub(super) async fn entity(&self, seat: &ServiceSeat, call: Call, run: RunEntity) -> Result<Answered, Error> {
+    pub(super) async fn entity(&self, seat: &ServiceEntry, call: Call, run: RunEntity) -> Result<Answered, Error> {
         let entity = self.inner.entity(&call)?;
         let group = self.inner.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
         self.find(Entity { seat, call, entity, group, run }).await
@@ -111,7 +111,7 @@ impl Router {
 
     /// `until`: a read that is not confirmed by then can be asked for elsewhere.
     pub(super) async fn entity_here(&self, asked: &Entity<'_>, until: Instant) -> Result<Answered, Miss> {
-        self.inner.hot.note(&asked.call.endpoint, &asked.call.account, &asked.entity, steady());
+        self.inner.hot.note(&asked.call.endpoint, &asked.call.account, &asked.entity, monotonic_now());
         let said = match &asked.run {
             // What lies here is answered by this node's clock; another's may do (P13).
             _ if !(asked.call.stale_ok && asked.reads())
@@ -151,7 +151,7 @@ impl Router {
         let watched = once && self.inner.leader_of(asked.group) == Some(node);
         loop {
             let message = self.message(asked, codec, trace).map_err(own)?;
-            let until = if asked.reads() { tries.until(asked.patience()) } else { asked.call.deadline };
+            let until = if asked.reads() { tries.until(asked.idle_config()) } else { asked.call.deadline };
             let sent = self.inner.peers.call(node, message, until);
             let answer = tokio::select! {
                 biased;

@@ -5,9 +5,9 @@
 
 use super::entity::{Entity, READ_TRY, RunEntity};
 use super::read::RunQuery;
-use super::{GroupSeat, Router, no_leader};
+use super::{GroupEntry, Router, no_leader};
 use crate::call::Call;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use bytes::Bytes;
 use cluster::node::{Hear, Slot};
 use sdk::Error;
@@ -41,7 +41,7 @@ impl Trusts {
     }
 
     fn has(&self, group: GroupId, replica: ReplicaId) -> bool {
-        self.lock().get(&group).is_some_and(|(known, at)| *known == replica && steady() - *at < TRUSTED_FOR)
+        self.lock().get(&group).is_some_and(|(known, at)| *known == replica && monotonic_now() - *at < TRUSTED_FOR)
     }
 }
 
@@ -83,8 +83,8 @@ struct Watch<'a> {
 }
 
 impl Watches {
-    pub(super) fn of(groups: &BTreeMap<GroupId, GroupSeat>) -> BTreeMap<GroupId, Arc<Watches>> {
-        let hears = |(group, seat): (&GroupId, &GroupSeat)| {
+    pub(super) fn of(groups: &BTreeMap<GroupId, GroupEntry>) -> BTreeMap<GroupId, Arc<Watches>> {
+        let hears = |(group, seat): (&GroupId, &GroupEntry)| {
             let watches = Arc::new(Watches::default());
             let hear: Weak<Watches> = Arc::downgrade(&watches);
             seat.rows.tell(hear);
@@ -154,10 +154,10 @@ impl Router {
         let entity = self.inner.entity(&call)?;
         let group = self.inner.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
         let is_here = self.inner.groups.get(&group).is_some_and(|seat| seat.rows.get().is_some());
-        let (over, room) = (steady() + time, if is_here { None } else { self.inner.far.try_acquire().ok() });
+        let (over, room) = (monotonic_now() + time, if is_here { None } else { self.inner.far.try_acquire().ok() });
         let waits = is_here || room.is_some();
         loop {
-            let time = over.saturating_duration_since(steady());
+            let time = over.saturating_duration_since(monotonic_now());
             let run = match waits {
                 true => {
                     RunEntity::Follow(Follow { run: run.clone(), seen: seen.clone(), time, trusts: trusts.clone() })
@@ -166,11 +166,11 @@ impl Router {
             };
             let asked = Entity { seat, call: call.clone(), entity: entity.clone(), group, run };
             let reply = self.find(asked).await?.reply;
-            if reply != seen || steady() >= over {
+            if reply != seen || monotonic_now() >= over {
                 return Ok(reply);
             }
             // It came too early: its node could not wait for us.
-            tokio::time::sleep_until((steady() + LOOK_EVERY).min(over).into()).await;
+            tokio::time::sleep_until((monotonic_now() + LOOK_EVERY).min(over).into()).await;
         }
     }
 
@@ -182,7 +182,7 @@ impl Router {
         let (seat, watches) = (seat.ok_or_else(no_leader)?, watches.ok_or_else(no_leader)?);
         let space = Scope::space(&call.endpoint, &call.account);
         let watch = watches.watch(&seat.rows, keys::place(&space, call.endpoint.service, entity));
-        let over = steady() + *time;
+        let over = monotonic_now() + *time;
         loop {
             // Before the look: what changes behind it is heard.
             let mut changed = pin!(watch.changed.notified());
@@ -190,9 +190,9 @@ impl Router {
             let replica = seat.rows.get().ok_or_else(no_leader)?.replica();
             let trusted = trusts.has(*group, replica);
             let look = Call { stale_ok: trusted, ..call.clone() };
-            let (reply, _) = self.query(*group, entity, &look, run, steady() + READ_TRY).await?;
+            let (reply, _) = self.query(*group, entity, &look, run, monotonic_now() + READ_TRY).await?;
             if !trusted {
-                trusts.lock().insert(*group, (replica, steady()));
+                trusts.lock().insert(*group, (replica, monotonic_now()));
             }
             if reply != *seen {
                 return Ok(reply);

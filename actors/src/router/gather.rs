@@ -3,7 +3,7 @@
 use super::entity::Answered;
 use super::groups::Question;
 use super::message::Part;
-use super::{Router, ServiceSeat};
+use super::{Router, ServiceEntry};
 use crate::call::Call;
 use sdk::Error;
 use sdk::runtime::{GatherScope, Run, merge};
@@ -15,7 +15,7 @@ impl Router {
     /// One page. Each group's part is linearizable by itself; together they are not a moment (P10).
     ///
     /// The cursor names the last key of the page: stable while rows come and go around it.
-    pub(super) async fn gather(&self, seat: &ServiceSeat, call: Call) -> Result<Answered, Error> {
+    pub(super) async fn gather(&self, seat: &ServiceEntry, call: Call) -> Result<Answered, Error> {
         let (_, Run::Gather { order, wanted, page, .. }) = seat.endpoint(call.endpoint.name)? else {
             return Err(no_gather());
         };
@@ -33,7 +33,7 @@ impl Router {
     /// One group's part of it.
     pub(super) async fn lines(
         &self,
-        seat: &ServiceSeat,
+        seat: &ServiceEntry,
         group: GroupId,
         call: &Call,
         until: Instant,

@@ -5,9 +5,9 @@ use super::entity::{READ_TRY, of};
 use super::message::{self, AskedGroups, Part, Parts, Remote};
 use super::mixed::Codec;
 use super::tries::{Miss, Tries};
-use super::{Router, ServiceSeat};
+use super::{Router, ServiceEntry};
 use crate::call::Call;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use crate::shard::Unpark;
 use bytes::Bytes;
@@ -30,7 +30,7 @@ const WRITE_TRY: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy)]
 pub(super) enum Question<'a> {
     /// A page's lines; of this service.
-    Lines(&'a ServiceSeat),
+    Lines(&'a ServiceEntry),
     /// A page of a system table.
     Table,
     /// What is kept under the id that the call asks for.
@@ -179,7 +179,7 @@ impl Router {
         let mut parts = match said {
             Ok(parts) => parts.groups.into_iter().collect::<BTreeMap<_, _>>(),
             Err(error) => {
-                let early = steady() < call.deadline;
+                let early = monotonic_now() < call.deadline;
                 let miss = |group| (node, group, Err(Miss::silent(error.clone(), node, early)));
                 return groups.into_iter().map(miss).collect();
             }

@@ -3,7 +3,7 @@
 //! Counted in a bounded map (Misra and Gries, 1982): whoever has more than one in [`COUNTED`] of all calls is never missed, and no
 //! count is too high.
 
-use crate::tree::HotEntity;
+use crate::system::tree::HotEntity;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -19,7 +19,7 @@ const TOLD: usize = 20;
 type Name = (u64, Arc<str>, Arc<str>, &'static str);
 
 /// Counts the calls to entities on a node.
-pub struct Hot(Mutex<State>);
+pub struct HotEntities(Mutex<State>);
 
 struct State {
     began: Instant,
@@ -28,9 +28,9 @@ struct State {
     last: Vec<HotEntity>,
 }
 
-impl Hot {
-    pub(super) fn new(now: Instant) -> Hot {
-        Hot(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
+impl HotEntities {
+    pub(super) fn new(now: Instant) -> HotEntities {
+        HotEntities(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
     }
 
     /// Somebody called it. Entities of sensitive endpoints, which may be people's addresses, are counted as one without a name.
@@ -87,12 +87,12 @@ impl State {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::kit::{BumpRequest, WhisperRequest};
+    use crate::test_service::{BumpRequest, WhisperRequest};
 
     #[test]
     fn the_busiest_are_told_however_many_there_are() {
         let began = Instant::now();
-        let (hot, account): (_, Arc<str>) = (Hot::new(began), "a".into());
+        let (hot, account): (_, Arc<str>) = (HotEntities::new(began), "a".into());
         let bump = Endpoint::of::<BumpRequest>();
         let call = |entity: &str, at| hot.note(&bump, &account, &entity.into(), began + at);
         for n in 0..50_000 {
@@ -114,7 +114,7 @@ mod tests {
     #[test]
     fn a_young_node_tells_what_it_has() {
         let began = Instant::now();
-        let hot = Hot::new(began);
+        let hot = HotEntities::new(began);
         (0..30).for_each(|_| hot.note(&Endpoint::of::<WhisperRequest>(), &"a".into(), &"k".into(), began));
         let told = &hot.told(began + Duration::from_secs(3))[0];
         assert_eq!((told.per_second, told.entity.as_str()), (10, "…"), "and whose endpoints are sensitive has no name");

@@ -22,9 +22,7 @@ impl Inner {
                 Err(reasons::BAD_BODY.refuse(format!("{}: over {ENTITY_BYTES_MAX} bytes", call.endpoint.key)))
             }
             Key::Entity(key) => Ok(key.into()),
-            Key::New if self.surroundings.has(Mutant::RandomEntity) => {
-                Ok(sdk::runtime::uuid(self.surroundings.random().random()).into())
-            }
+            Key::New if self.env.has(Mutant::RandomEntity) => Ok(sdk::runtime::uuid(self.env.random().random()).into()),
             Key::New => Ok(self.new_id(call).into()),
             Key::None => Ok("".into()),
         }
@@ -32,7 +30,7 @@ impl Inner {
 
     fn new_id(&self, call: &Call) -> String {
         let id = match &call.request_id {
-            RequestId::None => return sdk::runtime::uuid(self.surroundings.random().random()),
+            RequestId::None => return sdk::runtime::uuid(self.env.random().random()),
             RequestId::Caller(id) => format!("c{id}"),
             RequestId::Session { client, n, .. } => format!("s{client:032x}{n}"),
         };

@@ -66,7 +66,7 @@ impl Router {
     pub(super) async fn lease_here(&self, node: NodeId, incarnation: Incarnation) -> Result<u16, Error> {
         let seat = self.inner.groups.get(&GroupId::META).ok_or_else(no_leader)?;
         let store = seat.rows.get().filter(|_| seat.handle.leading().is_some()).ok_or_else(no_leader)?;
-        let (epoch, now) = (self.inner.surroundings.random().random(), self.inner.clock.now().0);
+        let (epoch, now) = (self.inner.env.random().random(), self.inner.clock.now().0);
         meta::lease(&*seat.handle, &store, node, incarnation, epoch, now).await.map_err(|error| match error {
             MetaError::NotLeading => no_leader(),
             // Asked again, this life gets the number it has.

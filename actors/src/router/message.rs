@@ -1,7 +1,7 @@
 //! What routers of one cluster say to each other, in [`wire::codec`]. Answered by [`super::Router::remote`], never forwarded.
 
-use crate::parcel::Parcel;
-use crate::shard::{Id, Unpark};
+use crate::messaging::MessageBatch;
+use crate::shard::{ParkedId, Unpark};
 use serde::{Deserialize, Serialize};
 use wire::error::reasons;
 use wire::ids::{GroupId, Incarnation, NodeId};
@@ -27,7 +27,7 @@ pub(super) enum Remote {
     Fetch(u64),
     Close(u64),
     /// Messages for a shard whose group the asked node leads.
-    Parcel(Parcel),
+    MessageBatch(MessageBatch),
     /// Messages that were refused with nobody to tell.
     Parked(AskedGroups),
     /// The body names some of these.
@@ -127,7 +127,7 @@ pub(super) enum Part {
     Fenced,
     Parked(ParkedPart),
     /// Those that were still there.
-    Unparked(Vec<Id>),
+    Unparked(Vec<ParkedId>),
     Leaving(super::leaving::Step),
 }
 
@@ -136,13 +136,13 @@ pub(super) enum Part {
 pub(super) struct ParkedPart {
     pub rows: Vec<ParkedRow>,
     /// There are no others up to this one; `None`: nor any behind it.
-    pub whole_to: Option<Id>,
+    pub whole_to: Option<ParkedId>,
 }
 
 /// A parked message's name and row.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct ParkedRow {
-    pub id: Id,
+    pub id: ParkedId,
     pub row: Bytes,
 }
 
@@ -163,7 +163,7 @@ impl Part {
         }
     }
 
-    pub(super) fn unparked(self) -> Vec<Id> {
+    pub(super) fn unparked(self) -> Vec<ParkedId> {
         match self {
             Part::Unparked(names) => names,
             _ => vec![],

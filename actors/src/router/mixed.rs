@@ -1,6 +1,6 @@
 //! Bodies between nodes: binary, or JSON where the two programs' types differ, so that mixed versions talk.
 
-use super::ServiceSeat;
+use super::ServiceEntry;
 use bytes::Bytes;
 use sdk::runtime::{Gathered, ItemJson, Run};
 use sdk::{Endpoint, Error};
@@ -22,7 +22,7 @@ pub(super) enum Codec {
     Json,
 }
 
-impl ServiceSeat {
+impl ServiceEntry {
     /// An endpoint of this program, by name.
     pub(super) fn endpoint(&self, name: &str) -> Result<&(Endpoint, Run), Error> {
         self.service.run(name).ok_or_else(|| {

@@ -30,21 +30,21 @@ mod sys;
 mod tests;
 mod tree;
 mod tries;
-mod under_way;
 
+use crate::actor::mailbox::{Mailbox, Pushed};
+use crate::actor::supervisor::{StartService, SupervisorMessage};
 use crate::call::{Answer, Call, Dispatch, Pending};
-use crate::clock::{Clock, steady};
-use crate::leaving::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
-use crate::mailbox::{Mailbox, Pushed};
-use crate::outcome::OutcomeRequest;
-use crate::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use crate::clock::{Clock, monotonic_now};
+use crate::env::Env;
+use crate::in_flight::InFlight;
 use crate::peers::Peers;
 use crate::shard::{Command, ReplyTo, RunCommand, Unpark};
-use crate::supervisor::{Order, StartService};
-use crate::surroundings::Surroundings;
-use crate::sys::{JobsRequest, OutboxRequest, TimersRequest};
+use crate::system::account_data::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
+use crate::system::outcome::OutcomeRequest;
+use crate::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use crate::system::tables::{JobsRequest, OutboxRequest, TimersRequest};
+use crate::system::tree::TreeRequest;
 use crate::trace::{self, Tracer};
-use crate::tree::TreeRequest;
 use admission::Admission;
 use aim::Hints;
 use budget::Budget;
@@ -54,7 +54,7 @@ use cluster::group::Group;
 use cluster::meta::Meta;
 use cluster::node::Slot;
 use entity::{Answered, RunEntity};
-pub use hot::Hot;
+pub use hot::HotEntities;
 use mixed::Schemas;
 use ractor::ActorRef;
 use read::RunQuery;
@@ -66,32 +66,33 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use tokio::sync::{oneshot, watch};
-pub use under_way::Running;
-use under_way::UnderWay;
 use wire::error::reasons;
 use wire::ids::{GroupId, NodeId};
 use wire::{Endpoint, Outcome, Request};
 
 /// A group of the cluster, whether or not it has a replica on this node.
 #[derive(Clone)]
-pub struct GroupSeat {
+pub struct GroupEntry {
     pub handle: Arc<dyn Group>,
     /// Its rows, while a replica is here.
     pub rows: Arc<Slot>,
 }
 
+pub type GroupSeat = GroupEntry; // TEMPORARY-ALIAS
+pub type Hot = HotEntities; // TEMPORARY-ALIAS
+
 /// What tests make smaller.
 #[derive(Clone, Copy, Debug)]
-pub struct Patience {
+pub struct IdleConfig {
     /// A shard with nothing to do goes after this long; the next call brings it back.
     pub idle: Duration,
     /// How often shards are looked after: due rows, idle ones.
-    pub look_every: Duration,
+    pub sweep_interval: Duration,
 }
 
-impl Default for Patience {
-    fn default() -> Patience {
-        Patience { idle: Duration::from_secs(60), look_every: Duration::from_secs(1) }
+impl Default for IdleConfig {
+    fn default() -> IdleConfig {
+        IdleConfig { idle: Duration::from_secs(60), sweep_interval: Duration::from_secs(1) }
     }
 }
 
@@ -102,8 +103,8 @@ pub struct Router {
 }
 
 struct Inner {
-    services: BTreeMap<&'static str, ServiceSeat>,
-    groups: BTreeMap<GroupId, GroupSeat>,
+    services: BTreeMap<&'static str, ServiceEntry>,
+    groups: BTreeMap<GroupId, GroupEntry>,
     me: NodeId,
     /// As it was at the start: number of groups and keys never change.
     founded: Arc<Meta>,
@@ -117,9 +118,9 @@ struct Inner {
     budget: Budget,
     pool: Option<pool::Pool>,
     clock: Arc<Clock>,
-    surroundings: Arc<dyn Surroundings>,
+    env: Arc<dyn Env>,
     admission: Arc<Admission>,
-    under_way: Arc<UnderWay>,
+    under_way: Arc<InFlight>,
     here: Here,
     site: sdk::public::Site,
     root: ActorRef<StartService>,
@@ -129,7 +130,7 @@ struct Inner {
     /// Room for follows that wait at other nodes.
     far: tokio::sync::Semaphore,
     bus: bus::Bus,
-    hot: Arc<Hot>,
+    hot: Arc<HotEntities>,
     tracer: Arc<Tracer>,
     /// Room for reads of system tables.
     sys_pages: tokio::sync::Semaphore,
@@ -139,11 +140,11 @@ struct Inner {
     runtime: tokio::runtime::Handle,
 }
 
-struct ServiceSeat {
+struct ServiceEntry {
     service: Arc<Service>,
     tables: Arc<[Declared]>,
     schemas: Schemas,
-    supervisor: ActorRef<Order>,
+    supervisor: ActorRef<SupervisorMessage>,
     mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
 }
 
@@ -198,7 +199,7 @@ impl Router {
 
     /// As [`Dispatch::call`], for services too: `Internal` endpoints are reachable.
     async fn dispatch(&self, call: Call) -> Result<Answer, Error> {
-        if call.endpoint.service == crate::outcome::SERVICE {
+        if call.endpoint.service == crate::system::SERVICE {
             return boxed(|| self.own(call)).await.map(Answer::Reply);
         }
         let seat = self.inner.services.get(call.endpoint.service);
@@ -207,7 +208,7 @@ impl Router {
             .ok_or_else(|| reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {}", call.endpoint.id())))?;
         let seat = seat.expect("it has the endpoint");
         // Said here, where it is certain: behind the mailbox nobody would wait for the answer any more (P14).
-        if call.deadline <= steady() {
+        if call.deadline <= monotonic_now() {
             return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
         }
         let _admitted = self.inner.admission.admit(&call.account, call.body.len())?;
@@ -242,7 +243,7 @@ impl Router {
     }
 
     /// Runs code that is bound to no entity, here.
-    async fn code(&self, seat: &ServiceSeat, call: Call) -> Result<Answer, Error> {
+    async fn code(&self, seat: &ServiceEntry, call: Call) -> Result<Answer, Error> {
         match &seat.endpoint(call.endpoint.name)?.1 {
             Run::Local(run) => {
                 guarded(&call, || run(&self.inner.here, &call.body)).map(|reply| Answer::Reply(reply.into()))
@@ -256,7 +257,7 @@ impl Router {
     /// Runs a command on the shard of `group`, which must be led here.
     async fn run_in(
         &self,
-        seat: &ServiceSeat,
+        seat: &ServiceEntry,
         group: GroupId,
         call: Call,
         entity: Arc<str>,
@@ -285,7 +286,7 @@ impl Router {
         match mailbox.push(command) {
             Pushed::Queued => {}
             Pushed::NeedsActor => {
-                if seat.supervisor.cast(Order::Start(group)).is_err() {
+                if seat.supervisor.cast(SupervisorMessage::Start(group)).is_err() {
                     let stopping = reasons::STOPPING.refuse("the node is stopping");
                     mailbox.abandon().into_iter().for_each(|waiting| waiting.reply.send(Err(stopping.clone())));
                 }
@@ -325,7 +326,7 @@ impl Dispatch for Router {
         Box::pin(async move {
             let endpoint = call.endpoint.clone();
             // A handler's calls count under its own id.
-            let asks = endpoint.service == crate::outcome::SERVICE;
+            let asks = endpoint.service == crate::system::SERVICE;
             let _running = (!asks).then(|| router.inner.under_way.begin(&call.account, &call.request_id));
             if endpoint.internal && !router.has_public_route(&endpoint) {
                 let detail = format!("no endpoint {}", endpoint.id());

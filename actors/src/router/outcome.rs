@@ -1,12 +1,12 @@
-//! Answering [`crate::outcome`]: what lies in all groups under one request id.
+//! Answering [`crate::system::outcome`]: what lies in all groups under one request id.
 
 use super::groups::Question;
 use super::message::{Decided, Part};
-use super::{Router, ServiceSeat};
+use super::{Router, ServiceEntry};
 use crate::call::Call;
-use crate::clock::steady;
-use crate::outcome::{CallOutcome, OutcomeRequest, OutcomeResponse};
-use crate::shard::{CALLER_ID_KEPT_NS, Kept, keep, kept_rows};
+use crate::clock::monotonic_now;
+use crate::shard::{CALLER_ID_RETENTION_NS, IdempotencyRecord, find_records, store_record};
+use crate::system::outcome::{CallOutcome, OutcomeRequest, OutcomeResponse};
 use bytes::Bytes;
 use futures::future::{join_all, try_join_all};
 use sdk::runtime::keys;
@@ -56,7 +56,7 @@ impl Router {
         if inner.under_way.has(&call.account, id) {
             return true;
         }
-        let until = call.deadline.min(steady() + RUNNING_TRY);
+        let until = call.deadline.min(monotonic_now() + RUNNING_TRY);
         let nodes: Vec<NodeId> = inner.meta.borrow().nodes.iter().map(|row| row.node).collect();
         let others = nodes.into_iter().filter(|node| *node != inner.me);
         let asked = others.map(|node| self.parts_of(Question::Kept, call, node, vec![], until));
@@ -64,7 +64,7 @@ impl Router {
     }
 
     /// The service of this name, or all of them, by name.
-    pub(super) fn seats_of(&self, service: &str) -> Result<Vec<&ServiceSeat>, Error> {
+    pub(super) fn seats_of(&self, service: &str) -> Result<Vec<&ServiceEntry>, Error> {
         match (service, self.inner.services.get(service)) {
             ("", _) => Ok(self.inner.services.values().collect()),
             (_, Some(seat)) => Ok(vec![seat]),
@@ -98,7 +98,7 @@ impl Router {
         let key = self.inner.key;
         let (mut found, stale) = self
             .read(group, call, until, |rows, now| {
-                Ok([kept_rows(rows, &own, &key, now)?, kept_rows(rows, &inner, &key, now)?].concat())
+                Ok([find_records(rows, &own, &key, now)?, find_records(rows, &inner, &key, now)?].concat())
             })
             .await?;
         found.retain(|(service, ..)| asked.service.is_empty() || *service == asked.service);
@@ -141,8 +141,10 @@ fn tombstone(of: &Endpoint, call: &Call, id: &str) -> crate::shard::RunCommand {
     let service = of.service;
     let row = keys::once(&call.account, id, service, "", "");
     Arc::new(move |tx, _| {
-        let due = wire::Rfc3339(tx.now().0.saturating_add(CALLER_ID_KEPT_NS));
-        keep(service, row.clone(), &Kept::never(), Some(due))?.into_iter().for_each(|op| tx.stage(op));
+        let due = wire::Rfc3339(tx.now().0.saturating_add(CALLER_ID_RETENTION_NS));
+        store_record(service, row.clone(), &IdempotencyRecord::never(), Some(due))?
+            .into_iter()
+            .for_each(|op| tx.stage(op));
         Ok(vec![])
     })
 }

@@ -1,15 +1,15 @@
-//! Answering [`crate::parked`]: what lies in all groups, and the commands that take it away.
+//! Answering [`crate::system::parked`]: what lies in all groups, and the commands that take it away.
 
 use super::groups::{Question, Said};
 use super::message::{ParkedPart, ParkedRow, Part};
 use super::outcome::own_call;
-use super::{Router, ServiceSeat};
+use super::{Router, ServiceEntry};
 use crate::call::Call;
-use crate::parked::{
+use crate::shard::{ParkedFilter, ParkedId, ScanLimit, Unpark, find_parked, read_parked, unpark};
+use crate::system::parked::{
     DropParkedRequest, PAGE, PAGE_MAX, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest,
     UnparkedResponse,
 };
-use crate::shard::{Id, Most, Unpark, Wanted, find_parked, read_parked, unpark};
 use bytes::Bytes;
 use futures::future::try_join_all;
 use sdk::Error;
@@ -53,8 +53,8 @@ impl Router {
                         continue;
                     }
                     let after = after.as_ref().filter(|after| after.service == service);
-                    let most = Most { rows: most - part.rows.len(), bytes: PAGE_BYTES.saturating_sub(bytes) };
-                    let (found, more) = find_parked(rows, group, &Wanted { service, account, after, most })?;
+                    let most = ScanLimit { rows: most - part.rows.len(), bytes: PAGE_BYTES.saturating_sub(bytes) };
+                    let (found, more) = find_parked(rows, group, &ParkedFilter { service, account, after, most })?;
                     bytes += found.iter().map(|(_, row)| row.len()).sum::<usize>();
                     part.rows.extend(found.into_iter().map(|(id, row)| ParkedRow { id, row: wire::Bytes(row.into()) }));
                     if more {
@@ -74,7 +74,7 @@ impl Router {
             Unpark::Retry => wire::endpoint::decode::<RetryParkedRequest>(&call.body)?.ids,
             Unpark::Drop => wire::endpoint::decode::<DropParkedRequest>(&call.body)?.ids,
         };
-        let ids = names.iter().map(|name| name.parse()).collect::<Result<BTreeSet<Id>, _>>()?;
+        let ids = names.iter().map(|name| name.parse()).collect::<Result<BTreeSet<ParkedId>, _>>()?;
         let owners: BTreeSet<GroupId> = self.inner.founded.topology.owners().collect();
         for id in &ids {
             self.seats_of(&id.service)?;
@@ -85,8 +85,8 @@ impl Router {
         let groups: BTreeSet<GroupId> = ids.iter().map(|id| id.group).collect();
         let call = Call { body: wire::endpoint::encode(&ids)?.into(), ..call };
         let parts = self.ask_some(Question::Unpark(how), &call, groups.into_iter()).await?.parts;
-        let done: BTreeSet<Id> = parts.into_iter().flat_map(Part::unparked).collect();
-        let names = |of: &mut dyn Iterator<Item = &Id>| of.map(Id::to_string).collect();
+        let done: BTreeSet<ParkedId> = parts.into_iter().flat_map(Part::unparked).collect();
+        let names = |of: &mut dyn Iterator<Item = &ParkedId>| of.map(ParkedId::to_string).collect();
         let told = UnparkedResponse { done: names(&mut done.iter()), gone: names(&mut ids.difference(&done)) };
         wire::endpoint::encode(&told).map(Bytes::from)
     }
@@ -96,7 +96,7 @@ impl Router {
         if let Some(off) = self.inner.peers.clock_off() {
             return Err(off);
         }
-        let ids: BTreeSet<Id> = wire::endpoint::decode(&call.body)?;
+        let ids: BTreeSet<ParkedId> = wire::endpoint::decode(&call.body)?;
         let here = ids.into_iter().filter(|id| id.group == group).map(|id| async move {
             let seat = self.seats_of(&id.service)?.pop().ok_or_else(super::no_leader)?;
             let was_there = self.unpark_one(seat, group, call, &id, how).await?;
@@ -107,10 +107,10 @@ impl Router {
 
     async fn unpark_one(
         &self,
-        seat: &ServiceSeat,
+        seat: &ServiceEntry,
         group: GroupId,
         call: &Call,
-        id: &Id,
+        id: &ParkedId,
         how: Unpark,
     ) -> Result<Bytes, Error> {
         let some = seat.service.endpoints().next().ok_or_else(super::no_leader)?;
@@ -153,7 +153,7 @@ pub(super) fn limit(asked: &ParkedRequest) -> usize {
     }
 }
 
-fn behind(asked: &ParkedRequest) -> Result<Option<Id>, Error> {
+fn behind(asked: &ParkedRequest) -> Result<Option<ParkedId>, Error> {
     match asked.cursor.as_str() {
         "" => Ok(None),
         cursor => cursor.parse().map(Some).map_err(|_| sdk::runtime::cursor::foreign()),
@@ -161,11 +161,11 @@ fn behind(asked: &ParkedRequest) -> Result<Option<Id>, Error> {
 }
 
 /// What the parts together tell whole, as far as it fits on a page: up to which one; `None`: all there is.
-fn whole_to(parts: &[&ParkedPart], most: usize) -> Option<Id> {
+fn whole_to(parts: &[&ParkedPart], most: usize) -> Option<ParkedId> {
     let known = parts.iter().filter_map(|part| part.whole_to.as_ref()).min();
     let rows = parts.iter().flat_map(|part| &part.rows);
-    let sorted: BTreeMap<&Id, usize> = rows.map(|ParkedRow { id, row }| (id, row.0.len())).collect();
-    let (mut last, mut count, mut bytes) = (None::<&Id>, 0, 0);
+    let sorted: BTreeMap<&ParkedId, usize> = rows.map(|ParkedRow { id, row }| (id, row.0.len())).collect();
+    let (mut last, mut count, mut bytes) = (None::<&ParkedId>, 0, 0);
     for (id, size) in sorted {
         if known.is_some_and(|known| id > known) {
             break;
@@ -179,7 +179,7 @@ fn whole_to(parts: &[&ParkedPart], most: usize) -> Option<Id> {
     known.cloned()
 }
 
-fn page(parts: Vec<ParkedPart>, most: usize) -> (Vec<ParkedRow>, Option<Id>) {
+fn page(parts: Vec<ParkedPart>, most: usize) -> (Vec<ParkedRow>, Option<ParkedId>) {
     let last = whole_to(&parts.iter().collect::<Vec<_>>(), most);
     let mut rows: Vec<_> = parts.into_iter().flat_map(|part| part.rows).collect();
     rows.retain(|row| last.as_ref().is_none_or(|last| row.id <= *last));
@@ -209,7 +209,7 @@ mod tests {
 
     /// Rows of these times in a group; the last one is all that the part knows of, or there are no others.
     fn part(group: u64, times: &[i64], more: bool) -> ParkedPart {
-        let id = |at: &i64| format!("kit.{group}.a.{at}.kit.1.1").parse::<Id>().unwrap();
+        let id = |at: &i64| format!("kit.{group}.a.{at}.kit.1.1").parse::<ParkedId>().unwrap();
         let row = |at: &i64| ParkedRow { id: id(at), row: wire::Bytes(vec![]) };
         ParkedPart { rows: times.iter().map(row).collect(), whole_to: times.last().filter(|_| more).map(id) }
     }

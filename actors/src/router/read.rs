@@ -67,7 +67,7 @@ impl Router {
                 return found.map(|found| (found, false));
             }
         }
-        let (has, applied) = (|mutant| self.inner.surroundings.has(mutant), store.state().applied);
+        let (has, applied) = (|mutant| self.inner.env.has(mutant), store.state().applied);
         if call.stale_ok || has(Mutant::ReadAtOnce) || has(Mutant::CutOffReads) && self.inner.peers.cut_off() {
             // A replica that was just made has nothing of its group yet: that is not old, it is wrong.
             return if applied > Index(0) { guarded_look().map(|found| (found, true)) } else { Err(no_leader()) };

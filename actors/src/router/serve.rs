@@ -6,14 +6,14 @@ use super::groups::{Question, Said};
 use super::message::{self, Asked, AskedGroups, Of, Part, Parts, Remote, Reply, Told};
 use super::mixed::Codec;
 use super::tries::Miss;
-use super::{Router, ServiceSeat, no_leader, parked};
+use super::{Router, ServiceEntry, no_leader, parked};
 use crate::call::Call;
-use crate::clock::steady;
-use crate::outcome::OutcomeRequest;
-use crate::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use crate::clock::monotonic_now;
 use crate::shard::Mutant;
 use crate::shard::Unpark;
-use crate::sys::scan::Select;
+use crate::system::outcome::OutcomeRequest;
+use crate::system::parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use crate::system::tables::scan::Select;
 use bytes::Bytes;
 use sdk::runtime::{Gathered, Order, Run, fit};
 use sdk::{Endpoint, Error};
@@ -43,8 +43,8 @@ impl Router {
         body: Bytes,
         time_left: Duration,
     ) -> impl Future<Output = Result<Bytes, Error>> + Send + 'static {
-        let more = Duration::from_secs(if self.inner.surroundings.has(Mutant::HopAddsTime) { 5 } else { 0 });
-        let (router, deadline) = (self.clone(), steady() + time_left + more);
+        let more = Duration::from_secs(if self.inner.env.has(Mutant::HopAddsTime) { 5 } else { 0 });
+        let (router, deadline) = (self.clone(), monotonic_now() + time_left + more);
         async move {
             match wire::endpoint::decode(&body)? {
                 Remote::Command(asked) => message::encode(&router.serve(asked, deadline, Reads::No).await),
@@ -67,7 +67,7 @@ impl Router {
                     router.taken_for(id, taken);
                     Ok(Bytes::new())
                 }
-                Remote::Parcel(parcel) => {
+                Remote::MessageBatch(parcel) => {
                     let group = parcel.to.group;
                     let what = router.parcel_here(parcel, deadline).await;
                     message::encode(&router.told(group, what))
@@ -123,12 +123,12 @@ impl Router {
         };
         // That it ran, and is still settling, must be back before its caller stops listening.
         let spare = if endpoint.settles { SPARE } else { Duration::ZERO };
-        let deadline = deadline - spare.min(deadline.saturating_duration_since(steady()) / 10);
+        let deadline = deadline - spare.min(deadline.saturating_duration_since(monotonic_now()) / 10);
         let (call, codec) = call(seat, of, endpoint, request_id, deadline)?;
         if writes && !self.inner.leads(group) {
             return Err(no_leader());
         }
-        if deadline <= steady() {
+        if deadline <= monotonic_now() {
             return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
         }
         let _admitted = self.inner.admission.admit(&call.account, call.body.len())?;
@@ -173,7 +173,7 @@ impl Router {
         let call = Call {
             account: of.account.as_str().into(),
             endpoint: match question {
-                Question::Leaving { .. } => Endpoint::of::<crate::leaving::ExportRequest>(),
+                Question::Leaving { .. } => Endpoint::of::<crate::system::account_data::ExportRequest>(),
                 Question::Parked => Endpoint::of::<ParkedRequest>(),
                 Question::Unpark(Unpark::Retry) => Endpoint::of::<RetryParkedRequest>(),
                 Question::Unpark(Unpark::Drop) => Endpoint::of::<DropParkedRequest>(),
@@ -206,7 +206,7 @@ impl Router {
         self.parts(said, running)
     }
 
-    pub(super) fn seat_of(&self, of: &Of) -> Result<&ServiceSeat, Error> {
+    pub(super) fn seat_of(&self, of: &Of) -> Result<&ServiceEntry, Error> {
         self.inner.services.get(of.service.as_str()).ok_or_else(|| {
             reasons::NO_SUCH_SERVICE.refuse(format!("this node's program has no service {:?}", of.service))
         })
@@ -249,7 +249,7 @@ fn trim(said: &mut [(GroupId, Said)], most: usize, order: Order) {
 }
 
 pub(super) fn call(
-    seat: &ServiceSeat,
+    seat: &ServiceEntry,
     of: Of,
     endpoint: &Endpoint,
     request_id: RequestId,

@@ -4,15 +4,15 @@ use super::admission::Admission;
 use super::aim::Hints;
 use super::budget::Budget;
 use super::carrier::{LAUNCHED_MAX, Post};
-use super::under_way::UnderWay;
-use super::{GroupSeat, Inner, Patience, Router, ServiceSeat, StartError, sweeper};
-use crate::actor::Seat;
-use crate::clock::{Clock, steady};
-use crate::machine::{Me, NodeMachine};
-use crate::mailbox::Mailbox;
+use super::{GroupEntry, IdleConfig, Inner, Router, ServiceEntry, StartError, sweeper};
+use crate::actor::ActorConfig;
+use crate::actor::mailbox::Mailbox;
+use crate::actor::supervisor::{NodeSupervisor, StartService};
+use crate::clock::{Clock, monotonic_now};
+use crate::env::Env;
+use crate::in_flight::InFlight;
+use crate::node_services::{LocalNodeServices, NodeConfig};
 use crate::peers::Peers;
-use crate::supervisor::{NodeSupervisor, StartService};
-use crate::surroundings::Surroundings;
 use crate::trace::Tracer;
 use cluster::meta::Meta;
 use ractor::{Actor, ActorRef};
@@ -30,27 +30,27 @@ impl Router {
     /// `meta` may change while it runs, but for what is fixed when a cluster is founded. `key` is the cluster's.
     pub async fn start(
         services: Vec<Service>,
-        groups: BTreeMap<GroupId, GroupSeat>,
+        groups: BTreeMap<GroupId, GroupEntry>,
         meta: watch::Receiver<Arc<Meta>>,
         key: [u8; 32],
         peers: Arc<dyn Peers>,
-        me: Me,
+        me: NodeConfig,
     ) -> Result<Router, StartError> {
-        Router::start_with(services, groups, meta, key, peers, me, Patience::default()).await
+        Router::start_with(services, groups, meta, key, peers, me, IdleConfig::default()).await
     }
 
     /// As [`Router::start`], with other times.
     pub async fn start_with(
         services: Vec<Service>,
-        groups: BTreeMap<GroupId, GroupSeat>,
+        groups: BTreeMap<GroupId, GroupEntry>,
         meta: watch::Receiver<Arc<Meta>>,
         key: [u8; 32],
         peers: Arc<dyn Peers>,
-        me: Me,
-        patience: Patience,
+        me: NodeConfig,
+        idle_config: IdleConfig,
     ) -> Result<Router, StartError> {
-        let (surroundings, founded) = (me.surroundings.clone(), meta.borrow().clone());
-        let clock = Arc::new(Clock::new(surroundings.clone(), peers.clone()));
+        let (env, founded) = (me.surroundings.clone(), meta.borrow().clone());
+        let clock = Arc::new(Clock::new(env.clone(), peers.clone()));
         let (root, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(|e| StartError::actors(&e))?;
         let (mut seats, post) = (BTreeMap::new(), Arc::new(Post::default()));
         for service in services.into_iter().map(Arc::new) {
@@ -58,10 +58,10 @@ impl Router {
             let (carrier, count) = (post.clone(), founded.topology.groups);
             let common = Common {
                 clock: clock.clone(),
-                surroundings: surroundings.clone(),
+                env: env.clone(),
                 key,
                 public_url: me.public_url.clone(),
-                idle: patience.idle,
+                idle: idle_config.idle,
                 carrier,
                 groups: count,
             };
@@ -71,11 +71,11 @@ impl Router {
         let site = sdk::public::Site::new(key, me.public_url.clone());
         let node = me.node;
         let tracer = Arc::new(Tracer::new(node, me.incarnation));
-        let machine = Arc::new(NodeMachine::new(me, clock.clone()));
-        let (admission, under_way): (Arc<Admission>, Arc<UnderWay>) = Default::default();
+        let machine = Arc::new(LocalNodeServices::new(me, clock.clone()));
+        let (admission, under_way): (Arc<Admission>, Arc<InFlight>) = Default::default();
         let here = Here::new(machine.clone());
         let stalled_at = groups.keys().map(|group| (*group, Default::default())).collect();
-        let (hints, budget) = (Hints::new(groups.keys().copied()), Budget::new(steady(), surroundings.random()));
+        let (hints, budget) = (Hints::new(groups.keys().copied()), Budget::new(monotonic_now(), env.random()));
         let watches = super::follow::Watches::of(&groups);
         let inner = Arc::new(Inner {
             services: seats,
@@ -88,9 +88,9 @@ impl Router {
             hints,
             stalled_at,
             budget,
-            pool: surroundings.cores().map(super::pool::Pool::new),
+            pool: env.cores().map(super::pool::Pool::new),
             clock,
-            surroundings,
+            env,
             admission,
             under_way,
             here,
@@ -105,14 +105,14 @@ impl Router {
             sys_pages: Semaphore::new(super::sys::PAGES_AT_ONCE),
             far: super::follow::far(),
             bus: Default::default(),
-            hot: Arc::new(super::hot::Hot::new(steady())),
+            hot: Arc::new(super::hot::HotEntities::new(monotonic_now())),
         });
         post.begin(&inner);
         let router = Router { inner };
         if router.inner.groups.contains_key(&GroupId::META) {
             machine.keep_lease(&router, router.inner.founded.nodes.len() <= 1).await;
         }
-        sweeper::start(&router.inner, patience.look_every);
+        sweeper::start(&router.inner, idle_config.sweep_interval);
         Ok(router)
     }
 }
@@ -136,7 +136,7 @@ impl Watched {
 /// What all shards of a node have.
 struct Common {
     clock: Arc<Clock>,
-    surroundings: Arc<dyn Surroundings>,
+    env: Arc<dyn Env>,
     key: [u8; 32],
     public_url: Arc<str>,
     idle: Duration,
@@ -146,12 +146,12 @@ struct Common {
 
 async fn seat(
     service: Arc<Service>,
-    groups: &BTreeMap<GroupId, GroupSeat>,
+    groups: &BTreeMap<GroupId, GroupEntry>,
     common: &Common,
     root: &ActorRef<StartService>,
-) -> Result<ServiceSeat, StartError> {
+) -> Result<ServiceEntry, StartError> {
     let mut shards = BTreeMap::new();
-    for (group, GroupSeat { handle, rows }) in groups.iter().filter(|(group, _)| **group != GroupId::META) {
+    for (group, GroupEntry { handle, rows }) in groups.iter().filter(|(group, _)| **group != GroupId::META) {
         // Where there is a replica here; one that comes later is read when a shard opens its view.
         match rows.get().map(|store| cluster::node::mark(&store, service.name())) {
             // It left its group since this node opened it.
@@ -159,13 +159,13 @@ async fn seat(
             Some(Ok(Some(mark))) => common.clock.not_before(wire::Rfc3339(mark.now_ns)),
             Some(Err(error)) => return Err(error.into()),
         }
-        let seat = Seat {
+        let seat = ActorConfig {
             service: service.clone(),
             group: handle.clone(),
             rows: rows.clone(),
             mailbox: Arc::new(Mailbox::default()),
             clock: common.clock.clone(),
-            surroundings: common.surroundings.clone(),
+            env: common.env.clone(),
             carrier: common.carrier.clone(),
             groups: common.groups,
             key: common.key,
@@ -176,8 +176,8 @@ async fn seat(
     }
     let mailboxes = shards.iter().map(|(group, seat)| (*group, seat.mailbox.clone())).collect();
     let (started, supervisor) = oneshot::channel();
-    root.cast(StartService { seats: shards, started }).map_err(|e| StartError::actors(&e))?;
+    root.cast(StartService { configs: shards, started }).map_err(|e| StartError::actors(&e))?;
     let supervisor = supervisor.await.map_err(|e| StartError::actors(&e))?;
     let schemas = service.endpoints().map(|endpoint| (endpoint.name, OnceLock::new())).collect();
-    Ok(ServiceSeat { tables: service.tables().into(), service, schemas, supervisor, mailboxes })
+    Ok(ServiceEntry { tables: service.tables().into(), service, schemas, supervisor, mailboxes })
 }

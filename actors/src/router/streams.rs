@@ -6,7 +6,7 @@ use super::message::{self, Asked, Items, Remote, Told};
 use super::mixed::Codec;
 use super::start::Watched;
 use crate::call::Answer;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use rand::Rng;
 use sdk::runtime::{RawItems, RawSink, Taker, pipe};
 use sdk::{Endpoint, Error};
@@ -71,7 +71,7 @@ impl Held {
     }
 
     fn touch(&self) {
-        self.reader().heard = steady();
+        self.reader().heard = monotonic_now();
     }
 }
 
@@ -84,10 +84,10 @@ impl Router {
             let Answer::Items(items) = self.code(seat, call).await? else {
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no stream on this node", endpoint.id())));
             };
-            let (taker, reader) = (items.taker(), Mutex::new(Reader { taken: 0, heard: steady() }));
+            let (taker, reader) = (items.taker(), Mutex::new(Reader { taken: 0, heard: monotonic_now() }));
             let held = Held { items: tokio::sync::Mutex::new(items), endpoint, service, codec, taker, reader };
             // Nobody else can guess it: it stands for who opened it.
-            let id: u64 = self.inner.surroundings.random().random();
+            let id: u64 = self.inner.env.random().random();
             self.inner.streams.lock().insert(id, Arc::new(held));
             tokio::spawn(watch(self.downgrade(), id));
             Ok(id)
@@ -99,7 +99,7 @@ impl Router {
     pub(super) fn taken_for(&self, id: u64, taken: u64) {
         let Some(held) = self.inner.streams.get(id) else { return };
         let mut reader = held.reader();
-        reader.heard = steady();
+        reader.heard = monotonic_now();
         // What was said may overtake what was said before.
         held.taker.took(taken.saturating_sub(reader.taken));
         reader.taken = reader.taken.max(taken);
@@ -165,7 +165,7 @@ impl Router {
 
     async fn say(&self, node: NodeId, message: &Remote) {
         if let Ok(message) = message::encode(message) {
-            let _ = self.inner.peers.call(node, message, steady() + LATE).await;
+            let _ = self.inner.peers.call(node, message, monotonic_now() + LATE).await;
         }
     }
 
@@ -186,7 +186,7 @@ impl Router {
         let seat = seat.ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse(endpoint.service))?;
         loop {
             let message = message::encode(&Remote::Fetch(id))?;
-            let sent = self.inner.peers.call(node, message, steady() + LATE).await;
+            let sent = self.inner.peers.call(node, message, monotonic_now() + LATE).await;
             let bytes = sent.map_err(|why| {
                 let detail = format!("the stream runs on node {node}, and the link to it broke: {why}; open it again");
                 reasons::LEADER_LOST.refuse(detail).with_outcome(Outcome::Unknown)
@@ -213,7 +213,7 @@ async fn watch(router: Watched, id: u64) {
         tokio::time::sleep(FORGOTTEN).await;
         let Some(router) = router.upgrade() else { return };
         let Some(held) = router.inner.streams.get(id) else { return };
-        if steady() - held.reader().heard >= FORGOTTEN {
+        if monotonic_now() - held.reader().heard >= FORGOTTEN {
             return router.close_for(id);
         }
     }

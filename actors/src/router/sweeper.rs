@@ -1,9 +1,9 @@
 //! Looks after shards nobody calls: due rows go, idle actors rest (P15).
 
 use super::Inner;
-use crate::actor::Msg;
-use crate::host::{Committed, next_work};
-use crate::supervisor::Order;
+use crate::actor::ActorMessage;
+use crate::actor::supervisor::SupervisorMessage;
+use crate::driver::{Committed, next_work};
 use cluster::node::{Mark, mark_in};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -36,9 +36,9 @@ fn look_round(inner: &Inner, group: GroupId, known: &mut Known) {
         let Some(mailbox) = seat.mailboxes.get(&group) else { continue };
         // Whoever does not take it is stopping.
         if let Some(actor) = mailbox.actor() {
-            drop(actor.cast(Msg::Tick));
+            drop(actor.cast(ActorMessage::Tick));
         } else if store.as_ref().and_then(|store| known.work_ns(store, service)).is_some_and(|from| from <= now.0) {
-            drop(seat.supervisor.cast(Order::Start(group)));
+            drop(seat.supervisor.cast(SupervisorMessage::Start(group)));
         }
     }
 }

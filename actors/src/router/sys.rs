@@ -1,14 +1,14 @@
-//! Answering [`crate::sys`]: a gather over what the runtime keeps in all groups. And what waits on this node, for metrics.
+//! Answering [`crate::system::tables`]: a gather over what the runtime keeps in all groups. And what waits on this node, for metrics.
 
 use super::Router;
 use super::groups::Question;
 use super::message::Part;
 use crate::call::Call;
-use crate::parked::{PAGE, PAGE_MAX};
 use crate::rows::{Committed, engine_error};
-use crate::shard::{Most, Wanted, find_parked, next_timer, waiting_lanes};
-use crate::sys::scan::{Select, Table};
-use crate::sys::{
+use crate::shard::{ParkedFilter, ScanLimit, find_parked, next_timer, pending_channels};
+use crate::system::parked::{PAGE, PAGE_MAX};
+use crate::system::tables::scan::{Select, Table};
+use crate::system::tables::{
     Backlog, JOB_STATES, JobsRequest, JobsResponse, OutboxRequest, OutboxResponse, TimersRequest, TimersResponse,
 };
 use crate::trace::Tracer;
@@ -100,15 +100,15 @@ impl Router {
 }
 
 fn add(sum: &mut Backlog, rows: &dyn Rows, group: GroupId, service: &str, now: Time) -> Result<(), Error> {
-    for (_, waiting, oldest) in waiting_lanes(rows, service)? {
+    for (_, waiting, oldest) in pending_channels(rows, service)? {
         sum.messages += waiting;
         sum.message_age = sum.message_age.max(oldest.until(now));
     }
     if let Some(due_ns) = next_timer(rows, service)? {
         sum.timer_delay = sum.timer_delay.max(wire::Rfc3339(due_ns).until(now));
     }
-    let most = Most { rows: PAGE as usize, bytes: 1 << 20 };
-    sum.parked += find_parked(rows, group, &Wanted { service, account: "", after: None, most })?.0.len() as u64;
+    let most = ScanLimit { rows: PAGE as usize, bytes: 1 << 20 };
+    sum.parked += find_parked(rows, group, &ParkedFilter { service, account: "", after: None, most })?.0.len() as u64;
     Ok(())
 }
 

@@ -1,14 +1,14 @@
 //! `_.Tree`: every supervisor says how its shards are, and every shard whom it leaves alone.
 
 use super::Router;
-use super::hot::Hot;
-use crate::actor::Msg;
+use super::hot::HotEntities;
+use crate::actor::ActorMessage;
+use crate::actor::mailbox::Mailbox;
+use crate::actor::supervisor::{FailureReport, SupervisorMessage};
 use crate::call::Call;
-use crate::clock::steady;
-use crate::mailbox::Mailbox;
-use crate::shard::Resting;
-use crate::supervisor::{Order, Supervised};
-use crate::tree::{RestingEntity, ServiceShown, ShardShown, TreeResponse};
+use crate::clock::monotonic_now;
+use crate::shard::QuarantineEntry;
+use crate::system::tree::{QuarantinedEntity, ServiceInfo, ShardInfo, TreeResponse};
 use bytes::Bytes;
 use sdk::Error;
 use std::sync::Arc;
@@ -20,15 +20,15 @@ const PATIENCE: Duration = Duration::from_millis(500);
 
 impl Router {
     /// The busiest entities of this node.
-    pub fn hot(&self) -> Arc<Hot> {
+    pub fn hot(&self) -> Arc<HotEntities> {
         self.inner.hot.clone()
     }
 
     pub(super) async fn tree(&self, call: &Call) -> Result<Bytes, Error> {
-        let until = call.deadline.min(steady() + PATIENCE);
+        let until = call.deadline.min(monotonic_now() + PATIENCE);
         let services = self.inner.services.values().map(async |seat| {
             let (reply, told) = oneshot::channel();
-            let asked = seat.supervisor.cast(Order::Tell(reply)).is_ok();
+            let asked = seat.supervisor.cast(SupervisorMessage::GetFailures(reply)).is_ok();
             let told = tokio::time::timeout_at(until.into(), told).await;
             let supervised = told.ok().and_then(Result::ok).filter(|_| asked).unwrap_or_default();
             let shards = seat.mailboxes.iter().map(async |(group, mailbox)| {
@@ -37,19 +37,19 @@ impl Router {
             });
             let mut shards = futures::future::join_all(shards).await;
             shards.retain(|shard| shard.state != "rests" || shard.failures > 0);
-            ServiceShown { service: seat.service.name().into(), shards }
+            ServiceInfo { service: seat.service.name().into(), shards }
         });
         let services = futures::future::join_all(services).await;
-        let tree = TreeResponse { node: self.inner.me.0, services, hottest: self.inner.hot.told(steady()) };
+        let tree = TreeResponse { node: self.inner.me.0, services, hottest: self.inner.hot.told(monotonic_now()) };
         wire::endpoint::encode(&tree).map(Bytes::from)
     }
 }
 
-async fn shown(group: u64, mailbox: &Mailbox, own: Supervised, until: Instant) -> ShardShown {
+async fn shown(group: u64, mailbox: &Mailbox, own: FailureReport, until: Instant) -> ShardInfo {
     let (reply, told) = oneshot::channel();
-    let runs = mailbox.actor().is_some_and(|actor| actor.cast(Msg::Tell(reply)).is_ok());
+    let runs = mailbox.actor().is_some_and(|actor| actor.cast(ActorMessage::GetQuarantined(reply)).is_ok());
     let told = tokio::time::timeout_at(until.into(), told).await.ok().and_then(Result::ok).unwrap_or_default();
-    let resting = |Resting { account, entity, panics, left }: Resting| RestingEntity {
+    let resting = |QuarantineEntry { account, entity, panics, left }: QuarantineEntry| QuarantinedEntity {
         account: account.to_string(),
         entity: entity.to_string(),
         panics: panics.into(),
@@ -60,7 +60,7 @@ async fn shown(group: u64, mailbox: &Mailbox, own: Supervised, until: Instant) -
         (false, Some(_)) => "waits",
         (false, None) => "rests",
     };
-    ShardShown {
+    ShardInfo {
         group,
         state: state.into(),
         waiting: mailbox.waiting() as u64,

@@ -2,7 +2,7 @@
 //! grow, within the router's budget.
 
 use super::Inner;
-use crate::clock::steady;
+use crate::clock::monotonic_now;
 use crate::peers::PeerError;
 use crate::shard::Mutant;
 use sdk::Error;
@@ -103,7 +103,7 @@ impl<'a> Tries<'a> {
 
     /// May it be sent to another node now?
     pub(super) fn affords(&mut self) -> bool {
-        self.free || self.inner.budget.spend(steady())
+        self.free || self.inner.budget.spend(monotonic_now())
     }
 
     /// Waits before another round, or until another node than before leads `group`, as far as this one knows; an error
@@ -111,7 +111,7 @@ impl<'a> Tries<'a> {
     pub(super) async fn pause(&mut self, group: Option<GroupId>) -> Result<(), Error> {
         let wait = self.inner.budget.wait(self.rounds);
         self.rounds += 1;
-        let now = steady();
+        let now = monotonic_now();
         if now + wait >= self.deadline {
             let late = || reasons::DEADLINE.refuse("nobody who leads was found in time");
             let error = self.last.take().unwrap_or_else(late);
@@ -120,9 +120,9 @@ impl<'a> Tries<'a> {
         let leads = || group.map(|group| (self.inner.leader_of(group), self.inner.leads(group)));
         let before = leads();
         let until = now + wait;
-        while steady() < until {
+        while monotonic_now() < until {
             // tidy: sleep because nobody tells when a group elsewhere has found a leader
-            tokio::time::sleep(LOOK.min(until.saturating_duration_since(steady()))).await;
+            tokio::time::sleep(LOOK.min(until.saturating_duration_since(monotonic_now()))).await;
             let now = leads();
             if now != before && now.is_some_and(|(leader, _)| leader.is_some()) {
                 break;
@@ -133,7 +133,7 @@ impl<'a> Tries<'a> {
 
     /// This node is cut off and cannot know whether `group` is led: said at once (P22).
     pub(super) fn check_quorum(&self, group: GroupId) -> Result<(), Error> {
-        if self.inner.leads(group) || !self.inner.peers.cut_off() || self.inner.surroundings.has(Mutant::CutOffReads) {
+        if self.inner.leads(group) || !self.inner.peers.cut_off() || self.inner.env.has(Mutant::CutOffReads) {
             return Ok(());
         }
         let detail = "this node hears from fewer than half of its cluster: ask another node, or read with stale_ok";
@@ -142,11 +142,11 @@ impl<'a> Tries<'a> {
 
     /// How long one try may take where another node could do as well.
     pub(super) fn until(&self, most: Duration) -> Instant {
-        if self.repeatable { self.deadline.min(steady() + most) } else { self.deadline }
+        if self.repeatable { self.deadline.min(monotonic_now() + most) } else { self.deadline }
     }
 
     pub(super) fn is_early(&self) -> bool {
-        steady() < self.deadline
+        monotonic_now() < self.deadline
     }
 
     /// Nobody may hear that a call did not run while an earlier try of it may have.

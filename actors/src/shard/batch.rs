@@ -1,7 +1,7 @@
 //! Effects of neighbouring commands, on their way to become one entry.
 
 use super::Replies;
-use crate::parcel::Launch;
+use crate::messaging::Launch;
 use sdk::runtime::{Letter, Op};
 use std::sync::Arc;
 

@@ -1,10 +1,10 @@
 //! Running one command: once, over the staged view, with nothing half done.
 
 use super::batch::Batch;
-use super::kept::{self, Decided, Kept};
-use super::post::Numbers;
-use super::sessions::Place;
-use super::{Mutant, Now, ReplyTo, Shard, chains};
+use super::idempotency::{self, Decided, IdempotencyRecord};
+use super::outgoing::IdGenerator;
+use super::sessions::SessionVerdict;
+use super::{Mutant, Now, ReplyTo, Shard, saga};
 use crate::invariants::{never_early, own_rows};
 use bytes::Bytes;
 use sdk::runtime::{Due, Effects, Layered, Op, Outgoing, Rows, Scope};
@@ -57,17 +57,18 @@ impl Shard {
         if let Err(error) = self.admit(&command, now) {
             return command.reply.send(Err(error));
         }
-        let once = kept::key(&command).map(|key| Once { hash: kept::hash(&command, &self.seal), key });
-        if let Some(Once { key, hash }) = &once {
-            match self.find_kept(&command, key, rows, now) {
+        let once = idempotency::key(&command)
+            .map(|key| IdempotencyKey { hash: idempotency::hash(&command, &self.cipher), key });
+        if let Some(IdempotencyKey { key, hash }) = &once {
+            match self.find_record(&command, key, rows, now) {
                 Ok(None) => {}
-                Ok(Some(kept)) if kept.is_of(*hash) && kept.chain().is_some() => {
-                    return self.hold(kept.chain().unwrap_or_default(), command.reply, batch);
+                Ok(Some(record)) if record.is_of(*hash) && record.saga().is_some() => {
+                    return self.hold(record.saga().unwrap_or_default(), command.reply, batch);
                 }
                 // Found staged or committed: the answer waits for this batch, so it is never told before it holds.
-                Ok(Some(kept)) => {
-                    return match kept.again(key, *hash, &self.seal) {
-                        Ok(decided) => batch.replies.push_kept(command.reply, decided),
+                Ok(Some(record)) => {
+                    return match record.replay(key, *hash, &self.cipher) {
+                        Ok(decided) => batch.replies.push_replayed(command.reply, decided),
                         Err(refused) => batch.replies.push(command.reply, Err(refused)),
                     };
                 }
@@ -78,14 +79,20 @@ impl Shard {
         if let Some(error) = command.no_room.clone() {
             return command.reply.send(Err(error));
         }
-        match self.execute(Work::of(&command), rows, now, seed) {
+        match self.execute(Execution::of(&command), rows, now, seed) {
             Ok(done) => self.finish(command, once, done, now, seed, batch),
             Err(error) => command.reply.send(Err(error)),
         }
     }
 
     /// What is kept under the command's id: its own reply, or the tombstone of the id.
-    fn find_kept(&self, command: &Command, key: &[u8], rows: &dyn Rows, now: Now) -> Result<Option<Kept>, Error> {
+    fn find_record(
+        &self,
+        command: &Command,
+        key: &[u8],
+        rows: &dyn Rows,
+        now: Now,
+    ) -> Result<Option<IdempotencyRecord>, Error> {
         if let RequestId::Session { client, n, .. } = command.request_id
             && !self.sessions.holds(&command.account, client, n)
         {
@@ -93,10 +100,10 @@ impl Shard {
             return Ok(None);
         }
         let staged = Layered { base: rows, delta: &self.staged };
-        let own = kept::find(&staged, key, now.time)?;
-        match (own, kept::tombstone_key(command)) {
+        let own = idempotency::find(&staged, key, now.time)?;
+        match (own, idempotency::tombstone_key(command)) {
             (None, Some(tombstone)) if !self.mutants.has(Mutant::NoTombstone) => {
-                kept::find(&staged, &tombstone, now.time)
+                idempotency::find(&staged, &tombstone, now.time)
             }
             (own, _) => Ok(own),
         }
@@ -107,19 +114,21 @@ impl Shard {
         if command.deadline <= now.instant || command.reply.is_gone() {
             return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
         }
-        if let Some(rest) = self.quarantine.rests(&command.account, &command.entity, now.instant) {
+        if let Some(rest) = self.quarantine.remaining(&command.account, &command.entity, now.instant) {
             let error = reasons::OVERLOADED.refuse("calls to this entity failed again and again: it rests");
             return Err(error.retry_after_ms(rest.as_millis() as u32 + 1));
         }
         if let RequestId::Session { client, n, .. } = command.request_id {
-            match self.sessions.place(&command.account, client, n) {
-                Place::Fine => {}
-                Place::Answered => {
+            match self.sessions.verdict(&command.account, client, n) {
+                SessionVerdict::Accept => {}
+                SessionVerdict::Answered => {
                     let error = reasons::ID_REUSED.refuse("a late copy of a call that was answered");
                     // Whether it ran, the rows no longer say.
                     return Err(error.with_outcome(Outcome::Unknown));
                 }
-                Place::Full => return Err(reasons::OVERLOADED.refuse("too many clients").retry_after_ms(1000)),
+                SessionVerdict::Full => {
+                    return Err(reasons::OVERLOADED.refuse("too many clients").retry_after_ms(1000));
+                }
             }
         }
         Ok(())
@@ -129,11 +138,11 @@ impl Shard {
     /// nothing happened and nothing is kept.
     pub(super) fn execute(
         &mut self,
-        command: Work<'_>,
+        command: Execution<'_>,
         rows: &dyn Rows,
         now: Now,
         seed: [u8; 32],
-    ) -> Result<Done, Error> {
+    ) -> Result<CommandOutput, Error> {
         let wrong = self.mutants.has(Mutant::WrongAccount).then(|| "another".into());
         let scope = Scope {
             account: wrong.unwrap_or_else(|| Scope::space(command.endpoint, command.account)),
@@ -148,7 +157,7 @@ impl Shard {
         let staged = Layered { base: rows, delta: &self.staged };
         let mut tx = Tx::new(scope, &staged, seed);
         if let Some(due) = command.fired {
-            never_early(due.due, self.due_by(now.time)).map_err(|violation| command.broke(&violation))?;
+            never_early(due.due, self.due_by(now.time)).map_err(|violation| command.violation_error(&violation))?;
             tx.fire(due);
         }
         // The command's own overlay is all it can touch: a panic takes that with it and nothing else (P2).
@@ -156,16 +165,18 @@ impl Shard {
             Ok(Ok(reply)) => {
                 let Effects { delta, outgoing, launches, reply_until: until } = tx.into_effects();
                 let ops = delta.into_ops();
-                own_rows(command.account, &ops).map_err(|violation| command.broke(&violation))?;
-                self.quarantine.ran_well(command.account, command.entity);
-                if !command.follows {
+                own_rows(command.account, &ops).map_err(|violation| command.violation_error(&violation))?;
+                self.quarantine.succeeded(command.account, command.entity);
+                if !command.from_message {
                     self.outbox
-                        .room(self.receivers(command.account, &outgoing))
+                        .check_capacity(self.receivers(command.account, &outgoing))
                         .map_err(|e| e.at(&command.endpoint.id()))?;
                 }
                 let sent = outgoing.iter().map(sent_bytes).sum::<usize>();
                 match ops.iter().map(size_bytes).sum::<usize>() + sent + reply.len() {
-                    0..=EFFECTS_BYTES_MAX => Ok(Done { ops, outgoing, launches, decided: Ok(reply.into()), until }),
+                    0..=EFFECTS_BYTES_MAX => {
+                        Ok(CommandOutput { ops, outgoing, launches, decided: Ok(reply.into()), until })
+                    }
                     bytes => {
                         let id = command.endpoint.id();
                         let detail = format!("{id} would change {bytes} bytes at once, of {EFFECTS_BYTES_MAX}");
@@ -174,7 +185,7 @@ impl Shard {
                 }
             }
             Ok(Err(error)) if error.is_refusal() && !self.mutants.has(Mutant::RefuseAtOnce) => {
-                Ok(Done { decided: Err(error.at(&command.endpoint.id())), ..Done::default() })
+                Ok(CommandOutput { decided: Err(error.at(&command.endpoint.id())), ..CommandOutput::default() })
             }
             Ok(Err(error)) => Err(error.at(&command.endpoint.id())),
             Err(panic) => {
@@ -189,10 +200,10 @@ impl Shard {
                 let error = reasons::PANICKED.refuse(format!("{} failed; nothing was changed", command.endpoint.id()));
                 let error = error.at(&command.endpoint.id());
                 if self.mutants.has(Mutant::PanicKeepsOverlay) {
-                    return Ok(Done {
+                    return Ok(CommandOutput {
                         ops: tx.into_effects().delta.into_ops(),
                         decided: Err(error),
-                        ..Done::default()
+                        ..CommandOutput::default()
                     });
                 }
                 Err(error)
@@ -203,39 +214,40 @@ impl Shard {
     fn finish(
         &mut self,
         command: Command,
-        once: Option<Once>,
-        done: Done,
+        once: Option<IdempotencyKey>,
+        done: CommandOutput,
         now: Now,
         seed: [u8; 32],
         batch: &mut Batch,
     ) {
-        let Done { mut ops, outgoing, launches, decided, until } = done;
+        let CommandOutput { mut ops, outgoing, launches, decided, until } = done;
         let account = command.account.clone();
-        let mut numbers = Numbers::new(seed);
+        let mut id_generator = IdGenerator::new(seed);
         let settles = command.endpoint.settles && !self.mutants.has(Mutant::SettleAtOnce);
-        let chain = (settles && !outgoing.is_empty()).then(|| numbers.next());
-        let me = self.seat.end();
-        let posted = self.letters(&command.account, &outgoing, chain.map(|chain| (&me, chain)), now, &mut numbers);
-        let posted = match posted {
-            Ok(posted) => posted,
+        let saga = (settles && !outgoing.is_empty()).then(|| id_generator.next());
+        let me = self.shard_id.end();
+        let encoded =
+            self.encode_messages(&command.account, &outgoing, saga.map(|saga| (&me, saga)), now, &mut id_generator);
+        let encoded = match encoded {
+            Ok(encoded) => encoded,
             Err(error) => return command.reply.send(Err(error)),
         };
-        if let (Some(chain), Ok(reply)) = (chain, &decided) {
+        if let (Some(saga), Ok(reply)) = (saga, &decided) {
             let once = once.as_ref().map(|once| &once.key);
-            let what = chains::Chain::of(posted.ids.clone(), reply, command.endpoint.id(), once);
-            match chains::row(self.seat.service, chain, &what) {
+            let what = saga::Saga::of(encoded.ids.clone(), reply, command.endpoint.id(), once);
+            match saga::row(self.shard_id.service, saga, &what) {
                 Ok(row) => ops.push(row),
                 Err(error) => return command.reply.send(Err(error)),
             }
         }
-        if let Some(Once { key, hash }) = once {
-            let kept = match chain {
-                Some(chain) => Kept::pending(&command, hash, chain),
-                None => Kept::of(&command, &key, hash, &decided, &self.seal, || nonce(seed)),
+        if let Some(IdempotencyKey { key, hash }) = once {
+            let record = match saga {
+                Some(saga) => IdempotencyRecord::pending(&command, hash, saga),
+                None => IdempotencyRecord::of(&command, &key, hash, &decided, &self.cipher, || nonce(seed)),
             };
             // What is pending stays until its end is known, however long that takes.
-            let due = if chain.is_some() { None } else { kept::due(&command, now.time, until) };
-            match kept::keep(command.endpoint.service, key, &kept, due) {
+            let due = if saga.is_some() { None } else { idempotency::due(&command, now.time, until) };
+            match idempotency::store(command.endpoint.service, key, &record, due) {
                 Ok(rows) if self.mutants.has(Mutant::DeferRequestRow) => {
                     rows.iter().for_each(|op| self.staged.stage(batch.n, op.clone()));
                     self.deferred.extend(rows);
@@ -246,30 +258,30 @@ impl Shard {
             if let RequestId::Session { client, n, low } = command.request_id {
                 for old in self.sessions.insert(command.account.clone(), client, n, low, now.time) {
                     ops.push(Op::Delete {
-                        key: kept::session_key(command.endpoint.service, &command.account, client, old),
+                        key: idempotency::session_key(command.endpoint.service, &command.account, client, old),
                     });
                 }
             }
         }
-        self.post(posted, &mut ops);
+        self.enqueue(encoded, &mut ops);
         batch.launch(&account, launches);
         self.stage(batch, ops);
-        match chain {
-            Some(chain) => self.hold(chain, command.reply, batch),
+        match saga {
+            Some(saga) => self.hold(saga, command.reply, batch),
             None => batch.replies.push(command.reply, decided),
         }
     }
 
     /// The answer comes when `chain` has ended; until then its caller hears at most that it ran.
-    fn hold(&mut self, chain: u64, reply: ReplyTo, batch: &mut Batch) {
+    fn hold(&mut self, saga: u64, reply: ReplyTo, batch: &mut Batch) {
         batch.replies.note(reply.progress());
-        self.settling.entry(chain).or_default().push(reply);
+        self.settling.entry(saga).or_default().push(reply);
     }
 }
 
 /// A command, whoever wants it run.
 #[derive(Clone, Copy)]
-pub(super) struct Work<'a> {
+pub(super) struct Execution<'a> {
     pub(super) account: &'a Arc<str>,
     pub(super) entity: &'a Arc<str>,
     pub(super) endpoint: &'a Endpoint,
@@ -278,17 +290,17 @@ pub(super) struct Work<'a> {
     /// The timer that wants it run.
     pub(super) fired: Option<&'a Due>,
     /// A message wants it run: what it sends has room however many wait, or two full lanes would wait for each other for ever.
-    pub(super) follows: bool,
+    pub(super) from_message: bool,
 }
 
-impl Work<'_> {
-    fn of(command: &Command) -> Work<'_> {
+impl Execution<'_> {
+    fn of(command: &Command) -> Execution<'_> {
         let Command { account, entity, endpoint, run, body, .. } = command;
-        Work { account, entity, endpoint, run, body, fired: None, follows: false }
+        Execution { account, entity, endpoint, run, body, fired: None, from_message: false }
     }
 
     /// What its caller hears of a broken invariant.
-    fn broke(&self, violation: &str) -> Error {
+    fn violation_error(&self, violation: &str) -> Error {
         let endpoint = self.endpoint.id();
         tracing::error!(endpoint, violation, "a command is discarded");
         reasons::PANICKED.refuse(format!("{violation}; nothing was changed")).at(&endpoint)
@@ -296,7 +308,7 @@ impl Work<'_> {
 }
 
 /// What a command that decided wants to happen.
-pub(super) struct Done {
+pub(super) struct CommandOutput {
     pub(super) ops: Vec<Op>,
     pub(super) outgoing: Vec<Outgoing>,
     pub(super) launches: Vec<sdk::runtime::Letter>,
@@ -305,9 +317,9 @@ pub(super) struct Done {
     until: Option<Time>,
 }
 
-impl Default for Done {
-    fn default() -> Done {
-        Done { ops: vec![], outgoing: vec![], launches: vec![], decided: Ok(Bytes::new()), until: None }
+impl Default for CommandOutput {
+    fn default() -> CommandOutput {
+        CommandOutput { ops: vec![], outgoing: vec![], launches: vec![], decided: Ok(Bytes::new()), until: None }
     }
 }
 
@@ -330,7 +342,7 @@ fn size_bytes(op: &Op) -> usize {
 }
 
 /// Where the command's reply is kept, and for which call.
-struct Once {
+struct IdempotencyKey {
     key: Bytes,
     hash: [u8; 16],
 }

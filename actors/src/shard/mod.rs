@@ -2,49 +2,51 @@
 //!
 //! Commands run one at a time over the *staged view*: committed rows with everything staged before on top. What a run of
 //! neighbours wants becomes one proposal; the next run does not wait for it. Every reply waits until what it was
-//! computed from is on a quorum's disk and applied (P3). [`crate::host`] drives it, in production and in the simulation.
+//! computed from is on a quorum's disk and applied (P3). [`crate::driver`] drives it, in production and in the simulation.
 
+pub(crate) mod account_rows;
 mod batch;
-mod chains;
+mod cipher;
 mod command;
-mod intake;
-mod kept;
-mod mend;
+mod idempotency;
+mod incoming;
 mod mutants;
 mod outbox;
+mod outgoing;
 mod parked;
-mod post;
 mod quarantine;
+mod reconcile;
 mod replies;
-mod seal;
+mod saga;
 mod sessions;
 #[cfg(test)]
 mod tests;
 mod timers;
-pub(crate) mod traces;
 
 pub(crate) use command::panic_text;
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
-pub(crate) use kept::{CALLER_ID_KEPT_NS, Kept, keep, kept_rows, sessions_wait};
-pub use mend::{Lanes, Mended};
+pub(crate) use idempotency::{
+    CALLER_ID_RETENTION_NS, IdempotencyRecord, find_records, has_sessions, store as store_record,
+};
 pub use mutants::{Mutant, Mutants};
-pub(crate) use outbox::{waiting_lanes, waits as mail_waits};
-pub(crate) use parked::{Id, Most, Unpark, Wanted, find as find_parked, read as read_parked, unpark};
-pub use post::Seat;
+pub(crate) use outbox::{has_pending_messages, pending_channels};
+pub use outgoing::ShardId;
+pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
+pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
 pub(crate) use timers::{AHEAD_NS, next as next_timer};
 
-use crate::parcel::{Arrived, End, Launch, Parcel, Receipt};
+use crate::messaging::{Ack, IncomingBatch, Launch, MessageBatch, ShardAddress};
 use batch::Batch;
+use cipher::ReplyCipher;
 use cluster::entry::{Entry, Fence};
 use cluster::group::Settled;
-use intake::{Ground, Incoming};
+use incoming::{Incoming, RunContext};
 use outbox::Outbox;
 use quarantine::Quarantine;
-pub use quarantine::Resting;
+pub use quarantine::QuarantineEntry;
 use sdk::runtime::{Declared, Delta, Op, Rows, expiry};
 use sdk::{Error, Service, Time};
-use seal::Seal;
 use sessions::Sessions;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -53,6 +55,9 @@ use timers::Timers;
 use wire::Outcome;
 use wire::error::reasons;
 use wire::ids::Term;
+
+pub type Lanes = Channels; // TEMPORARY-ALIAS
+pub type Mended = Reconciled; // TEMPORARY-ALIAS
 
 /// Most due rows one sweep takes (P15).
 const SWEEP_ROWS_MAX: usize = 256;
@@ -76,13 +81,13 @@ pub struct Now {
 
 pub struct Shard {
     service: Arc<Service>,
-    seat: Seat,
+    shard_id: ShardId,
     tables: Arc<[Declared]>,
     /// The cluster's own.
     key: [u8; 32],
     public_url: Arc<str>,
-    seal: Seal,
-    view: View,
+    cipher: ReplyCipher,
+    view: SpeculativeState,
     staged: Delta,
     sessions: Sessions,
     outbox: Outbox,
@@ -99,7 +104,7 @@ pub struct Shard {
 
 /// The staged view: it belongs to one term and one epoch (P1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum View {
+enum SpeculativeState {
     Closed,
     /// Its opening entry is under way; nothing runs.
     Opening {
@@ -116,16 +121,16 @@ enum View {
 
 impl Shard {
     /// `key`: the cluster's own.
-    pub fn new(service: Arc<Service>, seat: Seat, key: [u8; 32], public_url: Arc<str>) -> Shard {
+    pub fn new(service: Arc<Service>, shard_id: ShardId, key: [u8; 32], public_url: Arc<str>) -> Shard {
         let tables = service.tables().into();
         Shard {
             service,
-            seat,
+            shard_id,
             tables,
             key,
             public_url,
-            seal: Seal::new(&key),
-            view: View::Closed,
+            cipher: ReplyCipher::new(&key),
+            view: SpeculativeState::Closed,
             staged: Delta::default(),
             sessions: Sessions::default(),
             outbox: Outbox::default(),
@@ -143,52 +148,52 @@ impl Shard {
     }
 
     pub fn is_open(&self) -> bool {
-        matches!(self.view, View::Open { .. })
+        matches!(self.view, SpeculativeState::Open { .. })
     }
 
     /// The term of the open view.
     pub fn opened_in(&self) -> Option<Term> {
         match self.view {
-            View::Open { term, .. } => Some(term),
+            SpeculativeState::Open { term, .. } => Some(term),
             _ => None,
         }
     }
 
     /// Proposals of the open view that are not applied yet.
-    pub fn under_way(&self) -> u64 {
+    pub fn in_flight(&self) -> u64 {
         match self.view {
-            View::Open { proposed, applied, .. } => proposed - applied,
+            SpeculativeState::Open { proposed, applied, .. } => proposed - applied,
             _ => 0,
         }
     }
 
     pub fn is_closed(&self) -> bool {
-        self.view == View::Closed
+        self.view == SpeculativeState::Closed
     }
 
     /// The opening under way is this one.
     pub fn is_opening(&self, under: u64) -> bool {
-        matches!(self.view, View::Opening { epoch, .. } if epoch == under)
+        matches!(self.view, SpeculativeState::Opening { epoch, .. } if epoch == under)
     }
 
     /// Entities that are left alone for a while.
-    pub fn resting(&self, now: Instant) -> Vec<Resting> {
+    pub fn quarantined(&self, now: Instant) -> Vec<QuarantineEntry> {
         self.quarantine.all(now)
     }
 
     /// Nothing under way and nothing remembered: it may go.
     pub fn is_idle(&self, now: Time) -> bool {
         let settled = match self.view {
-            View::Closed => true,
-            View::Opening { .. } => false,
-            View::Open { proposed, applied, .. } => proposed == applied,
+            SpeculativeState::Closed => true,
+            SpeculativeState::Opening { .. } => false,
+            SpeculativeState::Open { proposed, applied, .. } => proposed == applied,
         };
-        let rests = self.outbox.is_quiet() && self.timers.is_quiet(now.max(self.latest));
-        settled && rests && self.sessions.is_empty() && self.settling.is_empty()
+        let is_quiet = self.outbox.is_quiet() && self.timers.is_quiet(now.max(self.latest));
+        settled && is_quiet && self.sessions.is_empty() && self.settling.is_empty()
     }
 
     /// Whether the end of a proposal or a receipt would give it something to do.
-    pub fn awaits_word(&self) -> bool {
+    pub fn awaits_event(&self) -> bool {
         !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || !self.timers.is_quiet(self.latest)
     }
 
@@ -197,7 +202,7 @@ impl Shard {
         self.close();
         // The mark it leaves is the group's clock for whoever comes next.
         let now = self.tick(now);
-        self.view = View::Opening { term, epoch };
+        self.view = SpeculativeState::Opening { term, epoch };
         let entry = self.entry(epoch, 0, vec![], now.time);
         Step::Propose { term, entry, replies: Replies::none(epoch, 0), launches: vec![] }
     }
@@ -205,7 +210,7 @@ impl Shard {
     /// How a proposal ended. For an opening (`n` = 0), `rows` are the committed rows as they are now.
     pub fn settled(&mut self, epoch: u64, n: u64, how: Settled, rows: Option<&dyn Rows>) -> Result<(), Error> {
         match &mut self.view {
-            View::Opening { term, epoch: ours } if *ours == epoch && n == 0 => {
+            SpeculativeState::Opening { term, epoch: ours } if *ours == epoch && n == 0 => {
                 let term = *term;
                 let (Settled::Applied, Some(rows)) = (how, rows) else {
                     self.close();
@@ -214,9 +219,9 @@ impl Shard {
                 self.sessions = Sessions::load(rows, self.service.name(), self.latest)?;
                 self.outbox = Outbox::load(rows, self.service.name())?;
                 self.timers = Timers::load(rows, self.service.name())?;
-                self.view = View::Open { term, epoch, proposed: 0, applied: 0 };
+                self.view = SpeculativeState::Open { term, epoch, proposed: 0, applied: 0 };
             }
-            View::Open { epoch: ours, applied, .. } if *ours == epoch => match how {
+            SpeculativeState::Open { epoch: ours, applied, .. } if *ours == epoch => match how {
                 Settled::Applied => {
                     *applied = n;
                     self.staged.settle(n);
@@ -242,7 +247,7 @@ impl Shard {
 
     /// Leadership is gone: what was staged and not proposed never was; what was proposed settles on its own.
     pub fn close(&mut self) {
-        self.view = View::Closed;
+        self.view = SpeculativeState::Closed;
         if !self.mutants.has(Mutant::KeepStaged) {
             self.staged = Delta::default();
         }
@@ -256,45 +261,45 @@ impl Shard {
         self.deferred.clear();
     }
 
-    /// Is there any mail that [`Shard::mail`] could find?
-    pub fn has_mail(&self) -> bool {
+    /// Is there any mail that [`Shard::take_batches`] could find?
+    pub fn has_unsent(&self) -> bool {
         self.is_open() && self.outbox.is_waiting()
     }
 
     /// Parcels that can leave, and how often each lane came no further.
-    pub fn mail(&mut self, rows: &dyn Rows) -> Result<Vec<(Parcel, u32)>, Error> {
+    pub fn take_batches(&mut self, rows: &dyn Rows) -> Result<Vec<(MessageBatch, u32)>, Error> {
         if !self.is_open() {
             return Ok(vec![]);
         }
-        let parcels = self.outbox.take(rows, &self.seat.end())?;
+        let batches = self.outbox.take(rows, &self.shard_id.end())?;
         if self.mutants.has(Mutant::ForgetSent) {
-            for (Parcel { to, first, messages, .. }, _) in &parcels {
-                let have = first + messages.len() as u64 - 1;
-                self.outbox.heard(to, Some(&Receipt { have, stuck: None }));
+            for (MessageBatch { to, first, messages, .. }, _) in &batches {
+                let received_up_to = first + messages.len() as u64 - 1;
+                self.outbox.on_ack(to, Some(&Ack { received_up_to, blocked_by: None }));
             }
         }
-        Ok(parcels)
+        Ok(batches)
     }
 
     /// The carrier of a parcel for `to` is back.
-    pub fn carried(&mut self, to: &End, receipt: Option<&Receipt>) {
-        self.outbox.heard(to, receipt);
+    pub fn on_ack(&mut self, to: &ShardAddress, ack: Option<&Ack>) {
+        self.outbox.on_ack(to, ack);
     }
 
     /// Runs `commands` in order over committed `rows`, then takes what `parcels` bring; the view must be open.
     pub fn run(
         &mut self,
         commands: VecDeque<Command>,
-        parcels: Vec<Arrived>,
+        batches: Vec<IncomingBatch>,
         rows: &dyn Rows,
         now: Now,
         seed: &mut dyn FnMut() -> [u8; 32],
     ) -> Vec<Step> {
-        let View::Open { term, epoch, proposed, applied } = self.view else {
+        let SpeculativeState::Open { term, epoch, proposed, applied } = self.view else {
             commands
                 .into_iter()
                 .for_each(|c| c.reply.send(Err(reasons::NO_LEADER.refuse("the group has no leader here"))));
-            parcels.into_iter().for_each(|arrived| (arrived.reply)(None));
+            batches.into_iter().for_each(|arrived| (arrived.reply)(None));
             return vec![];
         };
         let now = self.tick(now);
@@ -305,32 +310,32 @@ impl Shard {
             self.run_one(command, rows, now, seed(), &mut batch);
             steps.extend(self.cut(term, &mut batch, now));
         }
-        for Arrived { parcel, no_room, reply } in parcels {
-            let Parcel { from, first, messages, .. } = parcel;
-            let Ok(mut have) = self.mark(&from, rows) else {
+        for IncomingBatch { parcel, no_room, reply } in batches {
+            let MessageBatch { from, first, messages, .. } = parcel;
+            let Ok(mut received_up_to) = self.mark(&from, rows) else {
                 reply(None);
                 continue;
             };
             if self.mutants.has(Mutant::TakeAgain) {
-                have = have.min(first - 1);
+                received_up_to = received_up_to.min(first - 1);
             }
-            let mut stuck = None;
+            let mut blocked_by = None;
             for (n, message) in (first..).zip(&messages) {
                 // Those before it came with an earlier copy; those behind a gap wait for what is missing.
-                if n == have + 1 && stuck.is_none() {
+                if n == received_up_to + 1 && blocked_by.is_none() {
                     let incoming = Incoming { from: &from, n, message, no_room: no_room.as_ref() };
-                    match self.receive(incoming, Ground { rows, now, seed: seed() }, &mut batch) {
-                        Ok(()) => have = n,
-                        Err(error) => stuck = Some(error),
+                    match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {
+                        Ok(()) => received_up_to = n,
+                        Err(error) => blocked_by = Some(error),
                     }
                     steps.extend(self.cut(term, &mut batch, now));
                 }
             }
-            batch.replies.receipt(reply, Receipt { have, stuck });
+            batch.replies.ack(reply, Ack { received_up_to, blocked_by });
         }
         if batch.has_effects() {
             // What receivers have is forgotten by the way.
-            let acks = self.outbox.acks(self.seat.service);
+            let acks = self.outbox.acks(self.shard_id.service);
             self.stage(&mut batch, acks);
         }
         if batch.has_effects() || (batch.has_replies() && self.proposed() > applied) {
@@ -352,14 +357,14 @@ impl Shard {
 
     /// Takes away what is due, and messages that their receivers have; `None` if nothing is.
     pub fn sweep(&mut self, rows: &dyn Rows, now: Now) -> Result<Option<Step>, Error> {
-        let View::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
+        let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
         let now = self.tick(now);
         let layered = sdk::runtime::Layered { base: rows, delta: &self.staged };
         let early_ns = if self.mutants.has(Mutant::SweepEarly) { 1_000_000_000 } else { 0 };
         let mut ops = expiry::sweep(&layered, self.service.name(), now.time.0 + early_ns, SWEEP_ROWS_MAX)?;
         let rest = SWEEP_ROWS_MAX.saturating_sub(ops.len());
         ops.extend(self.sessions.sweep(self.service.name(), now.time, rest));
-        ops.extend(self.outbox.acks(self.seat.service));
+        ops.extend(self.outbox.acks(self.shard_id.service));
         if ops.is_empty() {
             return Ok(None);
         }
@@ -370,7 +375,7 @@ impl Shard {
 
     fn proposed(&self) -> u64 {
         match self.view {
-            View::Open { proposed, .. } => proposed,
+            SpeculativeState::Open { proposed, .. } => proposed,
             _ => 0,
         }
     }
@@ -382,14 +387,14 @@ impl Shard {
 
     fn stage(&mut self, batch: &mut Batch, ops: Vec<Op>) {
         for op in ops {
-            self.timers.staged(&op, self.seat.service);
+            self.timers.staged(&op, self.shard_id.service);
             self.staged.stage(batch.n, op.clone());
             batch.push(op);
         }
     }
 
     fn propose(&mut self, term: Term, batch: Batch, now: Now) -> Step {
-        if let View::Open { proposed, .. } = &mut self.view {
+        if let SpeculativeState::Open { proposed, .. } = &mut self.view {
             assert_eq!(batch.n, *proposed + 1);
             *proposed = batch.n;
         }

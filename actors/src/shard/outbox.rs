@@ -1,6 +1,6 @@
 //! What a shard sends: messages beside the rows of the commands that sent them, until their receivers have them (P7).
 
-use crate::parcel::{End, Message, Parcel, Receipt};
+use crate::messaging::{Ack, Message, MessageBatch, ShardAddress};
 use bytes::Bytes;
 use sdk::runtime::{Op, Order, Rows, keys};
 use sdk::{Error, Time};
@@ -12,61 +12,63 @@ use wire::{Outcome, codec};
 
 /// Tags of the rows: a message, and how far a lane is.
 pub(super) const MESSAGE: u8 = 5;
-pub(super) const LANE: u8 = 6;
+pub(super) const CHANNEL: u8 = 6;
 
 /// So many messages may wait for one receiver; commands that would send more are refused.
 pub(super) const BACKLOG_MAX: u64 = if cfg!(test) { 300 } else { 10_000 };
 /// More lanes than services and groups can make.
-const LANES_MAX: usize = 1 << 20;
+const CHANNELS_MAX: usize = 1 << 20;
 /// The most messages forgotten in one entry.
 const ACKS_MAX: u64 = 2_000;
 /// The most in one parcel.
 const MESSAGES_MAX: usize = 256;
-const PARCEL_BYTES_MAX: usize = 256 << 10;
+const BATCH_BYTES_MAX: usize = 256 << 10;
 
 /// All lanes of a shard, as its staged view has them.
 #[derive(Default)]
 pub(super) struct Outbox {
-    lanes: BTreeMap<End, Lane>,
+    channels: BTreeMap<ShardAddress, Channel>,
 }
 
 #[derive(Default)]
-struct Lane {
+struct Channel {
     /// The last message's number.
     last: u64,
     /// The receiver has all up to this one.
     acked: u64,
     /// And the rows up to this one are gone.
-    gone: u64,
+    deleted: u64,
     /// A parcel is on its way.
-    away: bool,
+    in_flight: bool,
     /// Parcels in a row that the receiver took nothing of.
     tries: u32,
 }
 
-impl Lane {
+impl Channel {
     fn is_waiting(&self) -> bool {
-        !self.away && self.last > self.acked
+        !self.in_flight && self.last > self.acked
     }
 }
 
 /// A lane's row.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Kept {
+pub(super) struct ChannelState {
     pub(super) last: u64,
-    pub(super) gone: u64,
+    pub(super) deleted: u64,
 }
 
 impl Outbox {
     pub(super) fn load(rows: &dyn Rows, service: &str) -> Result<Outbox, Error> {
-        let lane = |(to, Kept { last, gone }): (End, Kept)| (to, Lane { last, gone, acked: gone, ..Lane::default() });
-        Ok(Outbox { lanes: lanes(rows, service)?.into_iter().map(lane).collect() })
+        let channel = |(to, ChannelState { last, deleted }): (ShardAddress, ChannelState)| {
+            (to, Channel { last, deleted, acked: deleted, ..Channel::default() })
+        };
+        Ok(Outbox { channels: channels(rows, service)?.into_iter().map(channel).collect() })
     }
 
     /// May a command send to these?
-    pub(super) fn room(&self, to: impl Iterator<Item = End>) -> Result<(), Error> {
+    pub(super) fn check_capacity(&self, to: impl Iterator<Item = ShardAddress>) -> Result<(), Error> {
         for end in to {
-            if self.lanes.get(&end).is_some_and(|lane| lane.last - lane.acked >= BACKLOG_MAX) {
+            if self.channels.get(&end).is_some_and(|channel| channel.last - channel.acked >= BACKLOG_MAX) {
                 let detail =
                     format!("{BACKLOG_MAX} messages wait for {} in group {} already", end.service, end.group.0);
                 return Err(reasons::BACKLOG.refuse(detail).retry_after_ms(1000));
@@ -76,29 +78,29 @@ impl Outbox {
     }
 
     /// The next message of a lane, encoded: from here on nothing may fail, or the lane has a hole.
-    pub(super) fn put(&mut self, service: &str, to: End, message: Bytes) -> [Op; 2] {
-        let lane = self.lanes.entry(to.clone()).or_default();
-        lane.last += 1;
-        let row = Op::Put { key: message_key(service, &to, lane.last), value: message };
-        [row, lane_row(service, &to, lane)]
+    pub(super) fn put(&mut self, service: &str, to: ShardAddress, message: Bytes) -> [Op; 2] {
+        let channel = self.channels.entry(to.clone()).or_default();
+        channel.last += 1;
+        let row = Op::Put { key: message_key(service, &to, channel.last), value: message };
+        [row, channel_row(service, &to, channel)]
     }
 
     /// Is there anything that no parcel has taken along yet?
     pub(super) fn is_waiting(&self) -> bool {
-        self.lanes.values().any(Lane::is_waiting)
+        self.channels.values().any(Channel::is_waiting)
     }
 
     /// What can leave: of *committed* `rows`, since what is staged may never be.
-    pub(super) fn take(&mut self, rows: &dyn Rows, from: &End) -> Result<Vec<(Parcel, u32)>, Error> {
-        let mut parcels = Vec::new();
-        for (to, lane) in self.lanes.iter_mut().filter(|(_, lane)| lane.is_waiting()) {
-            let first = lane.acked + 1;
+    pub(super) fn take(&mut self, rows: &dyn Rows, from: &ShardAddress) -> Result<Vec<(MessageBatch, u32)>, Error> {
+        let mut batches = Vec::new();
+        for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.is_waiting()) {
+            let first = channel.acked + 1;
             let (mut messages, mut bytes) = (Vec::new(), 0);
             // One by one: mostly there are one or two, and a scan costs as much as ten gets.
-            for n in (first..=lane.last).take(MESSAGES_MAX) {
+            for n in (first..=channel.last).take(MESSAGES_MAX) {
                 let row = rows.get(&message_key(&from.service, to, n));
                 match row.and_then(|row| row.inspect(|row| bytes += row.len()).map(|row| decode(&row)).transpose()) {
-                    Ok(Some(message)) if bytes <= PARCEL_BYTES_MAX || messages.is_empty() => messages.push(message),
+                    Ok(Some(message)) if bytes <= BATCH_BYTES_MAX || messages.is_empty() => messages.push(message),
                     Ok(_) => break,
                     Err(error) => {
                         // This lane's own trouble: parcels of the others are on their way already.
@@ -108,33 +110,33 @@ impl Outbox {
                 }
             }
             if !messages.is_empty() {
-                lane.away = true;
-                parcels.push((Parcel { from: from.clone(), to: to.clone(), first, messages }, lane.tries));
+                channel.in_flight = true;
+                batches.push((MessageBatch { from: from.clone(), to: to.clone(), first, messages }, channel.tries));
             }
         }
-        Ok(parcels)
+        Ok(batches)
     }
 
     /// A parcel's carrier is back.
-    pub(super) fn heard(&mut self, to: &End, receipt: Option<&Receipt>) {
-        let Some(lane) = self.lanes.get_mut(to) else { return };
-        lane.away = false;
-        let have = receipt.map_or(0, |receipt| receipt.have.min(lane.last));
-        match have > lane.acked {
-            true => (lane.acked, lane.tries) = (have, 0),
-            false => lane.tries = lane.tries.saturating_add(1),
+    pub(super) fn on_ack(&mut self, to: &ShardAddress, ack: Option<&Ack>) {
+        let Some(channel) = self.channels.get_mut(to) else { return };
+        channel.in_flight = false;
+        let received_up_to = ack.map_or(0, |ack| ack.received_up_to.min(channel.last));
+        match received_up_to > channel.acked {
+            true => (channel.acked, channel.tries) = (received_up_to, 0),
+            false => channel.tries = channel.tries.saturating_add(1),
         }
     }
 
     /// Effects that forget what receivers have, some at a time; they ride with whatever comes next.
     pub(super) fn acks(&mut self, service: &str) -> Vec<Op> {
         let mut ops = Vec::new();
-        for (to, lane) in self.lanes.iter_mut().filter(|(_, lane)| lane.acked > lane.gone) {
-            let some = lane.acked.min(lane.gone + ACKS_MAX.saturating_sub(ops.len() as u64));
-            if some > lane.gone {
-                ops.extend((lane.gone + 1..=some).map(|n| Op::Delete { key: message_key(service, to, n) }));
-                lane.gone = some;
-                ops.push(lane_row(service, to, lane));
+        for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.acked > channel.deleted) {
+            let some = channel.acked.min(channel.deleted + ACKS_MAX.saturating_sub(ops.len() as u64));
+            if some > channel.deleted {
+                ops.extend((channel.deleted + 1..=some).map(|n| Op::Delete { key: message_key(service, to, n) }));
+                channel.deleted = some;
+                ops.push(channel_row(service, to, channel));
             }
         }
         ops
@@ -142,39 +144,39 @@ impl Outbox {
 
     /// Receivers have everything, and nothing is left to forget.
     pub(super) fn is_quiet(&self) -> bool {
-        self.lanes.values().all(|lane| lane.last == lane.gone)
+        self.channels.values().all(|channel| channel.last == channel.deleted)
     }
 }
 
 /// Does anything wait to be sent, or to be forgotten?
-pub(crate) fn waits(rows: &dyn Rows, service: &str) -> Result<bool, Error> {
-    Ok(lanes(rows, service)?.iter().any(|(_, lane)| lane.last > lane.gone))
+pub(crate) fn has_pending_messages(rows: &dyn Rows, service: &str) -> Result<bool, Error> {
+    Ok(channels(rows, service)?.iter().any(|(_, channel)| channel.last > channel.deleted))
 }
 
 /// The lanes that hold messages: where to, how many, and when the oldest was sent.
-pub(crate) fn waiting_lanes(rows: &dyn Rows, service: &str) -> Result<Vec<(End, u64, Time)>, Error> {
+pub(crate) fn pending_channels(rows: &dyn Rows, service: &str) -> Result<Vec<(ShardAddress, u64, Time)>, Error> {
     let mut waiting = vec![];
-    for (to, lane) in lanes(rows, service)?.into_iter().filter(|(_, lane)| lane.last > lane.gone) {
-        if let Some(oldest) = rows.get(&message_key(service, &to, lane.gone + 1))? {
-            waiting.push((to, lane.last - lane.gone, wire::Rfc3339(decode::<Message>(&oldest)?.sent_ns)));
+    for (to, channel) in channels(rows, service)?.into_iter().filter(|(_, channel)| channel.last > channel.deleted) {
+        if let Some(oldest) = rows.get(&message_key(service, &to, channel.deleted + 1))? {
+            waiting.push((to, channel.last - channel.deleted, wire::Rfc3339(decode::<Message>(&oldest)?.sent_ns)));
         }
     }
     Ok(waiting)
 }
 
-fn lanes(rows: &dyn Rows, service: &str) -> Result<Vec<(End, Kept)>, Error> {
-    let prefix = prefix(LANE, service);
-    let found = rows.scan(&prefix, &keys::successor(&prefix), Order::Ascending, LANES_MAX)?;
+fn channels(rows: &dyn Rows, service: &str) -> Result<Vec<(ShardAddress, ChannelState)>, Error> {
+    let prefix = prefix(CHANNEL, service);
+    let found = rows.scan(&prefix, &keys::successor(&prefix), Order::Ascending, CHANNELS_MAX)?;
     found.into_iter().map(|(key, value)| Ok((end_of(&key[prefix.len()..])?, decode(&value)?))).collect()
 }
 
-fn lane_row(service: &str, to: &End, lane: &Lane) -> Op {
-    let value = encode(&Kept { last: lane.last, gone: lane.gone }).expect("two numbers encode");
-    Op::Put { key: lane_prefix(LANE, service, to).into(), value }
+fn channel_row(service: &str, to: &ShardAddress, channel: &Channel) -> Op {
+    let value = encode(&ChannelState { last: channel.last, deleted: channel.deleted }).expect("two numbers encode");
+    Op::Put { key: channel_prefix(CHANNEL, service, to).into(), value }
 }
 
-fn message_key(service: &str, to: &End, n: u64) -> Bytes {
-    let mut key = lane_prefix(MESSAGE, service, to);
+fn message_key(service: &str, to: &ShardAddress, n: u64) -> Bytes {
+    let mut key = channel_prefix(MESSAGE, service, to);
     key.extend_from_slice(&n.to_be_bytes());
     key.into()
 }
@@ -189,7 +191,7 @@ pub(super) fn prefix(tag: u8, service: &str) -> Vec<u8> {
 }
 
 /// Of rows about the lane between `service` here and `other`.
-pub(super) fn lane_prefix(tag: u8, service: &str, other: &End) -> Vec<u8> {
+pub(super) fn channel_prefix(tag: u8, service: &str, other: &ShardAddress) -> Vec<u8> {
     let mut key = prefix(tag, service);
     key.extend_from_slice(other.service.as_bytes());
     key.push(0);
@@ -197,12 +199,12 @@ pub(super) fn lane_prefix(tag: u8, service: &str, other: &End) -> Vec<u8> {
     key
 }
 
-pub(super) fn end_of(rest: &[u8]) -> Result<End, Error> {
+pub(super) fn end_of(rest: &[u8]) -> Result<ShardAddress, Error> {
     let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
     let at = rest.iter().position(|byte| *byte == 0).ok_or_else(broken)?;
     let service = String::from_utf8(rest[..at].to_vec()).map_err(|_| broken())?;
     let group = rest[at + 1..].try_into().map_err(|_| broken())?;
-    Ok(End { service, group: GroupId(u64::from_be_bytes(group)) })
+    Ok(ShardAddress { service, group: GroupId(u64::from_be_bytes(group)) })
 }
 
 pub(super) fn encode<T: Serialize>(what: &T) -> Result<Bytes, Error> {

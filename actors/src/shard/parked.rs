@@ -3,7 +3,7 @@
 
 use super::RunCommand;
 use super::outbox::{decode, encode, prefix};
-use crate::parcel::{End, Letter, Message, What};
+use crate::messaging::{Invocation, Message, MessageKind, ShardAddress};
 use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use sdk::runtime::{self, Op, Order, Outgoing, Rows, Run, keys};
@@ -25,7 +25,7 @@ const ACCOUNT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'
 /// A parked message's row.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Parked {
-    pub(crate) from: End,
+    pub(crate) from: ShardAddress,
     pub(crate) message: Message,
     pub(crate) why: Error,
     pub(crate) at_ns: i64,
@@ -33,29 +33,29 @@ pub(crate) struct Parked {
 
 impl Parked {
     /// What is to be run, and whether it undoes something.
-    pub(crate) fn letter(&self) -> Option<(&Letter, bool)> {
+    pub(crate) fn letter(&self) -> Option<(&Invocation, bool)> {
         match &self.message.what {
-            What::Letter { letter, .. } => Some((letter, false)),
-            What::Undo(letter) => Some((letter, true)),
-            What::Report { .. } => None,
+            MessageKind::Letter { letter, .. } => Some((letter, false)),
+            MessageKind::Undo(letter) => Some((letter, true)),
+            MessageKind::Report { .. } => None,
         }
     }
 }
 
 /// The name of a parked message, and of its row: `wallet.3.local.1764087565000000000.wallet.5.17`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(crate) struct Id {
+pub(crate) struct ParkedId {
     /// By account and time; the lane it came by and its number there make it the only one.
     pub(crate) service: String,
     account: String,
     at_ns: i64,
-    from: End,
+    from: ShardAddress,
     n: u64,
     /// Last, so that names sort as keys do, in whatever groups these are.
     pub(crate) group: GroupId,
 }
 
-impl Id {
+impl ParkedId {
     /// The row's key in its group.
     pub(crate) fn key(&self) -> Vec<u8> {
         let mut key = within(&self.service, &self.account);
@@ -67,16 +67,16 @@ impl Id {
         key
     }
 
-    fn of_key(group: GroupId, key: &[u8]) -> Option<Id> {
+    fn of_key(group: GroupId, key: &[u8]) -> Option<ParkedId> {
         let text = |bytes: &[u8]| String::from_utf8(bytes.to_vec()).ok();
         let rest = key.strip_prefix(&[PARKED])?;
         let at = rest.iter().position(|byte| *byte == 0)?;
         let (service, rest) = (text(&rest[..at])?, &rest[at + 1..]);
         let (account, rest) = keys::unescape(rest)?;
         let (at_ns, rest) = rest.split_first_chunk::<8>()?;
-        let (lane, n) = rest.split_last_chunk::<8>()?;
-        let (from, n) = (super::outbox::end_of(lane).ok()?, u64::from_be_bytes(*n));
-        Some(Id { service, account: text(&account)?, at_ns: i64::from_be_bytes(*at_ns), from, n, group })
+        let (channel, n) = rest.split_last_chunk::<8>()?;
+        let (from, n) = (super::outbox::end_of(channel).ok()?, u64::from_be_bytes(*n));
+        Some(ParkedId { service, account: text(&account)?, at_ns: i64::from_be_bytes(*at_ns), from, n, group })
     }
 
     pub(crate) fn account(&self) -> &str {
@@ -84,26 +84,26 @@ impl Id {
     }
 }
 
-impl fmt::Display for Id {
+impl fmt::Display for ParkedId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Id { service, account, at_ns, from, n, group } = self;
+        let ParkedId { service, account, at_ns, from, n, group } = self;
         let account = utf8_percent_encode(account, ACCOUNT);
         write!(f, "{service}.{}.{account}.{at_ns}.{}.{}.{n}", group.0, from.service, from.group.0)
     }
 }
 
-impl FromStr for Id {
+impl FromStr for ParkedId {
     type Err = Error;
 
-    fn from_str(text: &str) -> Result<Id, Error> {
+    fn from_str(text: &str) -> Result<ParkedId, Error> {
         let parsed = || {
             // An account's name may have dots of its own.
             let (service, rest) = text.split_once('.')?;
             let (group, rest) = rest.split_once('.')?;
             let mut last = rest.rsplitn(5, '.');
             let (n, from_group, from, at_ns) = (last.next()?, last.next()?, last.next()?, last.next()?);
-            let from = End { service: from.into(), group: GroupId(from_group.parse().ok()?) };
-            let id = Id {
+            let from = ShardAddress { service: from.into(), group: GroupId(from_group.parse().ok()?) };
+            let id = ParkedId {
                 service: service.into(),
                 account: percent_decode_str(last.next()?).decode_utf8().ok()?.into_owned(),
                 at_ns: at_ns.parse().ok()?,
@@ -130,42 +130,46 @@ pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
 /// The effect that parks it; `n`: its number in its lane.
 pub(super) fn park(service: &str, group: GroupId, n: u64, parked: &Parked) -> Result<Op, Error> {
     let (account, at_ns) = (parked.message.account.clone(), parked.at_ns);
-    let id = Id { service: service.into(), account, at_ns, from: parked.from.clone(), n, group };
+    let id = ParkedId { service: service.into(), account, at_ns, from: parked.from.clone(), n, group };
     Ok(Op::Put { key: id.key().into(), value: encode(parked)? })
 }
 
-pub(super) fn parked(from: &End, message: Message, why: Error, now: Time) -> Parked {
+pub(super) fn parked(from: &ShardAddress, message: Message, why: Error, now: Time) -> Parked {
     Parked { from: from.clone(), message, why, at_ns: now.0.max(0) }
 }
 
 /// Which parked messages are asked for.
-pub(crate) struct Wanted<'a> {
+pub(crate) struct ParkedFilter<'a> {
     pub(crate) service: &'a str,
     /// Empty: of any.
     pub(crate) account: &'a str,
     /// Only those behind it.
-    pub(crate) after: Option<&'a Id>,
-    pub(crate) most: Most,
+    pub(crate) after: Option<&'a ParkedId>,
+    pub(crate) most: ScanLimit,
 }
 
 /// No more once there are as many.
 #[derive(Clone, Copy)]
-pub(crate) struct Most {
+pub(crate) struct ScanLimit {
     pub(crate) rows: usize,
     pub(crate) bytes: usize,
 }
 
 /// Some parked messages of a group, as they lie there, in the order of their names; and whether there are more.
-pub(crate) fn find(rows: &dyn Rows, group: GroupId, wanted: &Wanted<'_>) -> Result<(Vec<(Id, Bytes)>, bool), Error> {
+pub(crate) fn find(
+    rows: &dyn Rows,
+    group: GroupId,
+    wanted: &ParkedFilter<'_>,
+) -> Result<(Vec<(ParkedId, Bytes)>, bool), Error> {
     let first = within(wanted.service, wanted.account);
     let (mut from, end) = (first.clone(), keys::successor(&first));
     if let Some(after) = wanted.after {
-        let mut behind = after.key();
+        let mut next = after.key();
         // The same key may lie in a group whose turn comes later.
         if group <= after.group {
-            behind.push(0);
+            next.push(0);
         }
-        from = from.max(behind);
+        from = from.max(next);
     }
     let (mut found, mut bytes) = (Vec::new(), 0);
     while from < end {
@@ -177,7 +181,7 @@ pub(crate) fn find(rows: &dyn Rows, group: GroupId, wanted: &Wanted<'_>) -> Resu
             }
             let broken = || reasons::STORAGE.refuse("a parked message's row has a key that makes no sense");
             bytes += value.len();
-            found.push((Id::of_key(group, &key).ok_or_else(broken)?, value));
+            found.push((ParkedId::of_key(group, &key).ok_or_else(broken)?, value));
             from = [&key[..], &[0]].concat();
         }
         if were_last {
@@ -201,7 +205,7 @@ pub(crate) enum Unpark {
 }
 
 /// The command that does it, in an entry of the shard that has the row; its reply says whether the row was still there.
-pub(crate) fn unpark(id: &Id, how: Unpark, service: Arc<Service>) -> RunCommand {
+pub(crate) fn unpark(id: &ParkedId, how: Unpark, service: Arc<Service>) -> RunCommand {
     let key = Bytes::from(id.key());
     Arc::new(move |tx, _| {
         let end = [&key[..], &[0]].concat();
@@ -209,7 +213,7 @@ pub(crate) fn unpark(id: &Id, how: Unpark, service: Arc<Service>) -> RunCommand 
             return wire::endpoint::encode(&false);
         };
         if how == Unpark::Retry {
-            tx.post(Outgoing { letter: again(&read(&row)?, &service)?, undo: None });
+            tx.post(Outgoing { letter: message_to_resend(&read(&row)?, &service)?, undo: None });
         }
         tx.stage(Op::Delete { key: key.clone() });
         wire::endpoint::encode(&true)
@@ -217,7 +221,7 @@ pub(crate) fn unpark(id: &Id, how: Unpark, service: Arc<Service>) -> RunCommand 
 }
 
 /// The same letter, of an endpoint that this program has.
-fn again(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
+fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
     let (letter, _) = parked.letter().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
@@ -230,9 +234,9 @@ fn again(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
 mod tests {
     use super::*;
 
-    fn id(account: &str, n: u64, group: u64) -> Id {
-        let from = End { service: "user".into(), group: GroupId(5) };
-        Id { service: "wallet".into(), account: account.into(), at_ns: 17, from, n, group: GroupId(group) }
+    fn id(account: &str, n: u64, group: u64) -> ParkedId {
+        let from = ShardAddress { service: "user".into(), group: GroupId(5) };
+        ParkedId { service: "wallet".into(), account: account.into(), at_ns: 17, from, n, group: GroupId(group) }
     }
 
     #[test]
@@ -241,17 +245,17 @@ mod tests {
         for account in ["local", "a.b", "é@x.org", "a b/%2e", "\0\u{1}", ".", ""] {
             let id = id(account, 7, 3);
             assert!(id.to_string().bytes().all(|byte| byte.is_ascii_graphic()), "{id}");
-            assert_eq!(id.to_string().parse::<Id>().unwrap(), id);
+            assert_eq!(id.to_string().parse::<ParkedId>().unwrap(), id);
             // An account without a name is one that no call has.
             if !account.is_empty() {
-                assert_eq!(Id::of_key(GroupId(3), &id.key()), Some(id));
+                assert_eq!(ParkedId::of_key(GroupId(3), &id.key()), Some(id));
             }
         }
         let not_printed =
             ["wallet.3.local.17.user.5.07", "wallet.3.l%6Fcal.17.user.5.7", "wallet.+3.local.17.user.5.7"];
         for text in ["", "wallet", "wallet.3.local.17.user.5", "wallet.x.local.17.user.5.7"].iter().chain(&not_printed)
         {
-            assert!(text.parse::<Id>().unwrap_err().is(&reasons::BAD_BODY), "{text}");
+            assert!(text.parse::<ParkedId>().unwrap_err().is(&reasons::BAD_BODY), "{text}");
         }
     }
 

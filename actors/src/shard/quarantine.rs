@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 /// Panics in a row before an entity rests.
 const PANICS_ALLOWED: u32 = 3;
-const REST_MIN: Duration = Duration::from_millis(100);
-const REST_MAX: Duration = Duration::from_secs(10);
+const QUARANTINE_MIN: Duration = Duration::from_millis(100);
+const QUARANTINE_MAX: Duration = Duration::from_secs(10);
 /// The most entities remembered; the rest panic at their own pace.
 const ENTITIES_MAX: usize = 1024;
 
@@ -18,7 +18,7 @@ pub(super) struct Quarantine {
 
 /// An entity that is left alone.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Resting {
+pub struct QuarantineEntry {
     pub account: Arc<str>,
     pub entity: Arc<str>,
     /// In a row.
@@ -27,19 +27,19 @@ pub struct Resting {
 }
 
 impl Quarantine {
-    pub(super) fn all(&self, now: Instant) -> Vec<Resting> {
-        let mut resting = vec![];
+    pub(super) fn all(&self, now: Instant) -> Vec<QuarantineEntry> {
+        let mut quarantined = vec![];
         for ((account, entity), &(panics, until)) in &self.entities {
             if panics >= PANICS_ALLOWED && until > now {
                 let (account, entity) = (account.clone(), entity.clone());
-                resting.push(Resting { account, entity, panics, left: until - now });
+                quarantined.push(QuarantineEntry { account, entity, panics, left: until - now });
             }
         }
-        resting
+        quarantined
     }
 
     /// How long the entity still rests.
-    pub(super) fn rests(&self, account: &Arc<str>, entity: &Arc<str>, now: Instant) -> Option<Duration> {
+    pub(super) fn remaining(&self, account: &Arc<str>, entity: &Arc<str>, now: Instant) -> Option<Duration> {
         if self.entities.is_empty() {
             return None;
         }
@@ -56,11 +56,11 @@ impl Quarantine {
         }
         let (panics, until) = self.entities.entry((account, entity)).or_insert((0, now));
         *panics += 1;
-        let doubled = REST_MIN * 2_u32.pow(panics.saturating_sub(PANICS_ALLOWED).min(10));
-        *until = now + doubled.min(REST_MAX);
+        let doubled = QUARANTINE_MIN * 2_u32.pow(panics.saturating_sub(PANICS_ALLOWED).min(10));
+        *until = now + doubled.min(QUARANTINE_MAX);
     }
 
-    pub(super) fn ran_well(&mut self, account: &Arc<str>, entity: &Arc<str>) {
+    pub(super) fn succeeded(&mut self, account: &Arc<str>, entity: &Arc<str>) {
         if !self.entities.is_empty() {
             self.entities.remove(&(account.clone(), entity.clone()));
         }

@@ -1,8 +1,8 @@
 //! Replies that wait for their proposal or read round.
 
-use crate::clock::steady;
-use crate::parcel::{Receipt, ReceiptTo};
-use crate::router::Running;
+use crate::clock::monotonic_now;
+use crate::in_flight::InFlightGuard;
+use crate::messaging::{Ack, AckCallback};
 use crate::trace::Stages;
 use bytes::Bytes;
 use cluster::entry::ProposalId;
@@ -19,7 +19,7 @@ use wire::error::reasons;
 pub struct ReplyTo {
     to: oneshot::Sender<Result<Bytes, Error>>,
     /// Until then the call counts as under way (P6).
-    running: Option<Running>,
+    running: Option<InFlightGuard>,
     progress: Arc<Progress>,
 }
 
@@ -30,7 +30,7 @@ impl ReplyTo {
 
     pub(crate) fn counted(
         to: oneshot::Sender<Result<Bytes, Error>>,
-        running: Option<Running>,
+        running: Option<InFlightGuard>,
         stages: Option<Box<Stages>>,
     ) -> ReplyTo {
         ReplyTo { to, running, progress: Arc::new(Progress { ran: AtomicBool::new(false), stages }) }
@@ -63,7 +63,7 @@ pub struct Replies {
     pub epoch: u64,
     pub n: u64,
     waiting: Vec<Waiting>,
-    receipts: Vec<(ReceiptTo, Receipt)>,
+    acks: Vec<(AckCallback, Ack)>,
     /// Of calls whose replies wait for more than this: that they ran is certain then.
     ran: Vec<Arc<Progress>>,
 }
@@ -81,27 +81,27 @@ struct Waiting {
     to: ReplyTo,
     reply: Result<Bytes, Error>,
     /// The reply was kept under the call's request id: an earlier copy ran, or may have.
-    kept: bool,
+    replayed: bool,
 }
 
 impl Replies {
     pub fn none(epoch: u64, n: u64) -> Replies {
-        Replies { epoch, n, waiting: vec![], receipts: vec![], ran: vec![] }
+        Replies { epoch, n, waiting: vec![], acks: vec![], ran: vec![] }
     }
 
     pub fn push(&mut self, to: ReplyTo, reply: Result<Bytes, Error>) {
-        self.waiting.push(Waiting { to, reply, kept: false });
+        self.waiting.push(Waiting { to, reply, replayed: false });
     }
 
     /// As [`Replies::push`], for a call that ran before or is on its way: whatever becomes of this proposal, nobody may
     /// hear that the call never will.
-    pub fn push_kept(&mut self, to: ReplyTo, reply: Result<Bytes, Error>) {
-        self.waiting.push(Waiting { to, reply, kept: true });
+    pub fn push_replayed(&mut self, to: ReplyTo, reply: Result<Bytes, Error>) {
+        self.waiting.push(Waiting { to, reply, replayed: true });
     }
 
     /// As [`Replies::push`], for a parcel.
-    pub(super) fn receipt(&mut self, to: ReceiptTo, receipt: Receipt) {
-        self.receipts.push((to, receipt));
+    pub(super) fn ack(&mut self, to: AckCallback, ack: Ack) {
+        self.acks.push((to, ack));
     }
 
     pub(super) fn note(&mut self, ran: Arc<Progress>) {
@@ -109,13 +109,13 @@ impl Replies {
     }
 
     pub fn is_empty(&self) -> bool {
-        self.waiting.is_empty() && self.receipts.is_empty() && self.ran.is_empty()
+        self.waiting.is_empty() && self.acks.is_empty() && self.ran.is_empty()
     }
 
     /// Their entry is about to be proposed.
     pub(crate) fn proposed(&self) {
         for stages in self.traced() {
-            stages.proposed.get_or_init(|| (steady(), ProposalId { epoch: self.epoch, n: self.n }));
+            stages.proposed.get_or_init(|| (monotonic_now(), ProposalId { epoch: self.epoch, n: self.n }));
         }
     }
 
@@ -127,18 +127,18 @@ impl Replies {
     /// Answers everybody, now that it is known how the proposal ended.
     pub fn finish(self, how: Settled) {
         for stages in self.traced() {
-            stages.decided.get_or_init(steady);
+            stages.decided.get_or_init(monotonic_now);
         }
-        for (to, receipt) in self.receipts {
-            to((how == Settled::Applied).then_some(receipt));
+        for (to, ack) in self.acks {
+            to((how == Settled::Applied).then_some(ack));
         }
         for progress in self.ran.into_iter().filter(|_| how == Settled::Applied) {
             progress.ran.store(true, Ordering::Release);
         }
-        for Waiting { to, reply, kept } in self.waiting {
+        for Waiting { to, reply, replayed } in self.waiting {
             to.send(match how {
                 Settled::Applied => reply,
-                Settled::NotRun if !kept => Err(lost(Outcome::NotRun)),
+                Settled::NotRun if !replayed => Err(lost(Outcome::NotRun)),
                 Settled::NotRun | Settled::Unknown => Err(lost(Outcome::Unknown)),
             });
         }

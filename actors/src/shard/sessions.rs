@@ -3,7 +3,7 @@
 //! A client numbers its calls 1, 2, 3 … and says with each the lowest it still waits for. Rows below go with the next
 //! entry; a session idle for ten minutes goes whole. What is in memory is only an index of the rows: a new view loads it.
 
-use super::kept;
+use super::idempotency;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,8 +26,8 @@ struct Session {
 
 /// What a session says about a call's number.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) enum Place {
-    Fine,
+pub(super) enum SessionVerdict {
+    Accept,
     /// Below what the client said it waits for: a late copy of a call that was answered.
     Answered,
     /// No room for another client.
@@ -38,15 +38,15 @@ impl Sessions {
     /// Reads the index back from the rows; all count as used `now`.
     pub(super) fn load(rows: &dyn Rows, service: &str, now: Time) -> Result<Sessions, Error> {
         let mut sessions = Sessions::default();
-        let mut from = kept::session_prefix(service);
+        let mut from = idempotency::session_prefix(service);
         let to = keys::successor(&from);
         loop {
             let page = rows.scan(&from, &to, Order::Ascending, 512)?;
             let Some((last, _)) = page.last() else { return Ok(sessions) };
             from = [last, &[0][..]].concat();
             for (key, bytes) in page {
-                let Some((account, client, n)) = kept::parse_session_key(service, &key) else { continue };
-                let low = kept::decode(&Value::decode("~session", bytes)?.payload)?.low;
+                let Some((account, client, n)) = idempotency::parse_session_key(service, &key) else { continue };
+                let low = idempotency::decode(&Value::decode("~session", bytes)?.payload)?.low;
                 sessions.insert(account.into(), client, n, low, now);
             }
         }
@@ -56,11 +56,11 @@ impl Sessions {
         self.sessions.is_empty()
     }
 
-    pub(super) fn place(&self, account: &Arc<str>, client: u128, n: u64) -> Place {
+    pub(super) fn verdict(&self, account: &Arc<str>, client: u128, n: u64) -> SessionVerdict {
         match self.sessions.get(&(account.clone(), client)) {
-            Some(session) if n < session.low => Place::Answered,
-            None if self.sessions.len() >= SESSIONS_MAX => Place::Full,
-            _ => Place::Fine,
+            Some(session) if n < session.low => SessionVerdict::Answered,
+            None if self.sessions.len() >= SESSIONS_MAX => SessionVerdict::Full,
+            _ => SessionVerdict::Accept,
         }
     }
 
@@ -79,8 +79,8 @@ impl Sessions {
         session.used = now;
         session.rows.insert(n);
         session.low = session.low.max(low);
-        let kept = session.rows.split_off(&session.low);
-        std::mem::replace(&mut session.rows, kept)
+        let remaining = session.rows.split_off(&session.low);
+        std::mem::replace(&mut session.rows, remaining)
     }
 
     /// Effects that forget sessions idle for too long: up to `rows_max` of their rows, the rest another time (P15).
@@ -93,7 +93,7 @@ impl Sessions {
             while ops.len() < rows_max
                 && let Some(n) = session.rows.pop_first()
             {
-                ops.push(Op::Delete { key: kept::session_key(service, account, *client, n) });
+                ops.push(Op::Delete { key: idempotency::session_key(service, account, *client, n) });
             }
             !session.rows.is_empty()
         });

@@ -1,12 +1,12 @@
 //! Timers that are due: each is one command, whose entry takes the timer away as well. Never early, never twice.
 
 use super::batch::Batch;
-use super::command::{Done, Work};
-use super::intake::PANICS_MAX;
+use super::command::{CommandOutput, Execution};
+use super::incoming::PANICS_MAX;
+use super::outgoing::IdGenerator;
 use super::parked::{park, parked};
-use super::post::Numbers;
-use super::{Mutant, Now, Shard, Step, View};
-use crate::parcel::{Letter, Message, What};
+use super::{Mutant, Now, Shard, SpeculativeState, Step};
+use crate::messaging::{Invocation, Message, MessageKind};
 use sdk::runtime::{self, Due, Layered, Op, Order, Rows, Run, Timer, gone, keys};
 use sdk::{Error, Time};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ use wire::error::reasons;
 /// that comes back to a million of them stays a node.
 const FIRE_MAX: usize = 256;
 /// And those that are looked at for it, most of which cannot fire just now.
-const LOOK_MAX: usize = 16 * FIRE_MAX;
+const SCAN_MAX: usize = 16 * FIRE_MAX;
 /// A shard is at work this long before its next timer is due.
 pub(crate) const AHEAD_NS: i64 = 2_000_000_000;
 
@@ -26,12 +26,12 @@ pub(super) struct Timers {
     /// None of them is due before.
     next_ns: Option<i64>,
     /// The proposal that the last ones fire with.
-    under_way: Option<u64>,
+    in_flight: Option<u64>,
 }
 
 impl Timers {
     pub(super) fn load(rows: &dyn Rows, service: &str) -> Result<Timers, Error> {
-        Ok(Timers { next_ns: next(rows, service)?, under_way: None })
+        Ok(Timers { next_ns: next(rows, service)?, in_flight: None })
     }
 
     /// One may have been set.
@@ -44,7 +44,7 @@ impl Timers {
     }
 
     pub(super) fn settled(&mut self, n: u64) {
-        self.under_way = self.under_way.filter(|fired| *fired > n);
+        self.in_flight = self.in_flight.filter(|fired| *fired > n);
     }
 
     pub(super) fn next(&self) -> Option<Time> {
@@ -53,11 +53,11 @@ impl Timers {
 
     /// Neither firing nor about to.
     pub(super) fn is_quiet(&self, now: Time) -> bool {
-        self.under_way.is_none() && self.next_ns.is_none_or(|next| next > now.0.saturating_add(AHEAD_NS))
+        self.in_flight.is_none() && self.next_ns.is_none_or(|next| next > now.0.saturating_add(AHEAD_NS))
     }
 
     fn is_due(&self, now: Time) -> bool {
-        self.under_way.is_none() && self.next_ns.is_some_and(|next| next <= now.0)
+        self.in_flight.is_none() && self.next_ns.is_some_and(|next| next <= now.0)
     }
 }
 
@@ -92,7 +92,7 @@ impl Shard {
         no_room: Option<&Error>,
         seed: &mut dyn FnMut() -> [u8; 32],
     ) -> Result<Vec<Step>, Error> {
-        let View::Open { term, epoch, proposed, .. } = self.view else { return Ok(vec![]) };
+        let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(vec![]) };
         let now = self.tick(now);
         let by = self.due_by(now.time);
         if !self.timers.is_due(by) {
@@ -103,12 +103,12 @@ impl Shard {
         // What is not fired now is found again; what these set or leave is told as it is staged.
         self.timers.next_ns = None;
         let (mut batch, mut steps) = (Batch::new(epoch, proposed + 1), vec![]);
-        let (mut left, mut fired, mut looked, mut at) = (None, 0, 0, from.clone());
+        let (mut left, mut fired, mut scanned, mut at) = (None, 0, 0, from.clone());
         // Those that cannot fire just now are passed over: they must not keep the others.
-        while fired < FIRE_MAX && looked < LOOK_MAX {
+        while fired < FIRE_MAX && scanned < SCAN_MAX {
             let due = Layered { base: rows, delta: &self.staged }.scan(&at, &to, Order::Ascending, FIRE_MAX - fired)?;
             let Some((last, _)) = due.last() else { break };
-            (at, looked) = (keys::successor(last), looked + due.len());
+            (at, scanned) = (keys::successor(last), scanned + due.len());
             for (index, _) in &due {
                 let done = self.fire_one(index, rows, now, no_room, seed(), &mut batch).unwrap_or_else(|error| {
                     tracing::error!(service, %error, "a timer cannot be read");
@@ -124,11 +124,11 @@ impl Shard {
         if batch.has_effects() {
             steps.push(self.propose(term, batch, now));
         }
-        self.timers.under_way = (!steps.is_empty()).then(|| self.proposed());
-        let (_, behind) = keys::timers_until(service, i64::MAX);
+        self.timers.in_flight = (!steps.is_empty()).then(|| self.proposed());
+        let (_, end) = keys::timers_until(service, i64::MAX);
         let from = if left.is_none() { at } else { from };
         let staged = Layered { base: rows, delta: &self.staged };
-        let next = staged.scan(&from, &behind, Order::Ascending, 1);
+        let next = staged.scan(&from, &end, Order::Ascending, 1);
         let next = next
             .as_deref()
             .unwrap_or_default()
@@ -171,28 +171,28 @@ impl Shard {
         let decided = match body.and_then(|body| endpoint.check(&body).map(|()| body)) {
             Err(error) => Err(error),
             Ok(body) => {
-                let work = Work {
+                let work = Execution {
                     account: &account,
                     entity: &entity,
                     endpoint,
                     run,
                     body: &body,
                     fired: Some(&due),
-                    follows: false,
+                    from_message: false,
                 };
-                match self.execute_again(work, rows, now, seed) {
+                match self.execute_with_retries(work, rows, now, seed) {
                     Ok(Ok(done)) => Ok(done),
                     Ok(Err(error)) => Err(error),
                     Err(_) => return Ok(false),
                 }
             }
         };
-        let mut numbers = Numbers::new(seed);
+        let mut id_generator = IdGenerator::new(seed);
         let ops = match decided {
-            Ok(Done { mut ops, outgoing, launches, .. }) => {
-                let posted = self.letters(&account, &outgoing, None, now, &mut numbers)?;
+            Ok(CommandOutput { mut ops, outgoing, launches, .. }) => {
+                let encoded = self.encode_messages(&account, &outgoing, None, now, &mut id_generator)?;
                 batch.launch(&account, launches);
-                self.post(posted, &mut ops);
+                self.enqueue(encoded, &mut ops);
                 if self.mutants.has(Mutant::OverdueFrees) && endpoint.name == "~Name" {
                     let holder = keys::RowKey::entity(&account, service.name(), "names", &entity);
                     ops.push(Op::Delete { key: holder.into_bytes() });
@@ -205,7 +205,7 @@ impl Shard {
             Err(error) if error.is_refusal() => gone(service.name(), &due).to_vec(),
             Err(error) => {
                 let mut ops = gone(service.name(), &due).to_vec();
-                ops.push(self.park_timer(&due, &error.at(&endpoint.id()), now, numbers.next())?);
+                ops.push(self.park_timer(&due, &error.at(&endpoint.id()), now, id_generator.next())?);
                 ops
             }
         };
@@ -215,25 +215,33 @@ impl Shard {
 
     /// Where an operator finds it: as a message that this shard sent to itself.
     fn park_timer(&self, due: &Due, why: &Error, now: Now, n: u64) -> Result<Op, Error> {
-        tracing::warn!(service = self.seat.service, endpoint = due.timer.endpoint, %why, "a timer is parked");
-        let letter =
-            Letter { endpoint: due.timer.endpoint.clone(), entity: due.entity.clone(), body: due.timer.body.clone() };
-        let what = What::Letter { letter, undo: None };
+        tracing::warn!(service = self.shard_id.service, endpoint = due.timer.endpoint, %why, "a timer is parked");
+        let letter = Invocation {
+            endpoint: due.timer.endpoint.clone(),
+            entity: due.entity.clone(),
+            body: due.timer.body.clone(),
+        };
+        let what = MessageKind::Letter { letter, undo: None };
         let message = Message { account: due.account.clone(), what, link: None, sent_ns: due.due.0 };
-        park(self.seat.service, self.seat.group, n, &parked(&self.seat.end(), message, why.clone(), now.time))
+        park(
+            self.shard_id.service,
+            self.shard_id.group,
+            n,
+            &parked(&self.shard_id.end(), message, why.clone(), now.time),
+        )
     }
 
     /// Runs a command whose caller cannot ask again: up to three times in a row while it panics. The outer error: not now.
-    pub(super) fn execute_again(
+    pub(super) fn execute_with_retries(
         &mut self,
-        work: Work<'_>,
+        work: Execution<'_>,
         rows: &dyn Rows,
         now: Now,
         seed: [u8; 32],
-    ) -> Result<Result<Done, Error>, Error> {
+    ) -> Result<Result<CommandOutput, Error>, Error> {
         for tries in 1.. {
             return match self.execute(work, rows, now, seed) {
-                Ok(Done { decided: Err(refusal), .. }) => Ok(Err(refusal)),
+                Ok(CommandOutput { decided: Err(refusal), .. }) => Ok(Err(refusal)),
                 Ok(done) => Ok(Ok(done)),
                 Err(error) if error.is(&reasons::PANICKED) && tries < PANICS_MAX => continue,
                 Err(error) if error.is(&reasons::PANICKED) || error.is(&reasons::TOO_LARGE) => Ok(Err(error)),

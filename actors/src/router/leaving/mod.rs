@@ -1,4 +1,4 @@
-//! Answering [`crate::leaving`]. The node that took the call leads each group through it in small steps, so other accounts' calls
+//! Answering [`crate::system::account_data`]. The node that took the call leads each group through it in small steps, so other accounts' calls
 //! come in between, and a new leader goes on where the last one stopped.
 
 mod read;
@@ -7,10 +7,10 @@ mod write;
 
 use super::groups::Question;
 use super::message::Part;
-use super::{Router, ServiceSeat};
+use super::{Router, ServiceEntry};
 use crate::call::Call;
-use crate::clock::steady;
-use crate::leaving::*;
+use crate::clock::monotonic_now;
+use crate::system::account_data::*;
 use futures::{StreamExt, TryStreamExt, stream};
 use rand::Rng;
 use sdk::runtime::account_key::AccountKey;
@@ -78,7 +78,7 @@ impl Router {
         // Also for who calls past the doors: the empty name is that of all shared entities.
         call.endpoint.check(&call.body)?;
         let of = |account: &str| match account {
-            crate::outcome::SERVICE => Err(reasons::BAD_BODY.refuse("account: this name is the cluster's own")),
+            crate::system::SERVICE => Err(reasons::BAD_BODY.refuse("account: this name is the cluster's own")),
             _ => Ok(Call { account: account.into(), stale_ok: false, ..call.clone() }),
         };
         let reply = match call.endpoint.name {
@@ -101,7 +101,7 @@ impl Router {
 
     async fn stored(&self, call: &Call) -> Result<StoredResponse, Error> {
         let counted = self.in_all_groups(call, Task::Count).await?.counted.into_iter();
-        let services: Vec<_> = counted.map(|(service, (rows, bytes))| StoredBy { service, rows, bytes }).collect();
+        let services: Vec<_> = counted.map(|(service, (rows, bytes))| ServiceUsage { service, rows, bytes }).collect();
         let kept_bytes = self.in_all_groups(call, Task::Kept).await?.counted.values().map(|(_, bytes)| bytes).sum();
         Ok(StoredResponse { bytes: services.iter().map(|by| by.bytes).sum(), services, kept_bytes })
     }
@@ -116,7 +116,7 @@ impl Router {
             if erased == 0 && !under_way {
                 return Ok(EraseResponse { rows });
             }
-            if steady() + 2 * LOOK_AGAIN >= call.deadline {
+            if monotonic_now() + 2 * LOOK_AGAIN >= call.deadline {
                 return Err(ACCOUNT_BUSY.refuse("the account has not come to rest: suspend it, and call again"));
             }
             // tidy: sleep because nobody tells when messages in other groups have arrived
@@ -163,7 +163,7 @@ impl Router {
         let id = match &call.request_id {
             RequestId::Caller(id) => format!("{id} 0"),
             RequestId::Session { client, n, .. } => format!(" {client:032x} {n} 0"),
-            RequestId::None => format!(" {:032x}", self.inner.surroundings.random().random::<u128>()),
+            RequestId::None => format!(" {:032x}", self.inner.env.random().random::<u128>()),
         };
         let task = |(group, rows)| (group, Task::Import(ImportRequest { rows, ..asked.clone() }, id.clone()));
         let tasks = shares.into_iter().map(task).collect();
@@ -213,7 +213,7 @@ impl Router {
     async fn step(&self, call: &Call, group: GroupId, task: &Task, from: &Bytes) -> Result<Step, Error> {
         // A lone node reads on the spot: nothing else would give way to others, or look at the time.
         tokio::task::yield_now().await;
-        if steady() >= call.deadline {
+        if monotonic_now() >= call.deadline {
             return Err(reasons::DEADLINE.refuse("the call's time was over before all rows were gone through"));
         }
         let writes = matches!(task, Task::Erase | Task::Import(..));
@@ -244,14 +244,16 @@ impl Router {
     }
 
     /// The service of this name, if its rows may be exported and imported.
-    fn travelling(&self, service: &str) -> Result<&ServiceSeat, Error> {
+    fn travelling(&self, service: &str) -> Result<&ServiceEntry, Error> {
         match service {
-            STAYS => Err(reasons::BAD_BODY.refuse(format!("service: the rows of {STAYS} stay in their cluster"))),
+            ACCOUNT_SERVICE => {
+                Err(reasons::BAD_BODY.refuse(format!("service: the rows of {ACCOUNT_SERVICE} stay in their cluster")))
+            }
             _ => self.seats_of(service)?.pop().ok_or_else(super::no_leader),
         }
     }
 
-    fn holding(&self, seat: &ServiceSeat, call: &Call) -> Holding {
+    fn holding(&self, seat: &ServiceEntry, call: &Call) -> Holding {
         Holding::new(seat.service.clone(), &call.account, &self.inner.key)
     }
 }

@@ -4,7 +4,7 @@ use super::Step;
 use super::walk::walk;
 use crate::call::Call;
 use crate::router::Router;
-use crate::shard::traces;
+use crate::shard::account_rows;
 use sdk::Error;
 use sdk::runtime::Rows;
 use sdk::runtime::account_key::{AccountKey, KEY};
@@ -36,8 +36,8 @@ pub(super) fn kept(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<Step, 
 
 pub(super) fn messages(rows: &dyn Rows, account: &str, service: &str, from: &[u8]) -> Result<Step, Error> {
     let mut step = Step::default();
-    step.next = walk(rows, vec![traces::MESSAGES.into()], from, &mut |key, value| {
-        if traces::is_message_of(account, service, &key, &value)? {
+    step.next = walk(rows, vec![account_rows::MESSAGES.into()], from, &mut |key, value| {
+        if account_rows::is_message_of(account, service, &key, &value)? {
             step.count(service.into(), 1, value.len() as u64);
         }
         Ok(0)

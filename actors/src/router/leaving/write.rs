@@ -3,10 +3,10 @@
 use super::Step;
 use super::walk::walk;
 use crate::call::Call;
-use crate::leaving::ImportRequest;
 use crate::router::outcome::own_call;
-use crate::router::{Router, ServiceSeat, no_leader};
-use crate::shard::{RunCommand, traces};
+use crate::router::{Router, ServiceEntry, no_leader};
+use crate::shard::{RunCommand, account_rows};
+use crate::system::account_data::ImportRequest;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::account_key::AccountKey;
@@ -59,7 +59,7 @@ impl Router {
         prefixes.push(keys::once_of(&call.account));
         let mut holdings = BTreeMap::new();
         for (name, seat) in &self.inner.services {
-            prefixes.extend(traces::of(&call.account, name));
+            prefixes.extend(account_rows::of(&call.account, name));
             for table in Holding::shared(&seat.service) {
                 prefixes.push(table.as_bytes().to_vec());
                 holdings.insert(*name, self.holding(seat, call));
@@ -114,7 +114,7 @@ impl Router {
 }
 
 /// A call of the runtime's own to the account's rows in a service.
-pub(super) fn in_shard(seat: &ServiceSeat, call: &Call, name: &'static str) -> Result<Call, Error> {
+pub(super) fn in_shard(seat: &ServiceEntry, call: &Call, name: &'static str) -> Result<Call, Error> {
     let mut own = own_call(call, seat.service.endpoints().next().ok_or_else(no_leader)?, name);
     own.endpoint.shared = false;
     Ok(own)

@@ -1,7 +1,7 @@
 //! Group commit: what comes while a disk syncs goes with the next sync.
 
-use super::rig::{Rig, bump};
-use crate::tree::TreeRequest;
+use super::fixture::{TestNode, bump};
+use crate::system::tree::TreeRequest;
 use std::sync::Arc;
 
 const WRITERS: usize = 64;
@@ -10,37 +10,37 @@ const ROUNDS: usize = 30;
 /// The disk is held until all have come, however slow the machine is. On one thread, tasks run in the order of their spawning.
 #[tokio::test]
 async fn sixty_four_writers_share_their_fsyncs() {
-    let rig = Arc::new(Rig::start().await);
+    let test_node = Arc::new(TestNode::start().await);
     for writer in 0..WRITERS {
-        rig.call(bump(&format!("e{writer}"), 1)).await.unwrap();
+        test_node.call(bump(&format!("e{writer}"), 1)).await.unwrap();
     }
-    let before = rig.log();
+    let before = test_node.log();
     for round in 0..ROUNDS {
-        rig.syncs.close();
+        test_node.syncs.close();
         let write = |writer| {
-            let rig = rig.clone();
-            tokio::spawn(async move { rig.call(bump(&format!("e{writer}"), 1)).await.unwrap().count })
+            let test_node = test_node.clone();
+            tokio::spawn(async move { test_node.call(bump(&format!("e{writer}"), 1)).await.unwrap().count })
         };
         let writers: Vec<_> = (0..WRITERS).map(write).collect();
         // Each actor answers this once it has proposed what was in its mailbox.
-        let behind = rig.clone();
+        let behind = test_node.clone();
         tokio::spawn(async move { behind.call(TreeRequest {}).await.unwrap() }).await.unwrap();
-        rig.syncs.open();
+        test_node.syncs.open();
         for writer in writers {
             assert_eq!(writer.await.unwrap(), round as i64 + 2);
         }
     }
-    let after = rig.log();
+    let after = test_node.log();
     let (commands, syncs) = ((WRITERS * ROUNDS) as u64, after.syncs - before.syncs);
     assert!(commands >= 20 * syncs, "{commands} commands took {syncs} fsyncs");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn one_after_another_each_has_its_fsync() {
-    let rig = Rig::start().await;
-    let before = rig.log();
+    let test_node = TestNode::start().await;
+    let before = test_node.log();
     for _ in 0..200 {
-        rig.call(bump("e", 1)).await.unwrap();
+        test_node.call(bump("e", 1)).await.unwrap();
     }
-    assert!(rig.log().syncs - before.syncs >= 200);
+    assert!(test_node.log().syncs - before.syncs >= 200);
 }

@@ -2,12 +2,12 @@
 //!
 //! Underneath is a real node of one; in front of it stands who leads what, and what each router knows of that.
 
-use super::rig::{GROUPS, Ground, KEY, Rig, node_row};
+use super::fixture::{GROUPS, KEY, RaftNode, TestNode, node_row};
 use crate::call::{Answer, Call, Dispatch};
-use crate::kit;
-use crate::machine::Me;
+use crate::node_services::NodeConfig;
 use crate::peers::{PeerError, Peers};
-use crate::router::{GroupSeat, Patience, Router};
+use crate::router::{GroupEntry, IdleConfig, Router};
+use crate::test_service;
 use bytes::Bytes;
 use cluster::entry::Entry;
 use cluster::group::{Done, Group, NotLeading, ReadDone, Settled};
@@ -44,7 +44,7 @@ pub enum Fate {
 
 /// Who leads what.
 #[derive(Default)]
-pub struct Scene {
+pub struct ClusterState {
     /// Leader and term of each group.
     led: BTreeMap<GroupId, (Option<NodeId>, u64)>,
     /// Nodes whose replicas know no leader.
@@ -60,13 +60,13 @@ pub struct Scene {
     pub sent: Vec<(u64, u64)>,
 }
 
-type Shared = Arc<Mutex<Scene>>;
+type Shared = Arc<Mutex<ClusterState>>;
 
 pub struct Cluster {
     pub routers: BTreeMap<u64, Router>,
-    pub scene: Shared,
+    pub state: Shared,
     pub meta: watch::Sender<Arc<Meta>>,
-    pub ground: Option<Ground>,
+    pub raft: Option<RaftNode>,
 }
 
 /// A replica's id, as the topology of the tests has it.
@@ -75,20 +75,20 @@ fn replica(group: GroupId, node: u64) -> ReplicaId {
 }
 
 /// A group as one node sees it.
-struct Seen {
+struct GroupView {
     node: NodeId,
     below: Handle,
-    scene: Shared,
+    state: Shared,
     has_replica: bool,
 }
 
-impl Seen {
+impl GroupView {
     fn led(&self) -> (Option<NodeId>, u64) {
-        self.scene.lock().unwrap().led.get(&self.below.id()).copied().unwrap_or_default()
+        self.state.lock().unwrap().led.get(&self.below.id()).copied().unwrap_or_default()
     }
 }
 
-impl Group for Seen {
+impl Group for GroupView {
     fn id(&self) -> GroupId {
         self.below.id()
     }
@@ -97,7 +97,7 @@ impl Group for Seen {
         (leader == Some(self.node)).then_some(Term(term))
     }
     fn leader(&self) -> Option<ReplicaId> {
-        let blind = self.scene.lock().unwrap().blind.contains(&self.node) || !self.has_replica;
+        let blind = self.state.lock().unwrap().blind.contains(&self.node) || !self.has_replica;
         self.led().0.filter(|_| !blind).map(|leader| replica(self.id(), leader.0))
     }
     fn sole(&self) -> Option<Term> {
@@ -110,24 +110,24 @@ impl Group for Seen {
         }
     }
     fn read(&self, done: ReadDone) {
-        let mut scene = self.scene.lock().unwrap();
-        if let Some(waiting) = scene.behind.get_mut(&self.node) {
+        let mut state = self.state.lock().unwrap();
+        if let Some(waiting) = state.behind.get_mut(&self.node) {
             return waiting.push(done);
         }
-        let knows = self.has_replica && !scene.blind.contains(&self.node) && !scene.cut_off.contains(&self.node);
-        drop(scene);
+        let knows = self.has_replica && !state.blind.contains(&self.node) && !state.cut_off.contains(&self.node);
+        drop(state);
         if knows && self.led().0.is_some() { self.below.read(done) } else { done(Err(NotLeading)) }
     }
 }
 
 /// The network, as one node has it.
-struct Net {
+struct TestPeers {
     me: NodeId,
-    scene: Shared,
+    state: Shared,
     routers: Arc<OnceLock<BTreeMap<u64, Router>>>,
 }
 
-impl Peers for Net {
+impl Peers for TestPeers {
     fn me(&self) -> NodeId {
         self.me
     }
@@ -137,9 +137,9 @@ impl Peers for Net {
             return Box::pin(async { Err(PeerError::NotSent("not started yet".into())) });
         };
         let fate = {
-            let mut scene = self.scene.lock().unwrap();
-            scene.sent.push((self.me.0, to.0));
-            scene.fates.get_mut(&to).and_then(VecDeque::pop_front).unwrap_or(Fate::Arrives)
+            let mut state = self.state.lock().unwrap();
+            state.sent.push((self.me.0, to.0));
+            state.fates.get_mut(&to).and_then(VecDeque::pop_front).unwrap_or(Fate::Arrives)
         };
         let time_left = match fate {
             Fate::Late => Duration::ZERO,
@@ -167,19 +167,19 @@ impl Peers for Net {
     }
 
     fn clock_off(&self) -> Option<Error> {
-        let off = self.scene.lock().unwrap().off.contains(&self.me);
+        let off = self.state.lock().unwrap().off.contains(&self.me);
         off.then(|| wire::error::reasons::CLOCK_OFF.refuse("10.0 s ahead"))
     }
 
     fn cut_off(&self) -> bool {
-        self.scene.lock().unwrap().cut_off.contains(&self.me)
+        self.state.lock().unwrap().cut_off.contains(&self.me)
     }
 }
 
 impl Cluster {
     /// Three nodes with replicas of everything; the first leads it all.
     pub async fn start() -> Cluster {
-        Cluster::of(|_, _| true, |_| kit::service()).await
+        Cluster::of(|_, _| true, |_| test_service::service()).await
     }
 
     /// `holds`: has the node a replica of the group? `service`: the node's program.
@@ -189,7 +189,7 @@ impl Cluster {
 
     /// The replicas of `node` wait for their first snapshots.
     pub async fn with_newcomer(node: u64) -> Cluster {
-        Cluster::build(|_, _| true, |_| kit::service(), Some(node)).await
+        Cluster::build(|_, _| true, |_| test_service::service(), Some(node)).await
     }
 
     async fn build(
@@ -197,8 +197,8 @@ impl Cluster {
         service: impl Fn(u64) -> Service,
         newcomer: Option<u64>,
     ) -> Cluster {
-        let ground = Ground::new().await;
-        let mut meta = ground.meta.clone();
+        let raft = RaftNode::new().await;
+        let mut meta = raft.meta.clone();
         meta.nodes = (1..=3).map(node_row).collect();
         let all = (0..=u64::from(GROUPS)).map(GroupId);
         let pairs = all.clone().flat_map(|group| (1..=3).map(move |node| (group, node)));
@@ -206,36 +206,37 @@ impl Cluster {
             |(group, node)| Placed { group, replica: replica(group, node), node: NodeId(node), stage: Stage::Here };
         meta.topology.placed = pairs.filter(|(group, node)| holds(*node, *group)).map(place).collect();
         let (meta, watched) = watch::channel(Arc::new(meta));
-        let scene = Shared::default();
-        scene.lock().unwrap().led = all.clone().map(|group| (group, (Some(NodeId(1)), 1))).collect();
+        let state = Shared::default();
+        state.lock().unwrap().led = all.clone().map(|group| (group, (Some(NodeId(1)), 1))).collect();
         let (mut routers, shared) = (BTreeMap::new(), Arc::new(OnceLock::new()));
         for node in 1..=3 {
             let groups = all.clone().map(|group| {
                 let has_replica = holds(node, group);
-                let (below, scene) = (ground.running.handles[&group].clone(), scene.clone());
-                let handle = Arc::new(Seen { node: NodeId(node), below, scene, has_replica });
+                let (below, state) = (raft.running.handles[&group].clone(), state.clone());
+                let handle = Arc::new(GroupView { node: NodeId(node), below, state, has_replica });
                 let empty =
                     || ReplicaStore::bootstrap(Arc::new(Memory::new()), replica(group, node), Default::default());
                 let rows = match has_replica {
                     true if newcomer == Some(node) => Slot::of(empty().unwrap()),
-                    true => ground.running.slots[&group].clone(),
+                    true => raft.running.slots[&group].clone(),
                     false => Arc::new(Slot::default()),
                 };
-                (group, GroupSeat { handle: handle as Arc<dyn Group>, rows })
+                (group, GroupEntry { handle: handle as Arc<dyn Group>, rows })
             });
             // Worker numbers are another test's: only the first node, which leads meta, has one.
             let groups = groups.filter(|(group, _)| node == 1 || *group != GroupId::META).collect();
-            let net = Net { me: NodeId(node), scene: scene.clone(), routers: shared.clone() };
-            let me = Me {
+            let net = TestPeers { me: NodeId(node), state: state.clone(), routers: shared.clone() };
+            let me = NodeConfig {
                 node: NodeId(node),
                 incarnation: Incarnation(1),
                 public_url: "".into(),
                 outbound: Arc::new(Offline),
-                surroundings: Arc::new(crate::surroundings::Real),
+                surroundings: Arc::new(crate::env::SystemEnv),
             };
             let (service, watched) = (vec![service(node)], watched.clone());
-            let patience = Patience::default();
-            let router = Router::start_with(service, groups, watched, KEY, Arc::new(net), me, patience).await.unwrap();
+            let idle_config = IdleConfig::default();
+            let router =
+                Router::start_with(service, groups, watched, KEY, Arc::new(net), me, idle_config).await.unwrap();
             routers.insert(node, router);
         }
         assert!(shared.set(routers.clone()).is_ok());
@@ -245,7 +246,7 @@ impl Cluster {
             assert!(Instant::now() < give_up, "no worker number");
             tokio::task::yield_now().await;
         }
-        Cluster { routers, scene, meta, ground: Some(ground) }
+        Cluster { routers, state, meta, raft: Some(raft) }
     }
 
     /// `node` leads every group from now on, in a new term; 0 = nobody does.
@@ -254,50 +255,50 @@ impl Cluster {
     }
 
     pub fn lead_some(&self, node: u64, which: impl Fn(GroupId) -> bool) {
-        let mut scene = self.scene.lock().unwrap();
-        for (_, led) in scene.led.iter_mut().filter(|(group, _)| which(**group)) {
+        let mut state = self.state.lock().unwrap();
+        for (_, led) in state.led.iter_mut().filter(|(group, _)| which(**group)) {
             *led = (Some(NodeId(node)).filter(|_| node != 0), led.1 + 1);
         }
     }
 
     /// The replicas of `node` know no leader.
     pub fn blind(&self, node: u64) {
-        self.scene.lock().unwrap().blind.insert(NodeId(node));
+        self.state.lock().unwrap().blind.insert(NodeId(node));
     }
 
     pub fn cut_off(&self, node: u64) {
-        self.scene.lock().unwrap().cut_off.insert(NodeId(node));
+        self.state.lock().unwrap().cut_off.insert(NodeId(node));
     }
 
     pub fn clock_off(&self, node: u64) {
-        self.scene.lock().unwrap().off.insert(NodeId(node));
+        self.state.lock().unwrap().off.insert(NodeId(node));
     }
 
     /// What becomes of the next messages to `node`.
     pub fn next(&self, node: u64, fates: impl IntoIterator<Item = Fate>) {
-        self.scene.lock().unwrap().fates.insert(NodeId(node), fates.into_iter().collect());
+        self.state.lock().unwrap().fates.insert(NodeId(node), fates.into_iter().collect());
     }
 
     /// The messages since this was last asked.
     pub fn sent(&self) -> Vec<(u64, u64)> {
-        std::mem::take(&mut self.scene.lock().unwrap().sent)
+        std::mem::take(&mut self.state.lock().unwrap().sent)
     }
 
     /// Waits until `count` messages were sent.
     pub async fn sent_at_least(&self, count: usize) {
         let give_up = Instant::now() + Duration::from_secs(20);
-        while self.scene.lock().unwrap().sent.len() < count {
+        while self.state.lock().unwrap().sent.len() < count {
             assert!(Instant::now() < give_up, "it never came to it");
             tokio::task::yield_now().await;
         }
     }
 
     pub async fn at<R: Request>(&self, node: u64, request: R) -> Result<R::Response, Error> {
-        self.send::<R>(node, Rig::call_of("alice", &request, RequestId::None)).await
+        self.send::<R>(node, TestNode::call_of("alice", &request, RequestId::None)).await
     }
 
     pub async fn once_at<R: Request>(&self, node: u64, request: R, id: &str) -> Result<R::Response, Error> {
-        self.send::<R>(node, Rig::call_of("alice", &request, RequestId::Caller(id.into()))).await
+        self.send::<R>(node, TestNode::call_of("alice", &request, RequestId::Caller(id.into()))).await
     }
 
     pub async fn send<R: Request>(&self, node: u64, call: Call) -> Result<R::Response, Error> {
@@ -311,7 +312,7 @@ impl Cluster {
     pub async fn refusal_at<R: Request>(&self, node: u64, request: R) -> Error {
         for ms in [100, 200, 400, 800, 1600, 3200, 6400] {
             let deadline = Instant::now() + Duration::from_millis(ms);
-            let call = Call { deadline, ..Rig::call_of("alice", &request, RequestId::None) };
+            let call = Call { deadline, ..TestNode::call_of("alice", &request, RequestId::None) };
             let Err(error) = self.send::<R>(node, call).await else { panic!("it was done") };
             if !error.is(&wire::error::reasons::DEADLINE) {
                 return error;
@@ -322,7 +323,7 @@ impl Cluster {
 
     /// What a read that may be behind says.
     pub async fn stale_at<R: Request>(&self, node: u64, request: R) -> Result<R::Response, Error> {
-        let call = Call { stale_ok: true, ..Rig::call_of("alice", &request, RequestId::None) };
+        let call = Call { stale_ok: true, ..TestNode::call_of("alice", &request, RequestId::None) };
         match self.routers[&node].call(call).await? {
             Answer::Stale(bytes) => wire::endpoint::decode(&bytes),
             Answer::Reply(_) | Answer::Items(_) => panic!("not marked as stale"),
@@ -330,14 +331,14 @@ impl Cluster {
     }
 
     pub async fn count(&self, node: u64, entity: &str) -> i64 {
-        self.at(node, kit::CountRequest { entity: entity.into() }).await.unwrap().count
+        self.at(node, test_service::CountRequest { entity: entity.into() }).await.unwrap().count
     }
 }
 
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.routers.values().for_each(Router::stop);
-        if let Some(Ground { running, syncs, .. }) = self.ground.take() {
+        if let Some(RaftNode { running, syncs, .. }) = self.raft.take() {
             syncs.open();
             running.stop();
         }

@@ -1,10 +1,10 @@
 //! What goes wrong stays where it went wrong.
 
-use super::rig::{Ground, Rig, bump};
-use crate::kit::*;
-use crate::mailbox::ENTITY_MAX;
-use crate::router::Patience;
-use crate::tree::TreeRequest;
+use super::fixture::{RaftNode, TestNode, bump};
+use crate::actor::mailbox::ENTITY_MAX;
+use crate::router::IdleConfig;
+use crate::system::tree::TreeRequest;
+use crate::test_service::*;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use wire::Outcome;
@@ -14,61 +14,61 @@ use wire::rpc::RequestId;
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_starts_though_a_replica_leaves_it_meanwhile() {
-    let ground = Ground::new().await;
-    ground.running.slots[&GroupId(1)].get().unwrap().destroy().unwrap();
-    let rig = Rig::on(ground, Patience::default()).await;
-    assert_eq!(rig.router.meta().topology.groups, super::rig::GROUPS);
+    let raft = RaftNode::new().await;
+    raft.running.slots[&GroupId(1)].get().unwrap().destroy().unwrap();
+    let test_node = TestNode::on(raft, IdleConfig::default()).await;
+    assert_eq!(test_node.router.meta().topology.groups, super::fixture::GROUPS);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p2_a_panic_is_answered_with_500_and_harms_nobody_else() {
-    let rig = Rig::start().await;
-    rig.call(bump("e", 1)).await.unwrap();
+    let test_node = TestNode::start().await;
+    test_node.call(bump("e", 1)).await.unwrap();
     let (boom, same, other) = tokio::join!(
-        rig.call(BoomRequest { entity: "e".into() }),
-        rig.call(bump("e", 1)),
-        rig.call_as("bob", bump("e", 1)),
+        test_node.call(BoomRequest { entity: "e".into() }),
+        test_node.call(bump("e", 1)),
+        test_node.call_as("bob", bump("e", 1)),
     );
     let error = boom.unwrap_err();
     assert!(error.is(&reasons::PANICKED) && error.code == 500 && error.outcome == Outcome::NotRun, "{error:?}");
     assert_eq!((same.unwrap().count, other.unwrap().count), (2, 1));
-    let error = rig.call(BadRequest { entity: "e".into() }).await.unwrap_err();
+    let error = test_node.call(BadRequest { entity: "e".into() }).await.unwrap_err();
     assert!(error.is(&reasons::PANICKED), "{error:?}");
-    assert_eq!(rig.count("alice", "e").await, 2);
+    assert_eq!(test_node.count("alice", "e").await, 2);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p2_an_actor_that_fails_is_replaced_and_what_it_answered_is_there() {
-    let rig = Rig::start().await;
-    rig.call(bump("e", 1)).await.unwrap();
+    let test_node = TestNode::start().await;
+    test_node.call(bump("e", 1)).await.unwrap();
     for round in 0..5 {
-        rig.break_actor.store(true, Ordering::SeqCst);
-        let error = rig.call(bump("e", 1)).await.unwrap_err();
+        test_node.break_actor.store(true, Ordering::SeqCst);
+        let error = test_node.call(bump("e", 1)).await.unwrap_err();
         assert_eq!(error.outcome, Outcome::Unknown, "nobody can tell: {error:?}");
         // Under an id it is asked again, and done once.
-        rig.break_actor.store(true, Ordering::SeqCst);
-        assert_eq!(rig.call_once(bump("e", 1), &format!("k{round}")).await.unwrap().count, 2 + round);
+        test_node.break_actor.store(true, Ordering::SeqCst);
+        assert_eq!(test_node.call_once(bump("e", 1), &format!("k{round}")).await.unwrap().count, 2 + round);
     }
-    assert_eq!(rig.count("alice", "e").await, 6);
-    assert_eq!(rig.router.active_shards().len(), 1);
+    assert_eq!(test_node.count("alice", "e").await, 6);
+    assert_eq!(test_node.router.active_shards().len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn overload_is_refused_at_once_and_the_rest_is_done() {
-    let rig = Rig::start().await;
+    let test_node = TestNode::start().await;
     // The view of a new shard cannot open while the disk stands still, so everything waits in its mailbox.
-    rig.syncs.close();
+    test_node.syncs.close();
     let wanted = ENTITY_MAX + 50;
     let calls: Vec<_> = (0..wanted)
         .map(|_| {
-            let router = rig.router.clone();
-            let call = Rig::call_of("alice", &bump("e", 1), RequestId::None);
+            let router = test_node.router.clone();
+            let call = TestNode::call_of("alice", &bump("e", 1), RequestId::None);
             tokio::spawn(async move { crate::call::Dispatch::call(&router, call).await.map(drop) })
         })
         .collect();
     let refused = || calls.iter().filter(|call| call.is_finished()).count();
-    rig.until(|_| refused() >= 50).await;
-    rig.syncs.open();
+    test_node.until(|_| refused() >= 50).await;
+    test_node.syncs.open();
     let mut done = 0;
     for call in calls {
         match call.await.unwrap() {
@@ -80,46 +80,46 @@ async fn overload_is_refused_at_once_and_the_rest_is_done() {
         }
     }
     assert_eq!(done, ENTITY_MAX);
-    assert_eq!(rig.count("alice", "e").await, ENTITY_MAX as i64);
+    assert_eq!(test_node.count("alice", "e").await, ENTITY_MAX as i64);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p14_a_call_whose_time_is_over_does_not_run() {
-    let rig = Rig::start().await;
-    let mut call = Rig::call_of("alice", &bump("e", 1), RequestId::None);
+    let test_node = TestNode::start().await;
+    let mut call = TestNode::call_of("alice", &bump("e", 1), RequestId::None);
     call.deadline = Instant::now();
-    let error = rig.send::<BumpRequest>(call).await.unwrap_err();
+    let error = test_node.send::<BumpRequest>(call).await.unwrap_err();
     assert!(error.is(&reasons::DEADLINE) && error.code == 504 && error.outcome == Outcome::NotRun, "{error:?}");
     // One whose time ends while it waits: nobody can tell its caller, and it does not run later.
-    rig.syncs.close();
-    let mut call = Rig::call_of("alice", &bump("e", 1), RequestId::None);
+    test_node.syncs.close();
+    let mut call = TestNode::call_of("alice", &bump("e", 1), RequestId::None);
     call.deadline = Instant::now() + Duration::from_millis(30);
-    let error = rig.send::<BumpRequest>(call).await.unwrap_err();
+    let error = test_node.send::<BumpRequest>(call).await.unwrap_err();
     assert!(error.is(&reasons::DEADLINE) && error.outcome == Outcome::Unknown, "{error:?}");
-    rig.syncs.open();
-    assert_eq!(rig.call(bump("e", 10)).await.unwrap().count, 10);
+    test_node.syncs.open();
+    assert_eq!(test_node.call(bump("e", 10)).await.unwrap().count, 10);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_idle_shard_goes_and_comes_back() {
-    let patience = Patience { idle: Duration::ZERO, look_every: Duration::from_millis(5) };
-    let rig = Rig::start_with(patience).await;
+    let idle_config = IdleConfig { idle: Duration::ZERO, sweep_interval: Duration::from_millis(5) };
+    let test_node = TestNode::start_with(idle_config).await;
     for count in 1..=10 {
-        assert_eq!(rig.call(bump("e", 1)).await.unwrap().count, count);
-        rig.until(|rig| rig.router.active_shards().is_empty()).await;
+        assert_eq!(test_node.call(bump("e", 1)).await.unwrap().count, count);
+        test_node.until(|test_node| test_node.router.active_shards().is_empty()).await;
     }
     // Calls and rests at the same time.
     for count in 11..=300 {
-        assert_eq!(rig.call(bump("e", 1)).await.unwrap().count, count);
+        assert_eq!(test_node.call(bump("e", 1)).await.unwrap().count, count);
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p15_due_rows_go_though_nobody_calls() {
-    let patience = Patience { idle: Duration::ZERO, look_every: Duration::from_millis(5) };
-    let rig = Rig::start_with(patience).await;
-    let rows = |rig: &Rig| {
-        let stores = &rig.running.as_ref().unwrap().stores;
+    let idle_config = IdleConfig { idle: Duration::ZERO, sweep_interval: Duration::from_millis(5) };
+    let test_node = TestNode::start_with(idle_config).await;
+    let rows = |test_node: &TestNode| {
+        let stores = &test_node.running.as_ref().unwrap().stores;
         let due = |store: &storage::replica::ReplicaStore| {
             store
                 .view(|rows| Ok(sdk::runtime::expiry::next_due(&crate::rows::Committed(rows), "kit")))
@@ -131,67 +131,71 @@ async fn p15_due_rows_go_though_nobody_calls() {
     // It must be seen before it goes: on a slow machine that takes a longer life.
     let mut seen = 0;
     for ttl_ms in [30, 300, 3000] {
-        rig.call(FadeRequest { entity: "e".into(), ttl_ms }).await.unwrap();
-        seen = rows(&rig);
+        test_node.call(FadeRequest { entity: "e".into(), ttl_ms }).await.unwrap();
+        seen = rows(&test_node);
         if seen > 0 {
             break;
         }
     }
     assert_eq!(seen, 1);
-    rig.until(|rig| rows(rig) == 0).await;
+    test_node.until(|test_node| rows(test_node) == 0).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn commands_that_change_much_neither_stop_the_node_nor_each_other() {
-    let rig = Rig::start().await;
+    let test_node = TestNode::start().await;
     let big = |rows| BigRequest { entity: "e".into(), rows, bytes: 60_000 };
     // Alone it would not fit into a batch of the log, whose writer would have to end the node.
-    let error = rig.call(big(300)).await.unwrap_err();
+    let error = test_node.call(big(300)).await.unwrap_err();
     assert!(error.is(&reasons::TOO_LARGE) && error.outcome == Outcome::NotRun, "{error:?}");
     // And together, in one turn of the loop, neither would these: 24 entities of four groups, 72 MB.
-    rig.syncs.slow_ms.store(20, Ordering::SeqCst);
-    let calls = (0..24).map(|n| rig.call(BigRequest { entity: format!("e{n}"), rows: 50, bytes: 60_000 }));
+    test_node.syncs.slow_ms.store(20, Ordering::SeqCst);
+    let calls = (0..24).map(|n| test_node.call(BigRequest { entity: format!("e{n}"), rows: 50, bytes: 60_000 }));
     for done in futures::future::join_all(calls).await {
         // The library takes only so much at once; it says so.
         assert!(done.is_ok() || done.as_ref().is_err_and(|e| e.outcome == Outcome::NotRun), "{done:?}");
     }
-    rig.call(bump("e", 1)).await.unwrap();
+    test_node.call(bump("e", 1)).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_actor_that_is_killed_leaves_its_mailbox_to_the_next() {
-    let rig = Rig::start().await;
-    rig.syncs.close();
-    let waiting = rig.call(bump("e", 1));
+    let test_node = TestNode::start().await;
+    test_node.syncs.close();
+    let waiting = test_node.call(bump("e", 1));
     let killed = async {
-        rig.until(|rig| !rig.router.active_shards().is_empty()).await;
-        for mailbox in rig.router.inner.services["kit"].mailboxes.values() {
+        test_node.until(|test_node| !test_node.router.active_shards().is_empty()).await;
+        for mailbox in test_node.router.inner.services["kit"].mailboxes.values() {
             if let Some(actor) = mailbox.actor() {
                 actor.kill();
             }
         }
-        rig.syncs.open();
+        test_node.syncs.open();
     };
     assert_eq!(tokio::join!(waiting, killed).0.unwrap().count, 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_router_that_stops_says_so_at_once_to_everybody() {
-    let rig = Rig::start().await;
-    rig.router.stop();
-    rig.until(|rig| rig.router.inner.services["kit"].supervisor.get_status() == ractor::ActorStatus::Stopped).await;
+    let test_node = TestNode::start().await;
+    test_node.router.stop();
+    test_node
+        .until(|test_node| {
+            test_node.router.inner.services["kit"].supervisor.get_status() == ractor::ActorStatus::Stopped
+        })
+        .await;
     for _ in 0..3 {
-        let error = rig.call(bump("e", 1)).await.unwrap_err();
+        let error = test_node.call(bump("e", 1)).await.unwrap_err();
         assert!(error.is(&reasons::STOPPING) && error.outcome == Outcome::NotRun, "{error:?}");
     }
 }
 
 /// How long another account's calls take, one after the other.
-async fn steady(rig: &Rig, calls: usize) -> Vec<Duration> {
+async fn monotonic_now(test_node: &TestNode, calls: usize) -> Vec<Duration> {
     let mut took = vec![];
     for n in 0..calls {
         let began = Instant::now();
-        rig.call_as("bob", bump(&format!("b{}", n % 16), 1)).await.unwrap();
+        test_node.call_as("bob", bump(&format!("b{}", n % 16), 1)).await.unwrap();
         took.push(began.elapsed());
     }
     took.sort_unstable();
@@ -203,26 +207,28 @@ async fn steady(rig: &Rig, calls: usize) -> Vec<Duration> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
     let calls = std::env::var("PANICKING_CALLS").ok().and_then(|said| said.parse().ok()).unwrap_or(1000);
-    let rig = std::sync::Arc::new(Rig::start().await);
-    steady(&rig, calls / 10).await;
-    let before = steady(&rig, calls).await;
-    let router = rig.router.clone();
+    let test_node = std::sync::Arc::new(TestNode::start().await);
+    monotonic_now(&test_node, calls / 10).await;
+    let before = monotonic_now(&test_node, calls).await;
+    let router = test_node.router.clone();
     let storm = tokio::spawn(async move {
         let (mut beat, mut n) = (tokio::time::interval(Duration::from_millis(1)), 0_usize);
         loop {
             beat.tick().await;
-            let call = Rig::call_of("alice", &BoomRequest { entity: format!("b{}", n % 16) }, RequestId::None);
+            let call = TestNode::call_of("alice", &BoomRequest { entity: format!("b{}", n % 16) }, RequestId::None);
             tokio::spawn(crate::call::Dispatch::call(&router, call));
             n += 1;
         }
     });
     // Three in a row have an entity rest.
-    rig.until(|rig| rig.router.hot().told(Instant::now()).iter().any(|hot| hot.account == "alice")).await;
-    let meanwhile = steady(&rig, calls).await;
+    test_node
+        .until(|test_node| test_node.router.hot().told(Instant::now()).iter().any(|hot| hot.account == "alice"))
+        .await;
+    let meanwhile = monotonic_now(&test_node, calls).await;
     // The first rests are short: at any one moment none may have begun, or all be over.
     let give_up = Instant::now() + Duration::from_secs(20);
     let tree = loop {
-        let tree = rig.call(TreeRequest {}).await.unwrap();
+        let tree = test_node.call(TreeRequest {}).await.unwrap();
         let rests = tree.services.iter().flat_map(|service| &service.shards).any(|shard| !shard.resting.is_empty());
         if rests || Instant::now() >= give_up {
             break tree;
@@ -237,7 +243,7 @@ async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
     let resting: Vec<_> = shards.flat_map(|shard| &shard.resting).collect();
     assert!(!resting.is_empty() && resting.iter().all(|rests| rests.account == "alice"), "{tree:?}");
     assert!(tree.services[0].shards.iter().all(|shard| shard.state == "runs" && shard.failures == 0), "{tree:?}");
-    let counted = rig.count("bob", "b0").await;
+    let counted = test_node.count("bob", "b0").await;
     assert_eq!(counted as usize, 2 * calls.div_ceil(16) + (calls / 10).div_ceil(16));
-    assert_eq!(rig.count("alice", "b0").await, 0, "nothing of a panic stays");
+    assert_eq!(test_node.count("alice", "b0").await, 0, "nothing of a panic stays");
 }

@@ -1,11 +1,11 @@
 //! Calls that come in at one node and are answered by another.
 
 use super::cluster::{Cluster, Fate};
-use super::rig::{Rig, bump};
+use super::fixture::{TestNode, bump};
 use crate::call::Call;
-use crate::kit::*;
-use crate::outcome::OutcomeRequest;
 use crate::router::message::{Asked, Of, Remote, Reply, Told};
+use crate::system::outcome::OutcomeRequest;
+use crate::test_service::*;
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
@@ -146,7 +146,7 @@ async fn nobody_hears_not_run_of_a_call_that_may_have() {
     cluster.next(1, [vec![Fate::AnswerLost], vec![Fate::NotSent; 10_000]].concat());
     cluster.next(3, [Fate::NotSent; 10_000]);
     let soon = Instant::now() + Duration::from_secs(2);
-    let call = Call { deadline: soon, ..Rig::call_of("alice", &bump("e", 1), RequestId::Caller("k".into())) };
+    let call = Call { deadline: soon, ..TestNode::call_of("alice", &bump("e", 1), RequestId::Caller("k".into())) };
     let error = cluster.send::<BumpRequest>(2, call).await.unwrap_err();
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::Unknown, "{error:?}");
     assert_eq!(cluster.count(1, "e").await, 1);
@@ -203,7 +203,7 @@ async fn p6_an_outcome_is_told_by_all_nodes() {
     let told = cluster.at(2, ask("done", false)).await.unwrap();
     assert_eq!((told.state.as_str(), told.calls.len()), ("done", 1));
     // Came in at the third, runs on the first, asked for at the second.
-    let syncs = cluster.ground.as_ref().unwrap().syncs.clone();
+    let syncs = cluster.raft.as_ref().unwrap().syncs.clone();
     syncs.close();
     let call = tokio::spawn({
         let cluster = cluster.clone();
@@ -262,7 +262,7 @@ async fn a_node_that_is_told_that_it_leads_goes_on_asking() {
     cluster.sent();
     let call = |by| {
         let deadline = Instant::now() + Duration::from_secs(2);
-        Call { deadline, ..Rig::call_of("alice", &bump("e", by), RequestId::None) }
+        Call { deadline, ..TestNode::call_of("alice", &bump("e", by), RequestId::None) }
     };
     assert_eq!(cluster.send::<BumpRequest>(3, call(1)).await.unwrap().count, 2);
     assert_eq!(cluster.sent(), [(3, 1), (3, 2)]);
@@ -277,7 +277,7 @@ async fn all_who_waited_for_an_election_reach_its_winner_though_they_spent_the_b
     cluster.lead(0);
     let call = |_| {
         let (cluster, deadline) = (cluster.clone(), Instant::now() + Duration::from_secs(10));
-        let call = Call { deadline, ..Rig::call_of("alice", &bump("e", 1), RequestId::None) };
+        let call = Call { deadline, ..TestNode::call_of("alice", &bump("e", 1), RequestId::None) };
         tokio::spawn(async move { cluster.send::<BumpRequest>(2, call).await })
     };
     let calls: Vec<_> = (0..600).map(call).collect();
@@ -302,11 +302,11 @@ async fn a_replica_that_waits_for_its_first_snapshot_is_not_asked() {
 async fn a_replica_that_kept_a_read_waiting_is_not_asked_until_it_moves() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 1)).await.unwrap();
-    cluster.scene.lock().unwrap().behind.insert(NodeId(3), vec![]);
+    cluster.state.lock().unwrap().behind.insert(NodeId(3), vec![]);
     for _ in 0..3 {
         assert_eq!((cluster.count(3, "e").await, cluster.sent()), (1, vec![(3, 1)]));
     }
-    let waited = cluster.scene.lock().unwrap().behind.remove(&NodeId(3)).unwrap();
+    let waited = cluster.state.lock().unwrap().behind.remove(&NodeId(3)).unwrap();
     assert_eq!(waited.len(), 1);
     cluster.at(1, bump("e", 1)).await.unwrap();
     assert_eq!((cluster.count(3, "e").await, cluster.sent()), (2, vec![]));

@@ -1,8 +1,8 @@
 //! Gathers over nodes none of which holds all groups, and programs whose types differ.
 
 use super::cluster::{Cluster, Fate};
-use super::rig::bump;
-use crate::kit::*;
+use super::fixture::bump;
+use crate::test_service::*;
 use wire::ids::GroupId;
 
 /// Of groups 1 to 4: 1 and 2 on the first node, 3 on the second, 4 on the third.

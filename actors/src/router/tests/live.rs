@@ -1,11 +1,11 @@
 //! What comes by itself: answers that change, messages to whoever listens.
 
 use super::cluster::{Cluster, Fate};
-use super::rig::{Rig, bump};
-use crate::kit::{self, CountRequest, Counted};
+use super::fixture::{TestNode, bump};
 use crate::router::Router;
 use crate::router::follow::Trusts;
 use crate::router::message::Topic;
+use crate::test_service::{self, CountRequest, Counted};
 use bytes::Bytes;
 use sdk::runtime::Heard;
 use std::time::{Duration, Instant};
@@ -15,7 +15,7 @@ use wire::rpc::RequestId;
 const LONG: Duration = Duration::from_secs(15);
 
 async fn follow(router: &Router, entity: &str, seen: i64, time: Duration, trusts: &Trusts) -> i64 {
-    let call = Rig::call_of("alice", &CountRequest { entity: entity.into() }, RequestId::None);
+    let call = TestNode::call_of("alice", &CountRequest { entity: entity.into() }, RequestId::None);
     let seen = wire::endpoint::encode(&Counted { count: seen }).unwrap();
     let reply = router.follow(call, seen.into(), time, trusts.clone()).await.unwrap();
     wire::endpoint::decode::<Counted>(&reply).unwrap().count
@@ -59,7 +59,7 @@ async fn what_stays_the_same_is_told_when_the_time_is_over() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_the_rows_asks_one_that_has_them() {
-    let cluster = Cluster::of(|node, group| node != 3 || group == GroupId::META, |_| kit::service()).await;
+    let cluster = Cluster::of(|node, group| node != 3 || group == GroupId::META, |_| test_service::service()).await;
     let trusts = Trusts::default();
     let (seen, _) = tokio::join!(follow(&cluster.routers[&3], "e", 0, LONG, &trusts), async {
         cluster.sent_at_least(1).await;

@@ -1,10 +1,10 @@
 //! P22: a node that is cut off says so at once; only reads that may be behind are answered, and marked.
 
 use super::cluster::{Cluster, Fate};
-use super::rig::{Rig, bump};
+use super::fixture::{TestNode, bump};
 use crate::call::Call;
-use crate::kit::*;
-use crate::outcome::OutcomeRequest;
+use crate::system::outcome::OutcomeRequest;
+use crate::test_service::*;
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
@@ -90,7 +90,7 @@ async fn p6_no_outcome_is_told_by_a_clock_that_is_off() {
     for fence in [false, true] {
         let asked = OutcomeRequest { id: "k".into(), fence, service: String::new() };
         let deadline = Instant::now() + Duration::from_millis(300);
-        let call = Call { deadline, ..Rig::call_of("alice", &asked, RequestId::None) };
+        let call = Call { deadline, ..TestNode::call_of("alice", &asked, RequestId::None) };
         cluster.send::<OutcomeRequest>(1, call).await.expect_err("nobody can tell");
     }
 }

@@ -2,16 +2,16 @@
 
 mod batching;
 mod cluster;
-mod effects;
 mod failing;
+mod fixture;
 mod forwarding;
 mod gathering;
 mod kinds;
-mod later;
 mod live;
+mod messaging;
 mod minority;
 mod outcome;
 mod parked;
-mod rig;
 mod services;
-mod sys;
+mod tables;
+mod timers;

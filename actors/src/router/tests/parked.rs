@@ -1,16 +1,16 @@
 //! Parked messages, seen, sent again and dropped through any node (P7, P8).
 
 use super::cluster::{Cluster, Fate};
-use super::rig::{Rig, bump};
-use crate::kit::PassRequest;
-use crate::parked::{DropParkedRequest, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest};
+use super::fixture::{TestNode, bump};
+use crate::system::parked::{DropParkedRequest, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest};
+use crate::test_service::PassRequest;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::rpc::RequestId;
 
 async fn pass(cluster: &Cluster, account: &str, to: &str, by: i64) {
     let request = PassRequest { entity: format!("from-{by}"), to: to.into(), by };
-    cluster.send::<PassRequest>(1, Rig::call_of(account, &request, RequestId::None)).await.unwrap();
+    cluster.send::<PassRequest>(1, TestNode::call_of(account, &request, RequestId::None)).await.unwrap();
 }
 
 async fn listed(cluster: &Cluster, node: u64, asked: ParkedRequest) -> ParkedResponse {

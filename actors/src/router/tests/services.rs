@@ -1,9 +1,9 @@
 //! `--services`: code that is bound to no entity runs on the nodes that run its service, and rows are everywhere.
 
 use super::cluster::{Cluster, Fate};
-use super::rig::{Rig, bump};
+use super::fixture::{TestNode, bump};
 use crate::call::{Answer, Dispatch};
-use crate::kit::*;
+use crate::test_service::*;
 use cluster::meta::Services;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -50,7 +50,7 @@ async fn every_kind_is_answered_through_a_node_that_runs_none() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stream_brings_all_its_items_and_ends_with_its_reader() {
     let cluster = run_on(&[3]).await;
-    let open = |to| Rig::call_of("alice", &StepsRequest { to }, RequestId::None);
+    let open = |to| TestNode::call_of("alice", &StepsRequest { to }, RequestId::None);
     let Ok(Answer::Items(mut items)) = cluster.routers[&2].call(open(100)).await else { panic!("no stream") };
     let mut seen = 0;
     while let Some(item) = items.recv().await {
@@ -114,7 +114,7 @@ async fn nobody_runs_it_is_said_with_the_flag() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn who_does_not_run_it_either_never_sends_it_on() {
     let cluster = run_on(&[2]).await;
-    let call = Rig::call_of("alice", &echo(), RequestId::None);
+    let call = TestNode::call_of("alice", &echo(), RequestId::None);
     let endpoint = wire::Endpoint::of::<EchoRequest>();
     let body = wire::rpc::Body::Binary { schema: (endpoint.schema_hash)(), bytes: wire::Bytes(call.body.to_vec()) };
     let asked = crate::router::message::Asked {

@@ -1,13 +1,13 @@
 //! The shard alone: what it proposes, what it answers when, and what it forgets.
 
-pub(crate) mod ground;
-mod once;
+pub(crate) mod fixture;
+mod idempotency;
+mod messaging;
 mod parked;
-mod post;
 mod replies;
-mod sealed;
+mod sensitive;
 mod sweeps;
 mod views;
 
-pub(crate) use ground::Committed;
+pub(crate) use fixture::Committed;
 mod timers;

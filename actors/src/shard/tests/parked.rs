@@ -1,10 +1,10 @@
 //! Parked messages, sent again and dropped: each once, whoever leads and however often it is asked (P7, P8).
 
-use super::ground::{Answer, HOUR, bump, caller};
-use super::post::{World, group_of};
-use crate::kit::{self, PassRequest, TakeRequest};
-use crate::parcel::{Arrived, End, Letter, Message, Parcel, What};
-use crate::shard::{Command, Id, Most, ReplyTo, Unpark, Wanted, find_parked, read_parked, unpark};
+use super::fixture::{Answer, HOUR, bump, caller};
+use super::messaging::{World, group_of};
+use crate::messaging::{IncomingBatch, Invocation, Message, MessageBatch, MessageKind, ShardAddress};
+use crate::shard::{Command, ParkedFilter, ParkedId, ReplyTo, ScanLimit, Unpark, find_parked, read_parked, unpark};
+use crate::test_service::{self, PassRequest, TakeRequest};
 use rand::Rng;
 use std::sync::Arc;
 use tokio::sync::oneshot;
@@ -13,12 +13,12 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
-const MOST: Most = Most { rows: 1000, bytes: 1 << 20 };
+const MOST: ScanLimit = ScanLimit { rows: 1000, bytes: 1 << 20 };
 
 /// What is parked at `shut`, and how much each would bring it.
-fn parked(world: &World) -> Vec<(Id, i64)> {
+fn parked(world: &World) -> Vec<(ParkedId, i64)> {
     let at = group_of("shut");
-    let wanted = Wanted { service: "kit", account: "", after: None, most: MOST };
+    let wanted = ParkedFilter { service: "kit", account: "", after: None, most: MOST };
     let (found, more) = find_parked(&world.grounds[at].rows, GroupId(at as u64 + 1), &wanted).unwrap();
     assert!(!more);
     let by = |row: &[u8]| {
@@ -29,13 +29,13 @@ fn parked(world: &World) -> Vec<(Id, i64)> {
     found.into_iter().map(|(id, row)| (id, by(&row))).collect()
 }
 
-fn command(world: &World, id: &Id, how: Unpark) -> (Command, Answer) {
+fn command(world: &World, id: &ParkedId, how: Unpark) -> (Command, Answer) {
     let (reply, answer) = oneshot::channel();
     let command = Command {
         account: id.account().into(),
         entity: "".into(),
         endpoint: Endpoint::of::<PassRequest>(),
-        run: unpark(id, how, Arc::new(kit::service())),
+        run: unpark(id, how, Arc::new(test_service::service())),
         request_id: RequestId::None,
         body: Default::default(),
         deadline: world.grounds[0].now.instant + HOUR,
@@ -50,7 +50,7 @@ fn was_there(mut answer: Answer) -> bool {
     wire::endpoint::decode(&answer.try_recv().unwrap().unwrap()).unwrap()
 }
 
-fn ask(world: &mut World, id: &Id, how: Unpark) -> Answer {
+fn ask(world: &mut World, id: &ParkedId, how: Unpark) -> Answer {
     let (command, answer) = command(world, id, how);
     world.run(group_of("shut"), vec![command], vec![]);
     answer
@@ -98,16 +98,16 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
 fn an_undo_is_sent_again_as_any_other_and_a_dropped_message_never_comes() {
     let mut world = World::new(2);
     let request = |by| TakeRequest { entity: "shut".into(), by, then: String::new() };
-    let letter = |by| Letter {
+    let letter = |by| Invocation {
         endpoint: "Take".into(),
         entity: "shut".into(),
         body: wire::Bytes(serde_json::to_vec(&request(by)).unwrap()),
     };
-    let message = |by| Message { account: "alice".into(), what: What::Undo(letter(by)), link: None, sent_ns: 1 };
-    let to = End { service: "kit".into(), group: GroupId(group_of("shut") as u64 + 1) };
-    let from = End { service: "other".into(), group: GroupId(1) };
-    let parcel = Parcel { from, to, first: 1, messages: vec![message(7), message(70)] };
-    world.run(group_of("shut"), vec![], vec![Arrived { parcel, no_room: None, reply: Box::new(|_| {}) }]);
+    let message = |by| Message { account: "alice".into(), what: MessageKind::Undo(letter(by)), link: None, sent_ns: 1 };
+    let to = ShardAddress { service: "kit".into(), group: GroupId(group_of("shut") as u64 + 1) };
+    let from = ShardAddress { service: "other".into(), group: GroupId(1) };
+    let parcel = MessageBatch { from, to, first: 1, messages: vec![message(7), message(70)] };
+    world.run(group_of("shut"), vec![], vec![IncomingBatch { parcel, no_room: None, reply: Box::new(|_| {}) }]);
     call(&mut world, "shut", &bump("shut", 100), "open");
     world.heal(&mut []);
     let undos = parked(&world);
@@ -141,8 +141,8 @@ fn a_page_goes_on_where_the_one_before_ended() {
     world.heal(&mut []);
     let at = group_of("shut");
     let group = GroupId(at as u64 + 1);
-    let page = |after: Option<&Id>, account, rows, bytes| {
-        let wanted = Wanted { service: "kit", account, after, most: Most { rows, bytes } };
+    let page = |after: Option<&ParkedId>, account, rows, bytes| {
+        let wanted = ParkedFilter { service: "kit", account, after, most: ScanLimit { rows, bytes } };
         find_parked(&world.grounds[at].rows, group, &wanted).unwrap()
     };
     let all = parked(&world);
@@ -162,7 +162,7 @@ fn a_page_goes_on_where_the_one_before_ended() {
     assert!(small.len() == 1 && more, "one at least, however few bytes are wanted");
     // Of another group the same key comes behind the cursor, or did before it.
     let other = |group| {
-        let wanted = Wanted { service: "kit", account: "", after: seen.first(), most: MOST };
+        let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), most: MOST };
         find_parked(&world.grounds[at].rows, group, &wanted).unwrap().0.len()
     };
     assert_eq!((other(group), other(GroupId(group.0 + 1)), other(GroupId(group.0 - 1))), (69, 70, 69));

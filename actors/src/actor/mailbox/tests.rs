@@ -1,0 +1,171 @@
+use super::*;
+use crate::shard::ReplyTo;
+use crate::test_service::BumpRequest;
+use ractor::{Actor, ActorProcessingErr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+use wire::Endpoint;
+use wire::rpc::RequestId;
+
+fn command(bytes: usize) -> Command {
+    command_of("alice", "e", bytes)
+}
+
+fn command_of(account: &str, entity: &str, bytes: usize) -> Command {
+    Command {
+        account: account.into(),
+        entity: entity.into(),
+        endpoint: Endpoint::of::<BumpRequest>(),
+        run: Arc::new(|_, _| Ok(vec![])),
+        request_id: RequestId::None,
+        body: vec![0; bytes].into(),
+        deadline: Instant::now() + Duration::from_secs(60),
+        no_room: None,
+        reply: ReplyTo::new(tokio::sync::oneshot::channel().0),
+    }
+}
+
+/// Counts how often it is woken.
+struct Woken;
+
+impl Actor for Woken {
+    type Msg = ActorMessage;
+    type State = Arc<AtomicUsize>;
+    type Arguments = Arc<AtomicUsize>;
+
+    async fn pre_start(
+        &self,
+        _: ActorRef<ActorMessage>,
+        count: Arc<AtomicUsize>,
+    ) -> Result<Self::State, ActorProcessingErr> {
+        Ok(count)
+    }
+
+    async fn handle(
+        &self,
+        _: ActorRef<ActorMessage>,
+        _: ActorMessage,
+        count: &mut Self::State,
+    ) -> Result<(), ActorProcessingErr> {
+        count.fetch_add(1, Ordering::SeqCst);
+        Ok(())
+    }
+}
+
+async fn actor() -> (ActorRef<ActorMessage>, Arc<AtomicUsize>, tokio::task::JoinHandle<()>) {
+    let count = Arc::new(AtomicUsize::new(0));
+    let (actor, ended) = Actor::spawn(None, Woken, count.clone()).await.unwrap();
+    (actor, count, ended)
+}
+
+#[test]
+fn it_is_bounded_by_count_and_by_bytes() {
+    let mailbox = Mailbox::default();
+    let others = (0..COMMANDS_MAX).map(|n| command_of("alice", &n.to_string(), 0));
+    others.for_each(|one| assert_ne!(mailbox.push(one), Pushed::Full));
+    assert_eq!(mailbox.push(command(0)), Pushed::Full);
+    assert_eq!(mailbox.drain().len(), COMMANDS_MAX);
+    assert_ne!(mailbox.push(command(BYTES_MAX - 1024)), Pushed::Full);
+    assert_eq!(mailbox.push(command(2048)), Pushed::Full);
+    mailbox.drain();
+    assert_ne!(mailbox.push(command(2048)), Pushed::Full, "what was taken out counts no more");
+}
+
+#[test]
+fn a_busy_entity_leaves_room_for_others_and_accounts_take_turns() {
+    let mailbox = Mailbox::default();
+    (0..ENTITY_MAX).for_each(|_| assert_ne!(mailbox.push(command(0)), Pushed::Full));
+    assert_eq!(mailbox.push(command(0)), Pushed::Full);
+    assert_ne!(mailbox.push(command_of("alice", "f", 0)), Pushed::Full);
+    for n in 0..3 {
+        assert_ne!(mailbox.push(command_of("bob", "e", n)), Pushed::Full, "an entity of another account is another");
+    }
+    let order: Vec<_> = mailbox.drain().into_iter().map(|one| (one.account.to_string(), one.body.len())).collect();
+    let bobs: Vec<_> = order.iter().enumerate().filter(|(_, (account, _))| account == "bob").collect();
+    assert_eq!(bobs.iter().map(|(at, (_, n))| (*at, *n)).collect::<Vec<_>>(), [(1, 0), (3, 1), (5, 2)]);
+    assert_eq!(order.len(), ENTITY_MAX + 4);
+    assert_ne!(mailbox.push(command(0)), Pushed::Full, "what was taken out counts no more");
+}
+
+#[test]
+fn the_first_command_asks_for_an_actor_and_the_others_do_not() {
+    let mailbox = Mailbox::default();
+    assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
+    assert_eq!(mailbox.push(command(0)), Pushed::Queued);
+    // None can be started: the next must ask again.
+    assert_eq!(mailbox.abandon().len(), 2);
+    assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
+}
+
+#[tokio::test]
+async fn an_actor_is_woken_once_until_it_heard() {
+    let mailbox = Mailbox::default();
+    let (actor, count, ended) = actor().await;
+    mailbox.attach(actor.clone());
+    mailbox.wake_received();
+    (0..10).for_each(|_| assert_eq!(mailbox.push(command(0)), Pushed::Queued));
+    mailbox.wake_received();
+    assert_eq!(mailbox.push(command(0)), Pushed::Queued);
+    actor.drain().unwrap();
+    ended.await.unwrap();
+    assert_eq!(count.load(Ordering::SeqCst), 3, "at its start, for ten, and for one more");
+    assert_eq!(mailbox.drain().len(), 11);
+}
+
+#[tokio::test]
+async fn it_rests_only_when_nothing_came_in() {
+    let mailbox = Mailbox::default();
+    let (actor, _, _) = actor().await;
+    mailbox.attach(actor.clone());
+    assert!(!mailbox.detach(actor.get_id()), "its first wake-up is under way");
+    mailbox.wake_received();
+    mailbox.push(command(0));
+    assert!(!mailbox.detach(actor.get_id()));
+    mailbox.wake_received();
+    assert!(!mailbox.detach(actor.get_id()), "a command waits");
+    mailbox.drain();
+    assert!(mailbox.detach(actor.get_id()));
+    assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
+}
+
+#[tokio::test]
+async fn commands_outlive_their_actor() {
+    let mailbox = Mailbox::default();
+    let (first, _, ended) = actor().await;
+    mailbox.attach(first.clone());
+    mailbox.push(command(0));
+    first.kill();
+    ended.await.unwrap();
+    assert!(mailbox.lost(first.get_id()), "work waits for another");
+    let (second, _, _) = actor().await;
+    mailbox.attach(second.clone());
+    // The word of the first comes late, or twice: the second serves and is left alone.
+    assert!(!mailbox.lost(first.get_id()));
+    assert_eq!(mailbox.actor().map(|actor| actor.get_id()), Some(second.get_id()));
+    assert!(mailbox.detach(first.get_id()), "whoever was replaced may go");
+    assert_eq!(mailbox.drain().len(), 1);
+}
+
+#[tokio::test]
+async fn a_dead_actor_is_noticed_by_the_next_command() {
+    let mailbox = Mailbox::default();
+    let (dead, _, ended) = actor().await;
+    mailbox.attach(dead.clone());
+    mailbox.wake_received();
+    dead.kill();
+    ended.await.unwrap();
+    assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
+    assert!(!mailbox.is_attached());
+}
+
+#[tokio::test]
+async fn an_actor_that_died_before_it_was_attached_is_replaced() {
+    let mailbox = Mailbox::default();
+    assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
+    let (dead, _, ended) = actor().await;
+    dead.kill();
+    ended.await.unwrap();
+    mailbox.attach(dead.clone());
+    assert!(mailbox.lost(dead.get_id()), "the command still waits");
+}

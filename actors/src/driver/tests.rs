@@ -1,0 +1,235 @@
+use super::*;
+use crate::messaging::{IncomingBatch, OutboxRelay};
+use crate::shard::ReplyTo;
+use crate::test_service;
+use bytes::Bytes;
+use cluster::entry::Entry;
+use cluster::group::{Done, ReadDone};
+use rand::SeedableRng;
+use sdk::runtime::Run;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+use storage::replica::{Generation, ReplicaState};
+use storage::state::Memory;
+use tokio::sync::oneshot;
+use wire::ids::{GroupId, Index, ReplicaId, Term};
+use wire::rpc::RequestId;
+use wire::{Endpoint, Outcome};
+
+/// A group of several voters, played by the test.
+#[derive(Default)]
+struct ScriptedGroup {
+    leading: Mutex<Option<Term>>,
+    proposals: Mutex<Vec<(Entry, Done)>>,
+    reads: Mutex<Vec<ReadDone>>,
+}
+
+impl Group for ScriptedGroup {
+    fn id(&self) -> GroupId {
+        GroupId(1)
+    }
+    fn leading(&self) -> Option<Term> {
+        *self.leading.lock().unwrap()
+    }
+    fn leader(&self) -> Option<wire::ids::ReplicaId> {
+        None
+    }
+
+    fn sole(&self) -> Option<Term> {
+        None
+    }
+    fn propose(&self, _: Term, entry: Entry, done: Done) {
+        self.proposals.lock().unwrap().push((entry, done));
+    }
+    fn read(&self, done: ReadDone) {
+        self.reads.lock().unwrap().push(done);
+    }
+}
+
+#[derive(Default)]
+struct TestInbox(Mutex<VecDeque<Command>>);
+
+impl Inbox for TestInbox {
+    fn is_empty(&self) -> bool {
+        self.0.lock().unwrap().is_empty()
+    }
+    fn drain(&self) -> VecDeque<Command> {
+        std::mem::take(&mut *self.0.lock().unwrap())
+    }
+    fn parcels(&self) -> Vec<IncomingBatch> {
+        vec![]
+    }
+}
+
+/// Nothing is sent here.
+struct NoRelay;
+
+impl OutboxRelay for NoRelay {
+    fn carry(&self, _: crate::messaging::MessageBatch, _: u32, done: crate::messaging::AckCallback) {
+        done(None);
+    }
+
+    fn launch(&self, _: crate::messaging::Launch) {}
+
+    fn hinders(&self, _: GroupId) -> crate::messaging::TimerBlockers {
+        crate::messaging::TimerBlockers::default()
+    }
+}
+
+struct Fixture {
+    driver: ShardDriver,
+    group: Arc<ScriptedGroup>,
+    inbox: Arc<TestInbox>,
+    outcome: Arc<Mutex<VecDeque<ProposalOutcome>>>,
+    now: Now,
+}
+
+impl Fixture {
+    fn new() -> Fixture {
+        let state = ReplicaState {
+            generation: Generation(0),
+            applied: Index(1),
+            applied_term: Term(1),
+            conf_state: Bytes::new(),
+        };
+        let (group, inbox): (Arc<ScriptedGroup>, Arc<TestInbox>) = Default::default();
+        *group.leading.lock().unwrap() = Some(Term(7));
+        let config = ShardConfig {
+            service: Arc::new(test_service::service()),
+            group: group.clone(),
+            rows: Slot::of(ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(2), state).unwrap()),
+            inbox: inbox.clone(),
+            carrier: Arc::new(NoRelay),
+            groups: 4,
+            public_url: "".into(),
+            key: [3; 32],
+        };
+        let outcome: Arc<Mutex<VecDeque<ProposalOutcome>>> = Arc::default();
+        let on_event = outcome.clone();
+        let on_event: EventCallback = Arc::new(move |event| match event {
+            ShardEvent::Ended(outcome) => on_event.lock().unwrap().push_back(outcome),
+            ShardEvent::Delivery(on_ack) => panic!("{on_ack:?}"),
+        });
+        let now = Now { time: wire::Rfc3339(1_000_000), instant: Instant::now() };
+        Fixture { driver: ShardDriver::new(config, on_event, StdRng::seed_from_u64(1)), group, inbox, outcome, now }
+    }
+
+    /// A command arrives.
+    fn arrive(&mut self, by: i64) -> oneshot::Receiver<Result<Bytes, wire::Error>> {
+        let request = test_service::BumpRequest { entity: "e".into(), by };
+        let service = test_service::service();
+        let Some((_, Run::Command(run))) = service.run("Bump") else { panic!("no command") };
+        let (reply, answer) = oneshot::channel();
+        self.inbox.0.lock().unwrap().push_back(Command {
+            account: "alice".into(),
+            entity: "e".into(),
+            endpoint: Endpoint::of::<test_service::BumpRequest>(),
+            run: run.clone(),
+            request_id: RequestId::None,
+            body: wire::endpoint::encode(&request).unwrap().into(),
+            deadline: self.now.instant + Duration::from_secs(60),
+            no_room: None,
+            reply: ReplyTo::new(reply),
+        });
+        self.driver.advance(self.now);
+        answer
+    }
+
+    /// The oldest proposal ends, and the shard hears of it.
+    fn end(&mut self, how: Settled) -> Entry {
+        let (entry, done) = self.group.proposals.lock().unwrap().remove(0);
+        done(how);
+        while let Some(outcome) = { self.outcome.lock().unwrap().pop_front() } {
+            self.driver.handle_events([ShardEvent::Ended(outcome)], self.now);
+        }
+        entry
+    }
+}
+
+#[test]
+fn nothing_is_taken_from_the_inbox_before_it_can_run() {
+    let mut fixture = Fixture::new();
+    let _answers: Vec<_> = (0..5).map(|_| fixture.arrive(1)).collect();
+    assert_eq!(fixture.inbox.0.lock().unwrap().len(), 5, "bounded there, it waits there");
+    assert_eq!(fixture.group.proposals.lock().unwrap().len(), 1, "one opening for all of them");
+    assert_eq!(fixture.end(Settled::Applied).fence.n, 0);
+    assert!(fixture.inbox.is_empty());
+    assert_eq!(fixture.group.proposals.lock().unwrap()[0].0.ops.len(), 5);
+}
+
+#[test]
+fn p1_an_opening_that_came_to_nothing_refuses_whoever_waits() {
+    let mut fixture = Fixture::new();
+    let mut answer = fixture.arrive(1);
+    fixture.end(Settled::NotRun);
+    assert_eq!(answer.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun);
+    let _next = fixture.arrive(1);
+    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
+}
+
+#[test]
+fn p3_a_read_round_confirms_only_while_the_term_lasts() {
+    for (leading, runs) in [(Some(Term(7)), true), (Some(Term(9)), false), (None, false)] {
+        let mut fixture = Fixture::new();
+        let mut answer = fixture.arrive(0);
+        fixture.end(Settled::Applied);
+        assert!(answer.try_recv().is_err(), "told before it was confirmed");
+        // A round of a node that was deposed is answered by whoever leads now: it says nothing about the old rows.
+        *fixture.group.leading.lock().unwrap() = leading;
+        let round = fixture.group.reads.lock().unwrap().pop().expect("a round was asked for");
+        round(Ok(()));
+        match answer.try_recv().expect("answered") {
+            Ok(_) => assert!(runs),
+            Err(error) => assert!(!runs && error.outcome == Outcome::NotRun, "{error:?}"),
+        }
+    }
+}
+
+/// Found by `chaos --only cut`: only ids that were answered before were asked for again, and none got an answer any more.
+#[test]
+fn a_view_of_a_term_that_is_over_is_opened_anew_though_nothing_is_written() {
+    let mut fixture = Fixture::new();
+    let _first = fixture.arrive(0);
+    fixture.end(Settled::Applied);
+    fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
+    // Somebody else led in term 8.
+    *fixture.group.leading.lock().unwrap() = Some(Term(9));
+    let mut answer = fixture.arrive(0);
+    assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
+    fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
+    assert!(answer.try_recv().expect("answered").is_ok());
+    // Nobody leads here any more: said at once.
+    *fixture.group.leading.lock().unwrap() = None;
+    let refused = fixture.arrive(0).try_recv().expect("answered").unwrap_err();
+    assert_eq!(refused.outcome, Outcome::NotRun);
+}
+
+#[test]
+fn a_word_of_another_shards_proposal_is_not_heard() {
+    let mut fixture = Fixture::new();
+    let mut answer = fixture.arrive(1);
+    for n in [0, 1] {
+        fixture
+            .driver
+            .handle_events([ShardEvent::Ended(ProposalOutcome { epoch: 12345, n, how: Settled::NotRun })], fixture.now);
+    }
+    assert!(answer.try_recv().is_err());
+    fixture.end(Settled::Applied);
+    fixture.end(Settled::Applied);
+    assert!(answer.try_recv().unwrap().is_ok());
+}
+
+#[test]
+fn nothing_is_taken_in_while_followers_or_the_engine_are_far_behind() {
+    let mut fixture = Fixture::new();
+    let _first = fixture.arrive(1);
+    fixture.end(Settled::Applied);
+    let _more: Vec<_> = (0..2 * PIPELINE_MAX).map(|_| fixture.arrive(1)).collect();
+    assert_eq!(fixture.group.proposals.lock().unwrap().len() as u64, PIPELINE_MAX);
+    fixture.end(Settled::Applied);
+    assert!(fixture.inbox.is_empty(), "all that waited goes with the next");
+    let mut held = fixture.arrive(1);
+    *fixture.group.leading.lock().unwrap() = None;
+    fixture.driver.tick(fixture.now);
+    assert_eq!(held.try_recv().unwrap().unwrap_err().outcome, Outcome::NotRun, "nobody waits behind a lost term");
+}

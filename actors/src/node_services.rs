@@ -1,0 +1,131 @@
+//! What the node lends to endpoints without an entity: clock, randomness, its worker number.
+
+use crate::clock::{Clock, monotonic_now};
+use crate::env::Env;
+use crate::router::Router;
+use cluster::meta;
+use futures::future::BoxFuture;
+use rand::rngs::StdRng;
+use rand::{Rng, RngCore};
+use sdk::fetch::{Fetch, Fetched, Url};
+use sdk::runtime::{Machine, Outbound, Stamps};
+use sdk::{Result, Stamp, Time};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::time::{Duration, Instant};
+use wire::error::reasons;
+use wire::ids::{Incarnation, NodeId};
+
+/// Which node, which life of it, where browsers reach it, its way to servers that are not of the cluster, and the machine it
+/// is on.
+#[derive(Clone)]
+pub struct NodeConfig {
+    pub node: NodeId,
+    pub incarnation: Incarnation,
+    pub public_url: Arc<str>,
+    pub outbound: Arc<dyn Outbound>,
+    pub surroundings: Arc<dyn Env>,
+}
+
+/// How long one try to lease a number takes, and the rest between tries while there is none.
+const LEASE_TRY: Duration = Duration::from_secs(2);
+
+pub(crate) struct LocalNodeServices {
+    me: NodeConfig,
+    clock: Arc<Clock>,
+    random: Mutex<StdRng>,
+    stamps: Stamps,
+    lease: Mutex<Option<WorkerLease>>,
+}
+
+/// A worker number, and until when by this machine's steady clock.
+#[derive(Clone, Copy, Debug)]
+struct WorkerLease {
+    number: u16,
+    until: Instant,
+}
+
+impl LocalNodeServices {
+    pub(crate) fn new(me: NodeConfig, clock: Arc<Clock>) -> LocalNodeServices {
+        let random = Mutex::new(me.surroundings.random());
+        LocalNodeServices { me, clock, random, stamps: Stamps::default(), lease: Mutex::default() }
+    }
+
+    /// Leases a number from the meta group, and renews it as long as the machine and its router are there. `alone`: it has one
+    /// when this returns. With others it must not be waited for: until this node's doors are open they cannot reach it, and
+    /// after a power loss all would wait for a leader that none of them can elect.
+    pub(crate) async fn keep_lease(self: &Arc<LocalNodeServices>, router: &Router, alone: bool) {
+        if alone {
+            self.renew(router).await;
+        }
+        let first = (!alone).then(|| (self.clone(), router.clone()));
+        let (machine, router) = (Arc::downgrade(self), router.downgrade());
+        tokio::spawn(async move {
+            if let Some((machine, router)) = first {
+                machine.renew(&router).await;
+            }
+            loop {
+                let Some(has_one) = Weak::upgrade(&machine).map(|machine| machine.worker().is_ok()) else { return };
+                let wait = if has_one { meta::LEASE / 4 } else { LEASE_TRY };
+                // tidy: sleep because a lease runs by the clock
+                tokio::time::sleep(wait).await;
+                let Some((machine, router)) = Weak::upgrade(&machine).zip(router.upgrade()) else { return };
+                machine.renew(&router).await;
+            }
+        });
+    }
+
+    async fn renew(&self, router: &Router) {
+        let requested_at = monotonic_now();
+        match router.lease(self.me.incarnation, requested_at + LEASE_TRY).await {
+            Ok(number) => *lock(&self.lease) = Some(WorkerLease { number, until: requested_at + meta::LEASE }),
+            // The old one holds a while yet.
+            Err(error) => tracing::warn!(%error, "the lease of this node's worker number could not be renewed"),
+        }
+    }
+}
+
+impl Machine for LocalNodeServices {
+    fn now(&self) -> Time {
+        self.clock.now()
+    }
+
+    fn fill(&self, out: &mut [u8]) {
+        lock(&self.random).fill_bytes(out);
+    }
+
+    fn node(&self) -> u64 {
+        self.me.node.0
+    }
+
+    fn public_url(&self) -> &str {
+        &self.me.public_url
+    }
+
+    fn worker(&self) -> Result<u16> {
+        match *lock(&self.lease) {
+            Some(WorkerLease { number, until }) if monotonic_now() < until => Ok(number),
+            _ => Err(reasons::NO_LEADER.refuse("this node has no worker number just now").retry_after_ms(1000)),
+        }
+    }
+
+    fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
+        // Stamps only rise: one by a clock that is a day ahead would be the last for a day.
+        let unset =
+            || reasons::CLOCK_OFF.refuse("no other node has agreed with this one's clock yet").retry_after_ms(100);
+        let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;
+        self.stamps.next(counter, unit, per_unit, now, || lock(&self.random).random())
+    }
+
+    fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
+        // tidy: sleep because a service asks for it: `cx.sleep`
+        Box::pin(tokio::time::sleep(time))
+    }
+
+    fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>> {
+        self.me.outbound.fetch(fetch, url)
+    }
+}
+
+fn lock<T>(of: &Mutex<T>) -> MutexGuard<'_, T> {
+    of.lock().unwrap_or_else(PoisonError::into_inner)
+}

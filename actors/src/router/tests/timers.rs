@@ -1,0 +1,107 @@
+//! Timers and jobs over real groups.
+
+use super::cluster::Cluster;
+use super::fixture::{TestNode, bump};
+use crate::test_service::*;
+use futures::future::join_all;
+use sdk::Request;
+use std::time::{Duration, Instant};
+
+/// Long enough for any of it, and waited for only by what fails.
+const TIMEOUT: Duration = Duration::from_secs(30);
+
+async fn until<F: Future<Output = bool>>(what: &str, mut there: impl FnMut() -> F) {
+    let since = Instant::now();
+    while !there().await {
+        assert!(since.elapsed() < TIMEOUT, "{what}");
+        tokio::task::yield_now().await;
+    }
+}
+
+fn alarm(entity: &str, name: &str, ms: u64) -> AlarmRequest {
+    AlarmRequest { entity: entity.into(), name: name.into(), ms, by: 1 }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn timers_ring_once_and_not_early() {
+    let test_node = TestNode::start().await;
+    for n in 0..50 {
+        test_node.call(alarm("a", &format!("{n}"), 20 * (n % 10))).await.unwrap();
+    }
+    until("all ring", || async { test_node.count("alice", "a").await == 50 }).await;
+    let alarms = test_node.call(AlarmsRequest { entity: "a".into() }).await.unwrap();
+    assert_eq!(alarms, AlarmsResponse { set: 50, fired: 50, replaced: 0, early: 0 });
+}
+
+/// More by hand: TIMERS=100000, all of them due within a second.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn they_ring_under_whoever_leads() {
+    let cluster = Cluster::start().await;
+    let timers = std::env::var("TIMERS").ok().and_then(|said| said.parse().ok()).unwrap_or(400_u64);
+    // Time enough to set them all.
+    let (ahead, since) = (300 + timers / 4, Instant::now());
+    for chunk in (0..timers).collect::<Vec<_>>().chunks(200) {
+        let set =
+            chunk.iter().map(|n| {
+                let due = ahead + n % 1000;
+                let passed = since.elapsed().as_millis() as u64;
+                let cluster = &cluster;
+                async move {
+                    cluster.at(1, alarm(&format!("e{}", n % 40), &format!("{n}"), due.saturating_sub(passed))).await
+                }
+            });
+        for told in join_all(set).await {
+            told.unwrap();
+        }
+    }
+    println!("{timers} set after {:?}", since.elapsed());
+    let first = timers.div_ceil(40) as i64;
+    for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1)].into_iter().cycle().take(8).enumerate() {
+        // Some ring under each.
+        until("some ring", || async { cluster.count(1, "e0").await >= first * n as i64 / 8 }).await;
+        cluster.lead_some(node, |group| group.0 % 2 == odd);
+    }
+    for n in 0..timers.min(40) {
+        let (entity, all) = (format!("e{n}"), (timers - n).div_ceil(40));
+        until("all ring", || async { cluster.count(1, &entity).await == all as i64 }).await;
+        let alarms = cluster.at(1, AlarmsRequest { entity }).await.unwrap();
+        assert_eq!(alarms, AlarmsResponse { set: all, fired: all, replaced: 0, early: 0 });
+    }
+    println!("all rang after {:?}", since.elapsed());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_job_that_fails_goes_on_and_repeats_nothing() {
+    let test_node = TestNode::start().await;
+    let to: Vec<String> = (0..5).map(|n| format!("b{n}")).collect();
+    test_node.call(BeginRequest { entity: "a".into(), to: to.clone() }).await.unwrap();
+    until("its end", || async { test_node.count("alice", "a").await == 1000 }).await;
+    for to in &to {
+        assert_eq!(test_node.count("alice", to).await, 1, "{to}");
+    }
+    // Nobody calls one from outside.
+    let refused = test_node.call(ChoreRequest { entity: "a".into(), to }).await.unwrap_err();
+    assert_eq!((refused.code, ChoreRequest::INTERNAL), (404, true));
+    test_node.call(bump("a", 0)).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn jobs_run_to_their_end_while_leaders_come_and_go() {
+    let cluster = Cluster::start().await;
+    let to: Vec<String> = (0..8).map(|n| format!("t{n}")).collect();
+    for n in 0..6 {
+        cluster.at(1, BeginRequest { entity: format!("j{n}"), to: to.clone() }).await.unwrap();
+    }
+    for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1), (3, 0)].into_iter().enumerate() {
+        // Some go on under each.
+        until("some go on", || async { cluster.count(1, "t0").await >= n as i64 }).await;
+        cluster.lead_some(node, |group| group.0 % 2 == odd);
+    }
+    for n in 0..6 {
+        let entity = format!("j{n}");
+        until("its end", || async { cluster.count(1, &entity).await == 1000 }).await;
+    }
+    for to in &to {
+        assert_eq!(cluster.count(1, to).await, 6, "{to}");
+    }
+}

@@ -1,0 +1,174 @@
+//! What a shard receives: each message of a lane once, in order, its mark moving in the entry of its effects (P7, P8).
+
+use super::batch::Batch;
+use super::command::{CommandOutput, Execution};
+use super::outbox::{channel_prefix, decode, encode};
+use super::outgoing::{EncodedMessages, IdGenerator};
+use super::parked::{park, parked};
+use super::saga::SagaReport;
+use super::{Mutant, Now, Shard};
+use crate::messaging::{Invocation, Message, MessageKind, SagaLink, ShardAddress};
+use sdk::Error;
+use sdk::runtime::{Layered, Op, Rows, Run};
+use std::sync::Arc;
+use wire::error::reasons;
+
+/// Tag of the rows that say how far a lane was received.
+pub(super) const HIGH_WATER_MARK: u8 = 7;
+
+/// A message or timer whose command panics so often is not tried again (P2).
+pub(super) const PANICS_MAX: u32 = 3;
+
+/// What became of a letter, for good.
+type FinalOutcome = Result<CommandOutput, Error>;
+
+/// A message, and its place in its lane.
+#[derive(Clone, Copy)]
+pub(super) struct Incoming<'a> {
+    pub(super) from: &'a ShardAddress,
+    pub(super) n: u64,
+    pub(super) message: &'a Message,
+    /// Why nothing may be taken that makes a full disk fuller.
+    pub(super) no_room: Option<&'a Error>,
+}
+
+/// What a command runs on.
+#[derive(Clone, Copy)]
+pub(super) struct RunContext<'a> {
+    pub(super) rows: &'a dyn Rows,
+    pub(super) now: Now,
+    pub(super) seed: [u8; 32],
+}
+
+impl Shard {
+    /// The last message of the lane from `from` that was taken, in the staged view.
+    pub(super) fn mark(&self, from: &ShardAddress, rows: &dyn Rows) -> Result<u64, Error> {
+        let staged = Layered { base: rows, delta: &self.staged };
+        let row = staged.get(&channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from))?;
+        row.map_or(Ok(0), |bytes| decode(&bytes))
+    }
+
+    /// Takes the next message of a lane, and adds what follows to `batch`. An error: not now, and nothing happened.
+    pub(super) fn receive(
+        &mut self,
+        incoming: Incoming<'_>,
+        on: RunContext<'_>,
+        batch: &mut Batch,
+    ) -> Result<(), Error> {
+        let (Incoming { from, n, message, .. }, now) = (incoming, on.now);
+        let mut id_generator = IdGenerator::new(on.seed);
+        let saga = message.link.as_ref().map(|link| (&link.end, link.saga));
+        let (mut ops, mut encoded, mut refused, mut waiting) = (vec![], EncodedMessages::default(), None, None);
+        let mut launches = vec![];
+        match &message.what {
+            MessageKind::Report { saga, done, more, refused } => {
+                let report = SagaReport { saga: *saga, done: *done, more: more.clone(), refused: refused.clone() };
+                (ops, waiting) = self.on_saga_report(report, on.rows, now)?;
+            }
+            MessageKind::Letter { letter, undo } => match self.run_invocation(incoming, letter, on)? {
+                Ok(done) => {
+                    encoded = self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
+                    launches = done.launches;
+                    ops = done.ops;
+                }
+                Err(error) => {
+                    match undo {
+                        Some(_) if self.mutants.has(Mutant::NoUndo) => {}
+                        Some(undo) => {
+                            let to = self.shard_id.shard_of(&message.account, &from.service, &undo.entity);
+                            encoded.add(
+                                to,
+                                &message.account,
+                                MessageKind::Undo(undo.clone()),
+                                saga,
+                                now,
+                                &mut id_generator,
+                            )?;
+                        }
+                        // Somebody hears of it.
+                        None if saga.is_some() => {}
+                        None => ops.push(self.park(incoming, &error, now)?),
+                    }
+                    refused = Some(error);
+                }
+            },
+            // It ends something: a full disk bears that.
+            MessageKind::Undo(letter) => {
+                match self.run_invocation(Incoming { no_room: None, ..incoming }, letter, on)? {
+                    Ok(done) => {
+                        encoded =
+                            self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
+                        launches = done.launches;
+                        ops = done.ops;
+                    }
+                    Err(error) => ops.push(self.park(incoming, &error, now)?),
+                }
+            }
+        }
+        let mark =
+            Op::Put { key: channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from).into(), value: encode(&n)? };
+        if let Some(SagaLink { end, saga, id }) = &message.link {
+            let (saga, done, more) = (*saga, *id, encoded.ids.clone());
+            if *end == self.shard_id.end() {
+                // The chain is kept here: it hears in this very entry.
+                let (more, result) = self.on_saga_report(SagaReport { saga, done, more, refused }, on.rows, now)?;
+                ops.extend(more);
+                waiting = result;
+            } else {
+                let what = MessageKind::Report { saga, done, more, refused };
+                encoded.add(end.clone(), &message.account, what, None, now, &mut id_generator)?;
+            }
+        }
+        ops.push(mark);
+        batch.launch(&message.account.as_str().into(), launches);
+        self.enqueue(encoded, &mut ops);
+        self.stage(batch, ops);
+        if let Some((waiting, decided)) = waiting {
+            waiting.into_iter().for_each(|reply| batch.replies.push_replayed(reply, decided.clone()));
+        }
+        Ok(())
+    }
+
+    /// Runs a letter, however its entity did before. The outer error: not now.
+    fn run_invocation(
+        &mut self,
+        incoming: Incoming<'_>,
+        letter: &Invocation,
+        on: RunContext<'_>,
+    ) -> Result<FinalOutcome, Error> {
+        let Incoming { message, no_room, .. } = incoming;
+        let service = self.service.clone();
+        let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
+            // A node with a newer program may lead the next time.
+            let id = format!("{}.{}", service.name(), letter.endpoint);
+            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
+        };
+        if let Some(full) = no_room.filter(|_| !endpoint.frees) {
+            return Err(full.clone());
+        }
+        let (account, entity): (Arc<str>, Arc<str>) = (message.account.as_str().into(), letter.entity.as_str().into());
+        let body = match sdk::runtime::Letter::request(endpoint, &letter.body.0) {
+            Ok(body) => body,
+            Err(error) => return Ok(Err(error.at(&endpoint.id()))),
+        };
+        if let Err(error) = endpoint.check(&body) {
+            return Ok(Err(error.at(&endpoint.id())));
+        }
+        let work = Execution {
+            account: &account,
+            entity: &entity,
+            endpoint,
+            run,
+            body: &body,
+            fired: None,
+            from_message: true,
+        };
+        // One try behind the other: while a lane waits for an entity that panics, all entities behind it would.
+        self.execute_with_retries(work, on.rows, on.now, on.seed)
+    }
+
+    fn park(&self, Incoming { from, n, message, .. }: Incoming<'_>, why: &Error, now: Now) -> Result<Op, Error> {
+        tracing::warn!(service = self.shard_id.service, from = from.service, %why, "a message is parked");
+        park(self.shard_id.service, self.shard_id.group, n, &parked(from, message.clone(), why.clone(), now.time))
+    }
+}

@@ -1,0 +1,125 @@
+//! What commands send, on its way into the outbox.
+
+use super::outbox::encode;
+use super::{Now, Shard};
+use crate::messaging::{Invocation, Message, MessageKind, SagaLink, ShardAddress};
+use bytes::Bytes;
+use sdk::Error;
+use sdk::runtime::{self, Op, Outgoing};
+use sha2::{Digest, Sha256};
+use std::collections::VecDeque;
+
+/// Where a shard is among all others.
+#[derive(Clone, Debug)]
+pub struct ShardId {
+    pub service: &'static str,
+    pub group: wire::ids::GroupId,
+    /// How many groups own entities: fixed when the cluster is founded.
+    pub groups: u16,
+}
+
+/// Messages that can be put into the outbox without failing.
+#[derive(Default)]
+pub(super) struct EncodedMessages {
+    messages: Vec<(ShardAddress, Bytes)>,
+    /// Their numbers in the chain they belong to.
+    pub(super) ids: Vec<u64>,
+}
+
+/// Numbers nobody else draws, from a command's seed.
+pub(super) struct IdGenerator {
+    seed: [u8; 32],
+    drawn: VecDeque<u64>,
+    rounds: u8,
+}
+
+impl IdGenerator {
+    pub(super) fn new(seed: [u8; 32]) -> IdGenerator {
+        IdGenerator { seed, drawn: VecDeque::new(), rounds: 0 }
+    }
+
+    pub(super) fn next(&mut self) -> u64 {
+        if self.drawn.is_empty() {
+            self.rounds = self.rounds.wrapping_add(1);
+            self.seed = Sha256::new()
+                .chain_update("numbers")
+                .chain_update([self.rounds])
+                .chain_update(self.seed)
+                .finalize()
+                .into();
+            self.drawn.extend(self.seed.as_chunks::<8>().0[..3].iter().map(|bytes| u64::from_le_bytes(*bytes)));
+        }
+        self.drawn.pop_front().expect("just drawn")
+    }
+}
+
+impl ShardId {
+    pub(super) fn end(&self) -> ShardAddress {
+        ShardAddress { service: self.service.into(), group: self.group }
+    }
+
+    /// The shard of an entity.
+    pub(super) fn shard_of(&self, account: &str, service: &str, entity: &str) -> ShardAddress {
+        ShardAddress { service: service.into(), group: wire::slot::owner(self.groups, account, service, entity) }
+    }
+}
+
+/// As it lies in rows and travels.
+pub(super) fn invocation(from: &runtime::Letter) -> Invocation {
+    let (endpoint, entity, body) = (from.endpoint.name.into(), from.entity.clone(), wire::Bytes(from.body.clone()));
+    Invocation { endpoint, entity, body }
+}
+
+impl Shard {
+    /// The shards that `outgoing` is for.
+    pub(super) fn receivers<'a>(
+        &'a self,
+        account: &'a str,
+        outgoing: &'a [Outgoing],
+    ) -> impl Iterator<Item = ShardAddress> + 'a {
+        let to = |out: &Outgoing| (out.letter.endpoint.space(account), out.letter.endpoint.service);
+        outgoing.iter().map(move |out| self.shard_id.shard_of(to(out).0, to(out).1, &out.letter.entity))
+    }
+
+    /// Letters of a command, in a chain or in none.
+    pub(super) fn encode_messages(
+        &self,
+        account: &str,
+        outgoing: &[Outgoing],
+        saga: Option<(&ShardAddress, u64)>,
+        now: Now,
+        id_generator: &mut IdGenerator,
+    ) -> Result<EncodedMessages, Error> {
+        let mut encoded = EncodedMessages::default();
+        for (to, out) in self.receivers(account, outgoing).zip(outgoing) {
+            let what = MessageKind::Letter { letter: invocation(&out.letter), undo: out.undo.as_ref().map(invocation) };
+            encoded.add(to, account, what, saga, now, id_generator)?;
+        }
+        Ok(encoded)
+    }
+
+    /// Into the outbox; nothing may fail behind this.
+    pub(super) fn enqueue(&mut self, encoded: EncodedMessages, ops: &mut Vec<Op>) {
+        for (to, message) in encoded.messages {
+            ops.extend(self.outbox.put(self.shard_id.service, to, message));
+        }
+    }
+}
+
+impl EncodedMessages {
+    pub(super) fn add(
+        &mut self,
+        to: ShardAddress,
+        account: &str,
+        what: MessageKind,
+        saga: Option<(&ShardAddress, u64)>,
+        now: Now,
+        id_generator: &mut IdGenerator,
+    ) -> Result<(), Error> {
+        let link = saga.map(|(end, saga)| SagaLink { end: end.clone(), saga, id: id_generator.next() });
+        self.ids.extend(link.as_ref().map(|link| link.id));
+        let message = Message { account: account.into(), what, link, sent_ns: now.time.0 };
+        self.messages.push((to, encode(&message)?));
+        Ok(())
+    }
+}

@@ -1,0 +1,145 @@
+//! Lanes whose two ends went back to different moments, as after a lost quorum: made to fit again, so that no message is taken
+//! for a copy of a lost one, and none waits for numbers that nobody has.
+
+use super::incoming::HIGH_WATER_MARK;
+use super::outbox::{CHANNEL, ChannelState, MESSAGE, channel_prefix, decode, encode, end_of};
+use crate::messaging::ShardAddress;
+use sdk::Error;
+use sdk::runtime::{Order, Rows, keys};
+use std::collections::BTreeMap;
+use storage::state::Op;
+use wire::error::reasons;
+use wire::ids::GroupId;
+
+/// More rows of a kind than services and groups can make.
+const ROWS_MAX: usize = 1 << 20;
+
+/// What has to be done to groups' rows, and what that leaves lost.
+#[derive(Default)]
+pub struct Reconciled {
+    pub ops: BTreeMap<GroupId, Vec<Op>>,
+    /// Messages that their receivers had taken, and have lost with what they did.
+    pub lost: u64,
+}
+
+/// The lanes among some groups.
+#[derive(Default)]
+pub struct Channels(BTreeMap<(ShardAddress, ShardAddress), Channel>);
+
+/// The ends of a lane, as they stand.
+#[derive(Clone, Copy, Default)]
+struct Channel {
+    last: u64,
+    deleted: u64,
+    mark: u64,
+}
+
+impl Channels {
+    // TEMPORARY-ALIAS
+    pub fn mend(self) -> Result<Reconciled, Error> {
+        self.reconcile()
+    }
+
+    /// Adds the ends that lie in a group's rows.
+    pub fn read(&mut self, group: GroupId, rows: &dyn Rows) -> Result<(), Error> {
+        for (service, to, value) in ends(rows, CHANNEL)? {
+            let ChannelState { last, deleted } = decode(&value)?;
+            let channel = self.0.entry((ShardAddress { service, group }, to)).or_default();
+            (channel.last, channel.deleted) = (last, deleted);
+        }
+        for (service, from, value) in ends(rows, HIGH_WATER_MARK)? {
+            self.0.entry((from, ShardAddress { service, group })).or_default().mark = decode(&value)?;
+        }
+        Ok(())
+    }
+
+    /// Makes both ends of each fit; all groups were read.
+    pub fn reconcile(self) -> Result<Reconciled, Error> {
+        let mut reconciled = Reconciled::default();
+        for ((from, to), Channel { last, deleted, mark }) in self.0 {
+            if mark > last {
+                // What the sender lost, the receiver has: the next number is one that neither has seen.
+                let first = channel_prefix(MESSAGE, &from.service, &to);
+                let all = Op::DeleteRange { to: keys::successor(&first).into(), from: first.into() };
+                let key = channel_prefix(CHANNEL, &from.service, &to).into();
+                let row = Op::Put { key, value: encode(&ChannelState { last: mark, deleted: mark })? };
+                reconciled.ops.entry(from.group).or_default().extend([all, row]);
+            } else if mark < deleted {
+                let key = channel_prefix(HIGH_WATER_MARK, &to.service, &from).into();
+                reconciled.ops.entry(to.group).or_default().push(Op::Put { key, value: encode(&deleted)? });
+                reconciled.lost += deleted - mark;
+            }
+        }
+        Ok(reconciled)
+    }
+}
+
+/// Rows of one kind: the service they are of, the other end, and the value.
+fn ends(rows: &dyn Rows, tag: u8) -> Result<Vec<(String, ShardAddress, bytes::Bytes)>, Error> {
+    let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
+    let found = rows.scan(&[tag], &[tag + 1], Order::Ascending, ROWS_MAX)?;
+    let parsed = found.into_iter().map(|(key, value)| {
+        let at = key.iter().position(|byte| *byte == 0).ok_or_else(broken)?;
+        let service = String::from_utf8(key[1..at].to_vec()).map_err(|_| broken())?;
+        Ok((service, end_of(&key[at + 1..])?, value))
+    });
+    parsed.collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::outbox::Outbox;
+    use super::*;
+    use crate::messaging::{Message, MessageKind};
+    use crate::shard::tests::Committed;
+
+    fn end(service: &str, group: u64) -> ShardAddress {
+        ShardAddress { service: service.into(), group: GroupId(group) }
+    }
+
+    /// A sender that has sent so many and knows so many taken; a receiver that took so many.
+    fn rows(last: u64, deleted: u64, mark: u64) -> BTreeMap<GroupId, Committed> {
+        let (mut sender, mut receiver) = (Committed::default(), Committed::default());
+        if last > 0 {
+            let key = channel_prefix(CHANNEL, "wallet", &end("user", 2)).into();
+            sender.0.insert(key, encode(&ChannelState { last, deleted }).unwrap());
+        }
+        let what = MessageKind::Report { saga: 1, done: 1, more: vec![], refused: None };
+        let message = Message { account: "a".into(), what, link: None, sent_ns: 0 };
+        for n in deleted + 1..=last {
+            let key = [channel_prefix(MESSAGE, "wallet", &end("user", 2)), n.to_be_bytes().to_vec()].concat();
+            sender.0.insert(key.into(), encode(&message).unwrap());
+        }
+        if mark > 0 {
+            receiver
+                .0
+                .insert(channel_prefix(HIGH_WATER_MARK, "user", &end("wallet", 1)).into(), encode(&mark).unwrap());
+        }
+        BTreeMap::from([(GroupId(1), sender), (GroupId(2), receiver)])
+    }
+
+    /// Sender's last and first to send, receiver's mark, and how many are lost, once mended.
+    fn reconciled(last: u64, deleted: u64, mark: u64) -> (u64, u64, u64, u64) {
+        let mut all = rows(last, deleted, mark);
+        let mut channels = Channels::default();
+        all.iter().for_each(|(group, rows)| channels.read(*group, rows).unwrap());
+        let Reconciled { ops, lost } = channels.reconcile().unwrap();
+        ops.into_iter().for_each(|(group, ops)| all.get_mut(&group).unwrap().change(ops));
+        let mut outbox = Outbox::load(&all[&GroupId(1)], "wallet").unwrap();
+        let first =
+            outbox.take(&all[&GroupId(1)], &end("wallet", 1)).unwrap().first().map_or(0, |(parcel, _)| parcel.first);
+        let mark = all[&GroupId(2)].get(&channel_prefix(HIGH_WATER_MARK, "user", &end("wallet", 1))).unwrap();
+        let state = all[&GroupId(1)].get(&channel_prefix(CHANNEL, "wallet", &end("user", 2))).unwrap();
+        let last = state.map_or(0, |row| decode::<ChannelState>(&row).unwrap().last);
+        (last, first, mark.map_or(0, |row| decode(&row).unwrap()), lost)
+    }
+
+    #[test]
+    fn both_ends_of_a_channel_fit_whichever_went_back() {
+        assert_eq!(reconciled(9, 4, 6), (9, 5, 6, 0), "as they may well stand");
+        assert_eq!(reconciled(9, 4, 2), (9, 5, 4, 2), "the receiver lost two that nobody has any more");
+        assert_eq!(reconciled(9, 4, 12), (12, 0, 12, 0), "the sender goes on behind what the receiver has");
+        assert_eq!(reconciled(0, 0, 7), (7, 0, 7, 0), "and so does one that lost everything");
+        assert_eq!(reconciled(9, 9, 0), (9, 0, 9, 9));
+    }
+}

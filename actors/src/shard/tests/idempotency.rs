@@ -1,0 +1,139 @@
+//! P5.
+
+use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of, session};
+use crate::shard::Step;
+use crate::test_service::{BumpRequest, DENIED, DenyRequest};
+use cluster::group::Settled;
+use wire::Outcome;
+use wire::error::reasons;
+use wire::rpc::RequestId;
+
+/// The reply of a call that changes nothing, once it is confirmed.
+fn repeat<R: wire::Request>(fixture: &mut TestShard, request: &R, id: RequestId) -> Result<R::Response, wire::Error> {
+    let (command, answer) = fixture.command(request, id);
+    match fixture.run([command]).pop() {
+        Some(Step::Confirm { replies, .. }) => replies.finish(Settled::Applied),
+        Some(Step::Propose { entry, .. }) => panic!("it would change {:?}", entry.ops),
+        None => {}
+    }
+    reply_of::<R>(answer).expect("answered")
+}
+
+#[test]
+fn p5_the_reply_lies_in_the_commands_own_entry() {
+    for id in [caller("k"), session(1, 1)] {
+        let mut fixture = TestShard::new();
+        let (proposed, _) = fixture.propose(&bump("e", 1), id.clone());
+        // The count, the reply, and for a caller's id the moment it is over.
+        assert_eq!(proposed.entry.ops.len(), if matches!(id, RequestId::Caller(_)) { 3 } else { 2 });
+        fixture.settle(proposed, Settled::Applied);
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), id.clone()).unwrap().count, 1);
+        fixture.open();
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), id).unwrap().count, 1, "in another view too");
+    }
+    let mut fixture = TestShard::new();
+    assert_eq!(fixture.propose(&bump("e", 1), RequestId::None).0.entry.ops.len(), 1, "without an id no row");
+}
+
+#[test]
+fn what_only_grows_does_not_run_on_a_full_disk_and_what_ran_is_told_again() {
+    let mut fixture = TestShard::new();
+    fixture.call(&bump("e", 1), caller("before")).unwrap();
+    let no_room = || Some(reasons::DISK_FULL.refuse("the disk of n1 is full"));
+    let (command, answer) = fixture.command(&bump("e", 1), caller("after"));
+    fixture.run([crate::shard::Command { no_room: no_room(), ..command }]);
+    let error = reply_of::<BumpRequest>(answer).unwrap().unwrap_err();
+    assert!(error.is(&reasons::DISK_FULL) && error.outcome == Outcome::NotRun, "{error:?}");
+    let (command, answer) = fixture.command(&bump("e", 1), caller("before"));
+    let again = crate::shard::Command { no_room: no_room(), ..command };
+    let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("its first try ran") };
+    replies.finish(Settled::Applied);
+    assert_eq!(reply_of::<BumpRequest>(answer).unwrap().unwrap().count, 1);
+    assert_eq!(fixture.call(&bump("e", 1), caller("after")).unwrap().count, 2, "with room again the same id runs");
+}
+
+#[test]
+fn p5_a_refusal_is_kept_with_its_words() {
+    let mut fixture = TestShard::new();
+    let deny = DenyRequest { entity: "e".into() };
+    let first = fixture.call(&deny, caller("k")).unwrap_err();
+    assert!(first.is(&DENIED));
+    fixture.call(&bump("e", 7), RequestId::None).unwrap();
+    assert_eq!(repeat(&mut fixture, &deny, caller("k")).unwrap_err(), first);
+}
+
+#[test]
+fn p5_another_payload_or_entity_is_422_staged_or_not() {
+    let mut fixture = TestShard::new();
+    let (proposed, _) = fixture.propose(&bump("e", 1), session(1, 1));
+    let (other, answer) = fixture.command(&bump("e", 2), session(1, 1));
+    let Some(Step::Propose { entry, replies, .. }) = fixture.run([other]).pop() else { panic!() };
+    fixture.settle(proposed, Settled::Applied);
+    fixture.settle(Proposed { entry, replies }, Settled::Applied);
+    let error = reply_of::<BumpRequest>(answer).unwrap().unwrap_err();
+    assert!(error.is(&reasons::ID_REUSED) && error.code == 422 && error.outcome == Outcome::NotRun);
+    assert!(repeat(&mut fixture, &bump("other", 1), session(1, 1)).unwrap_err().is(&reasons::ID_REUSED));
+    // A caller's ids are the entity's: elsewhere the same one is another call.
+    fixture.call(&bump("e", 1), caller("k")).unwrap();
+    assert_eq!(fixture.call(&bump("other", 1), caller("k")).unwrap().count, 1);
+    assert!(repeat(&mut fixture, &bump("e", 5), caller("k")).unwrap_err().is(&reasons::ID_REUSED));
+}
+
+#[test]
+fn p5_a_second_arrival_waits_and_never_hears_that_the_call_will_not_run() {
+    let mut fixture = TestShard::new();
+    let (first, _) = fixture.propose(&bump("e", 1), caller("k"));
+    let (copy, mut second) = fixture.command(&bump("e", 1), caller("k"));
+    let Some(Step::Propose { entry, replies, .. }) = fixture.run([copy]).pop() else { panic!() };
+    assert!(second.try_recv().is_err());
+    // The first is applied, the empty entry behind it is not: the call ran, whatever became of its copy.
+    fixture.settle(first, Settled::Applied);
+    fixture.settle(Proposed { entry, replies }, Settled::NotRun);
+    assert_eq!(reply_of::<BumpRequest>(second).unwrap().unwrap_err().outcome, Outcome::Unknown);
+    fixture.open();
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap().count, 1);
+}
+
+#[test]
+fn p5_what_a_session_waits_for_no_more_goes_and_does_not_run_again() {
+    let mut fixture = TestShard::new();
+    for n in 1..=5 {
+        fixture.call(&bump("e", 1), session(n, 1)).unwrap();
+    }
+    let rows = fixture.rows.0.len();
+    let (proposed, _) = fixture.propose(&bump("e", 1), session(6, 5));
+    fixture.settle(proposed, Settled::Applied);
+    assert_eq!(fixture.rows.0.len(), rows + 1 - 4, "one more, and 1 to 4 gone");
+    for _ in 0..2 {
+        let error = repeat(&mut fixture, &bump("e", 1), session(3, 3)).unwrap_err();
+        assert!(error.is(&reasons::ID_REUSED) && error.outcome == Outcome::Unknown, "{error:?}");
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), session(5, 5)).unwrap().count, 5);
+        fixture.open();
+    }
+}
+
+#[test]
+fn p5_a_callers_id_is_good_for_24_hours() {
+    let mut fixture = TestShard::new();
+    fixture.call(&bump("e", 1), caller("k")).unwrap();
+    fixture.passes(HOUR * 24 - std::time::Duration::from_nanos(1));
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap().count, 1);
+    fixture.passes(std::time::Duration::from_nanos(1));
+    assert_eq!(fixture.call(&bump("e", 1), caller("k")).unwrap().count, 2);
+    // Written again before it was swept: the old place in the index must not take the new reply along.
+    let sweep = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
+    let Some(Step::Propose { entry, replies, .. }) = sweep else { panic!("something is due") };
+    fixture.settle(Proposed { entry, replies }, Settled::Applied);
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), caller("k")).unwrap().count, 2);
+}
+
+#[test]
+fn p5_accounts_share_no_ids() {
+    let mut fixture = TestShard::new();
+    fixture.call(&bump("e", 1), caller("k")).unwrap();
+    for id in [caller("k"), session(1, 1)] {
+        let (theirs, _answer) = fixture.command_of("bob", &bump("e", 5), id);
+        let Some(Step::Propose { entry, .. }) = fixture.run([theirs]).pop() else { panic!("taken for another's") };
+        assert!(!entry.ops.is_empty());
+    }
+}

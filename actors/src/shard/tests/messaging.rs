@@ -1,0 +1,305 @@
+//! Messages between four shards whose parcels are lost, late, doubled and out of order, and whose leaders come and go: P7, P8
+//! and P9 at rest.
+
+use super::fixture::{Answer, Proposed, TestShard, caller};
+use crate::messaging::{Ack, IncomingBatch, MessageBatch};
+use crate::shard::outbox::BACKLOG_MAX;
+use crate::shard::{Command, Step};
+use crate::test_service::{self, GiveRequest, PassRequest};
+use bytes::Bytes;
+use cluster::group::Settled;
+use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
+use sdk::runtime::Scope;
+use sdk::{Error, Read, View};
+use std::collections::VecDeque;
+use std::sync::mpsc::{Receiver, Sender, channel};
+
+const GROUPS: u64 = 4;
+const NAMES: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "full"];
+/// Every call ends in one of these, or is asked again.
+const TRIES_MAX: usize = 10_000;
+
+/// A parcel, and what came back of it.
+type Delivery = (MessageBatch, Option<Ack>);
+
+pub struct World {
+    pub grounds: Vec<TestShard>,
+    proposed: Vec<VecDeque<Proposed>>,
+    /// On their way, in no order.
+    parcels: Vec<MessageBatch>,
+    acks: Vec<Delivery>,
+    reply_of: (Sender<Delivery>, Receiver<Delivery>),
+    pub random: SmallRng,
+}
+
+/// A call that its client asks again until it knows.
+pub struct SentCall {
+    request: GiveRequest,
+    id: usize,
+    answer: Option<Answer>,
+}
+
+pub fn group_of(entity: &str) -> usize {
+    wire::slot::owner(GROUPS as u16, "alice", "kit", entity).0 as usize - 1
+}
+
+impl World {
+    pub fn new(seed: u64) -> World {
+        World {
+            grounds: (1..=GROUPS).map(TestShard::in_group).collect(),
+            proposed: (0..GROUPS).map(|_| VecDeque::new()).collect(),
+            parcels: vec![],
+            acks: vec![],
+            reply_of: channel(),
+            random: SmallRng::seed_from_u64(seed),
+        }
+    }
+
+    pub fn run(&mut self, at: usize, commands: Vec<Command>, parcels: Vec<IncomingBatch>) {
+        let TestShard { shard, rows, now, .. } = &mut self.grounds[at];
+        let random = &mut self.random;
+        let steps = shard.run(commands.into(), parcels, rows, *now, &mut || random.random());
+        for step in steps {
+            match step {
+                Step::Propose { entry, replies, .. } => self.proposed[at].push_back(Proposed { entry, replies }),
+                Step::Confirm { replies, .. } => replies.finish(Settled::Applied),
+            }
+        }
+    }
+
+    /// The oldest proposal of a shard is applied.
+    pub fn apply(&mut self, at: usize) {
+        if let Some(proposed) = self.proposed[at].pop_front() {
+            self.grounds[at].settle(proposed, Settled::Applied);
+        }
+        self.take_batches(at);
+    }
+
+    fn take_batches(&mut self, at: usize) {
+        let TestShard { shard, rows, .. } = &mut self.grounds[at];
+        self.parcels.extend(shard.take_batches(rows).unwrap().into_iter().map(|(parcel, _)| parcel));
+    }
+
+    /// Another leader: what was proposed is applied up to some point, the rest never is.
+    fn depose(&mut self, at: usize) {
+        for proposed in std::mem::take(&mut self.proposed[at]) {
+            let how = if self.random.random_bool(0.5) { Settled::NotRun } else { Settled::Unknown };
+            proposed.replies.finish(how);
+        }
+        self.grounds[at].shard.close();
+        self.grounds[at].open();
+        self.take_batches(at);
+    }
+
+    fn deliver(&mut self, parcel: &MessageBatch) {
+        let (to, copy) = (self.reply_of.0.clone(), parcel.clone());
+        let reply = Box::new(move |ack| to.send((copy, ack)).unwrap());
+        self.run(
+            parcel.to.group.0 as usize - 1,
+            vec![],
+            vec![IncomingBatch { parcel: parcel.clone(), no_room: None, reply }],
+        );
+    }
+
+    /// One thing happens; `faults`: it may be a bad one.
+    pub fn step(&mut self, faults: bool) {
+        let at = self.random.random_range(0..GROUPS as usize);
+        self.acks.extend(self.reply_of.1.try_iter());
+        match self.random.random_range(0..if faults { 12 } else { 8 }) {
+            0..3 => self.apply(at),
+            3..6 if !self.parcels.is_empty() => {
+                let which = self.random.random_range(0..self.parcels.len());
+                let parcel = self.parcels.swap_remove(which);
+                self.deliver(&parcel);
+            }
+            6..8 if !self.acks.is_empty() => {
+                let which = self.random.random_range(0..self.acks.len());
+                let (parcel, ack) = self.acks.swap_remove(which);
+                let sender = parcel.from.group.0 as usize - 1;
+                self.grounds[sender].shard.on_ack(&parcel.to, ack.as_ref());
+                self.take_batches(sender);
+            }
+            8 if !self.parcels.is_empty() => {
+                let which = self.random.random_range(0..self.parcels.len());
+                let again = self.parcels[which].clone();
+                self.deliver(&again);
+            }
+            9 if !self.parcels.is_empty() => {
+                // Lost, and after a while its carrier says so.
+                let which = self.random.random_range(0..self.parcels.len());
+                let parcel = self.parcels.swap_remove(which);
+                self.acks.push((parcel, None));
+            }
+            10 if !self.acks.is_empty() => {
+                let which = self.random.random_range(0..self.acks.len());
+                self.acks[which].1 = None;
+            }
+            11 if self.random.random_bool(0.2) => self.depose(at),
+            _ => {}
+        }
+    }
+
+    pub fn count(&self, entity: &str) -> i64 {
+        let TestShard { rows, now, .. } = &self.grounds[group_of(entity)];
+        let (entity, tables, now) = (entity.into(), ["count".into()].into(), now.time);
+        let (account, caller) = ("alice".into(), "alice".into());
+        let scope = Scope { account, caller, service: "kit", entity, now, public_url: "".into(), key: [3; 32], tables };
+        View::new(scope, rows).get_or_default(&test_service::COUNT).unwrap()
+    }
+
+    fn ask(&mut self, asked: &mut SentCall) {
+        let at = group_of(&asked.request.entity);
+        let (command, answer) = self.grounds[at].command(&asked.request, caller(&format!("id{}", asked.id)));
+        asked.answer = Some(answer);
+        self.run(at, vec![command], vec![]);
+    }
+
+    /// Nothing goes wrong any more, until nothing happens any more.
+    pub fn heal(&mut self, asked: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
+        let mut told_now: Vec<Option<Result<test_service::Counted, Error>>> = asked.iter().map(|_| None).collect();
+        for tries in 0.. {
+            assert!(tries < TRIES_MAX, "it never comes to rest");
+            (0..64).for_each(|_| self.step(false));
+            for (asked, heard) in asked.iter_mut().zip(&mut told_now).filter(|(_, heard)| heard.is_none()) {
+                match asked.answer.take().map(told_or_waiting) {
+                    Some(Ok(Ok(reply))) => *heard = Some(Ok(reply)),
+                    Some(Ok(Err(error))) if error.is_refusal() => *heard = Some(Err(error)),
+                    Some(Err(waiting)) => asked.answer = Some(waiting),
+                    Some(Ok(Err(_))) | None => self.ask(asked),
+                }
+            }
+            // What receivers have said by now is still on its way.
+            self.acks.extend(self.reply_of.1.try_iter());
+            let quiet = self.parcels.is_empty() && self.acks.is_empty() && self.proposed.iter().all(|p| p.is_empty());
+            if quiet && told_now.iter().all(Option::is_some) {
+                break;
+            }
+        }
+        told_now.into_iter().flatten().collect()
+    }
+
+    /// Rows of messages, lanes that wait, chains: none may be left.
+    fn left(&mut self) -> Vec<Bytes> {
+        for fixture in &mut self.grounds {
+            if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap()
+            {
+                fixture.settle(Proposed { entry, replies }, Settled::Applied);
+            }
+        }
+        let tag = |key: &Bytes| matches!(key[0], 5 | 8 | 9);
+        self.grounds.iter().flat_map(|fixture| fixture.rows.0.keys().filter(|key| tag(key)).cloned()).collect()
+    }
+}
+
+fn told_or_waiting(mut answer: Answer) -> Result<Result<test_service::Counted, Error>, Answer> {
+    match answer.try_recv() {
+        Ok(reply) => Ok(reply.and_then(|bytes| wire::endpoint::decode(&bytes))),
+        Err(tokio::sync::oneshot::error::TryRecvError::Empty) => Err(answer),
+        Err(closed) => panic!("nobody answers: {closed}"),
+    }
+}
+
+pub fn fill(world: &mut World) {
+    for name in NAMES {
+        let at = group_of(name);
+        let (command, _answer) = world.grounds[at].command(&super::fixture::bump(name, 100), caller("fill"));
+        world.run(at, vec![command], vec![]);
+        world.apply(at);
+    }
+}
+
+/// However often and in whatever order messages come, across changes of leaders: each gift once, or back; and callers hear
+/// which.
+#[test]
+fn every_gift_arrives_once_or_comes_back_and_its_giver_hears_which() {
+    let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);
+    for seed in 0..seeds {
+        let mut world = World::new(seed);
+        fill(&mut world);
+        let mut asked: Vec<SentCall> = vec![];
+        for id in 0..40 {
+            let random = &mut world.random;
+            let mut pick = || NAMES[random.random_range(0..NAMES.len())].to_string();
+            let (entity, to, then) = (pick(), pick(), pick());
+            let then = if id % 3 == 0 { then } else { String::new() };
+            let mut one = SentCall {
+                request: GiveRequest { entity, to, by: world.random.random_range(1..60), then },
+                id,
+                answer: None,
+            };
+            world.ask(&mut one);
+            asked.push(one);
+            (0..10).for_each(|_| world.step(true));
+        }
+        (0..200).for_each(|_| world.step(true));
+        let reply_of = world.heal(&mut asked);
+        let mut want: Vec<i64> = NAMES.iter().map(|_| 100).collect();
+        let place = |name: &str| NAMES.iter().position(|known| *known == name).unwrap();
+        for (asked, reply_of) in asked.iter().zip(&reply_of) {
+            let GiveRequest { entity, to, by, then } = &asked.request;
+            let last = if then.is_empty() { to } else { then };
+            match reply_of {
+                Ok(_) => {
+                    want[place(entity)] -= by;
+                    want[place(last)] += by;
+                }
+                // Given on by one who was given nothing: it comes back to the one between, who never gave it.
+                Err(refused)
+                    if to != "full" && last == "full" && refused.detail.contains("full") && !then.is_empty() =>
+                {
+                    want[place(entity)] -= by;
+                    want[place(to)] += by;
+                }
+                Err(refused) => assert_eq!(refused.id, "kit.give", "seed {seed}: {refused}"),
+            }
+        }
+        let received_up_to: Vec<i64> = NAMES.iter().map(|name| world.count(name)).collect();
+        assert_eq!(received_up_to, want, "seed {seed}");
+        assert_eq!(received_up_to.iter().sum::<i64>(), 900, "seed {seed}");
+        assert_eq!(world.left(), Vec::<Bytes>::new(), "seed {seed}");
+    }
+}
+
+/// As many as may be wait each way, and whoever receives one sends another back: they pass each other all the same.
+#[test]
+fn two_full_channels_do_not_wait_for_each_other() {
+    let mut world = World::new(1);
+    fill(&mut world);
+    let (one, other) = ("a", NAMES.into_iter().find(|name| group_of(name) != group_of("a")).unwrap());
+    let mut asked = vec![];
+    for id in 0..2 * BACKLOG_MAX as usize + 20 {
+        let (entity, to) = if id % 2 == 0 { (one, other) } else { (other, one) };
+        let request = GiveRequest { entity: entity.into(), to: to.into(), by: 0, then: entity.into() };
+        let mut gift = SentCall { request, id, answer: None };
+        world.ask(&mut gift);
+        world.apply(group_of(entity));
+        asked.push(gift);
+    }
+    let refused = asked.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
+    assert!(refused.len() >= 20 && refused.iter().all(Result::is_err), "{} of them", refused.len());
+    asked.truncate(2 * BACKLOG_MAX as usize);
+    assert!(world.heal(&mut asked).iter().all(Result::is_ok));
+}
+
+/// Refused or panicking for good and with nobody to tell: parked, and the lane goes on behind it.
+#[test]
+fn what_cannot_be_taken_is_parked_and_blocks_nobody() {
+    let mut world = World::new(1);
+    fill(&mut world);
+    for to in ["full", "boom", "b"] {
+        let at = group_of("a");
+        let request = PassRequest { entity: "a".into(), to: to.into(), by: 5 };
+        let (command, _answer) = world.grounds[at].command(&request, caller(to));
+        world.run(at, vec![command], vec![]);
+    }
+    for _ in 0..2_000 {
+        world.step(false);
+        // Who panicked rests a while.
+        world.grounds.iter_mut().for_each(|fixture| fixture.passes(std::time::Duration::from_millis(50)));
+    }
+    assert_eq!((world.count("a"), world.count("b"), world.count("full")), (85, 105, 100));
+    let parked = world.left();
+    assert_eq!(parked.len(), 2, "{parked:?}");
+    assert!(parked.iter().all(|key| key[0] == 8));
+}

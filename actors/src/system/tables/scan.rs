@@ -1,0 +1,186 @@
+//! One group's part of a system table: pure functions of its rows.
+
+use super::{ChannelInfo, JobInfo, TimerInfo};
+use crate::shard::pending_channels;
+use sdk::runtime::keys::{self, RowKey};
+use sdk::runtime::{Gathered, JOBS, JobSummary, Order, Part, Rows, TIMERS, Timer, Wanted};
+use sdk::{Error, JobState};
+use serde::{Deserialize, Serialize};
+use wire::error::reasons;
+use wire::ids::GroupId;
+
+/// Keys that one scan looks at before it hands back a cursor: calls wait for the thread that does it.
+const LOOKS_MAX: usize = if cfg!(test) { 4 } else { 1024 };
+const ERROR_CHARS_MAX: usize = 300;
+
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) enum Table {
+    Jobs,
+    Timers,
+    Outbox,
+}
+
+/// What groups are asked. An empty filter matches everything.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Select {
+    pub table: Table,
+    pub service: String,
+    pub account: String,
+    pub state: String,
+    pub limit: usize,
+    pub cursor: String,
+}
+
+impl Select {
+    pub(crate) fn wanted(&self) -> Wanted {
+        Wanted { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
+    }
+
+    /// The first lines behind the cursor. `services`: those that the filter names.
+    pub(crate) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
+        let from = self.wanted().behind()?.map(|place| behind(&place)).unwrap_or_default();
+        let mut scan = Scan { select: self, rows, group, from, most: self.wanted().of_each(), part: Part::default() };
+        match self.table {
+            Table::Jobs => scan.jobs()?,
+            Table::Timers => services.iter().try_for_each(|service| scan.timers(service))?,
+            Table::Outbox => services.iter().try_for_each(|service| scan.lanes(service))?,
+        }
+        scan.part.lines.sort_by(|a, b| a.place.cmp(&b.place));
+        scan.part.lines.truncate(scan.most);
+        Ok(scan.part)
+    }
+}
+
+struct Scan<'a> {
+    select: &'a Select,
+    rows: &'a dyn Rows,
+    group: GroupId,
+    /// The first place that may be on the page.
+    from: Vec<u8>,
+    most: usize,
+    part: Part,
+}
+
+impl Scan<'_> {
+    /// Jobs lie among the rows of their account and service, so this leaps from one such range to the next.
+    fn jobs(&mut self) -> Result<(), Error> {
+        let all = keys::rows_within(Some(self.select.account.as_str()).filter(|account| !account.is_empty()));
+        let (mut at, end) = (self.from.clone().max(all.clone()), keys::successor(&all));
+        let mut last = vec![];
+        for _ in 0..LOOKS_MAX {
+            if at >= end || self.part.lines.len() >= self.most {
+                return Ok(());
+            }
+            let Some((key, value)) = self.rows.scan(&at, &end, Order::Ascending, 1)?.pop() else { return Ok(()) };
+            let (account, service, prefix) = keys::parse_service(&key).ok_or_else(broken)?;
+            let jobs = RowKey::table(&account, &service, JOBS);
+            at = if !matches(&self.select.service, &service) || key[..] >= jobs.end()[..] {
+                keys::successor(prefix)
+            } else if key.starts_with(jobs.as_bytes()) {
+                self.job(service, &key, JobSummary::decode(value)?)?;
+                behind(&key)
+            } else {
+                jobs.as_bytes().to_vec()
+            };
+            last = key.to_vec();
+        }
+        self.stop_at(last);
+        Ok(())
+    }
+
+    fn job(&mut self, service: String, key: &[u8], job: JobSummary) -> Result<(), Error> {
+        let (account, entity, name) = keys::parse_row(&service, JOBS, key).ok_or_else(broken)?;
+        let (state, error) = match job.state {
+            JobState::Waiting => ("waiting", job.last_error),
+            JobState::Running => ("running", job.last_error),
+            JobState::Failed(why) => ("failed", why),
+            JobState::Unknown(why) => ("unknown", why),
+        };
+        if !matches(&self.select.state, state) {
+            return Ok(());
+        }
+        let shown = JobInfo {
+            group: self.group.0,
+            service,
+            account,
+            entity,
+            name: String::from_utf8_lossy(&name).into(),
+            endpoint: job.endpoint,
+            state: state.into(),
+            attempts: job.attempts,
+            error: error.chars().take(ERROR_CHARS_MAX).collect(),
+        };
+        self.push(key.to_vec(), &shown)
+    }
+
+    /// A timer's place is its index key without the service in front: when it is due, then its row.
+    fn timers(&mut self, service: &str) -> Result<(), Error> {
+        let (prefix, end) = keys::timers_until(service, i64::MAX);
+        let start = [&prefix[..], &self.from].concat();
+        if start >= end {
+            return Ok(());
+        }
+        let looks = if self.select.account.is_empty() { self.most.min(LOOKS_MAX) } else { LOOKS_MAX };
+        let found = self.rows.scan(&start, &end, Order::Ascending, looks)?;
+        for (index, _) in &found {
+            let (due_ns, row) = keys::parse_timer(service, index).ok_or_else(broken)?;
+            let (account, entity, name) = keys::parse_row(service, TIMERS, row).ok_or_else(broken)?;
+            if !matches(&self.select.account, &account) {
+                continue;
+            }
+            // An index row may outlive its timer, or one that was set anew.
+            let timer = Timer::find(service, index, self.rows.get(row)?, due_ns)?;
+            let Some(timer) = timer.filter(|timer| timer.due.0 == due_ns) else { continue };
+            let shown = TimerInfo {
+                group: self.group.0,
+                service: service.into(),
+                account,
+                entity,
+                name: String::from_utf8_lossy(&name).into(),
+                endpoint: timer.timer.endpoint,
+                due: timer.due,
+            };
+            self.push(index[prefix.len()..].to_vec(), &shown)?;
+        }
+        if let Some((last, _)) = found.last().filter(|_| found.len() == looks) {
+            self.stop_at(last[prefix.len()..].to_vec());
+        }
+        Ok(())
+    }
+
+    fn lanes(&mut self, service: &str) -> Result<(), Error> {
+        for (to, waiting, oldest) in pending_channels(self.rows, service)? {
+            let (group, to_group) = (self.group.0, to.group.0);
+            let place = format!("{service} {group:05} {} {to_group:05}", to.service).into_bytes();
+            if place >= self.from {
+                self.push(
+                    place,
+                    &ChannelInfo { group, from: service.into(), to: to.service, to_group, waiting, oldest },
+                )?;
+            }
+        }
+        Ok(())
+    }
+
+    fn push(&mut self, place: Vec<u8>, item: &impl Serialize) -> Result<(), Error> {
+        self.part.lines.push(Gathered { place, item: wire::Bytes(wire::endpoint::encode(item)?) });
+        Ok(())
+    }
+
+    /// There may be lines behind `place` that this scan has not seen.
+    fn stop_at(&mut self, place: Vec<u8>) {
+        self.part.looked_to = self.part.looked_to.take().into_iter().chain([place]).min();
+    }
+}
+
+fn behind(place: &[u8]) -> Vec<u8> {
+    [place, &[0]].concat()
+}
+
+fn matches(filter: &str, value: &str) -> bool {
+    filter.is_empty() || filter == value
+}
+
+fn broken() -> Error {
+    reasons::STORAGE.refuse("a row has a key that makes no sense")
+}
