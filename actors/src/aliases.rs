@@ -41,7 +41,8 @@ pub mod parcel {
 }
 
 pub mod parked {
-    pub use crate::system::parked::*; // TEMPORARY-ALIAS
+    pub use crate::system::parked::*;
+    pub use crate::system::{LIMIT, PAGE, PAGE_MAX}; // TEMPORARY-ALIAS // TEMPORARY-ALIAS
 }
 
 pub mod surroundings {
@@ -50,6 +51,7 @@ pub mod surroundings {
 }
 
 pub mod sys {
+    pub use crate::system::backlog::Backlog; // TEMPORARY-ALIAS
     pub use crate::system::tables::ChannelInfo as LaneShown; // TEMPORARY-ALIAS
     pub use crate::system::tables::JobInfo as JobShown; // TEMPORARY-ALIAS
     pub use crate::system::tables::TimerInfo as TimerShown;
@@ -57,6 +59,7 @@ pub mod sys {
 }
 
 pub mod tree {
+    pub use crate::system::hot::HotEntity; // TEMPORARY-ALIAS
     pub use crate::system::tree::QuarantinedEntity as RestingEntity; // TEMPORARY-ALIAS
     pub use crate::system::tree::ServiceInfo as ServiceShown; // TEMPORARY-ALIAS
     pub use crate::system::tree::ShardInfo as ShardShown;

@@ -2,10 +2,13 @@
 
 use bytes::Bytes;
 use sdk::runtime::RawItems;
+use std::any::Any;
 use std::future::Future;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Instant;
+use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};
@@ -42,4 +45,19 @@ pub type Pending = Pin<Box<dyn Future<Output = Result<Answer, Error>> + Send>>;
 pub trait Dispatch: Send + Sync + 'static {
     /// Every error says whether the call ran.
     fn call(&self, call: Call) -> Pending;
+}
+
+/// Runs service code that changes nothing, and turns a panic into an error for the caller.
+pub(crate) fn catch_panic<T>(call: &Call, code: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+    catch_unwind(AssertUnwindSafe(code)).unwrap_or_else(|panic| {
+        let id = call.endpoint.id();
+        log_panic("an endpoint", &id, &call.account, panic.as_ref());
+        Err(reasons::PANICKED.refuse(format!("{id} failed; nothing was changed")))
+    })
+}
+
+/// Logs a panic in service code. `kind` is the subject of the message, such as "a command".
+pub(crate) fn log_panic(kind: &str, endpoint: &str, account: &str, payload: &(dyn Any + Send)) {
+    let text = payload.downcast_ref::<&str>().copied().or_else(|| payload.downcast_ref::<String>().map(String::as_str));
+    tracing::error!(endpoint, account, panic = text.unwrap_or("(no message)"), "{kind} panicked");
 }

@@ -2,7 +2,7 @@
 
 use crate::clock::{Clock, monotonic_now};
 use crate::env::Env;
-use crate::router::Router;
+use crate::groups::lease::WorkerLeases;
 use cluster::meta;
 use futures::future::BoxFuture;
 use rand::rngs::StdRng;
@@ -27,10 +27,10 @@ pub struct NodeConfig {
 }
 
 /// How long one try to lease a number takes, and the rest between tries while there is none.
-const LEASE_TRY: Duration = Duration::from_secs(2);
+const LEASE_ATTEMPT: Duration = Duration::from_secs(2);
 
 pub(crate) struct LocalNodeServices {
-    me: NodeConfig,
+    config: NodeConfig,
     clock: Arc<Clock>,
     random: Mutex<StdRng>,
     stamps: Stamps,
@@ -45,38 +45,38 @@ struct WorkerLease {
 }
 
 impl LocalNodeServices {
-    pub(crate) fn new(me: NodeConfig, clock: Arc<Clock>) -> LocalNodeServices {
-        let random = Mutex::new(me.surroundings.random());
-        LocalNodeServices { me, clock, random, stamps: Stamps::default(), lease: Mutex::default() }
+    pub(crate) fn new(config: NodeConfig, clock: Arc<Clock>) -> LocalNodeServices {
+        let random = Mutex::new(config.surroundings.random());
+        LocalNodeServices { config, clock, random, stamps: Stamps::default(), lease: Mutex::default() }
     }
 
     /// Leases a number from the meta group, and renews it as long as the machine and its router are there. `alone`: it has one
     /// when this returns. With others it must not be waited for: until this node's doors are open they cannot reach it, and
     /// after a power loss all would wait for a leader that none of them can elect.
-    pub(crate) async fn keep_lease(self: &Arc<LocalNodeServices>, router: &Router, alone: bool) {
+    pub(crate) async fn maintain_lease(self: &Arc<LocalNodeServices>, leases: &Arc<WorkerLeases>, alone: bool) {
         if alone {
-            self.renew(router).await;
+            self.renew(leases).await;
         }
-        let first = (!alone).then(|| (self.clone(), router.clone()));
-        let (machine, router) = (Arc::downgrade(self), router.downgrade());
+        let first = (!alone).then(|| (self.clone(), leases.clone()));
+        let (node, leases) = (Arc::downgrade(self), Arc::downgrade(leases));
         tokio::spawn(async move {
-            if let Some((machine, router)) = first {
-                machine.renew(&router).await;
+            if let Some((node, leases)) = first {
+                node.renew(&leases).await;
             }
             loop {
-                let Some(has_one) = Weak::upgrade(&machine).map(|machine| machine.worker().is_ok()) else { return };
-                let wait = if has_one { meta::LEASE / 4 } else { LEASE_TRY };
+                let Some(has_lease) = Weak::upgrade(&node).map(|node| node.worker().is_ok()) else { return };
+                let wait = if has_lease { meta::LEASE / 4 } else { LEASE_ATTEMPT };
                 // tidy: sleep because a lease runs by the clock
                 tokio::time::sleep(wait).await;
-                let Some((machine, router)) = Weak::upgrade(&machine).zip(router.upgrade()) else { return };
-                machine.renew(&router).await;
+                let Some((node, leases)) = Weak::upgrade(&node).zip(leases.upgrade()) else { return };
+                node.renew(&leases).await;
             }
         });
     }
 
-    async fn renew(&self, router: &Router) {
+    async fn renew(&self, leases: &WorkerLeases) {
         let requested_at = monotonic_now();
-        match router.lease(self.me.incarnation, requested_at + LEASE_TRY).await {
+        match leases.acquire(self.config.incarnation, requested_at + LEASE_ATTEMPT).await {
             Ok(number) => *lock(&self.lease) = Some(WorkerLease { number, until: requested_at + meta::LEASE }),
             // The old one holds a while yet.
             Err(error) => tracing::warn!(%error, "the lease of this node's worker number could not be renewed"),
@@ -94,11 +94,11 @@ impl Machine for LocalNodeServices {
     }
 
     fn node(&self) -> u64 {
-        self.me.node.0
+        self.config.node.0
     }
 
     fn public_url(&self) -> &str {
-        &self.me.public_url
+        &self.config.public_url
     }
 
     fn worker(&self) -> Result<u16> {
@@ -122,7 +122,7 @@ impl Machine for LocalNodeServices {
     }
 
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>> {
-        self.me.outbound.fetch(fetch, url)
+        self.config.outbound.fetch(fetch, url)
     }
 }
 

@@ -9,12 +9,9 @@ use crate::actor::mailbox::Mailbox;
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::{ShardConfig, ShardDriver};
 use crate::env::Env;
-use crate::messaging::OutboxRelay;
 use crate::shard::{Now, QuarantineEntry};
-use cluster::group::Group;
-use cluster::node::Slot;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use sdk::{Service, Time};
+use sdk::Time;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
@@ -36,21 +33,13 @@ pub enum ActorMessage {
 /// What a shard works on, and how.
 #[derive(Clone)]
 pub struct ActorConfig {
-    pub service: Arc<Service>,
-    pub group: Arc<dyn Group>,
-    pub rows: Arc<Slot>,
+    pub shard: ShardConfig,
+    /// The shard's inbox, under its concrete type.
     pub mailbox: Arc<Mailbox>,
     pub clock: Arc<Clock>,
     pub env: Arc<dyn Env>,
-    pub carrier: Arc<dyn OutboxRelay>,
-    /// How many groups own entities.
-    pub groups: u16,
-    /// The cluster's own.
-    pub key: [u8; 32],
-    /// Where browsers reach the cluster.
-    pub public_url: Arc<str>,
-    /// A shard with nothing to do goes after this long; the next call brings it back.
-    pub idle: Duration,
+    /// An actor with nothing to do stops after this long. The next call starts another.
+    pub idle_timeout: Duration,
 }
 
 /// Timers that are further ahead are left to a later look round.
@@ -59,10 +48,12 @@ const TIMER_HORIZON: Duration = Duration::from_secs(10);
 pub struct ShardActor;
 
 pub struct State {
-    config: ActorConfig,
     driver: ShardDriver,
+    mailbox: Arc<Mailbox>,
+    clock: Arc<Clock>,
+    idle_timeout: Duration,
     events: Arc<EventQueue>,
-    used: Instant,
+    last_used: Instant,
     /// A message [`ActorMessage::TimerDue`] is under way for then.
     timer_wake_at: Option<Time>,
 }
@@ -77,16 +68,7 @@ impl Actor for ShardActor {
         myself: ActorRef<ActorMessage>,
         config: ActorConfig,
     ) -> Result<State, ActorProcessingErr> {
-        let shard = ShardConfig {
-            service: config.service.clone(),
-            group: config.group.clone(),
-            rows: config.rows.clone(),
-            inbox: config.mailbox.clone(),
-            carrier: config.carrier.clone(),
-            groups: config.groups,
-            key: config.key,
-            public_url: config.public_url.clone(),
-        };
+        let ActorConfig { shard, mailbox, clock, env, idle_timeout } = config;
         // An actor that is gone left nothing behind: its view closes with the next one's opening.
         let events = Arc::new(EventQueue::default());
         let on_event = Arc::new({
@@ -97,12 +79,14 @@ impl Actor for ShardActor {
                 }
             }
         });
-        let (random, mutants) = (config.env.random(), config.env.mutants());
+        let (random, mutants) = (env.random(), env.mutants());
         Ok(State {
-            config,
             driver: ShardDriver::new(shard, on_event, random).with_mutants(mutants),
+            mailbox,
+            clock,
+            idle_timeout,
             events,
-            used: monotonic_now(),
+            last_used: monotonic_now(),
             timer_wake_at: None,
         })
     }
@@ -113,16 +97,16 @@ impl Actor for ShardActor {
         message: ActorMessage,
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
-        let Some(time) = state.config.clock.now_after(state.driver.latest()) else {
+        let Some(time) = state.clock.now_after(state.driver.latest()) else {
             // Nothing can be under way yet, and a later tick finds what waits.
-            state.config.mailbox.wake_received();
+            state.mailbox.wake_received();
             return Ok(());
         };
         let now = Now { time, instant: monotonic_now() };
         if let ActorMessage::Wake = message {
             // What comes in from here on sends a wake-up of its own.
-            state.config.mailbox.wake_received();
-            state.used = now.instant;
+            state.mailbox.wake_received();
+            state.last_used = now.instant;
         }
         state.driver.handle_events(state.events.take(), now);
         match message {
@@ -134,13 +118,13 @@ impl Actor for ShardActor {
             ActorMessage::GetQuarantined(reply) => drop(reply.send(state.driver.quarantined(now.instant))),
             ActorMessage::Tick => {
                 state.driver.tick(now);
-                let is_idle = now.instant - state.used >= state.config.idle && state.driver.is_idle(now);
-                if is_idle && state.config.mailbox.detach(myself.get_id()) {
+                let is_idle = now.instant - state.last_used >= state.idle_timeout && state.driver.is_idle(now);
+                if is_idle && state.mailbox.detach(myself.get_id()) {
                     myself.stop(Some("idle".into()));
                 }
             }
         }
-        state.wake(&myself, now.time);
+        state.schedule_timer(&myself, now.time);
         if state.driver.awaits_event() && !state.events.await_next() {
             drop(myself.cast(ActorMessage::Events));
         }
@@ -151,10 +135,10 @@ impl Actor for ShardActor {
 impl State {
     /// Has the next timer fire in time. One that is due already and could not is tried again at the next look round, or when
     /// what keeps it is settled.
-    fn wake(&mut self, myself: &ActorRef<ActorMessage>, now: Time) {
+    fn schedule_timer(&mut self, myself: &ActorRef<ActorMessage>, now: Time) {
         let Some(next) = self.driver.next_timer() else { return };
         let soon = next.0 > now.0 && next.0 - now.0 <= TIMER_HORIZON.as_nanos() as i64;
-        if soon && self.timer_wake_at.is_none_or(|timer_wake_at| timer_wake_at > next) {
+        if soon && self.timer_wake_at.is_none_or(|at| at > next) {
             self.timer_wake_at = Some(next);
             // To the next whole millisecond of the machine's timers: not early.
             let wait = Duration::from_nanos((next.0 - now.0) as u64) + Duration::from_millis(1);

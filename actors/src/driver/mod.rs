@@ -9,7 +9,7 @@ use crate::shard::{AHEAD_NS, next_timer};
 mod tests;
 
 pub use crate::rows::{Committed, group_time};
-use crate::shard::{Command, Mutants, Now, QuarantineEntry, Shard, ShardId, Step, has_pending_messages, has_sessions};
+use crate::shard::{Command, Mutants, Now, QuarantineEntry, Shard, Step, has_pending_messages, has_sessions};
 use cluster::group::{Group, Settled};
 use cluster::node::Slot;
 use rand::Rng;
@@ -99,8 +99,8 @@ impl ShardDriver {
 
     /// `random` never the same twice: epochs are drawn from it.
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
-        let seat = ShardId { service: config.service.name(), group: config.group.id(), groups: config.groups };
-        let shard = Shard::new(config.service.clone(), seat, config.key, config.public_url.clone());
+        let shard =
+            Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
         ShardDriver { config, shard, on_event, random }
     }
 
@@ -205,12 +205,13 @@ impl ShardDriver {
             // Whoever leads now fires them; what this view stages nobody would take.
             return;
         }
-        let TimerBlockers { clock_off, no_room } = self.config.carrier.hinders(self.config.group.id());
+        let TimerBlockers { clock_off, disk_full } = self.config.carrier.hinders(self.config.group.id());
         if clock_off {
             return;
         }
         let (shard, random) = (&mut self.shard, &mut self.random);
-        let fired = store.view(|rows| Ok(shard.fire(&Committed(rows), now, no_room.as_ref(), &mut || random.random())));
+        let fired =
+            store.view(|rows| Ok(shard.fire(&Committed(rows), now, disk_full.as_ref(), &mut || random.random())));
         match fired {
             Ok(Ok(steps)) => steps.into_iter().for_each(|step| self.perform(step)),
             Ok(Err(error)) => tracing::error!(%error, "timers cannot fire"),

@@ -3,6 +3,9 @@
 //! A *lane* leads from a service in a group to a service in a group. Its messages are numbered 1, 2, 3 …; they lie in the
 //! sender's rows until the receiver has them, and the receiver's mark, which moves with their effects, says how far it has.
 
+pub mod delivery;
+pub(crate) mod pubsub;
+
 use serde::{Deserialize, Serialize};
 use wire::ids::GroupId;
 use wire::{Bytes, Error};
@@ -108,5 +111,5 @@ pub struct TimerBlockers {
     /// All of them.
     pub clock_off: bool,
     /// All that could make a full disk fuller.
-    pub no_room: Option<Error>,
+    pub disk_full: Option<Error>,
 }

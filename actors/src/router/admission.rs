@@ -6,63 +6,63 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use wire::error::reasons;
 
-const ACCOUNT: Budget = Budget { calls: 16_384, bytes: 128 << 20 };
+const ACCOUNT_MAX: Usage = Usage { calls: 16_384, bytes: 128 << 20 };
 
 /// Calls and bytes of their bodies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Budget {
+struct Usage {
     calls: usize,
     bytes: usize,
 }
 
 #[derive(Default)]
 pub(super) struct Admission {
-    used: Mutex<BTreeMap<Arc<str>, Budget>>,
+    used: Mutex<BTreeMap<Arc<str>, Usage>>,
 }
 
 /// Held while a call is under way.
-pub(super) struct Admitted {
+pub(super) struct Permit {
     admission: Arc<Admission>,
     account: Arc<str>,
     bytes: usize,
 }
 
 impl Admission {
-    pub(super) fn admit(self: &Arc<Admission>, account: &Arc<str>, bytes: usize) -> Result<Admitted, Error> {
+    pub(super) fn admit(self: &Arc<Admission>, account: &Arc<str>, bytes: usize) -> Result<Permit, Error> {
         let mut used = self.lock();
-        let theirs = used.get(account).copied().unwrap_or_default();
-        let more = theirs.with(bytes, ACCOUNT).ok_or_else(|| {
+        let usage = used.get(account).copied().unwrap_or_default();
+        let more = usage.with(bytes, ACCOUNT_MAX).ok_or_else(|| {
             reasons::OVERLOADED.refuse("the account has too many calls under way").retry_after_ms(100)
         })?;
         used.insert(account.clone(), more);
-        Ok(Admitted { admission: self.clone(), account: account.clone(), bytes })
+        Ok(Permit { admission: self.clone(), account: account.clone(), bytes })
     }
 
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Budget>> {
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<Arc<str>, Usage>> {
         self.used.lock().unwrap_or_else(|broken| broken.into_inner())
     }
 }
 
-impl Budget {
+impl Usage {
     /// With one more call of `bytes`, if it stays within `most`.
-    fn with(self, bytes: usize, most: Budget) -> Option<Budget> {
-        let more = Budget { calls: self.calls + 1, bytes: self.bytes + bytes };
-        (more.calls <= most.calls && more.bytes <= most.bytes).then_some(more)
+    fn with(self, bytes: usize, limit: Usage) -> Option<Usage> {
+        let more = Usage { calls: self.calls + 1, bytes: self.bytes + bytes };
+        (more.calls <= limit.calls && more.bytes <= limit.bytes).then_some(more)
     }
 
-    fn without(self, bytes: usize) -> Budget {
-        Budget { calls: self.calls - 1, bytes: self.bytes - bytes }
+    fn without(self, bytes: usize) -> Usage {
+        Usage { calls: self.calls - 1, bytes: self.bytes - bytes }
     }
 }
 
-impl Drop for Admitted {
+impl Drop for Permit {
     fn drop(&mut self) {
         let mut used = self.admission.lock();
-        let theirs = used[&self.account].without(self.bytes);
-        if theirs == Budget::default() {
+        let usage = used[&self.account].without(self.bytes);
+        if usage == Usage::default() {
             used.remove(&self.account);
         } else {
-            used.insert(self.account.clone(), theirs);
+            used.insert(self.account.clone(), usage);
         }
     }
 }
@@ -76,10 +76,10 @@ mod tests {
         let admission = Arc::new(Admission::default());
         let (a, b): (Arc<str>, Arc<str>) = ("a".into(), "b".into());
         let held: Vec<_> =
-            (0..ACCOUNT.calls).map(|_| admission.admit(&a, 1).unwrap_or_else(|e| panic!("{e}"))).collect();
+            (0..ACCOUNT_MAX.calls).map(|_| admission.admit(&a, 1).unwrap_or_else(|e| panic!("{e}"))).collect();
         assert!(admission.admit(&a, 1).err().is_some_and(|e| e.is(&reasons::OVERLOADED)));
         assert!(admission.admit(&b, 1).is_ok());
-        assert!(admission.admit(&b, ACCOUNT.bytes + 1).is_err());
+        assert!(admission.admit(&b, ACCOUNT_MAX.bytes + 1).is_err());
         drop(held);
         assert!(admission.lock().is_empty());
     }

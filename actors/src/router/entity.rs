@@ -1,245 +1,290 @@
-//! Calls to one entity: on the node that can answer, from any node, with one hop.
+//! Routes a call for one entity to a node that can answer it, in at most one hop.
+//!
+//! A command needs the leader of the entity's group. A query needs any replica, and prefers the local one.
 
-use super::aim::{Aim, Needs, Spot};
-use super::follow::Follow;
-use super::message::{self, Asked, Of, Remote, Reply, Told};
-use super::mixed::Codec;
-use super::tries::{Miss, Tries};
-use super::{Router, RunQuery, ServiceEntry, boxed};
-use crate::call::Call;
+use super::live_query::{Follow, LiveQueries, TrustedReplicas};
+use super::{boxed, entity_id};
+use crate::call::{Answer, Call};
 use crate::clock::monotonic_now;
+use crate::groups::local::{LocalGroups, RunQuery};
+use crate::groups::retry::{Failure, READ_ATTEMPT, Retries, Safety};
+use crate::groups::search::{NodeSearch, Requirement, Target};
+use crate::groups::view::ClusterView;
 use crate::peers::PeerError;
+use crate::protocol::{self, CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
+use crate::registry::ServiceEntry;
+use crate::registry::codec::Codec;
 use crate::shard::RunCommand;
+use crate::system::hot::HotEntities;
 use bytes::Bytes;
 use sdk::Error;
+use sdk::runtime::Run;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::ids::{GroupId, NodeId};
-use wire::rpc::{Body, RequestId};
+use wire::rpc::RequestId;
 
-/// A read that takes longer here, or on another node, is asked for elsewhere.
-pub(super) const READ_TRY: Duration = Duration::from_secs(1);
-/// How often who waits for another node looks whether somebody else leads by now.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
+/// How often a forwarded command checks whether its group has a new leader.
+const LEADER_POLL: Duration = Duration::from_millis(100);
+/// How often a live query is polled when it cannot wait for changes.
+const FOLLOW_POLL: Duration = Duration::from_secs(1);
 
-/// What answers it, by its kind.
+/// The code that answers a call.
 #[derive(Clone)]
 pub(super) enum RunEntity {
     Command(RunCommand),
     Query(RunQuery),
-    /// A query whose answer is awaited.
+    /// A query that waits until its reply changes.
     Follow(Follow),
 }
 
-/// A reply, and whether its rows may be behind.
-pub(super) struct Answered {
-    pub(super) reply: Bytes,
+/// A reply, and whether it may be stale.
+pub(super) struct EntityReply {
+    pub(super) body: Bytes,
     pub(super) stale: bool,
 }
 
-/// A call, and where it belongs.
-pub(super) struct Entity<'a> {
-    pub(super) seat: &'a ServiceEntry,
+impl From<EntityReply> for Answer {
+    fn from(EntityReply { body, stale }: EntityReply) -> Answer {
+        if stale { Answer::Stale(body) } else { Answer::Reply(body) }
+    }
+}
+
+/// A call whose entity and group are known.
+pub(super) struct EntityCall<'a> {
+    pub(super) service: &'a ServiceEntry,
     pub(super) call: Call,
     pub(super) entity: Arc<str>,
     pub(super) group: GroupId,
     pub(super) run: RunEntity,
 }
 
-impl Entity<'_> {
-    fn reads(&self) -> bool {
-        !matches!(self.run, RunEntity::Command(_))
+impl EntityCall<'_> {
+    fn safety(&self) -> Safety {
+        match self.run {
+            RunEntity::Query(_) | RunEntity::Follow(_) => Safety::ReadOnly,
+            RunEntity::Command(_) if self.call.request_id != RequestId::None => Safety::Idempotent,
+            RunEntity::Command(_) => Safety::AtMostOnce,
+        }
     }
 
-    /// How long another node may take to answer a read.
-    fn idle_config(&self) -> Duration {
+    fn allows_stale(&self) -> bool {
+        self.call.stale_ok && self.safety() == Safety::ReadOnly
+    }
+
+    /// When an attempt on another node is given up.
+    fn remote_deadline(&self, retries: &Retries<'_>) -> Instant {
         match &self.run {
-            RunEntity::Follow(follow) => follow.time + 2 * READ_TRY,
-            _ => 2 * READ_TRY,
+            RunEntity::Command(_) => self.call.deadline,
+            RunEntity::Query(_) => retries.attempt_deadline(2 * READ_ATTEMPT),
+            RunEntity::Follow(follow) => retries.attempt_deadline(follow.timeout + 2 * READ_ATTEMPT),
         }
+    }
+
+    fn encode(&self, codec: Codec, trace: Trace) -> Result<Bytes, Error> {
+        let EntityCall { service, call, entity, run, .. } = self;
+        let body = service.encode_request(&call.endpoint, &call.body, codec)?;
+        let header = CallHeader { span: trace.span, ..CallHeader::new(call, body) };
+        let request = CallRequest { header, request_id: call.request_id.clone(), entity: entity.to_string() };
+        protocol::encode(&match run {
+            RunEntity::Command(_) => PeerRequest::Command(request),
+            RunEntity::Query(_) => PeerRequest::Query(request),
+            RunEntity::Follow(Follow { seen, timeout, .. }) => {
+                let seen = service.encode_reply(&call.endpoint, seen, codec)?;
+                PeerRequest::Follow(request, seen, timeout.as_millis() as u32)
+            }
+        })
     }
 }
 
-impl Router {
-    pub(super) async fn entity(&self, seat: &ServiceEntry, call: Call, run: RunEntity) -> Result<Answered, Error> {
-        let entity = self.inner.entity(&call)?;
-        let group = self.inner.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
-        self.find(Entity { seat, call, entity, group, run }).await
+/// Routes commands, queries and live queries.
+pub(super) struct EntityRouter {
+    cluster: Arc<ClusterView>,
+    local: Arc<LocalGroups>,
+    live_queries: LiveQueries,
+    hot: Arc<HotEntities>,
+}
+
+impl EntityRouter {
+    pub(super) fn new(cluster: Arc<ClusterView>, local: Arc<LocalGroups>, hot: Arc<HotEntities>) -> EntityRouter {
+        EntityRouter { live_queries: LiveQueries::new(cluster.clone(), local.clone()), cluster, local, hot }
     }
 
-    /// Tries it here and there until it is answered.
-    pub(super) async fn find(&self, asked: Entity<'_>) -> Result<Answered, Error> {
-        let inner = &*self.inner;
-        inner.budget.earn();
-        let (group, reads) = (asked.group, asked.reads());
-        let repeatable = reads || asked.call.request_id != RequestId::None;
-        let stale_ok = reads && asked.call.stale_ok;
-        let mut tries = Tries::new(inner, asked.call.deadline, repeatable, reads);
-        let mut aim = Aim::at(group, if reads { Needs::Replica } else { Needs::Leader });
+    pub(super) async fn call(&self, service: &ServiceEntry, call: Call, run: RunEntity) -> Result<EntityReply, Error> {
+        let (entity, group) = self.locate(&call)?;
+        self.route(EntityCall { service, call, entity, group, run }).await
+    }
+
+    /// Returns the query's reply as soon as it differs from `seen`, or `seen` itself after `timeout`.
+    pub(super) async fn follow(
+        &self,
+        service: &ServiceEntry,
+        call: Call,
+        seen: Bytes,
+        timeout: Duration,
+        trusted: TrustedReplicas,
+    ) -> Result<Bytes, Error> {
+        let Run::Query(run) = &service.endpoint(call.endpoint.name)?.1 else {
+            return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no query", call.endpoint.id())));
+        };
+        let (entity, group) = self.locate(&call)?;
+        let (until, is_local) = (monotonic_now() + timeout, self.cluster.has_replica(group));
+        let permit = if is_local { None } else { self.live_queries.remote_permit() };
         loop {
-            if !stale_ok {
-                tries.check_quorum(group)?;
+            let timeout = until.saturating_duration_since(monotonic_now());
+            let run = match is_local || permit.is_some() {
+                true => RunEntity::Follow(Follow {
+                    run: run.clone(),
+                    seen: seen.clone(),
+                    timeout,
+                    trusted: trusted.clone(),
+                }),
+                false => RunEntity::Query(run.clone()),
+            };
+            let reply =
+                self.route(EntityCall { service, call: call.clone(), entity: entity.clone(), group, run }).await?;
+            if reply.body != seen || monotonic_now() >= until {
+                return Ok(reply.body);
             }
-            let spot = aim.next(inner);
-            let (node, missed) = match spot {
-                Spot::Here => (inner.me, self.entity_here(&asked, tries.until(READ_TRY)).await),
-                Spot::There(node) if aim.is_first_at_leader(inner, node) || tries.affords() => {
-                    (node, boxed(|| self.entity_there(&asked, node, &tries)).await)
+            // The reply came early and unchanged because the other node did not wait, so poll instead.
+            tokio::time::sleep_until((monotonic_now() + FOLLOW_POLL).min(until).into()).await;
+        }
+    }
+
+    /// The entity that a call addresses, and the group that owns it.
+    fn locate(&self, call: &Call) -> Result<(Arc<str>, GroupId), Error> {
+        let entity = entity_id::of(call, &self.local.key, &*self.cluster.env)?;
+        let group = self.cluster.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
+        Ok((entity, group))
+    }
+
+    /// Tries one node after another until the call is answered or cannot be repeated.
+    async fn route(&self, target: EntityCall<'_>) -> Result<EntityReply, Error> {
+        let (cluster, group, safety) = (&*self.cluster, target.group, target.safety());
+        let mut retries = Retries::for_call(cluster, target.call.deadline, safety);
+        let requirement = if safety == Safety::ReadOnly { Requirement::Replica } else { Requirement::Leader };
+        let mut search = NodeSearch::new(group, requirement);
+        loop {
+            if !target.allows_stale() {
+                retries.check_quorum(group)?;
+            }
+            let (node, result) = match search.next(cluster) {
+                Target::Local => (cluster.me, self.run_local(&target, retries.attempt_deadline(READ_ATTEMPT)).await),
+                Target::Remote(node) if search.is_first_at_leader(cluster, node) || retries.may_send() => {
+                    (node, boxed(|| self.run_remote(&target, node, &retries)).await)
                 }
-                Spot::There(_) | Spot::Nowhere => {
-                    tries.check_quorum(group)?;
-                    tries.pause(Some(group)).await?;
-                    aim.again();
+                Target::Remote(_) | Target::Exhausted => {
+                    retries.check_quorum(group)?;
+                    retries.back_off(Some(group)).await?;
+                    search.start_round();
                     continue;
                 }
             };
-            match missed {
-                Ok(answered) => return Ok(answered),
-                Err(miss) => {
-                    let hint = miss.hint;
-                    if !miss.error.is(&reasons::NO_LEADER) {
-                        aim.burdened(node);
+            match result {
+                Ok(reply) => return Ok(reply),
+                Err(failure) => {
+                    if !failure.error.is(&reasons::NO_LEADER) {
+                        search.record_work(node);
                     }
-                    tries.missed(miss)?;
-                    aim.missed(node, hint);
+                    search.record_failure(node, failure.leader_hint);
+                    retries.record_failure(failure)?;
                 }
             }
         }
     }
 
-    /// `until`: a read that is not confirmed by then can be asked for elsewhere.
-    pub(super) async fn entity_here(&self, asked: &Entity<'_>, until: Instant) -> Result<Answered, Miss> {
-        self.inner.hot.note(&asked.call.endpoint, &asked.call.account, &asked.entity, monotonic_now());
-        let said = match &asked.run {
-            // What lies here is answered by this node's clock; another's may do (P13).
-            _ if !(asked.call.stale_ok && asked.reads())
-                && let Some(off) = self.inner.peers.clock_off() =>
-            {
-                Err(off)
-            }
+    /// Makes one attempt on this node. A read that is not confirmed by `until` fails, so that another node can be tried.
+    pub(super) async fn run_local(&self, target: &EntityCall<'_>, until: Instant) -> Result<EntityReply, Failure> {
+        let EntityCall { service, call, entity, group, run } = target;
+        self.hot.record(&call.endpoint, &call.account, entity, monotonic_now());
+        let failure = |error| Failure::local(error, self.cluster.remote_leader_of(*group));
+        // Expiry and timestamps depend on this node's clock. If it is off, another node may still answer (P13).
+        if !target.allows_stale() {
+            self.cluster.check_clock().map_err(failure)?;
+        }
+        let fresh = |body| (body, false);
+        let result = match run {
             RunEntity::Command(run) => {
-                let (call, entity) = (asked.call.clone(), asked.entity.clone());
-                self.run_in(asked.seat, asked.group, call, entity, run.clone()).await.map(|reply| (reply, false))
+                self.local.command(service, *group, call.clone(), entity.clone(), run.clone()).await.map(fresh)
             }
-            RunEntity::Query(run) => self.query(asked.group, &asked.entity, &asked.call, run, until).await,
-            RunEntity::Follow(follow) => boxed(|| self.follow_here(asked, follow)).await.map(|reply| (reply, false)),
+            RunEntity::Query(run) => self.local.query(service, *group, entity, call, run, until).await,
+            RunEntity::Follow(follow) => {
+                boxed(|| self.live_queries.wait(service, *group, entity, call, follow)).await.map(fresh)
+            }
         };
-        let hint = || self.inner.leader_of(asked.group).filter(|node| *node != self.inner.me);
-        said.map(|(reply, stale)| Answered { reply, stale }).map_err(|error| Miss::said(error, hint(), true))
+        result.map(|(body, stale)| EntityReply { body, stale }).map_err(failure)
     }
 
-    async fn entity_there(&self, asked: &Entity<'_>, node: NodeId, tries: &Tries<'_>) -> Result<Answered, Miss> {
-        let span = self.inner.tracer.open(&asked.call, "forward").with("to", node.0);
-        let answer = self.forward(asked, node, tries, span.context()).await;
-        span.end(answer.as_ref().err().map(|miss| &miss.error));
-        answer
+    async fn run_remote(
+        &self,
+        target: &EntityCall<'_>,
+        node: NodeId,
+        retries: &Retries<'_>,
+    ) -> Result<EntityReply, Failure> {
+        let span = self.local.tracer.open(&target.call, "forward").with("to", node.0);
+        let result = self.forward(target, node, retries, span.context()).await;
+        span.end(result.as_ref().err().map(|failure| &failure.error));
+        result
     }
 
     async fn forward(
         &self,
-        asked: &Entity<'_>,
+        target: &EntityCall<'_>,
         node: NodeId,
-        tries: &Tries<'_>,
+        retries: &Retries<'_>,
         trace: Trace,
-    ) -> Result<Answered, Miss> {
-        let (seat, endpoint) = (asked.seat, &asked.call.endpoint);
+    ) -> Result<EntityReply, Failure> {
+        let (cluster, group) = (&*self.cluster, target.group);
         let mut codec = Codec::Binary;
-        // Done once under its id, it need not wait for a node that leads no more.
-        let once = !asked.reads() && asked.call.request_id != RequestId::None;
-        let watched = once && self.inner.leader_of(asked.group) == Some(node);
+        // A command with a request id is safe to repeat, so it need not wait for a node that has lost the leadership.
+        let watch_leader = target.safety() == Safety::Idempotent && cluster.leader_of(group) == Some(node);
         loop {
-            let message = self.message(asked, codec, trace).map_err(own)?;
-            let until = if asked.reads() { tries.until(asked.idle_config()) } else { asked.call.deadline };
-            let sent = self.inner.peers.call(node, message, until);
-            let answer = tokio::select! {
+            let request = target.encode(codec, trace).map_err(Failure::fatal)?;
+            let sent = cluster.peers.call(node, request, target.remote_deadline(retries));
+            let received = tokio::select! {
                 biased;
-                answer = sent => answer,
-                () = self.deposed(asked.group, node), if watched => {
+                received = sent => received,
+                () = self.leader_changed(group, node), if watch_leader => {
                     Err(PeerError::Lost("another node leads by now".into()))
                 }
             };
-            let told: Told<Reply> = match answer {
-                Ok(bytes) => wire::endpoint::decode(&bytes).map_err(own)?,
+            let response: PeerResponse<PeerReply> = match received {
+                Ok(bytes) => wire::endpoint::decode(&bytes).map_err(Failure::fatal)?,
                 Err(error) => {
-                    self.inner.hints.unset(asked.group, node);
-                    return Err(Miss::silent(error, node, tries.is_early()));
+                    cluster.clear_leader_hint(group, node);
+                    return Err(Failure::no_response(error, node, retries.has_time_left()));
                 }
             };
-            match told.what {
-                Ok(Reply { body, stale }) => {
-                    match &asked.run {
-                        RunEntity::Command(_) => self.inner.hints.set(asked.group, node),
-                        // A replica here may not be as far.
-                        RunEntity::Follow(follow) => follow.trusts.clear(),
+            match response.result {
+                Ok(PeerReply { body, stale }) => {
+                    match &target.run {
+                        RunEntity::Command(_) => cluster.set_leader_hint(group, node),
+                        // The local replicas may be older than what the other node has just returned.
+                        RunEntity::Follow(follow) => follow.trusted.clear(),
                         RunEntity::Query(_) => {}
                     }
-                    let reply = seat.reply_in(endpoint, body).map_err(own)?;
-                    return Ok(Answered { reply, stale });
+                    let body = target.service.decode_reply(&target.call.endpoint, body).map_err(Failure::fatal)?;
+                    return Ok(EntityReply { body, stale });
                 }
                 Err(error) if error.is(&reasons::OTHER_SCHEMA) && codec == Codec::Binary => codec = Codec::Json,
                 Err(error) => {
-                    self.inner.learn(asked.group, node, told.leader);
-                    return Err(Miss::said(error, told.leader, false));
+                    cluster.on_redirect(group, node, response.leader);
+                    return Err(Failure::remote(error, response.leader));
                 }
             }
         }
     }
 
-    fn message(&self, asked: &Entity<'_>, codec: Codec, trace: Trace) -> Result<Bytes, Error> {
-        let body = asked.seat.request_out(&asked.call.endpoint, &asked.call.body, codec)?;
-        let message = Asked {
-            of: Of { span: trace.span, ..of(&asked.call, body) },
-            request_id: asked.call.request_id.clone(),
-            entity: asked.entity.to_string(),
-        };
-        message::encode(&match &asked.run {
-            RunEntity::Command(_) => Remote::Command(message),
-            RunEntity::Query(_) => Remote::Query(message),
-            RunEntity::Follow(Follow { seen, time, .. }) => {
-                let seen = asked.seat.reply_out(&asked.call.endpoint, seen, codec)?;
-                Remote::Follow(message, seen, time.as_millis() as u32)
-            }
-        })
-    }
-
-    /// Returns once this node knows another leader of `group` than `node`.
-    async fn deposed(&self, group: GroupId, node: NodeId) {
+    /// Returns once this node knows a leader of `group` other than `node`.
+    async fn leader_changed(&self, group: GroupId, node: NodeId) {
         loop {
-            // tidy: sleep because nobody tells when another leader is found; few calls take as long
-            tokio::time::sleep(LOOK_EVERY).await;
-            if self.inner.leader_of(group).is_some_and(|leader| leader != node) {
+            // tidy: sleep because there is no notification of a new leader, and few calls last this long
+            tokio::time::sleep(LEADER_POLL).await;
+            if self.cluster.leader_of(group).is_some_and(|leader| leader != node) {
                 return;
             }
         }
     }
-}
-
-impl super::Inner {
-    /// `node` does not lead `group`; it says who does.
-    pub(super) fn learn(&self, group: GroupId, node: NodeId, leader: Option<NodeId>) {
-        match leader.filter(|leader| *leader != node && *leader != self.me) {
-            Some(leader) => self.hints.set(group, leader),
-            None => self.hints.unset(group, node),
-        }
-    }
-}
-
-/// What every message says of its call.
-pub(super) fn of(call: &Call, body: Body) -> Of {
-    Of {
-        account: call.account.to_string(),
-        service: call.endpoint.service.to_string(),
-        endpoint: call.endpoint.name.to_string(),
-        body,
-        stale_ok: call.stale_ok,
-        trace: call.trace.trace,
-        span: call.trace.span,
-    }
-}
-
-/// An error of this program's own making: another node would do no better.
-fn own(error: Error) -> Miss {
-    Miss { error, hint: None, passes: false, free: true }
 }

@@ -1,50 +1,74 @@
-//! Gathers: a page of all groups, merged in their order.
+//! Gather endpoints, which read a page of a listing from every group and merge the parts in order.
 
-use super::entity::Answered;
-use super::groups::Question;
-use super::message::Part;
-use super::{Router, ServiceEntry};
-use crate::call::Call;
+use crate::call::{Answer, Call};
+use crate::groups::local::LocalGroups;
+use crate::groups::retry::Failure;
+use crate::groups::scatter::{GroupFuture, GroupOperation, Scatter, trim_lines};
+use crate::protocol::{GroupResult, GroupsRequest, PeerRequest};
+use crate::registry::ServiceEntry;
+use crate::registry::codec::Codec;
+use bytes::Bytes;
 use sdk::Error;
-use sdk::runtime::{GatherScope, Run, merge};
+use sdk::runtime::{GatherScope, Rows, Run, merge};
 use std::time::Instant;
 use wire::error::reasons;
 use wire::ids::GroupId;
+use wire::rpc::Body;
 
-impl Router {
-    /// One page. Each group's part is linearizable by itself; together they are not a moment (P10).
-    ///
-    /// The cursor names the last key of the page: stable while rows come and go around it.
-    pub(super) async fn gather(&self, seat: &ServiceEntry, call: Call) -> Result<Answered, Error> {
-        let (_, Run::Gather { order, wanted, page, .. }) = seat.endpoint(call.endpoint.name)? else {
-            return Err(no_gather());
+/// Runs the gather endpoints of one service.
+#[derive(Clone, Copy)]
+pub(super) struct Gather<'a> {
+    pub(super) service: &'a ServiceEntry,
+    pub(super) local: &'a LocalGroups,
+    pub(super) scatter: &'a Scatter,
+}
+
+impl Gather<'_> {
+    /// Reads one page. The cursor names the page's last key, so it stays valid while rows are added and removed.
+    pub(super) async fn page(self, call: Call) -> Result<Answer, Error> {
+        let (_, Run::Gather { order, wanted, page, .. }) = self.service.endpoint(call.endpoint.name)? else {
+            return Err(not_a_gather());
         };
         let wanted = wanted(&call.body)?;
+        // Reject a bad cursor before any group is asked.
         wanted.behind()?;
-        let found = self.ask_groups(Question::Lines(seat), &call).await?;
-        let parts = found.parts.into_iter().map(|part| match part {
-            Part::Lines(part) => part,
-            _ => Default::default(),
-        });
+        let collected = self.scatter.run_on_all(&self, &call).await?;
+        let parts = collected.results.into_iter().map(|result| result.into_lines().unwrap_or_default());
         let (lines, cursor) = merge(parts.collect(), &wanted, *order);
-        Ok(Answered { reply: page(lines, cursor)?.into(), stale: found.stale })
+        let reply = page(lines, cursor)?.into();
+        Ok(if collected.stale { Answer::Stale(reply) } else { Answer::Reply(reply) })
     }
 
-    /// One group's part of it.
-    pub(super) async fn lines(
-        &self,
-        seat: &ServiceEntry,
-        group: GroupId,
-        call: &Call,
-        until: Instant,
-    ) -> Result<(Part, bool), Error> {
-        let (_, Run::Gather { part, wanted, .. }) = seat.endpoint(call.endpoint.name)? else { return Err(no_gather()) };
-        let wanted = wanted(&call.body)?;
-        let after = wanted.behind()?;
-        let topology = &self.inner.founded.topology;
-        let owns = |entity: &str| topology.group_of(&call.account, call.endpoint.service, entity) == group;
-        let (part, stale) = self
-            .read(group, call, until, |rows, now| {
+    /// Reads the parts of `groups` for another node.
+    pub(super) async fn serve(self, call: Call, codec: Codec, groups: Vec<GroupId>) -> Result<Bytes, Error> {
+        let mut attempts = self.scatter.serve(&self, &call, groups).await;
+        if let Run::Gather { wanted, order, .. } = self.service.endpoint(call.endpoint.name)?.1 {
+            trim_lines(&mut attempts, wanted(&call.body)?.of_each(), order);
+        }
+        for (_, attempt) in &mut attempts {
+            let Ok((GroupResult::Lines(part), _)) = attempt else { continue };
+            if let Err(error) = self.service.encode_items(&call.endpoint, &mut part.lines, codec) {
+                *attempt = Err(Failure::local(error, None));
+            }
+        }
+        self.scatter.respond(attempts, false)
+    }
+}
+
+impl GroupOperation for Gather<'_> {
+    fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
+        Box::pin(async move {
+            let cluster = &self.scatter.cluster;
+            if !call.stale_ok {
+                cluster.check_clock()?;
+            }
+            let (_, Run::Gather { part, wanted, .. }) = self.service.endpoint(call.endpoint.name)? else {
+                return Err(not_a_gather());
+            };
+            let wanted = wanted(&call.body)?;
+            let after = wanted.behind()?;
+            let owns = |entity: &str| cluster.group_of(&call.account, call.endpoint.service, entity) == group;
+            let read_part = |rows: &dyn Rows, now| {
                 let scope = GatherScope {
                     account: call.account.clone(),
                     service: call.endpoint.service,
@@ -55,13 +79,26 @@ impl Router {
                     rows_max: wanted.rows_max(),
                     owns: &owns,
                 };
-                part(&scope, &call.body)
-            })
-            .await?;
-        Ok((Part::Lines(part), stale))
+                part(&scope, &call.body).map(GroupResult::Lines)
+            };
+            self.local.read(group, call, until, read_part).await
+        })
+    }
+
+    fn peer_request(&self, request: GroupsRequest) -> PeerRequest {
+        PeerRequest::Gather(request)
+    }
+
+    fn encode_body(&self, call: &Call, codec: Codec) -> Result<Body, Error> {
+        self.service.encode_request(&call.endpoint, &call.body, codec)
+    }
+
+    fn decode_result(&self, call: &Call, result: &mut GroupResult, codec: Codec) -> Result<(), Error> {
+        let GroupResult::Lines(part) = result else { return Ok(()) };
+        self.service.decode_items(&call.endpoint, &mut part.lines, codec)
     }
 }
 
-fn no_gather() -> Error {
+fn not_a_gather() -> Error {
     reasons::NO_SUCH_ENDPOINT.refuse("it is no gather")
 }

@@ -10,12 +10,12 @@ use wire::error::reasons;
 /// Each may hold a decoded picture: this bounds memory too.
 const THREADS_MAX: usize = 16;
 /// Work that waits or runs: of all accounts, and of one.
-const PLACES: usize = 256;
-const PLACES_AN_ACCOUNT: usize = 64;
+const TASKS_MAX: usize = 256;
+const TASKS_PER_ACCOUNT: usize = 64;
 
 pub(super) struct Pool {
     threads: Arc<Semaphore>,
-    threads_an_account: usize,
+    threads_per_account: usize,
     shares: Arc<Mutex<Shares>>,
 }
 
@@ -23,12 +23,12 @@ pub(super) struct Pool {
 type Shares = BTreeMap<Arc<str>, Share>;
 
 struct Share {
-    places: usize,
+    tasks: usize,
     threads: Arc<Semaphore>,
 }
 
 /// A place in the pool, until dropped.
-struct Place {
+struct Permit {
     account: Arc<str>,
     shares: Arc<Mutex<Shares>>,
 }
@@ -36,45 +36,49 @@ struct Place {
 impl Pool {
     pub(super) fn new(cores: usize) -> Pool {
         let threads = cores.clamp(2, THREADS_MAX);
-        Pool { threads: Arc::new(Semaphore::new(threads)), threads_an_account: threads * 3 / 4, shares: Arc::default() }
+        Pool {
+            threads: Arc::new(Semaphore::new(threads)),
+            threads_per_account: threads * 3 / 4,
+            shares: Arc::default(),
+        }
     }
 
     /// Returns when the work is done. Dropped while it waits, it gives its place back and the work never runs.
     pub(super) async fn run(&self, account: &Arc<str>, work: Work) -> Result<()> {
-        let (place, own) = self.enter(account)?;
+        let (permit, account_thread) = self.enter(account)?;
         // First the account's own turn: its long queue stands in front of nobody else.
-        let own = own.acquire_owned().await.expect("nobody closes it");
+        let account_thread = account_thread.acquire_owned().await.expect("nobody closes it");
         let thread = self.threads.clone().acquire_owned().await.expect("nobody closes it");
         let running = tokio::task::spawn_blocking(move || {
             // Held by the work, not by its caller: hanging up frees no thread.
-            let _held = (thread, own, place);
+            let _held = (thread, account_thread, permit);
             work();
         });
         running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
     }
 
-    fn enter(&self, account: &Arc<str>) -> Result<(Place, Arc<Semaphore>)> {
+    fn enter(&self, account: &Arc<str>) -> Result<(Permit, Arc<Semaphore>)> {
         let full = |why| reasons::OVERLOADED.refuse(format!("the CPU pool is full: {why}")).retry_after_ms(250);
         let mut shares = lock(&self.shares);
-        if shares.values().map(|share| share.places).sum::<usize>() >= PLACES {
-            return Err(full(format!("{PLACES} computations wait on this node")));
+        if shares.values().map(|share| share.tasks).sum::<usize>() >= TASKS_MAX {
+            return Err(full(format!("{TASKS_MAX} computations wait on this node")));
         }
-        let new = || Share { places: 0, threads: Arc::new(Semaphore::new(self.threads_an_account)) };
+        let new = || Share { tasks: 0, threads: Arc::new(Semaphore::new(self.threads_per_account)) };
         let share = shares.entry(account.clone()).or_insert_with(new);
-        if share.places >= PLACES_AN_ACCOUNT {
-            return Err(full(format!("{PLACES_AN_ACCOUNT} computations of this account wait")));
+        if share.tasks >= TASKS_PER_ACCOUNT {
+            return Err(full(format!("{TASKS_PER_ACCOUNT} computations of this account wait")));
         }
-        share.places += 1;
-        Ok((Place { account: account.clone(), shares: self.shares.clone() }, share.threads.clone()))
+        share.tasks += 1;
+        Ok((Permit { account: account.clone(), shares: self.shares.clone() }, share.threads.clone()))
     }
 }
 
-impl Drop for Place {
+impl Drop for Permit {
     fn drop(&mut self) {
         let mut shares = lock(&self.shares);
         if let Some(share) = shares.get_mut(&self.account) {
-            share.places -= 1;
-            if share.places == 0 {
+            share.tasks -= 1;
+            if share.tasks == 0 {
                 shares.remove(&self.account);
             }
         }
@@ -108,7 +112,7 @@ mod tests {
     #[tokio::test]
     async fn one_account_takes_neither_all_places_nor_all_threads() {
         let pool = Pool::new(2);
-        let held: Vec<_> = (0..PLACES_AN_ACCOUNT).map(|_| hold(&pool, "greedy")).collect();
+        let held: Vec<_> = (0..TASKS_PER_ACCOUNT).map(|_| hold(&pool, "greedy")).collect();
         let refused = quick(&pool, "greedy").await.unwrap_err();
         assert!(refused.is(&reasons::OVERLOADED) && refused.detail.contains("this account"), "{refused}");
         quick(&pool, "modest").await.unwrap();
@@ -122,7 +126,7 @@ mod tests {
     #[tokio::test]
     async fn hanging_up_frees_a_place_in_the_queue_but_no_thread() {
         let pool = Pool::new(2);
-        let (releases, calls): (Vec<_>, Vec<_>) = (0..PLACES).map(|n| hold(&pool, &n.to_string())).unzip();
+        let (releases, calls): (Vec<_>, Vec<_>) = (0..TASKS_MAX).map(|n| hold(&pool, &n.to_string())).unzip();
         assert!(quick(&pool, "late").await.unwrap_err().detail.contains("this node"));
         drop(calls);
         assert_eq!((lock(&pool.shares).len(), pool.threads.available_permits()), (2, 0));

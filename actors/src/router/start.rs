@@ -1,183 +1,173 @@
-//! Putting a router together.
+//! Starts the supervisors and assembles a router from its parts.
 
-use super::admission::Admission;
-use super::aim::Hints;
-use super::budget::Budget;
-use super::carrier::{LAUNCHED_MAX, Post};
-use super::{GroupEntry, IdleConfig, Inner, Router, ServiceEntry, StartError, sweeper};
+use super::entity::EntityRouter;
+use super::forward::Forwarder;
+use super::handlers::Handlers;
+use super::pool::Pool;
+use super::relay::RouterRelay;
+use super::{Parts, Router, sweeper};
 use crate::actor::ActorConfig;
 use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::{NodeSupervisor, StartService};
 use crate::clock::{Clock, monotonic_now};
-use crate::env::Env;
-use crate::in_flight::InFlight;
+use crate::driver::ShardConfig;
+use crate::groups::lease::WorkerLeases;
+use crate::groups::local::LocalGroups;
+use crate::groups::scatter::Scatter;
+use crate::groups::view::{ClusterView, GroupEntry};
+use crate::messaging::delivery::Delivery;
+use crate::messaging::pubsub::PubSub;
 use crate::node_services::{LocalNodeServices, NodeConfig};
 use crate::peers::Peers;
+use crate::registry::{ServiceEntry, ServiceRegistry};
+use crate::system::System;
+use crate::system::hot::HotEntities;
 use crate::trace::Tracer;
 use cluster::meta::Meta;
 use ractor::{Actor, ActorRef};
+use sdk::public::Site;
 use sdk::{Here, Service};
 use std::collections::BTreeMap;
-use std::sync::{Arc, OnceLock, Weak};
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::runtime::Handle;
-use tokio::sync::{Semaphore, oneshot, watch};
+use tokio::sync::{oneshot, watch};
 use wire::ids::GroupId;
 
+/// When idle shards are stopped and swept. Tests use shorter times than the default.
+#[derive(Clone, Copy, Debug)]
+pub struct IdleConfig {
+    /// The actor of a shard with nothing to do stops after this long. The next call starts it again.
+    pub idle: Duration,
+    /// How often every shard is checked for expired rows and for being idle.
+    pub sweep_interval: Duration,
+}
+
+impl Default for IdleConfig {
+    fn default() -> IdleConfig {
+        IdleConfig { idle: Duration::from_secs(60), sweep_interval: Duration::from_secs(1) }
+    }
+}
+
+/// Why a node's actors did not start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    #[error("actors cannot be started: {0}")]
+    Actors(String),
+    #[error("the groups' last timestamps cannot be read: {0}")]
+    Rows(#[from] storage::replica::Error),
+}
+
+impl StartError {
+    fn actors(error: impl std::fmt::Display) -> StartError {
+        StartError::Actors(error.to_string())
+    }
+}
+
 impl Router {
-    /// Starts the actors over `groups`: all of the cluster's, wherever their replicas are.
+    /// Starts the router and its supervisors.
     ///
-    /// `meta` may change while it runs, but for what is fixed when a cluster is founded. `key` is the cluster's.
+    /// `groups` holds all of the cluster's groups, wherever their replicas are. `meta` may change while the router runs,
+    /// except for what is fixed when a cluster is created. `key` is the cluster's key.
     pub async fn start(
         services: Vec<Service>,
         groups: BTreeMap<GroupId, GroupEntry>,
         meta: watch::Receiver<Arc<Meta>>,
         key: [u8; 32],
         peers: Arc<dyn Peers>,
-        me: NodeConfig,
+        node: NodeConfig,
     ) -> Result<Router, StartError> {
-        Router::start_with(services, groups, meta, key, peers, me, IdleConfig::default()).await
+        Router::start_with(services, groups, meta, key, peers, node, IdleConfig::default()).await
     }
 
-    /// As [`Router::start`], with other times.
+    /// Like [`Router::start`], with other idle times.
     pub async fn start_with(
         services: Vec<Service>,
         groups: BTreeMap<GroupId, GroupEntry>,
         meta: watch::Receiver<Arc<Meta>>,
         key: [u8; 32],
         peers: Arc<dyn Peers>,
-        me: NodeConfig,
+        node: NodeConfig,
         idle_config: IdleConfig,
     ) -> Result<Router, StartError> {
-        let (env, founded) = (me.surroundings.clone(), meta.borrow().clone());
+        let (env, initial) = (node.surroundings.clone(), meta.borrow().clone());
         let clock = Arc::new(Clock::new(env.clone(), peers.clone()));
-        let (root, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(|e| StartError::actors(&e))?;
-        let (mut seats, post) = (BTreeMap::new(), Arc::new(Post::default()));
+        let relay = Arc::new(RouterRelay::new());
+        let (supervisor, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(StartError::actors)?;
+        let mut entries = Vec::new();
         for service in services.into_iter().map(Arc::new) {
-            let name = service.name();
-            let (carrier, count) = (post.clone(), founded.topology.groups);
-            let common = Common {
-                clock: clock.clone(),
-                env: env.clone(),
-                key,
-                public_url: me.public_url.clone(),
-                idle: idle_config.idle,
-                carrier,
-                groups: count,
-            };
-            let seat = seat(service, &groups, &common, &root).await?;
-            seats.insert(name, seat);
+            let mut actors = BTreeMap::new();
+            for (id, group) in groups.iter().filter(|(id, _)| **id != GroupId::META) {
+                restore_clock(&clock, group, service.name())?;
+                let mailbox = Arc::new(Mailbox::default());
+                let shard = ShardConfig {
+                    service: service.clone(),
+                    group: group.handle.clone(),
+                    rows: group.rows.clone(),
+                    inbox: mailbox.clone(),
+                    carrier: relay.clone(),
+                    groups: initial.topology.groups,
+                    key,
+                    public_url: node.public_url.clone(),
+                };
+                let (clock, env, idle_timeout) = (clock.clone(), env.clone(), idle_config.idle);
+                actors.insert(*id, ActorConfig { shard, mailbox, clock, env, idle_timeout });
+            }
+            entries.push(start_service(&supervisor, service, actors).await?);
         }
-        let site = sdk::public::Site::new(key, me.public_url.clone());
-        let node = me.node;
-        let tracer = Arc::new(Tracer::new(node, me.incarnation));
-        let machine = Arc::new(LocalNodeServices::new(me, clock.clone()));
-        let (admission, under_way): (Arc<Admission>, Arc<InFlight>) = Default::default();
-        let here = Here::new(machine.clone());
-        let stalled_at = groups.keys().map(|group| (*group, Default::default())).collect();
-        let (hints, budget) = (Hints::new(groups.keys().copied()), Budget::new(monotonic_now(), env.random()));
-        let watches = super::follow::Watches::of(&groups);
-        let inner = Arc::new(Inner {
-            services: seats,
-            groups,
-            me: node,
-            founded,
-            key,
-            meta,
-            peers,
-            hints,
-            stalled_at,
-            budget,
-            pool: env.cores().map(super::pool::Pool::new),
-            clock,
-            env,
-            admission,
-            under_way,
-            here,
-            site,
-            root,
-            sent: Default::default(),
-            launched: Semaphore::new(LAUNCHED_MAX),
-            runtime: Handle::current(),
-            streams: Default::default(),
-            watches,
-            tracer,
-            sys_pages: Semaphore::new(super::sys::PAGES_AT_ONCE),
-            far: super::follow::far(),
-            bus: Default::default(),
-            hot: Arc::new(super::hot::HotEntities::new(monotonic_now())),
+
+        let services = Arc::new(ServiceRegistry::new(entries));
+        let site = Site::new(key, node.public_url.clone());
+        let tracer = Arc::new(Tracer::new(node.node, node.incarnation));
+        let hot = Arc::new(HotEntities::new(monotonic_now()));
+        let node_services = Arc::new(LocalNodeServices::new(node.clone(), clock.clone()));
+        let cluster = Arc::new(ClusterView::new(node.node, groups, meta, peers, env.clone()));
+        let local = Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, site.url().clone()));
+        let scatter = Arc::new(Scatter { cluster: cluster.clone(), tracer });
+        let parts = Arc::new(Parts {
+            admission: Arc::default(),
+            entities: EntityRouter::new(cluster.clone(), local.clone(), hot.clone()),
+            handlers: Handlers { context: Here::new(node_services.clone()), site, pool: env.cores().map(Pool::new) },
+            forwarder: Forwarder::new(cluster.clone()),
+            hosted_streams: Arc::default(),
+            delivery: Arc::new(Delivery { cluster: cluster.clone(), services: services.clone() }),
+            pubsub: Arc::new(PubSub::new(cluster.clone())),
+            leases: Arc::new(WorkerLeases { cluster: cluster.clone(), clock }),
+            system: System::new(cluster.clone(), services.clone(), local.clone(), scatter.clone(), hot),
+            cluster,
+            services,
+            local,
+            scatter,
+            supervisor,
         });
-        post.begin(&inner);
-        let router = Router { inner };
-        if router.inner.groups.contains_key(&GroupId::META) {
-            machine.keep_lease(&router, router.inner.founded.nodes.len() <= 1).await;
+        let router = Router { parts };
+        relay.connect(router.downgrade());
+        if router.parts.cluster.groups().contains_key(&GroupId::META) {
+            node_services.maintain_lease(&router.parts.leases, initial.nodes.len() <= 1).await;
         }
-        sweeper::start(&router.inner, idle_config.sweep_interval);
+        sweeper::start(&router, idle_config.sweep_interval);
         Ok(router)
     }
 }
 
-impl Router {
-    /// For tasks that must not keep it alive.
-    pub(crate) fn downgrade(&self) -> Watched {
-        Watched(Arc::downgrade(&self.inner))
+/// Raises the clock to the time of the service's last entry in a local replica. A replica that is added later is read
+/// when its shard opens.
+fn restore_clock(clock: &Clock, group: &GroupEntry, service: &str) -> Result<(), StartError> {
+    match group.rows.get().map(|store| cluster::node::mark(&store, service)) {
+        // `Gone` means that the replica was removed from its group after this node opened it.
+        None | Some(Ok(None) | Err(storage::replica::Error::Gone(_))) => {}
+        Some(Ok(Some(mark))) => clock.not_before(wire::Rfc3339(mark.now_ns)),
+        Some(Err(error)) => return Err(error.into()),
     }
+    Ok(())
 }
 
-/// A router that may be gone.
-pub(crate) struct Watched(Weak<Inner>);
-
-impl Watched {
-    pub(crate) fn upgrade(&self) -> Option<Router> {
-        self.0.upgrade().map(|inner| Router { inner })
-    }
-}
-
-/// What all shards of a node have.
-struct Common {
-    clock: Arc<Clock>,
-    env: Arc<dyn Env>,
-    key: [u8; 32],
-    public_url: Arc<str>,
-    idle: Duration,
-    carrier: Arc<Post>,
-    groups: u16,
-}
-
-async fn seat(
+async fn start_service(
+    node_supervisor: &ActorRef<StartService>,
     service: Arc<Service>,
-    groups: &BTreeMap<GroupId, GroupEntry>,
-    common: &Common,
-    root: &ActorRef<StartService>,
+    configs: BTreeMap<GroupId, ActorConfig>,
 ) -> Result<ServiceEntry, StartError> {
-    let mut shards = BTreeMap::new();
-    for (group, GroupEntry { handle, rows }) in groups.iter().filter(|(group, _)| **group != GroupId::META) {
-        // Where there is a replica here; one that comes later is read when a shard opens its view.
-        match rows.get().map(|store| cluster::node::mark(&store, service.name())) {
-            // It left its group since this node opened it.
-            None | Some(Ok(None) | Err(storage::replica::Error::Gone(_))) => {}
-            Some(Ok(Some(mark))) => common.clock.not_before(wire::Rfc3339(mark.now_ns)),
-            Some(Err(error)) => return Err(error.into()),
-        }
-        let seat = ActorConfig {
-            service: service.clone(),
-            group: handle.clone(),
-            rows: rows.clone(),
-            mailbox: Arc::new(Mailbox::default()),
-            clock: common.clock.clone(),
-            env: common.env.clone(),
-            carrier: common.carrier.clone(),
-            groups: common.groups,
-            key: common.key,
-            public_url: common.public_url.clone(),
-            idle: common.idle,
-        };
-        shards.insert(*group, seat);
-    }
-    let mailboxes = shards.iter().map(|(group, seat)| (*group, seat.mailbox.clone())).collect();
+    let mailboxes = configs.iter().map(|(group, config)| (*group, config.mailbox.clone())).collect();
     let (started, supervisor) = oneshot::channel();
-    root.cast(StartService { configs: shards, started }).map_err(|e| StartError::actors(&e))?;
-    let supervisor = supervisor.await.map_err(|e| StartError::actors(&e))?;
-    let schemas = service.endpoints().map(|endpoint| (endpoint.name, OnceLock::new())).collect();
-    Ok(ServiceEntry { tables: service.tables().into(), service, schemas, supervisor, mailboxes })
+    node_supervisor.cast(StartService { configs, started }).map_err(StartError::actors)?;
+    Ok(ServiceEntry::new(service, supervisor.await.map_err(StartError::actors)?, mailboxes))
 }

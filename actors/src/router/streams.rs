@@ -1,201 +1,188 @@
-//! Streams that run on another node. Their items are fetched, some at a time: whoever reads slowly asks seldom, so that the
-//! code there waits as it would here.
+//! Streams whose code runs on one node while their reader is on another.
+//!
+//! The reader's node ([`RemoteStream`]) fetches items from the hosting node ([`HostedStreams`]) in small batches. A slow
+//! reader fetches rarely, so the stream's code feels the same backpressure as it would locally.
 
-use super::Router;
-use super::message::{self, Asked, Items, Remote, Told};
-use super::mixed::Codec;
-use super::start::Watched;
-use crate::call::Answer;
 use crate::clock::monotonic_now;
-use rand::Rng;
+use crate::groups::view::ClusterView;
+use crate::protocol::{self, PeerRequest, PeerResponse, StreamItems};
+use crate::registry::ServiceEntry;
+use crate::registry::codec::Codec;
 use sdk::runtime::{RawItems, RawSink, Taker, pipe};
 use sdk::{Endpoint, Error};
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use wire::Outcome;
 use wire::error::reasons;
 use wire::ids::NodeId;
 
-/// Items that travel in one answer.
-const AT_ONCE: usize = 16;
-/// An answer without an item comes after this long, so that both sides know of each other.
-const QUIET: Duration = Duration::from_secs(5);
-/// Longer than that, and the answer is lost.
-const LATE: Duration = Duration::from_secs(8);
-/// A stream that nobody has asked about for so long has lost its reader.
-const FORGOTTEN: Duration = Duration::from_secs(20);
-/// What a reader takes within so long is told together.
-const TOLD_EVERY: Duration = Duration::from_millis(10);
+/// The most items in one response.
+const BATCH_MAX: usize = 16;
+/// Each side sends something at least this often, even without items, to show that it is alive.
+const KEEPALIVE: Duration = Duration::from_secs(5);
+/// A response that takes longer than this is considered lost.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(8);
+/// A hosted stream is closed when its reader has been silent for this long.
+const READER_TIMEOUT: Duration = Duration::from_secs(20);
+/// Items that the reader consumes within this time are reported together.
+const PROGRESS_DELAY: Duration = Duration::from_millis(10);
 
-/// Streams that run here for readers at other nodes.
+/// The streams that run on this node for readers on other nodes, by id.
 #[derive(Default)]
-pub(super) struct Streams {
-    open: Mutex<BTreeMap<u64, Arc<Held>>>,
-}
+pub(super) struct HostedStreams(Mutex<BTreeMap<u64, Arc<HostedStream>>>);
 
-struct Held {
+struct HostedStream {
     items: tokio::sync::Mutex<RawItems>,
+    service: Arc<ServiceEntry>,
     endpoint: Endpoint,
-    service: &'static str,
     codec: Codec,
     taker: Taker,
-    reader: Mutex<Reader>,
+    reader: Mutex<ReaderState>,
 }
 
-/// What is known of it.
-struct Reader {
-    taken: u64,
-    heard: Instant,
+struct ReaderState {
+    consumed: u64,
+    last_seen: Instant,
 }
 
-impl Streams {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<Held>>> {
-        self.open.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    fn get(&self, id: u64) -> Option<Arc<Held>> {
-        self.lock().get(&id).cloned()
-    }
-
-    /// How many there are.
-    #[cfg(test)]
-    pub(super) fn len(&self) -> usize {
-        self.lock().len()
-    }
-}
-
-impl Held {
-    fn reader(&self) -> MutexGuard<'_, Reader> {
+impl HostedStream {
+    fn reader(&self) -> MutexGuard<'_, ReaderState> {
         self.reader.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn touch(&self) {
-        self.reader().heard = monotonic_now();
+        self.reader().last_seen = monotonic_now();
     }
 }
 
-impl Router {
-    /// Starts a stream for a reader at another node, who fetches under the number that comes back.
-    pub(super) async fn open_for(&self, asked: Asked, deadline: Instant) -> Told<u64> {
-        let what = async {
-            let (seat, call, codec) = self.taken(asked, deadline)?;
-            let (endpoint, service) = (call.endpoint.clone(), seat.service.name());
-            let Answer::Items(items) = self.code(seat, call).await? else {
-                return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no stream on this node", endpoint.id())));
-            };
-            let (taker, reader) = (items.taker(), Mutex::new(Reader { taken: 0, heard: monotonic_now() }));
-            let held = Held { items: tokio::sync::Mutex::new(items), endpoint, service, codec, taker, reader };
-            // Nobody else can guess it: it stands for who opened it.
-            let id: u64 = self.inner.env.random().random();
-            self.inner.streams.lock().insert(id, Arc::new(held));
-            tokio::spawn(watch(self.downgrade(), id));
-            Ok(id)
+impl HostedStreams {
+    /// Hosts a live stream. `id` must be unguessable, because it is the reader's only credential.
+    pub(super) fn insert(
+        self: &Arc<HostedStreams>,
+        id: u64,
+        items: RawItems,
+        service: Arc<ServiceEntry>,
+        endpoint: Endpoint,
+        codec: Codec,
+    ) {
+        let (taker, reader) = (items.taker(), Mutex::new(ReaderState { consumed: 0, last_seen: monotonic_now() }));
+        let stream = HostedStream { items: tokio::sync::Mutex::new(items), service, endpoint, codec, taker, reader };
+        self.lock().insert(id, Arc::new(stream));
+        tokio::spawn(close_when_abandoned(Arc::downgrade(self), id));
+    }
+
+    /// Handles [`PeerRequest::StreamProgress`].
+    pub(super) fn on_progress(&self, id: u64, consumed: u64) {
+        let Some(stream) = self.get(id) else { return };
+        let mut reader = stream.reader();
+        reader.last_seen = monotonic_now();
+        // Reports may arrive out of order.
+        stream.taker.took(consumed.saturating_sub(reader.consumed));
+        reader.consumed = reader.consumed.max(consumed);
+    }
+
+    /// Handles [`PeerRequest::FetchStream`].
+    pub(super) async fn fetch(&self, id: u64) -> Result<StreamItems, Error> {
+        let gone = || reasons::LEADER_LOST.refuse("the stream is over: open it again").with_outcome(Outcome::Unknown);
+        let stream = self.get(id).ok_or_else(gone)?;
+        stream.touch();
+        let mut source = stream.items.lock().await;
+        let first = match tokio::time::timeout(KEEPALIVE, source.recv()).await {
+            Ok(None) => {
+                self.close(id);
+                return Ok(StreamItems { items: vec![], ended: true });
+            }
+            Ok(Some(item)) => Some(item),
+            Err(_) => None,
         };
-        Told { what: what.await, leader: None }
+        let ready = first.into_iter().chain(std::iter::from_fn(|| source.ready())).take(BATCH_MAX);
+        let items = ready.map(|item| stream.service.encode_reply(&stream.endpoint, &item?, stream.codec)).collect();
+        stream.touch();
+        Ok(StreamItems { items, ended: false })
     }
 
-    /// Its reader is there.
-    pub(super) fn taken_for(&self, id: u64, taken: u64) {
-        let Some(held) = self.inner.streams.get(id) else { return };
-        let mut reader = held.reader();
-        reader.heard = monotonic_now();
-        // What was said may overtake what was said before.
-        held.taker.took(taken.saturating_sub(reader.taken));
-        reader.taken = reader.taken.max(taken);
+    pub(super) fn close(&self, id: u64) {
+        self.lock().remove(&id);
     }
 
-    /// The next items of a stream that runs here.
-    pub(super) async fn fetch_for(&self, id: u64) -> Told<Items> {
-        let what = async {
-            let gone =
-                || reasons::LEADER_LOST.refuse("the stream is over: open it again").with_outcome(Outcome::Unknown);
-            let held = self.inner.streams.get(id).ok_or_else(gone)?;
-            held.touch();
-            let mut from = held.items.lock().await;
-            let first = match tokio::time::timeout(QUIET, from.recv()).await {
-                Ok(None) => {
-                    self.close_for(id);
-                    return Ok(Items { items: vec![], ended: true });
-                }
-                Ok(Some(item)) => Some(item),
-                Err(_) => None,
-            };
-            let seat = self.inner.services.get(held.service).ok_or_else(gone)?;
-            let more = std::iter::from_fn(|| from.ready());
-            let shown = first.into_iter().chain(more).take(AT_ONCE);
-            let items = shown.map(|item| seat.reply_out(&held.endpoint, &item?, held.codec)).collect();
-            held.touch();
-            Ok(Items { items, ended: false })
-        };
-        Told { what: what.await, leader: None }
+    #[cfg(test)]
+    pub(super) fn len(&self) -> usize {
+        self.lock().len()
     }
 
-    /// Its reader is gone.
-    pub(super) fn close_for(&self, id: u64) {
-        self.inner.streams.lock().remove(&id);
+    fn get(&self, id: u64) -> Option<Arc<HostedStream>> {
+        self.lock().get(&id).cloned()
     }
 
-    /// What a reader here gets of a stream that runs on `node`.
-    pub(super) fn items(&self, endpoint: Endpoint, node: NodeId, id: u64) -> Answer {
-        let (out, items) = pipe(AT_ONCE);
-        // It is live there.
-        out.live();
-        let (router, mut end, told) = (self.clone(), out.again(), out.again());
+    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, Arc<HostedStream>>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Closes a stream whose reader has gone without closing it.
+async fn close_when_abandoned(streams: Weak<HostedStreams>, id: u64) {
+    loop {
+        // tidy: sleep because there is no notification when a reader's node dies
+        tokio::time::sleep(READER_TIMEOUT).await;
+        let Some(streams) = streams.upgrade() else { return };
+        let Some(stream) = streams.get(id) else { return };
+        if monotonic_now() - stream.reader().last_seen >= READER_TIMEOUT {
+            return streams.close(id);
+        }
+    }
+}
+
+/// The reader's end of a stream that is live on `node`.
+pub(super) struct RemoteStream {
+    pub(super) cluster: Arc<ClusterView>,
+    pub(super) service: Arc<ServiceEntry>,
+    pub(super) endpoint: Endpoint,
+    pub(super) node: NodeId,
+    pub(super) id: u64,
+}
+
+impl RemoteStream {
+    /// Starts fetching in the background, and returns the items for the local reader.
+    pub(super) fn start(self) -> RawItems {
+        let (sink, items) = pipe(BATCH_MAX);
+        sink.live();
+        let (mut error_sink, progress) = (sink.again(), sink.again());
         tokio::spawn(async move {
             let error = tokio::select! {
                 biased;
-                () = end.closed() => None,
-                ended = router.fetch(&endpoint, node, id, &out) => ended.err(),
-                () = router.tell_taken(node, id, told) => None,
+                () = error_sink.closed() => None,
+                result = self.fetch_all(&sink) => result.err(),
+                () = self.report_progress(progress) => None,
             };
             if let Some(error) = error {
                 // The reader may be gone.
-                let _ = end.send(Err(error.at(&endpoint.id()))).await;
+                let _ = error_sink.send(Err(error.at(&self.endpoint.id()))).await;
             }
-            let taken = end.taken();
-            // Its reader need not wait for what follows.
-            drop((out, end));
-            router.say(node, &Remote::Taken(id, taken)).await;
-            // It is forgotten there all the same, later.
-            router.say(node, &Remote::Close(id)).await;
+            let consumed = error_sink.taken();
+            // End the local stream first, so that the reader does not wait for the two requests below.
+            drop((sink, error_sink));
+            self.notify(&PeerRequest::StreamProgress(self.id, consumed)).await;
+            // If this is lost, the hosting node closes the stream after `READER_TIMEOUT`.
+            self.notify(&PeerRequest::CloseStream(self.id)).await;
         });
-        Answer::Items(items)
+        items
     }
 
-    async fn say(&self, node: NodeId, message: &Remote) {
-        if let Ok(message) = message::encode(message) {
-            let _ = self.inner.peers.call(node, message, monotonic_now() + LATE).await;
-        }
-    }
-
-    /// What the reader has taken, and now and then that it is there: it may take long for one item.
-    async fn tell_taken(&self, node: NodeId, id: u64, mut out: RawSink) {
+    async fn fetch_all(&self, sink: &RawSink) -> Result<(), Error> {
+        let node = self.node;
         loop {
-            if tokio::time::timeout(QUIET, out.has_taken()).await.is_ok() {
-                // tidy: sleep because what is taken meanwhile is told with it
-                tokio::time::sleep(TOLD_EVERY).await;
-            }
-            let taken = out.taken();
-            self.say(node, &Remote::Taken(id, taken)).await;
-        }
-    }
-
-    async fn fetch(&self, endpoint: &Endpoint, node: NodeId, id: u64, out: &RawSink) -> Result<(), Error> {
-        let seat = self.inner.services.get(endpoint.service);
-        let seat = seat.ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse(endpoint.service))?;
-        loop {
-            let message = message::encode(&Remote::Fetch(id))?;
-            let sent = self.inner.peers.call(node, message, monotonic_now() + LATE).await;
+            let request = protocol::encode(&PeerRequest::FetchStream(self.id))?;
+            let sent = self.cluster.peers.call(node, request, monotonic_now() + RESPONSE_TIMEOUT).await;
             let bytes = sent.map_err(|why| {
                 let detail = format!("the stream runs on node {node}, and the link to it broke: {why}; open it again");
                 reasons::LEADER_LOST.refuse(detail).with_outcome(Outcome::Unknown)
             })?;
-            let told: Told<Items> = wire::endpoint::decode(&bytes)?;
-            let Items { items, ended } = told.what?;
+            let response: PeerResponse<StreamItems> = wire::endpoint::decode(&bytes)?;
+            let StreamItems { items, ended } = response.result?;
             for item in items {
-                let item = item.and_then(|body| seat.reply_in(endpoint, body));
-                if out.send(item).await.is_err() {
+                let item = item.and_then(|body| self.service.decode_reply(&self.endpoint, body));
+                if sink.send(item).await.is_err() {
                     return Ok(());
                 }
             }
@@ -204,17 +191,24 @@ impl Router {
             }
         }
     }
-}
 
-/// Ends a stream whose reader has gone without a word.
-async fn watch(router: Watched, id: u64) {
-    loop {
-        // tidy: sleep because nobody tells of a reader that is gone
-        tokio::time::sleep(FORGOTTEN).await;
-        let Some(router) = router.upgrade() else { return };
-        let Some(held) = router.inner.streams.get(id) else { return };
-        if monotonic_now() - held.reader().heard >= FORGOTTEN {
-            return router.close_for(id);
+    /// Reports how many items the reader has consumed. It also reports when nothing changed, because a reader may spend
+    /// a long time on one item.
+    async fn report_progress(&self, mut sink: RawSink) {
+        loop {
+            if tokio::time::timeout(KEEPALIVE, sink.has_taken()).await.is_ok() {
+                // tidy: sleep because items that are consumed meanwhile go into the same report
+                tokio::time::sleep(PROGRESS_DELAY).await;
+            }
+            let consumed = sink.taken();
+            self.notify(&PeerRequest::StreamProgress(self.id, consumed)).await;
+        }
+    }
+
+    /// Sends a request whose response does not matter.
+    async fn notify(&self, request: &PeerRequest) {
+        if let Ok(request) = protocol::encode(request) {
+            let _ = self.cluster.peers.call(self.node, request, monotonic_now() + RESPONSE_TIMEOUT).await;
         }
     }
 }

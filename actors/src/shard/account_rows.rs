@@ -9,7 +9,7 @@ use sdk::runtime::keys;
 pub(crate) const MESSAGES: [u8; 1] = [outbox::MESSAGE];
 
 /// Prefixes of the replies kept for the account's sessions, and of its parked messages.
-pub(crate) fn of(account: &str, service: &str) -> [Vec<u8>; 2] {
+pub(crate) fn prefixes(account: &str, service: &str) -> [Vec<u8>; 2] {
     let mut sessions = idempotency::session_prefix(service);
     keys::escape(account.as_bytes(), &mut sessions);
     [sessions, parked::within(service, account)]

@@ -5,6 +5,7 @@ use super::idempotency::{self, Decided, IdempotencyRecord};
 use super::outgoing::IdGenerator;
 use super::sessions::SessionVerdict;
 use super::{Mutant, Now, ReplyTo, Shard, saga};
+use crate::call::log_panic;
 use crate::invariants::{never_early, own_rows};
 use bytes::Bytes;
 use sdk::runtime::{Due, Effects, Layered, Op, Outgoing, Rows, Scope};
@@ -189,13 +190,7 @@ impl Shard {
             }
             Ok(Err(error)) => Err(error.at(&command.endpoint.id())),
             Err(panic) => {
-                let what = panic_text(panic.as_ref());
-                tracing::error!(
-                    endpoint = command.endpoint.id(),
-                    account = &**command.account,
-                    panic = what,
-                    "a command panicked"
-                );
+                log_panic("a command", &command.endpoint.id(), command.account, panic.as_ref());
                 self.quarantine.panicked(command.account.clone(), command.entity.clone(), now.instant);
                 let error = reasons::PANICKED.refuse(format!("{} failed; nothing was changed", command.endpoint.id()));
                 let error = error.at(&command.endpoint.id());
@@ -345,10 +340,4 @@ fn size_bytes(op: &Op) -> usize {
 struct IdempotencyKey {
     key: Bytes,
     hash: [u8; 16],
-}
-
-/// What a panic said.
-pub(crate) fn panic_text(panic: &(dyn std::any::Any + Send)) -> &str {
-    let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("a panic without words")
 }

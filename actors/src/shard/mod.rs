@@ -23,14 +23,13 @@ mod sessions;
 mod tests;
 mod timers;
 
-pub(crate) use command::panic_text;
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
 pub(crate) use idempotency::{
     CALLER_ID_RETENTION_NS, IdempotencyRecord, find_records, has_sessions, store as store_record,
 };
 pub use mutants::{Mutant, Mutants};
 pub(crate) use outbox::{has_pending_messages, pending_channels};
-pub use outgoing::ShardId;
+use outgoing::ShardId;
 pub(crate) use parked::{ParkedFilter, ParkedId, ScanLimit, Unpark, find as find_parked, read as read_parked, unpark};
 pub use reconcile::{Channels, Reconciled};
 pub use replies::{Replies, ReplyTo};
@@ -54,7 +53,7 @@ use std::time::Instant;
 use timers::Timers;
 use wire::Outcome;
 use wire::error::reasons;
-use wire::ids::Term;
+use wire::ids::{GroupId, Term};
 
 pub type Lanes = Channels; // TEMPORARY-ALIAS
 pub type Mended = Reconciled; // TEMPORARY-ALIAS
@@ -121,7 +120,8 @@ enum SpeculativeState {
 
 impl Shard {
     /// `key`: the cluster's own.
-    pub fn new(service: Arc<Service>, shard_id: ShardId, key: [u8; 32], public_url: Arc<str>) -> Shard {
+    pub fn new(service: Arc<Service>, group: GroupId, groups: u16, key: [u8; 32], public_url: Arc<str>) -> Shard {
+        let shard_id = ShardId { service: service.name(), group, groups };
         let tables = service.tables().into();
         Shard {
             service,

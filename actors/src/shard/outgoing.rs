@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 
 /// Where a shard is among all others.
 #[derive(Clone, Debug)]
-pub struct ShardId {
+pub(super) struct ShardId {
     pub service: &'static str,
     pub group: wire::ids::GroupId,
     /// How many groups own entities: fixed when the cluster is founded.

@@ -33,7 +33,7 @@ pub(crate) struct Parked {
 
 impl Parked {
     /// What is to be run, and whether it undoes something.
-    pub(crate) fn letter(&self) -> Option<(&Invocation, bool)> {
+    pub(crate) fn invocation(&self) -> Option<(&Invocation, bool)> {
         match &self.message.what {
             MessageKind::Letter { letter, .. } => Some((letter, false)),
             MessageKind::Undo(letter) => Some((letter, true)),
@@ -145,7 +145,7 @@ pub(crate) struct ParkedFilter<'a> {
     pub(crate) account: &'a str,
     /// Only those behind it.
     pub(crate) after: Option<&'a ParkedId>,
-    pub(crate) most: ScanLimit,
+    pub(crate) limit: ScanLimit,
 }
 
 /// No more once there are as many.
@@ -159,11 +159,11 @@ pub(crate) struct ScanLimit {
 pub(crate) fn find(
     rows: &dyn Rows,
     group: GroupId,
-    wanted: &ParkedFilter<'_>,
+    filter: &ParkedFilter<'_>,
 ) -> Result<(Vec<(ParkedId, Bytes)>, bool), Error> {
-    let first = within(wanted.service, wanted.account);
+    let first = within(filter.service, filter.account);
     let (mut from, end) = (first.clone(), keys::successor(&first));
-    if let Some(after) = wanted.after {
+    if let Some(after) = filter.after {
         let mut next = after.key();
         // The same key may lie in a group whose turn comes later.
         if group <= after.group {
@@ -176,7 +176,7 @@ pub(crate) fn find(
         let some = rows.scan(&from, &end, Order::Ascending, ROWS_AT_ONCE)?;
         let were_last = some.len() < ROWS_AT_ONCE;
         for (key, value) in some {
-            if found.len() >= wanted.most.rows || bytes >= wanted.most.bytes {
+            if found.len() >= filter.limit.rows || bytes >= filter.limit.bytes {
                 return Ok((found, true));
             }
             let broken = || reasons::STORAGE.refuse("a parked message's row has a key that makes no sense");
@@ -205,14 +205,14 @@ pub(crate) enum Unpark {
 }
 
 /// The command that does it, in an entry of the shard that has the row; its reply says whether the row was still there.
-pub(crate) fn unpark(id: &ParkedId, how: Unpark, service: Arc<Service>) -> RunCommand {
+pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> RunCommand {
     let key = Bytes::from(id.key());
     Arc::new(move |tx, _| {
         let end = [&key[..], &[0]].concat();
         let Some((_, row)) = tx.raw_scan(&key, &end, Order::Ascending, 1)?.pop() else {
             return wire::endpoint::encode(&false);
         };
-        if how == Unpark::Retry {
+        if action == Unpark::Retry {
             tx.post(Outgoing { letter: message_to_resend(&read(&row)?, &service)?, undo: None });
         }
         tx.stage(Op::Delete { key: key.clone() });
@@ -222,7 +222,7 @@ pub(crate) fn unpark(id: &ParkedId, how: Unpark, service: Arc<Service>) -> RunCo
 
 /// The same letter, of an endpoint that this program has.
 fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
-    let (letter, _) = parked.letter().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
+    let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
         return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));

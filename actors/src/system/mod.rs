@@ -1,10 +1,168 @@
 //! The system service `_`: endpoints that the runtime implements itself.
+//!
+//! Each module holds the API types of its endpoints, the code that coordinates a call, and the part that runs on each group.
+//!
+//! | module | endpoints |
+//! |---|---|
+//! | [`outcome`] | `Outcome` |
+//! | [`tables`] | `Jobs`, `Timers`, `Outbox` |
+//! | [`account_data`] | `Stored`, `Erase`, `Export`, `Import` |
+//! | [`parked`] | `Parked`, `RetryParked`, `DropParked` |
+//! | [`tree`] | `Tree` |
+//!
+//! [`backlog`] and [`hot`] provide figures for metrics and status. The node adds further endpoints to `_` with
+//! [`own_endpoints!`](crate::own_endpoints) and answers those itself.
 
 pub mod account_data;
+pub mod backlog;
+pub mod hot;
 pub mod outcome;
 pub mod parked;
 pub mod tables;
 pub mod tree;
 
+use crate::call::Call;
+use crate::groups::local::LocalGroups;
+use crate::groups::scatter::Scatter;
+use crate::groups::view::ClusterView;
+use crate::protocol::CallHeader;
+use crate::registry::ServiceRegistry;
+use crate::shard::Unpark;
+use account_data::{EraseRequest, ExportRequest, ImportRequest, StoredRequest};
+use bytes::Bytes;
+use hot::HotEntities;
+use outcome::OutcomeRequest;
+use parked::{DropParkedRequest, ParkedRequest, RetryParkedRequest};
+use sdk::{Error, Key};
+use std::sync::Arc;
+use std::time::Instant;
+use tables::{JobsRequest, OutboxRequest, TimersRequest};
+use tokio::sync::Semaphore;
+use tree::TreeRequest;
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::limits::Bound;
+use wire::rpc::{Body, RequestId};
+use wire::{Endpoint, Request};
+
 /// The name of the system service. No other service can have this name.
 pub const SERVICE: &str = "_";
+
+/// The number of items on a page when the request sets no `limit`.
+pub const PAGE: u32 = 100;
+/// The largest `limit`.
+pub const PAGE_MAX: u32 = 1000;
+/// The schema bound of a `limit` field.
+pub const LIMIT: Bound = Bound::up_to(PAGE_MAX as i64);
+
+/// Declares endpoints of the system service.
+#[macro_export]
+macro_rules! own_endpoints {
+    ($($name:literal: $request:ty => $response:ty $({ $($more:item)* })?;)*) => {$(
+        impl wire::Request for $request {
+            type Response = $response;
+            type Kind = wire::endpoint::kind::Handler;
+            const SERVICE: &'static str = $crate::system::SERVICE;
+            const ENDPOINT: &'static str = $name;
+            $($($more)*)?
+        }
+    )*};
+}
+
+/// The endpoints that [`System::dispatch`] answers.
+pub(crate) fn endpoints() -> Vec<Endpoint> {
+    vec![
+        Endpoint::of::<OutcomeRequest>(),
+        Endpoint::of::<JobsRequest>(),
+        Endpoint::of::<TimersRequest>(),
+        Endpoint::of::<OutboxRequest>(),
+        Endpoint::of::<StoredRequest>(),
+        Endpoint::of::<EraseRequest>(),
+        Endpoint::of::<ExportRequest>(),
+        Endpoint::of::<ImportRequest>(),
+        Endpoint::of::<ParkedRequest>(),
+        Endpoint::of::<RetryParkedRequest>(),
+        Endpoint::of::<DropParkedRequest>(),
+        Endpoint::of::<TreeRequest>(),
+    ]
+}
+
+/// What the system endpoints work with.
+pub(crate) struct System {
+    cluster: Arc<ClusterView>,
+    services: Arc<ServiceRegistry>,
+    local: Arc<LocalGroups>,
+    scatter: Arc<Scatter>,
+    pub hot: Arc<HotEntities>,
+    table_permits: Semaphore,
+}
+
+impl System {
+    pub(crate) fn new(
+        cluster: Arc<ClusterView>,
+        services: Arc<ServiceRegistry>,
+        local: Arc<LocalGroups>,
+        scatter: Arc<Scatter>,
+        hot: Arc<HotEntities>,
+    ) -> System {
+        System { cluster, services, local, scatter, hot, table_permits: Semaphore::new(tables::CONCURRENT_PAGES) }
+    }
+
+    pub(crate) async fn dispatch(&self, call: Call) -> Result<Bytes, Error> {
+        let reply = match call.endpoint.name {
+            OutcomeRequest::ENDPOINT => outcome::outcome(self, call).await,
+            JobsRequest::ENDPOINT => tables::jobs(self, call).await,
+            TimersRequest::ENDPOINT => tables::timers(self, call).await,
+            OutboxRequest::ENDPOINT => tables::outbox(self, call).await,
+            StoredRequest::ENDPOINT => account_data::stored(self, call).await,
+            EraseRequest::ENDPOINT => account_data::erase(self, call).await,
+            ExportRequest::ENDPOINT => account_data::export(self, call).await,
+            ImportRequest::ENDPOINT => account_data::import(self, call).await,
+            ParkedRequest::ENDPOINT => parked::list(self, call).await,
+            RetryParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Retry).await,
+            DropParkedRequest::ENDPOINT => parked::unpark(self, call, Unpark::Drop).await,
+            TreeRequest::ENDPOINT => tree::tree(self, call).await,
+            name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
+        };
+        reply.map(Bytes::from)
+    }
+}
+
+/// The page size for a request's `limit`.
+fn page_size(limit: i64) -> usize {
+    if limit <= 0 { PAGE as usize } else { limit.min(PAGE_MAX.into()) as usize }
+}
+
+/// Rebuilds the call of a system operation that another node sent, as a call to the endpoint `R`.
+fn peer_call<R: Request>(header: CallHeader, deadline: Instant) -> Result<Call, Error> {
+    let Body::Binary { bytes, .. } = header.body else {
+        return Err(reasons::BAD_BODY.refuse("the runtime's own are asked for in binary"));
+    };
+    Ok(Call {
+        account: header.account.as_str().into(),
+        endpoint: Endpoint::of::<R>(),
+        request_id: RequestId::None,
+        deadline,
+        trace: Trace { trace: header.trace, span: header.span },
+        body: bytes.0.into(),
+        stale_ok: false,
+    })
+}
+
+/// A call under which the runtime runs its own command in a service's shard. Its endpoint is a renamed copy of
+/// `template`, any endpoint of that service, and cannot be called by clients.
+fn shard_call(call: &Call, template: &Endpoint, name: &'static str) -> Call {
+    let mut endpoint = template.clone();
+    (endpoint.name, endpoint.key) = (name, "");
+    (endpoint.sensitive, endpoint.settles, endpoint.frees) = (false, false, false);
+    endpoint.key_of = |_| Ok(Key::None);
+    Call {
+        account: call.account.clone(),
+        endpoint,
+        request_id: RequestId::None,
+        deadline: call.deadline,
+        trace: call.trace,
+        body: Bytes::new(),
+        stale_ok: false,
+    }
+}

@@ -1,11 +1,29 @@
-//! What runs on a node, as its supervisors see it: an endpoint of the runtime itself. For operators: it shows every account's
-//! entities.
+//! `_.Tree`: the supervision tree of one node, with failed actors, quarantined entities and the busiest entities.
+//!
+//! It is for operators, because it names entities of all accounts.
 
-use crate::system::SERVICE;
+use super::System;
+use super::hot::HotEntity;
+use crate::actor::ActorMessage;
+use crate::actor::mailbox::Mailbox;
+use crate::actor::supervisor::{FailureReport, SupervisorMessage};
+use crate::call::Call;
+use crate::clock::monotonic_now;
+use crate::registry::ServiceEntry;
+use crate::shard::QuarantineEntry;
+use futures::future::join_all;
 use schemars::JsonSchema;
+use sdk::Error;
 use serde::{Deserialize, Serialize};
-use wire::Request;
-use wire::endpoint::kind;
+use std::time::{Duration, Instant};
+use tokio::sync::oneshot;
+
+/// An actor that is busy for longer than this is shown without the details that only it knows.
+const ACTOR_TIMEOUT: Duration = Duration::from_millis(500);
+
+crate::own_endpoints! {
+    "Tree": TreeRequest => TreeResponse;
+}
 
 /// Show the actors of the node that is asked, what failed in them, and its busiest entities.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -67,22 +85,54 @@ pub struct QuarantinedEntity {
     pub rests_ms: u64,
 }
 
-/// An entity that is asked for a lot.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct HotEntity {
-    /// its service
-    pub service: String,
-    /// whose calls
-    pub account: String,
-    /// the entity
-    pub entity: String,
-    /// calls a second, on this node
-    pub per_second: u64,
+pub(super) async fn tree(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let until = call.deadline.min(monotonic_now() + ACTOR_TIMEOUT);
+    let services: Vec<_> = system.services.iter().map(|service| describe_service(service, until)).collect();
+    let services = join_all(services).await;
+    let hottest = system.hot.busiest(monotonic_now());
+    wire::endpoint::encode(&TreeResponse { node: system.cluster.me.0, services, hottest })
 }
 
-impl Request for TreeRequest {
-    type Response = TreeResponse;
-    type Kind = kind::Handler;
-    const SERVICE: &'static str = SERVICE;
-    const ENDPOINT: &'static str = "Tree";
+async fn describe_service(service: &ServiceEntry, until: Instant) -> ServiceInfo {
+    let (sender, receiver) = oneshot::channel();
+    // If the supervisor has stopped, the sender is dropped and no failures are shown.
+    drop(service.supervisor.cast(SupervisorMessage::GetFailures(sender)));
+    let failures = receive_or_default(receiver, until).await;
+    let mut shards = Vec::new();
+    for (group, mailbox) in &service.mailboxes {
+        shards.push(describe_shard(group.0, mailbox, failures.get(group).cloned().unwrap_or_default(), until));
+    }
+    let mut shards = join_all(shards).await;
+    shards.retain(|shard| shard.state != "rests" || shard.failures > 0);
+    ServiceInfo { service: service.name().into(), shards }
+}
+
+async fn describe_shard(group: u64, mailbox: &Mailbox, report: FailureReport, until: Instant) -> ShardInfo {
+    let (sender, receiver) = oneshot::channel();
+    let is_running = mailbox.actor().is_some_and(|actor| actor.cast(ActorMessage::GetQuarantined(sender)).is_ok());
+    let quarantined = receive_or_default(receiver, until).await;
+    let describe = |QuarantineEntry { account, entity, panics, left }: QuarantineEntry| QuarantinedEntity {
+        account: account.to_string(),
+        entity: entity.to_string(),
+        panics: panics.into(),
+        rests_ms: left.as_millis() as u64,
+    };
+    let state = match (is_running, report.starts_in) {
+        (true, _) => "runs",
+        (false, Some(_)) => "waits",
+        (false, None) => "rests",
+    };
+    ShardInfo {
+        group,
+        state: state.into(),
+        waiting: mailbox.waiting() as u64,
+        failures: report.failures,
+        why: report.why,
+        starts_in_ms: report.starts_in.filter(|_| !is_running).map_or(0, |left| left.as_millis() as u64),
+        resting: quarantined.into_iter().map(describe).collect(),
+    }
+}
+
+async fn receive_or_default<T: Default>(receiver: oneshot::Receiver<T>, until: Instant) -> T {
+    tokio::time::timeout_at(until.into(), receiver).await.ok().and_then(Result::ok).unwrap_or_default()
 }

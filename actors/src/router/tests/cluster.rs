@@ -242,7 +242,7 @@ impl Cluster {
         assert!(shared.set(routers.clone()).is_ok());
         // Before anybody else leads, so that it is not asked for between the messages counted here.
         let give_up = Instant::now() + Duration::from_secs(20);
-        while routers[&1].inner.here.worker().is_err() {
+        while routers[&1].parts.handlers.context.worker().is_err() {
             assert!(Instant::now() < give_up, "no worker number");
             tokio::task::yield_now().await;
         }

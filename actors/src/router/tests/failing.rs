@@ -165,7 +165,7 @@ async fn an_actor_that_is_killed_leaves_its_mailbox_to_the_next() {
     let waiting = test_node.call(bump("e", 1));
     let killed = async {
         test_node.until(|test_node| !test_node.router.active_shards().is_empty()).await;
-        for mailbox in test_node.router.inner.services["kit"].mailboxes.values() {
+        for mailbox in test_node.router.parts.services.get("kit").unwrap().mailboxes.values() {
             if let Some(actor) = mailbox.actor() {
                 actor.kill();
             }
@@ -181,7 +181,7 @@ async fn a_router_that_stops_says_so_at_once_to_everybody() {
     test_node.router.stop();
     test_node
         .until(|test_node| {
-            test_node.router.inner.services["kit"].supervisor.get_status() == ractor::ActorStatus::Stopped
+            test_node.router.parts.services.get("kit").unwrap().supervisor.get_status() == ractor::ActorStatus::Stopped
         })
         .await;
     for _ in 0..3 {

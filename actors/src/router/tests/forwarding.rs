@@ -3,7 +3,7 @@
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
 use crate::call::Call;
-use crate::router::message::{Asked, Of, Remote, Reply, Told};
+use crate::protocol::{CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::system::outcome::OutcomeRequest;
 use crate::test_service::*;
 use std::time::{Duration, Instant};
@@ -56,7 +56,7 @@ async fn a_call_of_another_node_is_never_sent_on() {
     let cluster = Cluster::start().await;
     let body = wire::endpoint::encode(&bump("e", 1)).unwrap();
     let schema = (wire::Endpoint::of::<BumpRequest>().schema_hash)();
-    let of = Of {
+    let header = CallHeader {
         account: "alice".into(),
         service: "kit".into(),
         endpoint: "Bump".into(),
@@ -65,21 +65,21 @@ async fn a_call_of_another_node_is_never_sent_on() {
         trace: [0; 16],
         span: [0; 8],
     };
-    let asked = Remote::Command(Asked { of, request_id: RequestId::None, entity: "e".into() });
-    let message = bytes::Bytes::from(wire::codec::encode(&asked).unwrap());
-    let told = |node: u64, time: Duration| {
+    let request = PeerRequest::Command(CallRequest { header, request_id: RequestId::None, entity: "e".into() });
+    let message = bytes::Bytes::from(wire::codec::encode(&request).unwrap());
+    let respond = |node: u64, time: Duration| {
         let answer = cluster.routers[&node].remote(NodeId(3), message.clone(), time);
-        async { wire::codec::decode::<Told<Reply>>(&answer.await.unwrap()).unwrap() }
+        async { wire::codec::decode::<PeerResponse<PeerReply>>(&answer.await.unwrap()).unwrap() }
     };
-    let Told { what, leader } = told(2, Duration::from_secs(20)).await;
-    let error = what.unwrap_err();
+    let PeerResponse { result, leader } = respond(2, Duration::from_secs(20)).await;
+    let error = result.unwrap_err();
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
     assert_eq!((leader, cluster.sent()), (Some(NodeId(1)), vec![]));
     // One that comes too late does not run (P14).
-    let error = told(1, Duration::ZERO).await.what.unwrap_err();
+    let error = respond(1, Duration::ZERO).await.result.unwrap_err();
     assert!(error.is(&reasons::DEADLINE) && error.outcome == Outcome::NotRun, "{error:?}");
     assert_eq!(cluster.count(1, "e").await, 0);
-    assert!(told(1, Duration::from_secs(20)).await.what.is_ok());
+    assert!(respond(1, Duration::from_secs(20)).await.result.is_ok());
     let garbage = cluster.routers[&1].remote(NodeId(3), bytes::Bytes::from_static(&[1, 99]), Duration::from_secs(1));
     assert_eq!(garbage.await.unwrap_err().outcome, Outcome::NotRun);
 }
@@ -200,8 +200,8 @@ async fn p6_an_outcome_is_told_by_all_nodes() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     let ask = |id: &str, fence: bool| OutcomeRequest { id: id.into(), fence, ..Default::default() };
     cluster.once_at(3, bump("e", 1), "done").await.unwrap();
-    let told = cluster.at(2, ask("done", false)).await.unwrap();
-    assert_eq!((told.state.as_str(), told.calls.len()), ("done", 1));
+    let respond = cluster.at(2, ask("done", false)).await.unwrap();
+    assert_eq!((respond.state.as_str(), respond.calls.len()), ("done", 1));
     // Came in at the third, runs on the first, asked for at the second.
     let syncs = cluster.raft.as_ref().unwrap().syncs.clone();
     syncs.close();
@@ -215,8 +215,8 @@ async fn p6_an_outcome_is_told_by_all_nodes() {
     syncs.open();
     assert_eq!(call.await.unwrap().unwrap().count, 2);
     // A fence at one node holds at all.
-    let told = cluster.at(2, ask("late", true)).await.unwrap();
-    assert_eq!((told.state.as_str(), told.definite), ("not_seen", true));
+    let respond = cluster.at(2, ask("late", true)).await.unwrap();
+    assert_eq!((respond.state.as_str(), respond.definite), ("not_seen", true));
     for node in 1..=3 {
         let error = cluster.once_at(node, bump("e", 1), "late").await.unwrap_err();
         assert!(error.is(&reasons::ID_GIVEN_UP) && error.outcome == Outcome::NotRun, "{error:?}");
@@ -239,7 +239,9 @@ async fn worker_numbers_come_from_who_leads_meta() {
     let cluster = Cluster::start().await;
     let lease = |node: u64, life: u64| {
         let router = cluster.routers[&node].clone();
-        async move { router.lease(Incarnation(life), Instant::now() + Duration::from_secs(20)).await.unwrap() }
+        async move {
+            router.parts.leases.acquire(Incarnation(life), Instant::now() + Duration::from_secs(20)).await.unwrap()
+        }
     };
     let (first, second, third) = (lease(1, 1).await, lease(2, 1).await, lease(3, 1).await);
     assert!(first != second && second != third && first != third, "{first} {second} {third}");

@@ -2,9 +2,9 @@
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
+use crate::protocol::Topic;
 use crate::router::Router;
-use crate::router::follow::Trusts;
-use crate::router::message::Topic;
+use crate::router::live_query::TrustedReplicas;
 use crate::test_service::{self, CountRequest, Counted};
 use bytes::Bytes;
 use sdk::runtime::Heard;
@@ -14,10 +14,11 @@ use wire::rpc::RequestId;
 
 const LONG: Duration = Duration::from_secs(15);
 
-async fn follow(router: &Router, entity: &str, seen: i64, time: Duration, trusts: &Trusts) -> i64 {
+async fn follow(router: &Router, entity: &str, seen: i64, time: Duration, trusted: &TrustedReplicas) -> i64 {
     let call = TestNode::call_of("alice", &CountRequest { entity: entity.into() }, RequestId::None);
     let seen = wire::endpoint::encode(&Counted { count: seen }).unwrap();
-    let reply = router.follow(call, seen.into(), time, trusts.clone()).await.unwrap();
+    let service = router.parts.services.get("kit").unwrap();
+    let reply = router.parts.entities.follow(service, call, seen.into(), time, trusted.clone()).await.unwrap();
     wire::endpoint::decode::<Counted>(&reply).unwrap().count
 }
 
@@ -26,11 +27,11 @@ async fn every_state_that_is_waited_for_is_told() {
     let cluster = Cluster::start().await;
     for node in 1..=3 {
         let entity = format!("e{node}");
-        let (router, trusts) = (&cluster.routers[&node], Trusts::default());
+        let (router, trusted) = (&cluster.routers[&node], TrustedReplicas::default());
         let follows = async {
             let mut seen = 0;
             while seen < 200 {
-                let next = follow(router, &entity, seen, LONG, &trusts).await;
+                let next = follow(router, &entity, seen, LONG, &trusted).await;
                 assert!(next > seen, "node {node}: {next} behind {seen}");
                 seen = next;
             }
@@ -50,9 +51,9 @@ async fn every_state_that_is_waited_for_is_told() {
 async fn what_stays_the_same_is_told_when_the_time_is_over() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 3)).await.unwrap();
-    let trusts = Trusts::default();
-    assert_eq!(follow(&cluster.routers[&2], "e", 0, LONG, &trusts).await, 3);
-    let waits = follow(&cluster.routers[&2], "e", 3, Duration::from_millis(200), &trusts);
+    let trusted = TrustedReplicas::default();
+    assert_eq!(follow(&cluster.routers[&2], "e", 0, LONG, &trusted).await, 3);
+    let waits = follow(&cluster.routers[&2], "e", 3, Duration::from_millis(200), &trusted);
     let (same, _) = tokio::join!(waits, cluster.at(1, bump("other", 1)));
     assert_eq!(same, 3);
 }
@@ -60,8 +61,8 @@ async fn what_stays_the_same_is_told_when_the_time_is_over() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_without_the_rows_asks_one_that_has_them() {
     let cluster = Cluster::of(|node, group| node != 3 || group == GroupId::META, |_| test_service::service()).await;
-    let trusts = Trusts::default();
-    let (seen, _) = tokio::join!(follow(&cluster.routers[&3], "e", 0, LONG, &trusts), async {
+    let trusted = TrustedReplicas::default();
+    let (seen, _) = tokio::join!(follow(&cluster.routers[&3], "e", 0, LONG, &trusted), async {
         cluster.sent_at_least(1).await;
         cluster.at(1, bump("e", 1)).await.unwrap()
     });
@@ -73,11 +74,11 @@ fn topic(topic: &str) -> Topic {
 }
 
 async fn publish(cluster: &Cluster, node: u64, to: &str, n: u32) {
-    cluster.routers[&node].publish(topic(to), n.to_be_bytes().to_vec().into()).await.unwrap();
+    cluster.routers[&node].parts.pubsub.publish(topic(to), n.to_be_bytes().to_vec().into()).await.unwrap();
 }
 
-async fn next(heard: &mut Box<dyn Heard>) -> u32 {
-    let message: Bytes = tokio::time::timeout(LONG, heard.next()).await.expect("a message is missing").unwrap();
+async fn next(subscription: &mut Box<dyn Heard>) -> u32 {
+    let message: Bytes = tokio::time::timeout(LONG, subscription.next()).await.expect("a message is missing").unwrap();
     u32::from_be_bytes(message[..].try_into().unwrap())
 }
 
@@ -88,12 +89,12 @@ async fn whoever_listens_hears_all_from_then_on_in_order() {
         // Just now nobody listened, and everybody was told so.
         publish(&cluster, 1, "t", 0).await;
         publish(&cluster, 3, "t", 0).await;
-        let mut heard = cluster.routers[&2].listen(topic("t")).await.unwrap();
+        let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
         for n in 1..20 {
             publish(&cluster, [1, 2, 3][n as usize % 3], "t", n).await;
         }
         for n in 1..20 {
-            assert_eq!(next(&mut heard).await, n, "round {round}");
+            assert_eq!(next(&mut subscription).await, n, "round {round}");
         }
     }
 }
@@ -101,7 +102,7 @@ async fn whoever_listens_hears_all_from_then_on_in_order() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_message_travels_only_where_somebody_listens() {
     let cluster = Cluster::start().await;
-    let mut heard = cluster.routers[&2].listen(topic("t")).await.unwrap();
+    let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
     publish(&cluster, 1, "t", 1).await;
     cluster.sent();
     for n in 2..10 {
@@ -110,21 +111,21 @@ async fn a_message_travels_only_where_somebody_listens() {
     assert!(cluster.sent().iter().filter(|way| **way == (1, 3)).count() <= 1, "once a second at most");
     publish(&cluster, 1, "other", 0).await;
     for n in 1..10 {
-        assert_eq!(next(&mut heard).await, n);
+        assert_eq!(next(&mut subscription).await, n);
     }
-    drop(heard);
-    assert!(cluster.routers[&2].inner.bus.is_empty());
+    drop(subscription);
+    assert!(!cluster.routers[&2].parts.pubsub.has_subscribers());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_node_that_is_gone_does_not_hold_up_the_others_for_long() {
     let cluster = Cluster::start().await;
-    let mut heard = cluster.routers[&2].listen(topic("t")).await.unwrap();
+    let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();
     cluster.next(3, vec![Fate::Swallowed; 1000]);
     let began = Instant::now();
     for n in 0..100 {
         publish(&cluster, 1, "t", n).await;
-        assert_eq!(next(&mut heard).await, n);
+        assert_eq!(next(&mut subscription).await, n);
     }
     assert!(began.elapsed() < Duration::from_secs(10), "{:?}", began.elapsed());
 }

@@ -3,6 +3,7 @@
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
 use crate::call::{Answer, Dispatch};
+use crate::protocol::{CallHeader, CallRequest, PeerReply, PeerRequest, PeerResponse};
 use crate::test_service::*;
 use cluster::meta::Services;
 use std::collections::BTreeSet;
@@ -60,10 +61,10 @@ async fn a_stream_brings_all_its_items_and_ends_with_its_reader() {
     assert_eq!(seen, 100);
     let Ok(Answer::Items(mut items)) = cluster.routers[&2].call(open(i64::MAX)).await else { panic!("no stream") };
     assert!(items.recv().await.is_some_and(|item| item.is_ok()));
-    assert_eq!(cluster.routers[&3].inner.streams.len(), 1);
+    assert_eq!(cluster.routers[&3].parts.hosted_streams.len(), 1);
     drop(items);
     let give_up = std::time::Instant::now() + std::time::Duration::from_secs(20);
-    while cluster.routers[&3].inner.streams.len() > 0 {
+    while cluster.routers[&3].parts.hosted_streams.len() > 0 {
         assert!(std::time::Instant::now() < give_up, "the stream runs on without a reader");
         tokio::task::yield_now().await;
     }
@@ -117,15 +118,11 @@ async fn who_does_not_run_it_either_never_sends_it_on() {
     let call = TestNode::call_of("alice", &echo(), RequestId::None);
     let endpoint = wire::Endpoint::of::<EchoRequest>();
     let body = wire::rpc::Body::Binary { schema: (endpoint.schema_hash)(), bytes: wire::Bytes(call.body.to_vec()) };
-    let asked = crate::router::message::Asked {
-        of: crate::router::entity::of(&call, body),
-        request_id: RequestId::None,
-        entity: String::new(),
-    };
-    let message = crate::router::message::encode(&crate::router::message::Remote::Run(asked)).unwrap();
+    let asked =
+        CallRequest { header: CallHeader::new(&call, body), request_id: RequestId::None, entity: String::new() };
+    let message = crate::protocol::encode(&PeerRequest::Run(asked)).unwrap();
     let answer = cluster.routers[&3].remote(NodeId(1), message, std::time::Duration::from_secs(20)).await;
-    let told: crate::router::message::Told<crate::router::message::Reply> =
-        wire::endpoint::decode(&answer.unwrap()).unwrap();
-    assert!(told.what.is_err_and(|error| error.is(&reasons::NOT_RUN)));
+    let told: PeerResponse<PeerReply> = wire::endpoint::decode(&answer.unwrap()).unwrap();
+    assert!(told.result.is_err_and(|error| error.is(&reasons::NOT_RUN)));
     assert_eq!(cluster.sent(), []);
 }

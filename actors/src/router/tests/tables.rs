@@ -86,7 +86,7 @@ async fn jobs_are_found_among_other_rows() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn messages_that_cannot_be_delivered_show_in_the_outbox() {
     let cluster = cluster().await;
-    let group = |entity: &str| cluster.routers[&1].inner.group_of("alice", "kit", entity);
+    let group = |entity: &str| cluster.routers[&1].parts.cluster.group_of("alice", "kit", entity);
     let to = (0..).map(|n| format!("to{n}")).find(|to| group(to) != group("from")).unwrap();
     // Its leader takes nothing.
     cluster.lead_some(2, |led| led == group(&to));

@@ -1,6 +1,6 @@
 //! Ground for a shard: committed rows in a map, and calls made by hand.
 
-use crate::shard::{Command, Now, Replies, ReplyTo, Shard, ShardId, Step};
+use crate::shard::{Command, Now, Replies, ReplyTo, Shard, Step};
 use crate::test_service;
 use bytes::Bytes;
 use cluster::entry::Entry;
@@ -77,12 +77,7 @@ impl TestShard {
     pub fn in_group(group: u64) -> TestShard {
         let start = Instant::now();
         let now = Now { time: wire::Rfc3339(1_000_000_000_000), instant: start };
-        let shard = Shard::new(
-            Arc::new(test_service::service()),
-            ShardId { service: "kit", group: GroupId(group), groups: 4 },
-            [3; 32],
-            "".into(),
-        );
+        let shard = Shard::new(Arc::new(test_service::service()), GroupId(group), 4, [3; 32], "".into());
         let mut fixture = TestShard { shard, rows: Committed::default(), start, now, epoch: 0 };
         fixture.open();
         fixture

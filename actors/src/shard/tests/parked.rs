@@ -13,17 +13,17 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
-const MOST: ScanLimit = ScanLimit { rows: 1000, bytes: 1 << 20 };
+const LIMIT: ScanLimit = ScanLimit { rows: 1000, bytes: 1 << 20 };
 
 /// What is parked at `shut`, and how much each would bring it.
 fn parked(world: &World) -> Vec<(ParkedId, i64)> {
     let at = group_of("shut");
-    let wanted = ParkedFilter { service: "kit", account: "", after: None, most: MOST };
+    let wanted = ParkedFilter { service: "kit", account: "", after: None, limit: LIMIT };
     let (found, more) = find_parked(&world.grounds[at].rows, GroupId(at as u64 + 1), &wanted).unwrap();
     assert!(!more);
     let by = |row: &[u8]| {
         let parked = read_parked(row).unwrap();
-        let request: TakeRequest = serde_json::from_slice(&parked.letter().unwrap().0.body.0).unwrap();
+        let request: TakeRequest = serde_json::from_slice(&parked.invocation().unwrap().0.body.0).unwrap();
         request.by
     };
     found.into_iter().map(|(id, row)| (id, by(&row))).collect()
@@ -142,14 +142,14 @@ fn a_page_goes_on_where_the_one_before_ended() {
     let at = group_of("shut");
     let group = GroupId(at as u64 + 1);
     let page = |after: Option<&ParkedId>, account, rows, bytes| {
-        let wanted = ParkedFilter { service: "kit", account, after, most: ScanLimit { rows, bytes } };
+        let wanted = ParkedFilter { service: "kit", account, after, limit: ScanLimit { rows, bytes } };
         find_parked(&world.grounds[at].rows, group, &wanted).unwrap()
     };
     let all = parked(&world);
     assert_eq!(all.len(), 70);
     let (mut seen, mut after) = (vec![], None);
     loop {
-        let (rows, more) = page(after.as_ref(), "alice", 33, MOST.bytes);
+        let (rows, more) = page(after.as_ref(), "alice", 33, LIMIT.bytes);
         seen.extend(rows.into_iter().map(|(id, _)| id));
         after = seen.last().cloned();
         if !more {
@@ -157,12 +157,12 @@ fn a_page_goes_on_where_the_one_before_ended() {
         }
     }
     assert_eq!(seen, all.into_iter().map(|(id, _)| id).collect::<Vec<_>>());
-    assert_eq!((page(None, "bob", 33, MOST.bytes).0.len(), page(None, "alic", 33, MOST.bytes).0.len()), (0, 0));
+    assert_eq!((page(None, "bob", 33, LIMIT.bytes).0.len(), page(None, "alic", 33, LIMIT.bytes).0.len()), (0, 0));
     let (small, more) = page(None, "", 33, 1);
     assert!(small.len() == 1 && more, "one at least, however few bytes are wanted");
     // Of another group the same key comes behind the cursor, or did before it.
     let other = |group| {
-        let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), most: MOST };
+        let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), limit: LIMIT };
         find_parked(&world.grounds[at].rows, group, &wanted).unwrap().0.len()
     };
     assert_eq!((other(group), other(GroupId(group.0 + 1)), other(GroupId(group.0 - 1))), (69, 70, 69));

@@ -1,133 +1,297 @@
-//! All that an account holds: endpoints of the runtime itself that measure, export, import and erase it. For operators: they name
-//! any account.
+//! `_.Stored`, `_.Erase`, `_.Export` and `_.Import`: measure, delete, export and import all data of an account.
+//!
+//! They are for operators, because they can name any account. The node that receives the call takes each group through the
+//! task in small *steps*, so that other accounts' calls run in between and a new leader continues where the last one stopped.
 
-use schemars::JsonSchema;
+mod api;
+mod read;
+mod walk;
+mod write;
+
+pub use api::*;
+
+use super::{SERVICE, System, peer_call, shard_call};
+use crate::call::Call;
+use crate::clock::monotonic_now;
+use crate::groups::scatter::{GroupFuture, GroupOperation};
+use crate::groups::view::no_leader;
+use crate::protocol::{AccountStep, GroupResult, GroupsRequest, PeerRequest};
+use crate::registry::ServiceEntry;
+use futures::{StreamExt, TryStreamExt, stream};
+use rand::Rng;
+use sdk::runtime::account_key::AccountKey;
+use sdk::runtime::cursor;
+use sdk::runtime::portable::Holding;
+use sdk::{Bytes, Error};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use wire::limits::Bound;
-use wire::{Bytes, Reason, Rfc3339};
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use wire::Outcome;
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::ids::GroupId;
+use wire::rpc::RequestId;
 
-pub use sdk::runtime::portable::Portable;
+/// How many groups work on a task at the same time.
+const CONCURRENCY: usize = 4;
+/// The wait between two rounds of an erase.
+const ERASE_PAUSE: Duration = Duration::from_millis(100);
 
-/// The service that says who may do what in this cluster. Its rows never travel: an import must not bring rights along.
-pub const ACCOUNT_SERVICE: &str = "account";
-/// Rows in one call of `Import`.
-pub const ROWS_MAX: usize = 1000;
-
-/// The account still writes, or messages of it are under way.
-pub const ACCOUNT_BUSY: Reason = Reason::conflict("account_busy");
-/// An import would mix with what is there.
-pub const NOT_EMPTY: Reason = Reason::conflict("not_empty");
-
-const NAME: Bound = Bound::bytes(1, 256);
-const ROWS: Bound = Bound::items(0, ROWS_MAX);
-
-/// Count what an account stores, by service. It reads every row.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct StoredRequest {
-    /// which account
-    #[schemars(transform = NAME.on())]
-    pub account: String,
+/// What a group does for the call's account. It is sent between nodes, so the order of the variants must not change.
+#[derive(Clone, Serialize, Deserialize)]
+enum Task {
+    CountRows,
+    /// Counts the undelivered messages from or to this service. An empty name means any service.
+    CountMessages(String),
+    Export(String),
+    Erase,
+    /// Imports rows once under this request id, because a timer that is written again would fire again.
+    Import(ImportRequest, String),
+    CountIdempotencyRecords,
 }
 
-/// Keys and values of one replica, before compression; without rows of shared entities.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct StoredResponse {
-    /// of all services together
-    pub bytes: u64,
-    /// those that hold anything, by name
-    pub services: Vec<ServiceUsage>,
-    /// beside those: of replies and fences kept under request ids, mostly for a day
-    pub kept_bytes: u64,
+pub(super) async fn stored(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let request: StoredRequest = checked_request(&call)?;
+    let account = AccountTasks::new(system, call, &request.account)?;
+    let counted = account.run_everywhere(Task::CountRows).await?.counted.into_iter();
+    let services: Vec<_> = counted.map(|(service, (rows, bytes))| ServiceUsage { service, rows, bytes }).collect();
+    let records = account.run_everywhere(Task::CountIdempotencyRecords).await?;
+    let kept_bytes = records.counted.values().map(|(_, bytes)| bytes).sum();
+    encode(&StoredResponse { bytes: services.iter().map(|usage| usage.bytes).sum(), services, kept_bytes })
 }
 
-/// What one service holds.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[schemars(rename = "StoredBy")]
-pub struct ServiceUsage {
-    /// its name
-    pub service: String,
-    /// rows, those of indexes among them
-    pub rows: u64,
-    /// their keys and values
-    pub bytes: u64,
+pub(super) async fn erase(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let request: EraseRequest = checked_request(&call)?;
+    let rows = AccountTasks::new(system, call, &request.account)?.erase().await.map_err(partly_done)?;
+    encode(&EraseResponse { rows })
 }
 
-/// Delete all that an account holds: rows, timers, jobs, kept replies, parked messages. Suspend it first. After an error call
-/// again: it goes on with what is left.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct EraseRequest {
-    /// which account
-    #[schemars(transform = NAME.on())]
-    pub account: String,
+pub(super) async fn export(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let request: ExportRequest = checked_request(&call)?;
+    encode(&AccountTasks::new(system, call, &request.account)?.export(&request).await?)
 }
 
-/// Nothing is left.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct EraseResponse {
-    /// rows that this call deleted
-    pub rows: u64,
+pub(super) async fn import(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let request: ImportRequest = checked_request(&call)?;
+    encode(&AccountTasks::new(system, call, &request.account)?.import(request).await?)
 }
 
-/// Read a page of an account's rows in one service. `commons export` makes a whole of them.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ExportRequest {
-    /// which account
-    #[schemars(transform = NAME.on())]
-    pub account: String,
-    /// which service
-    #[schemars(transform = NAME.on())]
-    pub service: String,
-    /// where the page before ended
-    pub cursor: String,
+/// Checks the limits even for a call that bypassed ingress, because the empty account name means all shared entities.
+fn checked_request<R: DeserializeOwned>(call: &Call) -> Result<R, Error> {
+    call.endpoint.check(&call.body)?;
+    decode(&call.body)
 }
 
-/// A page: one moment of one group.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ExportResponse {
-    /// may be none, though more follow
-    pub rows: Vec<Portable>,
-    /// there may be more: ask again with it; empty = these were the last
-    pub cursor: String,
-    /// opens what is sealed in them: a secret
-    pub key: Bytes,
-    /// rows that had expired by then are left out
-    pub now: Rfc3339,
-    /// on the first page: messages of the account were under way from or to the service, which no row shows
-    pub under_way: bool,
+/// Coordinates the tasks of one call.
+struct AccountTasks<'a> {
+    system: &'a System,
+    /// The call, with the account that it is about in place of the operator's.
+    call: Call,
 }
 
-/// Write rows of an export. `commons import` does it in the right order: keys, rows, timers.
-#[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct ImportRequest {
-    /// whose they become
-    #[schemars(transform = NAME.on())]
-    pub account: String,
-    /// which service
-    #[schemars(transform = NAME.on())]
-    pub service: String,
-    /// the export's key: in a call without rows, while the account has none in this service
-    pub key: Bytes,
-    /// as they were exported
-    #[schemars(transform = ROWS.on())]
-    pub rows: Vec<Portable>,
-    /// only check them, and write nothing
-    pub dry_run: bool,
+impl<'a> AccountTasks<'a> {
+    fn new(system: &'a System, call: Call, account: &str) -> Result<AccountTasks<'a>, Error> {
+        if account == SERVICE {
+            return Err(reasons::BAD_BODY.refuse("account: this name is the cluster's own"));
+        }
+        Ok(AccountTasks { system, call: Call { account: account.into(), stale_ok: false, ..call } })
+    }
+
+    /// Timers and messages may write new rows during a round. So rounds are repeated until one begins without
+    /// undelivered messages and finds no rows.
+    async fn erase(&self) -> Result<u64, Error> {
+        let mut rows = 0;
+        loop {
+            let had_messages = self.has_messages("").await?;
+            let erased = self.run_everywhere(Task::Erase).await?.total_rows();
+            rows += erased;
+            if erased == 0 && !had_messages {
+                return Ok(rows);
+            }
+            if monotonic_now() + 2 * ERASE_PAUSE >= self.call.deadline {
+                return Err(ACCOUNT_BUSY.refuse("the account has not come to rest: suspend it, and call again"));
+            }
+            // tidy: sleep because there is no notification when messages in other groups have been delivered
+            tokio::time::sleep(ERASE_PAUSE).await;
+        }
+    }
+
+    async fn export(&self, request: &ExportRequest) -> Result<ExportResponse, Error> {
+        portable_service(self.system, &request.service)?;
+        let groups: Vec<GroupId> = self.system.cluster.data_groups().collect();
+        let (mut nth, mut from): (usize, Bytes) = match request.cursor.as_str() {
+            "" => Default::default(),
+            given => decode(&cursor::read(given)?).map_err(|_| cursor::foreign())?,
+        };
+        let under_way = request.cursor.is_empty() && self.has_messages(&request.service).await?;
+        let task = Task::Export(request.service.clone());
+        loop {
+            let group = *groups.get(nth).ok_or_else(cursor::foreign)?;
+            let AccountStep { next, rows, key, now, .. } = self.step(group, &task, &from).await?;
+            let was_empty = next.is_none() && rows.is_empty();
+            (nth, from) = next.map_or((nth + 1, Bytes::default()), |next| (nth, next));
+            if !was_empty || nth == groups.len() {
+                let cursor = if nth == groups.len() { String::new() } else { cursor::write(&encode(&(nth, from))?) };
+                return Ok(ExportResponse { rows, cursor, key, now, under_way });
+            }
+        }
+    }
+
+    async fn import(&self, mut request: ImportRequest) -> Result<ImportResponse, Error> {
+        let cluster = &self.system.cluster;
+        let holding = holding(self.system, portable_service(self.system, &request.service)?, &self.call);
+        let mut rows_by_group: BTreeMap<GroupId, Vec<Portable>> = BTreeMap::new();
+        if !request.key.0.is_empty() {
+            self.check_key(&request).await?;
+            rows_by_group.extend(cluster.data_groups().map(|group| (group, vec![])));
+        }
+        for row in std::mem::take(&mut request.rows) {
+            holding.place(&row)?;
+            if row.shared || !request.dry_run {
+                let space = if row.shared { "" } else { &request.account };
+                rows_by_group.entry(cluster.group_of(space, &request.service, &row.entity)).or_default().push(row);
+            }
+        }
+        // The id has the same form as that of a handler's first call.
+        let id = match &self.call.request_id {
+            RequestId::Caller(id) => format!("{id} 0"),
+            RequestId::Session { client, n, .. } => format!(" {client:032x} {n} 0"),
+            RequestId::None => format!(" {:032x}", cluster.env.random().random::<u128>()),
+        };
+        let task = |(group, rows)| (group, Task::Import(ImportRequest { rows, ..request.clone() }, id.clone()));
+        let tasks = rows_by_group.into_iter().map(task).collect();
+        Ok(ImportResponse { taken: self.run(tasks).await.map_err(partly_done)?.taken })
+    }
+
+    /// A key may be imported only into an empty service, because it could not decrypt what the account has there already.
+    async fn check_key(&self, request: &ImportRequest) -> Result<(), Error> {
+        let ImportRequest { account, service, key, rows, dry_run } = request;
+        if decode::<AccountKey>(&key.0).is_err() || !rows.is_empty() {
+            return Err(reasons::BAD_BODY.refuse("key: must be that of an export, in a call without rows"));
+        }
+        if !dry_run && self.run_everywhere(Task::CountRows).await?.counted.contains_key(service) {
+            return Err(NOT_EMPTY.refuse(format!("account {account:?} has rows in {service} already")));
+        }
+        Ok(())
+    }
+
+    /// Counts twice, because a rejected message changes no row and its undo may start in a group that was already counted.
+    async fn has_messages(&self, service: &str) -> Result<bool, Error> {
+        let count = || self.run_everywhere(Task::CountMessages(service.into()));
+        Ok(count().await?.total_rows() > 0 || count().await?.total_rows() > 0)
+    }
+
+    async fn run_everywhere(&self, task: Task) -> Result<AccountStep, Error> {
+        self.run(self.system.cluster.data_groups().map(|group| (group, task.clone())).collect()).await
+    }
+
+    /// Runs each task to its end, and returns the sum of all steps.
+    async fn run(&self, tasks: Vec<(GroupId, Task)>) -> Result<AccountStep, Error> {
+        let run_to_end = |(group, task): (GroupId, Task)| async move {
+            let (mut sum, mut from) = (AccountStep::default(), Some(Bytes::default()));
+            while let Some(at) = from {
+                let mut step = self.step(group, &task, &at).await?;
+                from = step.next.take();
+                sum.add(step);
+            }
+            Ok::<_, Error>(sum)
+        };
+        let (mut total, mut sums) = (AccountStep::default(), stream::iter(tasks).map(run_to_end).buffered(CONCURRENCY));
+        while let Some(sum) = sums.try_next().await? {
+            total.add(sum);
+        }
+        Ok(total)
+    }
+
+    async fn step(&self, group: GroupId, task: &Task, from: &Bytes) -> Result<AccountStep, Error> {
+        // A single node reads without waiting, so nothing else would yield to other tasks or check the deadline.
+        tokio::task::yield_now().await;
+        if monotonic_now() >= self.call.deadline {
+            return Err(reasons::DEADLINE.refuse("the call's time was over before all rows were gone through"));
+        }
+        let operation = RunStep { system: self.system, writes: matches!(task, Task::Erase | Task::Import(..)) };
+        let call = Call { body: encode(&(task, from))?.into(), ..self.call.clone() };
+        match self.system.scatter.run_on(&operation, &call, vec![group]).await?.results.pop() {
+            Some(GroupResult::AccountData(step)) => Ok(step),
+            _ => Err(reasons::PANICKED.refuse(format!("group {group} answered another question"))),
+        }
+    }
 }
 
-/// They are on a quorum's disks.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct ImportResponse {
-    /// shared entities that were left out: their names are another account's here
-    pub taken: Vec<String>,
+/// Handles [`PeerRequest::AccountData`].
+pub(crate) async fn serve(
+    system: &System,
+    writes: bool,
+    GroupsRequest { header, groups }: GroupsRequest,
+    deadline: Instant,
+) -> Result<bytes::Bytes, Error> {
+    let call = peer_call::<ExportRequest>(header, deadline)?;
+    system.scatter.respond(system.scatter.serve(&RunStep { system, writes }, &call, groups).await, false)
 }
 
-crate::own_endpoints! {
-    "Stored": StoredRequest => StoredResponse;
-    "Erase": EraseRequest => EraseResponse { const FREES: bool = true; };
-    "Export": ExportRequest => ExportResponse { const SENSITIVE: bool = true; };
-    "Import": ImportRequest => ImportResponse { const SENSITIVE: bool = true; const BODY_BYTES_MAX: usize = 2 << 20; };
+/// Takes one step in one group. The call's body holds the task and the key to start at.
+struct RunStep<'a> {
+    system: &'a System,
+    writes: bool,
+}
+
+impl GroupOperation for RunStep<'_> {
+    fn writes(&self) -> bool {
+        self.writes
+    }
+
+    fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
+        Box::pin(async move {
+            let (system, local, account) = (self.system, &self.system.local, &call.account);
+            system.cluster.check_clock()?;
+            let (task, Bytes(from)) = decode(&call.body)?;
+            let step = match &task {
+                Task::CountRows => {
+                    local.read(group, call, until, |rows, _| read::count_rows(rows, account, &from)).await?.0
+                }
+                Task::CountIdempotencyRecords => {
+                    local.read(group, call, until, |rows, _| read::count_records(rows, account, &from)).await?.0
+                }
+                Task::CountMessages(service) => {
+                    local
+                        .read(group, call, until, |rows, _| read::count_messages(rows, account, service, &from))
+                        .await?
+                        .0
+                }
+                Task::Export(service) => read::export(system, group, call, service, &from, until).await?,
+                Task::Erase => write::erase(system, group, call, &from, until).await?,
+                Task::Import(request, id) => write::import(system, group, call, request, id).await?,
+            };
+            Ok((GroupResult::AccountData(step), false))
+        })
+    }
+
+    fn peer_request(&self, request: GroupsRequest) -> PeerRequest {
+        PeerRequest::AccountData(self.writes, request)
+    }
+}
+
+/// The service with this name, if its rows may be exported and imported.
+fn portable_service<'a>(system: &'a System, name: &str) -> Result<&'a ServiceEntry, Error> {
+    if name == ACCOUNT_SERVICE {
+        return Err(reasons::BAD_BODY.refuse(format!("service: the rows of {ACCOUNT_SERVICE} stay in their cluster")));
+    }
+    system.services.matching(name)?.pop().ok_or_else(no_leader)
+}
+
+fn holding(system: &System, service: &ServiceEntry, call: &Call) -> Holding {
+    Holding::new(service.definition.clone(), &call.account, &system.local.key)
+}
+
+/// Like [`shard_call`], for the account's own rows in `service`.
+fn account_call(service: &ServiceEntry, call: &Call, name: &'static str) -> Result<Call, Error> {
+    let mut call = shard_call(call, service.definition.endpoints().next().ok_or_else(no_leader)?, name);
+    call.endpoint.shared = false;
+    Ok(call)
+}
+
+/// Marks the outcome as unknown, because other groups may have done their part.
+fn partly_done(error: Error) -> Error {
+    error.with_outcome(Outcome::Unknown)
 }

@@ -1,14 +1,30 @@
-//! System tables: the jobs, timers and outgoing messages in the groups' rows, as endpoints of the runtime itself.
+//! `_.Jobs`, `_.Timers` and `_.Outbox`: the *system tables*, which list what the runtime stores in the groups' rows.
 //!
-//! For operators: they show every account's, and no request bodies. The work for one page is bounded, so a page may be
-//! short or empty and still have a cursor.
+//! They are for operators, because they cover all accounts. They never show request bodies. The work for one page is
+//! bounded, so a page may be short or empty and still have a cursor.
 
-pub(crate) mod scan;
+mod scan;
 
-use crate::system::parked::LIMIT;
+use super::outcome::OutcomeRequest;
+use super::{LIMIT, System, page_size, peer_call};
+use crate::call::Call;
+use crate::groups::scatter::{GroupFuture, GroupOperation, trim_lines};
+use crate::protocol::{GroupResult, GroupsRequest, PeerRequest};
+use bytes::Bytes;
+use scan::{Select, Table};
 use schemars::JsonSchema;
+use sdk::Error;
+use sdk::runtime::{Order, merge};
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use std::time::Instant;
 use wire::Rfc3339;
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::ids::GroupId;
+
+/// How many pages one node reads at the same time. Inspecting a cluster must not slow it down.
+pub(super) const CONCURRENT_PAGES: usize = 4;
 
 crate::own_endpoints! {
     "Jobs": JobsRequest => JobsResponse;
@@ -150,15 +166,76 @@ pub struct ChannelInfo {
     pub oldest: Rfc3339,
 }
 
-/// The work that waits for one service in the groups that a node leads.
-#[derive(Clone, Debug, Default, PartialEq)]
-pub struct Backlog {
-    /// Messages in outboxes.
-    pub messages: u64,
-    /// How long the oldest of them has waited.
-    pub message_age: std::time::Duration,
-    /// How far the most overdue timer is behind.
-    pub timer_delay: std::time::Duration,
-    /// Messages it has refused with nobody to tell; counted up to 100 in each group.
-    pub parked: u64,
+pub(super) async fn jobs(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let JobsRequest { service, account, state, limit, cursor } = decode(&call.body)?;
+    if !state.is_empty() && !JOB_STATES.contains(&state.as_str()) {
+        return Err(reasons::BAD_FIELD.refuse(format!("state: must be one of {}", JOB_STATES.join(", "))));
+    }
+    let select = Select { account, state, ..select(Table::Jobs, service, limit, cursor) };
+    let (jobs, cursor) = read_page(system, call, select).await?;
+    encode(&JobsResponse { jobs, cursor })
+}
+
+pub(super) async fn timers(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let TimersRequest { service, account, limit, cursor } = decode(&call.body)?;
+    let select = Select { account, ..select(Table::Timers, service, limit, cursor) };
+    let (timers, cursor) = read_page(system, call, select).await?;
+    encode(&TimersResponse { timers, cursor })
+}
+
+pub(super) async fn outbox(system: &System, call: Call) -> Result<Vec<u8>, Error> {
+    let OutboxRequest { service, limit, cursor } = decode(&call.body)?;
+    let (lanes, cursor) = read_page(system, call, select(Table::Outbox, service, limit, cursor)).await?;
+    encode(&OutboxResponse { lanes, cursor })
+}
+
+fn select(table: Table, service: String, limit: i64, cursor: String) -> Select {
+    Select { table, service, account: String::new(), state: String::new(), limit: page_size(limit), cursor }
+}
+
+/// Returns the items of one page, and the cursor of the next.
+async fn read_page<T: DeserializeOwned>(
+    system: &System,
+    call: Call,
+    select: Select,
+) -> Result<(Vec<T>, String), Error> {
+    system.services.matching(&select.service)?;
+    // Reject a bad cursor before any group is asked.
+    select.wanted().behind()?;
+    let _permit = system.table_permits.try_acquire().map_err(|_| {
+        let detail = format!("this node reads {CONCURRENT_PAGES} pages of system tables already");
+        reasons::OVERLOADED.refuse(detail).retry_after_ms(200)
+    })?;
+    let call = Call { body: encode(&select)?.into(), stale_ok: false, ..call };
+    let results = system.scatter.run_on_all(&ScanTable(system), &call).await?.results;
+    let parts = results.into_iter().filter_map(GroupResult::into_lines).collect();
+    let (lines, cursor) = merge(parts, &select.wanted(), Order::Ascending);
+    Ok((lines.iter().map(|line| decode(&line.item.0)).collect::<Result<_, _>>()?, cursor))
+}
+
+/// Handles [`PeerRequest::Table`].
+pub(crate) async fn serve(system: &System, request: GroupsRequest, deadline: Instant) -> Result<Bytes, Error> {
+    // The body says which table is meant. The endpoint only labels the span, so any system endpoint will do.
+    let call = peer_call::<OutcomeRequest>(request.header, deadline)?;
+    let mut attempts = system.scatter.serve(&ScanTable(system), &call, request.groups).await;
+    trim_lines(&mut attempts, decode::<Select>(&call.body)?.wanted().of_each(), Order::Ascending);
+    system.scatter.respond(attempts, false)
+}
+
+/// Reads one group's part of a page.
+struct ScanTable<'a>(&'a System);
+
+impl GroupOperation for ScanTable<'_> {
+    fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
+        Box::pin(async move {
+            let System { services, local, .. } = self.0;
+            let select: Select = decode(&call.body)?;
+            let names: Vec<&str> = services.matching(&select.service)?.iter().map(|service| service.name()).collect();
+            local.read(group, call, until, |rows, _| select.scan(rows, group, &names).map(GroupResult::Lines)).await
+        })
+    }
+
+    fn peer_request(&self, request: GroupsRequest) -> PeerRequest {
+        PeerRequest::Table(request)
+    }
 }

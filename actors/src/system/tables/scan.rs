@@ -10,11 +10,11 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 
 /// Keys that one scan looks at before it hands back a cursor: calls wait for the thread that does it.
-const LOOKS_MAX: usize = if cfg!(test) { 4 } else { 1024 };
+const KEYS_MAX: usize = if cfg!(test) { 4 } else { 1024 };
 const ERROR_CHARS_MAX: usize = 300;
 
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
-pub(crate) enum Table {
+pub(super) enum Table {
     Jobs,
     Timers,
     Outbox,
@@ -22,7 +22,7 @@ pub(crate) enum Table {
 
 /// What groups are asked. An empty filter matches everything.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Select {
+pub(super) struct Select {
     pub table: Table,
     pub service: String,
     pub account: String,
@@ -32,21 +32,21 @@ pub(crate) struct Select {
 }
 
 impl Select {
-    pub(crate) fn wanted(&self) -> Wanted {
+    pub(super) fn wanted(&self) -> Wanted {
         Wanted { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
     }
 
     /// The first lines behind the cursor. `services`: those that the filter names.
-    pub(crate) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
-        let from = self.wanted().behind()?.map(|place| behind(&place)).unwrap_or_default();
-        let mut scan = Scan { select: self, rows, group, from, most: self.wanted().of_each(), part: Part::default() };
+    pub(super) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
+        let from = self.wanted().behind()?.map(|place| key_after(&place)).unwrap_or_default();
+        let mut scan = Scan { select: self, rows, group, from, limit: self.wanted().of_each(), part: Part::default() };
         match self.table {
             Table::Jobs => scan.jobs()?,
             Table::Timers => services.iter().try_for_each(|service| scan.timers(service))?,
-            Table::Outbox => services.iter().try_for_each(|service| scan.lanes(service))?,
+            Table::Outbox => services.iter().try_for_each(|service| scan.channels(service))?,
         }
         scan.part.lines.sort_by(|a, b| a.place.cmp(&b.place));
-        scan.part.lines.truncate(scan.most);
+        scan.part.lines.truncate(scan.limit);
         Ok(scan.part)
     }
 }
@@ -57,7 +57,7 @@ struct Scan<'a> {
     group: GroupId,
     /// The first place that may be on the page.
     from: Vec<u8>,
-    most: usize,
+    limit: usize,
     part: Part,
 }
 
@@ -67,18 +67,18 @@ impl Scan<'_> {
         let all = keys::rows_within(Some(self.select.account.as_str()).filter(|account| !account.is_empty()));
         let (mut at, end) = (self.from.clone().max(all.clone()), keys::successor(&all));
         let mut last = vec![];
-        for _ in 0..LOOKS_MAX {
-            if at >= end || self.part.lines.len() >= self.most {
+        for _ in 0..KEYS_MAX {
+            if at >= end || self.part.lines.len() >= self.limit {
                 return Ok(());
             }
             let Some((key, value)) = self.rows.scan(&at, &end, Order::Ascending, 1)?.pop() else { return Ok(()) };
-            let (account, service, prefix) = keys::parse_service(&key).ok_or_else(broken)?;
+            let (account, service, prefix) = keys::parse_service(&key).ok_or_else(corrupt_key)?;
             let jobs = RowKey::table(&account, &service, JOBS);
             at = if !matches(&self.select.service, &service) || key[..] >= jobs.end()[..] {
                 keys::successor(prefix)
             } else if key.starts_with(jobs.as_bytes()) {
                 self.job(service, &key, JobSummary::decode(value)?)?;
-                behind(&key)
+                key_after(&key)
             } else {
                 jobs.as_bytes().to_vec()
             };
@@ -89,7 +89,7 @@ impl Scan<'_> {
     }
 
     fn job(&mut self, service: String, key: &[u8], job: JobSummary) -> Result<(), Error> {
-        let (account, entity, name) = keys::parse_row(&service, JOBS, key).ok_or_else(broken)?;
+        let (account, entity, name) = keys::parse_row(&service, JOBS, key).ok_or_else(corrupt_key)?;
         let (state, error) = match job.state {
             JobState::Waiting => ("waiting", job.last_error),
             JobState::Running => ("running", job.last_error),
@@ -99,7 +99,7 @@ impl Scan<'_> {
         if !matches(&self.select.state, state) {
             return Ok(());
         }
-        let shown = JobInfo {
+        let info = JobInfo {
             group: self.group.0,
             service,
             account,
@@ -110,7 +110,7 @@ impl Scan<'_> {
             attempts: job.attempts,
             error: error.chars().take(ERROR_CHARS_MAX).collect(),
         };
-        self.push(key.to_vec(), &shown)
+        self.push(key.to_vec(), &info)
     }
 
     /// A timer's place is its index key without the service in front: when it is due, then its row.
@@ -120,18 +120,18 @@ impl Scan<'_> {
         if start >= end {
             return Ok(());
         }
-        let looks = if self.select.account.is_empty() { self.most.min(LOOKS_MAX) } else { LOOKS_MAX };
-        let found = self.rows.scan(&start, &end, Order::Ascending, looks)?;
+        let keys_max = if self.select.account.is_empty() { self.limit.min(KEYS_MAX) } else { KEYS_MAX };
+        let found = self.rows.scan(&start, &end, Order::Ascending, keys_max)?;
         for (index, _) in &found {
-            let (due_ns, row) = keys::parse_timer(service, index).ok_or_else(broken)?;
-            let (account, entity, name) = keys::parse_row(service, TIMERS, row).ok_or_else(broken)?;
+            let (due_ns, row) = keys::parse_timer(service, index).ok_or_else(corrupt_key)?;
+            let (account, entity, name) = keys::parse_row(service, TIMERS, row).ok_or_else(corrupt_key)?;
             if !matches(&self.select.account, &account) {
                 continue;
             }
             // An index row may outlive its timer, or one that was set anew.
             let timer = Timer::find(service, index, self.rows.get(row)?, due_ns)?;
             let Some(timer) = timer.filter(|timer| timer.due.0 == due_ns) else { continue };
-            let shown = TimerInfo {
+            let info = TimerInfo {
                 group: self.group.0,
                 service: service.into(),
                 account,
@@ -140,15 +140,15 @@ impl Scan<'_> {
                 endpoint: timer.timer.endpoint,
                 due: timer.due,
             };
-            self.push(index[prefix.len()..].to_vec(), &shown)?;
+            self.push(index[prefix.len()..].to_vec(), &info)?;
         }
-        if let Some((last, _)) = found.last().filter(|_| found.len() == looks) {
+        if let Some((last, _)) = found.last().filter(|_| found.len() == keys_max) {
             self.stop_at(last[prefix.len()..].to_vec());
         }
         Ok(())
     }
 
-    fn lanes(&mut self, service: &str) -> Result<(), Error> {
+    fn channels(&mut self, service: &str) -> Result<(), Error> {
         for (to, waiting, oldest) in pending_channels(self.rows, service)? {
             let (group, to_group) = (self.group.0, to.group.0);
             let place = format!("{service} {group:05} {} {to_group:05}", to.service).into_bytes();
@@ -173,7 +173,7 @@ impl Scan<'_> {
     }
 }
 
-fn behind(place: &[u8]) -> Vec<u8> {
+fn key_after(place: &[u8]) -> Vec<u8> {
     [place, &[0]].concat()
 }
 
@@ -181,6 +181,6 @@ fn matches(filter: &str, value: &str) -> bool {
     filter.is_empty() || filter == value
 }
 
-fn broken() -> Error {
+fn corrupt_key() -> Error {
     reasons::STORAGE.refuse("a row has a key that makes no sense")
 }

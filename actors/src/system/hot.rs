@@ -1,9 +1,10 @@
 //! Which entities a node is asked for most.
 //!
-//! Counted in a bounded map (Misra and Gries, 1982): whoever has more than one in [`COUNTED`] of all calls is never missed, and no
+//! Counted in a bounded map (Misra and Gries, 1982): whoever has more than one in [`TRACKED`] of all calls is never missed, and no
 //! count is too high.
 
-use crate::system::tree::HotEntity;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,38 +12,56 @@ use wire::Endpoint;
 
 /// What is told is of the last whole window.
 const WINDOW: Duration = Duration::from_secs(10);
-const COUNTED: usize = 1024;
+const TRACKED: usize = 1024;
 /// How many are told.
-const TOLD: usize = 20;
+const REPORTED: usize = 20;
 
 /// The entity's hash comes first, so that finding a name follows no pointers.
-type Name = (u64, Arc<str>, Arc<str>, &'static str);
+type EntityKey = (u64, Arc<str>, Arc<str>, &'static str);
+
+/// An entity that is asked for a lot.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct HotEntity {
+    /// its service
+    pub service: String,
+    /// whose calls
+    pub account: String,
+    /// the entity
+    pub entity: String,
+    /// calls a second, on this node
+    pub per_second: u64,
+}
 
 /// Counts the calls to entities on a node.
 pub struct HotEntities(Mutex<State>);
 
 struct State {
     began: Instant,
-    counts: BTreeMap<Name, u64>,
+    counts: BTreeMap<EntityKey, u64>,
     /// Of the window before, and when that ended.
     last: Vec<HotEntity>,
 }
 
 impl HotEntities {
-    pub(super) fn new(now: Instant) -> HotEntities {
+    // TEMPORARY-ALIAS
+    pub fn told(&self, now: Instant) -> Vec<HotEntity> {
+        self.busiest(now)
+    }
+
+    pub(crate) fn new(now: Instant) -> HotEntities {
         HotEntities(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
     }
 
     /// Somebody called it. Entities of sensitive endpoints, which may be people's addresses, are counted as one without a name.
-    pub(super) fn note(&self, endpoint: &Endpoint, account: &Arc<str>, entity: &Arc<str>, now: Instant) {
+    pub(crate) fn record(&self, endpoint: &Endpoint, account: &Arc<str>, entity: &Arc<str>, now: Instant) {
         let entity: Arc<str> = if endpoint.sensitive { "…".into() } else { entity.clone() };
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        state.turn(now);
+        state.roll_window(now);
         *state
             .counts
             .entry((xxhash_rust::xxh3::xxh3_64(entity.as_bytes()), entity, account.clone(), endpoint.service))
             .or_default() += 1;
-        if state.counts.len() > COUNTED {
+        if state.counts.len() > TRACKED {
             state.counts.retain(|_, count| {
                 *count -= 1;
                 *count > 0
@@ -51,16 +70,16 @@ impl HotEntities {
     }
 
     /// The busiest first.
-    pub fn told(&self, now: Instant) -> Vec<HotEntity> {
+    pub fn busiest(&self, now: Instant) -> Vec<HotEntity> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        state.turn(now);
+        state.roll_window(now);
         // A node that has just begun has no whole window yet.
         if state.last.is_empty() { state.top(now) } else { state.last.clone() }
     }
 }
 
 impl State {
-    fn turn(&mut self, now: Instant) {
+    fn roll_window(&mut self, now: Instant) {
         let lasted = now.saturating_duration_since(self.began);
         if lasted >= WINDOW {
             // Of a window that ended long ago nothing is hot any more.
@@ -71,16 +90,16 @@ impl State {
 
     fn top(&self, now: Instant) -> Vec<HotEntity> {
         let millis = now.saturating_duration_since(self.began).as_millis().max(1000) as u64;
-        let mut all: Vec<(&Name, u64)> = self.counts.iter().map(|(name, count)| (name, *count)).collect();
+        let mut all: Vec<(&EntityKey, u64)> = self.counts.iter().map(|(name, count)| (name, *count)).collect();
         all.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-        all.truncate(TOLD);
-        let told = |((_, entity, account, service), count): (&Name, u64)| HotEntity {
+        all.truncate(REPORTED);
+        let describe = |((_, entity, account, service), count): (&EntityKey, u64)| HotEntity {
             service: service.to_string(),
             account: account.to_string(),
             entity: entity.to_string(),
             per_second: (count * 1000).div_ceil(millis),
         };
-        all.into_iter().map(told).collect()
+        all.into_iter().map(describe).collect()
     }
 }
 
@@ -94,7 +113,7 @@ mod tests {
         let began = Instant::now();
         let (hot, account): (_, Arc<str>) = (HotEntities::new(began), "a".into());
         let bump = Endpoint::of::<BumpRequest>();
-        let call = |entity: &str, at| hot.note(&bump, &account, &entity.into(), began + at);
+        let call = |entity: &str, at| hot.record(&bump, &account, &entity.into(), began + at);
         for n in 0..50_000 {
             call(&format!("once-{n}"), Duration::ZERO);
             if n % 10 == 0 {
@@ -104,19 +123,23 @@ mod tests {
                 call("warm", Duration::ZERO);
             }
         }
-        let told = hot.told(began + WINDOW);
-        let names: Vec<&str> = told.iter().map(|hottest| hottest.entity.as_str()).collect();
-        assert_eq!((&names[..2], told.len()), (&["hot", "warm"][..], TOLD));
-        assert!((400..=500).contains(&told[0].per_second), "{told:?}");
-        assert_eq!(hot.told(began + 4 * WINDOW), [], "it was long ago");
+        let busiest = hot.busiest(began + WINDOW);
+        let names: Vec<&str> = busiest.iter().map(|hottest| hottest.entity.as_str()).collect();
+        assert_eq!((&names[..2], busiest.len()), (&["hot", "warm"][..], REPORTED));
+        assert!((400..=500).contains(&busiest[0].per_second), "{busiest:?}");
+        assert_eq!(hot.busiest(began + 4 * WINDOW), [], "it was long ago");
     }
 
     #[test]
     fn a_young_node_tells_what_it_has() {
         let began = Instant::now();
         let hot = HotEntities::new(began);
-        (0..30).for_each(|_| hot.note(&Endpoint::of::<WhisperRequest>(), &"a".into(), &"k".into(), began));
-        let told = &hot.told(began + Duration::from_secs(3))[0];
-        assert_eq!((told.per_second, told.entity.as_str()), (10, "…"), "and whose endpoints are sensitive has no name");
+        (0..30).for_each(|_| hot.record(&Endpoint::of::<WhisperRequest>(), &"a".into(), &"k".into(), began));
+        let busiest = &hot.busiest(began + Duration::from_secs(3))[0];
+        assert_eq!(
+            (busiest.per_second, busiest.entity.as_str()),
+            (10, "…"),
+            "and whose endpoints are sensitive has no name"
+        );
     }
 }

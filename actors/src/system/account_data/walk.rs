@@ -9,8 +9,8 @@ const STEP_BYTES: usize = 2 << 20;
 /// What a row costs however small it is.
 const ROW_BYTES: usize = 1024;
 /// Rows read at a time: few while they are large.
-const FEW: usize = 8;
-const MANY: usize = 32;
+const SMALL_SCAN: usize = 8;
+const LARGE_SCAN: usize = 32;
 
 /// Takes a row's key and value, and says how many more bytes it has made of them.
 pub(super) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
@@ -23,21 +23,25 @@ pub(super) fn walk(
     visit: Visit<'_>,
 ) -> Result<Option<wire::Bytes>, Error> {
     prefixes.sort();
-    let (mut spent, mut portion) = (0, FEW);
+    let (mut spent, mut scan_size) = (0, SMALL_SCAN);
     for prefix in prefixes {
         let (mut at, end) = (from.max(&prefix).to_vec(), keys::successor(&prefix));
         while at < end {
-            let some = rows.scan(&at, &end, Order::Ascending, portion)?;
-            let were_last = some.len() < portion;
-            portion = if some.iter().any(|(_, value)| value.len() > STEP_BYTES / MANY) { FEW } else { MANY };
-            for (key, value) in some {
+            let found = rows.scan(&at, &end, Order::Ascending, scan_size)?;
+            let is_exhausted = found.len() < scan_size;
+            scan_size = if found.iter().any(|(_, value)| value.len() > STEP_BYTES / LARGE_SCAN) {
+                SMALL_SCAN
+            } else {
+                LARGE_SCAN
+            };
+            for (key, value) in found {
                 at = [&key[..], &[0]].concat();
                 spent += ROW_BYTES + key.len() + value.len() + visit(key, value)?;
                 if spent >= STEP_BYTES {
                     return Ok(Some(wire::Bytes(at)));
                 }
             }
-            if were_last {
+            if is_exhausted {
                 break;
             }
         }

@@ -1,0 +1,192 @@
+//! The retry policy for one call.
+//!
+//! A call is repeated under the same request id until its outcome is known or its deadline passes. The waits between
+//! rounds grow, and sends to other nodes are charged to the node's retry budget.
+
+use super::view::ClusterView;
+use crate::clock::monotonic_now;
+use crate::peers::PeerError;
+use crate::shard::Mutant;
+use sdk::Error;
+use std::time::{Duration, Instant};
+use wire::Outcome;
+use wire::error::reasons;
+use wire::ids::{GroupId, NodeId};
+
+/// The time that a local read gets before it is tried on another node.
+pub(crate) const READ_ATTEMPT: Duration = Duration::from_secs(1);
+/// How often a waiting call checks whether a leader has been elected.
+const LEADER_POLL: Duration = Duration::from_millis(10);
+
+/// Why one attempt failed.
+pub(crate) struct Failure {
+    pub error: Error,
+    /// The leader that the failing node named.
+    pub leader_hint: Option<NodeId>,
+    /// Whether another node might succeed.
+    pub retryable: bool,
+    /// Whether the attempt cost other nodes nothing, so that the next send is not charged.
+    pub free: bool,
+}
+
+impl Failure {
+    /// An error that another node would not avoid, such as a body that cannot be encoded.
+    pub(crate) fn fatal(error: Error) -> Failure {
+        Failure { error, leader_hint: None, retryable: false, free: true }
+    }
+
+    /// An error from an attempt on this node.
+    pub(crate) fn local(error: Error, leader_hint: Option<NodeId>) -> Failure {
+        Failure { retryable: is_node_specific(&error), error, leader_hint, free: true }
+    }
+
+    /// An error that another node's router returned.
+    pub(crate) fn remote(error: Error, leader_hint: Option<NodeId>) -> Failure {
+        let retryable = is_node_specific(&error) || error.is(&reasons::STOPPING);
+        Failure { error, leader_hint, retryable, free: false }
+    }
+
+    /// No response came from the router of `node`. `has_time_left` refers to the deadline of the whole call.
+    pub(crate) fn no_response(error: PeerError, node: NodeId, has_time_left: bool) -> Failure {
+        let unknown = |why: String| reasons::LEADER_LOST.refuse(why).with_outcome(Outcome::Unknown).retry_after_ms(200);
+        let (error, retryable, free) = match error {
+            PeerError::NotSent(why) => {
+                let error = reasons::NO_LEADER.refuse(format!("node {node} leads and cannot be reached: {why}"));
+                (error.retry_after_ms(200), true, true)
+            }
+            PeerError::Lost(why) => {
+                (unknown(format!("node {node} had the call, and the link to it broke: {why}")), true, false)
+            }
+            PeerError::TimedOut if has_time_left => {
+                (unknown(format!("node {node} had the call and says nothing")), true, false)
+            }
+            PeerError::TimedOut => {
+                let error = reasons::DEADLINE
+                    .refuse("no answer in time; it may still happen: ask again under the same request id");
+                (error.with_outcome(Outcome::Unknown), false, false)
+            }
+            PeerError::Refused(error) => {
+                let retryable = error.is(&reasons::STOPPING) || error.is(&reasons::NO_LEADER);
+                (error, retryable, false)
+            }
+        };
+        Failure { error, leader_hint: None, retryable, free }
+    }
+}
+
+fn is_node_specific(error: &Error) -> bool {
+    error.is(&reasons::NO_LEADER) || error.is(&reasons::LEADER_LOST) || error.is(&reasons::CLOCK_OFF)
+}
+
+/// What repeating a call would do if an earlier attempt has already run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Safety {
+    /// Nothing, because the call only reads.
+    ReadOnly,
+    /// Nothing, because the call takes effect once, for example under a request id.
+    Idempotent,
+    /// The call would take effect twice, so it is repeated only if it is known not to have run.
+    AtMostOnce,
+}
+
+/// The retry state of one call.
+pub(crate) struct Retries<'a> {
+    cluster: &'a ClusterView,
+    deadline: Instant,
+    safety: Safety,
+    /// Whether an earlier attempt may have taken effect.
+    may_have_run: bool,
+    last_error: Option<Error>,
+    rounds: u32,
+    next_send_is_free: bool,
+}
+
+impl<'a> Retries<'a> {
+    /// Starts a client's call, which adds to the retry budget.
+    pub(crate) fn for_call(cluster: &'a ClusterView, deadline: Instant, safety: Safety) -> Retries<'a> {
+        cluster.retry_budget.earn();
+        Retries::new(cluster, deadline, safety)
+    }
+
+    pub(crate) fn new(cluster: &'a ClusterView, deadline: Instant, safety: Safety) -> Retries<'a> {
+        Retries { cluster, deadline, safety, may_have_run: false, last_error: None, rounds: 0, next_send_is_free: true }
+    }
+
+    /// Records a failed attempt. If the call must not be repeated, this returns the error for its caller.
+    pub(crate) fn record_failure(&mut self, failure: Failure) -> Result<(), Error> {
+        let Failure { error, retryable, free, .. } = failure;
+        let (ran, reads) = (error.outcome != Outcome::NotRun, self.safety == Safety::ReadOnly);
+        let only_attempt_timed_out = error.is(&reasons::DEADLINE) && self.has_time_left();
+        // Another replica may have an intact copy of rows that this one cannot read.
+        let has_other_copies = reads && error.is(&reasons::STORAGE) && self.cluster.meta().nodes.len() > 1;
+        if !(retryable || only_attempt_timed_out || has_other_copies) || (ran && self.safety == Safety::AtMostOnce) {
+            return Err(self.final_error(error));
+        }
+        self.may_have_run |= ran && !reads;
+        self.next_send_is_free = free;
+        // The reason why the leader does not serve is more useful than the news that other nodes do not lead.
+        let knows_cause = self.last_error.as_ref().is_some_and(|last| last.is(&reasons::CLOCK_OFF));
+        if !(knows_cause && error.is(&reasons::NO_LEADER)) {
+            self.last_error = Some(error);
+        }
+        Ok(())
+    }
+
+    /// Whether the call may be sent to another node now. Unless the send is free, this charges the budget.
+    pub(crate) fn may_send(&mut self) -> bool {
+        self.next_send_is_free || self.cluster.retry_budget.spend(monotonic_now())
+    }
+
+    /// Waits before the next round, and stops waiting once `group` has a new leader. Fails if the wait would pass the
+    /// call's deadline.
+    pub(crate) async fn back_off(&mut self, group: Option<GroupId>) -> Result<(), Error> {
+        let wait = self.cluster.retry_budget.wait(self.rounds);
+        self.rounds += 1;
+        let until = monotonic_now() + wait;
+        if until >= self.deadline {
+            let late = || reasons::DEADLINE.refuse("nobody who leads was found in time");
+            let error = self.last_error.take().unwrap_or_else(late);
+            return Err(self.final_error(error));
+        }
+        let leadership = || group.map(|group| (self.cluster.leader_of(group), self.cluster.leads(group)));
+        let before = leadership();
+        while monotonic_now() < until {
+            // tidy: sleep because there is no notification when a remote group elects a leader
+            tokio::time::sleep(LEADER_POLL.min(until.saturating_duration_since(monotonic_now()))).await;
+            let current = leadership();
+            if current != before && current.is_some_and(|(leader, _)| leader.is_some()) {
+                break;
+            }
+        }
+        Ok(())
+    }
+
+    /// Fails at once if this node is cut off from the majority and so cannot find the leader of `group` (P22).
+    pub(crate) fn check_quorum(&self, group: GroupId) -> Result<(), Error> {
+        if self.cluster.leads(group) || !self.cluster.peers.cut_off() || self.cluster.env.has(Mutant::CutOffReads) {
+            return Ok(());
+        }
+        let detail = "this node hears from fewer than half of its cluster: ask another node, or read with stale_ok";
+        Err(self.final_error(reasons::NO_QUORUM.refuse(detail).retry_after_ms(1000)))
+    }
+
+    /// The deadline of one attempt. A call that cannot be repeated gets all of its remaining time.
+    pub(crate) fn attempt_deadline(&self, timeout: Duration) -> Instant {
+        if self.safety == Safety::AtMostOnce { self.deadline } else { self.deadline.min(monotonic_now() + timeout) }
+    }
+
+    pub(crate) fn has_time_left(&self) -> bool {
+        monotonic_now() < self.deadline
+    }
+
+    /// Corrects the outcome: a caller must not get `not_run` while an earlier attempt may have run.
+    fn final_error(&self, error: Error) -> Error {
+        let is_fenced = error.is(&reasons::ID_GIVEN_UP);
+        match error.outcome {
+            Outcome::NotRun if self.may_have_run && !is_fenced => error.with_outcome(Outcome::Unknown),
+            // A read changes nothing, however it ended.
+            Outcome::Unknown if self.safety == Safety::ReadOnly => error.with_outcome(Outcome::NotRun),
+            _ => error,
+        }
+    }
+}

@@ -1,0 +1,104 @@
+//! The services that this binary contains, each with its supervisor and the mailboxes of its shards.
+
+pub(crate) mod codec;
+
+use crate::actor::mailbox::Mailbox;
+use crate::actor::supervisor::SupervisorMessage;
+use crate::call::Call;
+use ractor::ActorRef;
+use sdk::runtime::{Declared, Run};
+use sdk::{Endpoint, Error, Service};
+use std::collections::BTreeMap;
+use std::sync::{Arc, OnceLock};
+use wire::error::reasons;
+use wire::ids::GroupId;
+
+/// The services by name. It does not change after start-up.
+pub(crate) struct ServiceRegistry(BTreeMap<&'static str, Arc<ServiceEntry>>);
+
+/// One service on this node.
+pub(crate) struct ServiceEntry {
+    pub definition: Arc<Service>,
+    pub tables: Arc<[Declared]>,
+    pub supervisor: ActorRef<SupervisorMessage>,
+    /// One mailbox for each data group.
+    pub mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
+    /// The schema hash of each endpoint, computed on first use.
+    schema_hashes: BTreeMap<&'static str, OnceLock<u64>>,
+}
+
+impl ServiceRegistry {
+    pub(crate) fn new(services: Vec<ServiceEntry>) -> ServiceRegistry {
+        ServiceRegistry(services.into_iter().map(|service| (service.name(), Arc::new(service))).collect())
+    }
+
+    /// All services, ordered by name.
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &ServiceEntry> {
+        self.0.values().map(|service| &**service)
+    }
+
+    pub(crate) fn get(&self, name: &str) -> Option<&Arc<ServiceEntry>> {
+        self.0.get(name)
+    }
+
+    /// The service that a request from another node names. That node may run another release.
+    pub(crate) fn require(&self, name: &str) -> Result<&Arc<ServiceEntry>, Error> {
+        let missing = || reasons::NO_SUCH_SERVICE.refuse(format!("this node's program has no service {name:?}"));
+        self.get(name).ok_or_else(missing)
+    }
+
+    /// The services that the `service` field of a system request selects. An empty field selects all.
+    pub(crate) fn matching(&self, filter: &str) -> Result<Vec<&ServiceEntry>, Error> {
+        match (filter, self.get(filter)) {
+            ("", _) => Ok(self.iter().collect()),
+            (_, Some(service)) => Ok(vec![service]),
+            (_, None) => Err(reasons::NO_SUCH_SERVICE.refuse(format!("service: there is no {filter:?}"))),
+        }
+    }
+
+    pub(crate) fn endpoint(&self, service: &str, name: &str) -> Option<&Endpoint> {
+        self.get(service)?.definition.run(name).map(|(endpoint, _)| endpoint)
+    }
+
+    /// Checks a body against the service's own copy of the endpoint. Only that copy has compiled limits.
+    pub(crate) fn check_limits(&self, call: &Call) -> Result<(), Error> {
+        self.endpoint(call.endpoint.service, call.endpoint.name).map_or(Ok(()), |endpoint| endpoint.check(&call.body))
+    }
+
+    /// Whether a public route leads to `endpoint`. These are the only internal endpoints that ingress may call, and it
+    /// finds them by route, never by name.
+    pub(crate) fn has_public_route(&self, endpoint: &Endpoint) -> bool {
+        self.get(endpoint.service)
+            .is_some_and(|service| service.definition.routes().iter().any(|route| route.endpoint.name == endpoint.name))
+    }
+}
+
+impl ServiceEntry {
+    pub(crate) fn new(
+        definition: Arc<Service>,
+        supervisor: ActorRef<SupervisorMessage>,
+        mailboxes: BTreeMap<GroupId, Arc<Mailbox>>,
+    ) -> ServiceEntry {
+        let schema_hashes = definition.endpoints().map(|endpoint| (endpoint.name, OnceLock::new())).collect();
+        ServiceEntry { tables: definition.tables().into(), definition, supervisor, mailboxes, schema_hashes }
+    }
+
+    pub(crate) fn name(&self) -> &'static str {
+        self.definition.name()
+    }
+
+    /// An endpoint and its implementation.
+    pub(crate) fn endpoint(&self, name: &str) -> Result<&(Endpoint, Run), Error> {
+        self.definition.run(name).ok_or_else(|| {
+            reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no {}.{name}", self.name()))
+        })
+    }
+
+    /// Has the supervisor start the actor for `group`. If the supervisor has stopped, everything in `mailbox` is rejected.
+    pub(crate) fn start_actor(&self, group: GroupId, mailbox: &Mailbox) {
+        if self.supervisor.cast(SupervisorMessage::Start(group)).is_err() {
+            let stopping = reasons::STOPPING.refuse("the node is stopping");
+            mailbox.abandon().into_iter().for_each(|command| command.reply.send(Err(stopping.clone())));
+        }
+    }
+}

@@ -1,0 +1,245 @@
+//! Runs the endpoints that belong to no entity: stateless functions, async handlers and streams.
+
+use super::Router;
+use super::live_query::TrustedReplicas;
+use super::pool::Pool;
+use crate::call::{Answer, Call, catch_panic, log_panic};
+use crate::clock::monotonic_now;
+use crate::protocol::Topic;
+use crate::registry::ServiceEntry;
+use crate::shard::Mutant;
+use bytes::Bytes;
+use futures::FutureExt;
+use futures::future::BoxFuture;
+use sdk::public::{Links, Site};
+use sdk::runtime::{Caller, Heard, RawItems, RawSink, Run, Work, pipe};
+use sdk::{Cx, Endpoint, Error, Here};
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
+use std::time::{Duration, Instant};
+use wire::Outcome;
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+
+/// How many items a stream may produce ahead of its reader.
+const STREAM_BUFFER: usize = 16;
+/// How long a stream's code may keep running after its reader has gone.
+const STREAM_GRACE: Duration = Duration::from_secs(1);
+const NO_DEADLINE: Duration = Duration::from_secs(100 * 365 * 86_400);
+/// The longest that one call from a handler may take, however far away the handler's own deadline is.
+const CALL_TIME_MAX: Duration = Duration::from_secs(30);
+
+type RunHandler = Arc<dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>, Error>> + Send + Sync>;
+type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
+
+/// What this node provides to such endpoints.
+pub(super) struct Handlers {
+    pub(super) context: Here,
+    pub(super) site: Site,
+    /// Without a pool, as in simulations, `cx.compute` runs its work inline.
+    pub(super) pool: Option<Pool>,
+}
+
+impl Handlers {
+    /// Runs the endpoint on this node. The calls that it makes go through `router`.
+    pub(super) async fn run(&self, router: &Router, service: &ServiceEntry, call: Call) -> Result<Answer, Error> {
+        match &service.endpoint(call.endpoint.name)?.1 {
+            Run::Local(run) => {
+                catch_panic(&call, || run(&self.context, &call.body)).map(|reply| Answer::Reply(reply.into()))
+            }
+            Run::Handler(run) => self.run_handler(router, call, run).await.map(Answer::Reply),
+            Run::Stream(run) => self.start_stream(router, call, run).await.map(Answer::Items),
+            _ => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} belongs to an entity", call.endpoint.id()))),
+        }
+    }
+
+    async fn run_handler(&self, router: &Router, call: Call, run: &RunHandler) -> Result<Bytes, Error> {
+        let span = router.parts.local.tracer.open(&call, "handler");
+        let (id, call) = (call.endpoint.id(), Call { trace: span.context(), ..call });
+        let running = AssertUnwindSafe(run(self.cx(router, &call), call.body.clone())).catch_unwind();
+        let reply = match tokio::time::timeout_at(call.deadline.into(), running).await {
+            Ok(Ok(reply)) => reply.map(Bytes::from),
+            Ok(Err(panic)) => {
+                log_panic("a handler", &id, &call.account, panic.as_ref());
+                // The outcome is unknown, because the handler may have called other endpoints before it panicked.
+                Err(reasons::PANICKED.refuse(format!("{id} failed")).with_outcome(Outcome::Unknown))
+            }
+            Err(_) => Err(reasons::DEADLINE.refuse("no answer in time").with_outcome(Outcome::Unknown)),
+        };
+        span.end(reply.as_ref().err());
+        reply
+    }
+
+    /// Returns once the stream is live. Its code runs until it returns, or until shortly after its reader has gone. The last
+    /// item may be an error.
+    async fn start_stream(&self, router: &Router, call: Call, run: &RunStream) -> Result<RawItems, Error> {
+        let (sink, mut items) = pipe(STREAM_BUFFER);
+        let (id, deadline, error_sink) = (call.endpoint.id(), call.deadline, sink.again());
+        // A stream lasts as long as its reader, so each call in it gets its own deadline. Its calls have no request id,
+        // because a stream that is reopened under the same id makes different calls. They are not traced, because the
+        // trace would never end.
+        let unbounded = Call {
+            deadline: monotonic_now() + NO_DEADLINE,
+            request_id: RequestId::None,
+            trace: Trace::default(),
+            ..call.clone()
+        };
+        let running = AssertUnwindSafe(run(self.cx(router, &unbounded), call.body, sink)).catch_unwind();
+        tokio::spawn(async move {
+            let mut running = std::pin::pin!(running);
+            let result = tokio::select! {
+                biased;
+                result = &mut running => result,
+                () = error_sink.closed() => {
+                    // The code may want to make a final call or publication.
+                    let _ = tokio::time::timeout(STREAM_GRACE, running).await;
+                    return;
+                }
+            };
+            let error = match result {
+                Ok(Ok(())) => return,
+                Ok(Err(error)) => error.at(&id),
+                Err(panic) => {
+                    log_panic("a stream", &id, &call.account, panic.as_ref());
+                    reasons::PANICKED.refuse(format!("{id} failed")).with_outcome(Outcome::Unknown).at(&id)
+                }
+            };
+            // The reader may be gone.
+            let _ = error_sink.send(Err(error)).await;
+        });
+        match tokio::time::timeout_at(deadline.into(), items.begun()).await {
+            Ok(started) => started.map(|()| items),
+            Err(_) => Err(reasons::DEADLINE.refuse("the stream did not begin in time").with_outcome(Outcome::Unknown)),
+        }
+    }
+
+    fn cx(&self, router: &Router, call: &Call) -> Cx {
+        let caller = HandlerCaller {
+            router: router.clone(),
+            account: call.account.clone(),
+            deadline: call.deadline,
+            trace: call.trace,
+            request_id: call.request_id.clone(),
+            calls: AtomicU32::new(0),
+            trusted: TrustedReplicas::default(),
+        };
+        Cx::new(Arc::new(caller), self.context.clone())
+    }
+}
+
+/// Makes the calls of one run of a handler or stream, under the account of its own caller.
+struct HandlerCaller {
+    router: Router,
+    account: Arc<str>,
+    deadline: Instant,
+    trace: Trace,
+    request_id: RequestId,
+    /// How many calls it has made.
+    calls: AtomicU32,
+    trusted: TrustedReplicas,
+}
+
+impl HandlerCaller {
+    /// The request id of the next call. The nth call of a retried handler gets the same id again (P12).
+    fn next_request_id(&self) -> RequestId {
+        let n = self.calls.fetch_add(1, Ordering::Relaxed);
+        match &self.request_id {
+            _ if self.router.parts.cluster.env.has(Mutant::NoInnerIds) => RequestId::None,
+            RequestId::None => RequestId::None,
+            // A client's id never contains a space, so it cannot equal one of these. An id that is derived from a session
+            // starts with the space, so that no client's id is its prefix.
+            RequestId::Caller(id) => RequestId::Caller(format!("{id} {n}")),
+            RequestId::Session { client, n: outer, .. } => RequestId::Caller(format!(" {client:032x} {outer} {n}")),
+        }
+    }
+
+    /// Stale reads are never allowed, because the handler's own reply could not be marked as stale.
+    fn new_call(&self, endpoint: Endpoint, body: Bytes, request_id: RequestId, timeout: Duration) -> Call {
+        let (account, deadline) = (self.account.clone(), self.deadline.min(monotonic_now() + timeout));
+        Call { account, endpoint, request_id, deadline, trace: self.trace, body, stale_ok: false }
+    }
+
+    fn topic(&self, bus: &str, topic: String) -> Topic {
+        Topic { account: self.account.to_string(), bus: bus.into(), topic }
+    }
+}
+
+impl Caller for HandlerCaller {
+    fn links(&self) -> Links {
+        self.router.site().links(self.account.clone())
+    }
+
+    fn under(&self, id: &str) -> Arc<dyn Caller> {
+        let HandlerCaller { router, account, deadline, trace, .. } = self;
+        Arc::new(HandlerCaller {
+            router: router.clone(),
+            account: account.clone(),
+            deadline: *deadline,
+            trace: *trace,
+            request_id: RequestId::Caller(id.into()),
+            calls: AtomicU32::new(0),
+            trusted: TrustedReplicas::default(),
+        })
+    }
+
+    fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes, Error>> {
+        let call = self.new_call(endpoint, body, self.next_request_id(), CALL_TIME_MAX);
+        // The call may write something that the local replicas do not have yet.
+        self.trusted.clear();
+        let (router, trusted) = (self.router.clone(), self.trusted.clone());
+        Box::pin(async move {
+            // Ingress enforces the limits of other calls, and this one does not pass through it.
+            router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
+            let answer = router.dispatch(call).await;
+            trusted.clear();
+            single_reply(answer?)
+        })
+    }
+
+    fn follow(
+        &self,
+        endpoint: Endpoint,
+        body: Bytes,
+        seen: Bytes,
+        timeout: Duration,
+    ) -> BoxFuture<'static, Result<Bytes, Error>> {
+        let id = endpoint.id();
+        let call = self.new_call(endpoint, body, RequestId::None, timeout + CALL_TIME_MAX);
+        let (parts, trusted) = (self.router.parts.clone(), self.trusted.clone());
+        let follow = async move {
+            parts.services.check_limits(&call)?;
+            let name = call.endpoint.service;
+            let service = parts.services.get(name).ok_or_else(|| reasons::NO_SUCH_SERVICE.refuse(name))?;
+            parts.entities.follow(service, call, seen, timeout, trusted).await
+        };
+        Box::pin(follow.map(move |result| result.map_err(|error| error.at(&id))))
+    }
+
+    fn compute(&self, work: Work) -> BoxFuture<'_, Result<(), Error>> {
+        let Some(pool) = &self.router.parts.handlers.pool else {
+            work();
+            return Box::pin(async { Ok(()) });
+        };
+        Box::pin(pool.run(&self.account, work))
+    }
+
+    fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<(), Error>> {
+        let (pubsub, topic) = (self.router.parts.pubsub.clone(), self.topic(bus, topic));
+        Box::pin(async move { pubsub.publish(topic, message).await })
+    }
+
+    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>, Error>> {
+        let (pubsub, topic) = (self.router.parts.pubsub.clone(), self.topic(bus, topic));
+        Box::pin(async move { pubsub.subscribe(topic).await })
+    }
+}
+
+/// The reply of an endpoint that must not be a stream.
+pub(super) fn single_reply(answer: Answer) -> Result<Bytes, Error> {
+    match answer {
+        Answer::Reply(reply) | Answer::Stale(reply) => Ok(reply),
+        Answer::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
+    }
+}

@@ -1,0 +1,90 @@
+//! The router's implementation of [`OutboxRelay`], through which shards send messages and launch handlers.
+
+use super::{Router, WeakRouter};
+use crate::call::Call;
+use crate::clock::monotonic_now;
+use crate::messaging::{AckCallback, Launch, MessageBatch, OutboxRelay, TimerBlockers, delivery};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+use tokio::runtime::Handle;
+use tokio::sync::Semaphore;
+use wire::frame::Trace;
+use wire::ids::GroupId;
+use wire::rpc::RequestId;
+
+/// The deadline of a launched handler. A job renews its lease while it runs.
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(3600);
+/// How many launched handlers run on a node at the same time.
+const LAUNCHED_MAX: usize = 256;
+/// How long a further launch waits for a permit. Then it is dropped, and its job launches it again later.
+const LAUNCH_WAIT: Duration = Duration::from_secs(5);
+
+pub(super) struct RouterRelay {
+    /// It is set later, because the shards are configured before the router exists.
+    router: OnceLock<WeakRouter>,
+    launch_permits: Arc<Semaphore>,
+    /// Commits are reported on threads outside the runtime, which need this handle to spawn tasks.
+    runtime: Handle,
+}
+
+impl RouterRelay {
+    pub(super) fn new() -> RouterRelay {
+        let launch_permits = Arc::new(Semaphore::new(LAUNCHED_MAX));
+        RouterRelay { router: OnceLock::new(), launch_permits, runtime: Handle::current() }
+    }
+
+    pub(super) fn connect(&self, router: WeakRouter) {
+        self.router.get_or_init(|| router);
+    }
+
+    fn router(&self) -> Option<Router> {
+        self.router.get()?.upgrade()
+    }
+}
+
+impl OutboxRelay for RouterRelay {
+    fn carry(&self, batch: MessageBatch, failures: u32, done: AckCallback) {
+        match self.router() {
+            Some(router) => router.parts.delivery.send(batch, failures, done),
+            None => drop(tokio::spawn(async move {
+                delivery::back_off(failures).await;
+                done(None);
+            })),
+        }
+    }
+
+    fn launch(&self, launch: Launch) {
+        let Some(router) = self.router() else { return };
+        self.runtime.spawn(run_launched(router, self.launch_permits.clone(), launch));
+    }
+
+    fn hinders(&self, group: GroupId) -> TimerBlockers {
+        let Some(router) = self.router() else { return TimerBlockers::default() };
+        let peers = &router.parts.cluster.peers;
+        TimerBlockers { clock_off: peers.clock_off().is_some(), disk_full: peers.no_room(group) }
+    }
+}
+
+/// Runs a handler that a committed command requested. The handler records its own outcome.
+async fn run_launched(router: Router, permits: Arc<Semaphore>, Launch { account, letter }: Launch) {
+    let id = letter.endpoint.id();
+    let Ok(Ok(_permit)) = tokio::time::timeout(LAUNCH_WAIT, permits.acquire()).await else {
+        return tracing::debug!(endpoint = id, "dropped a launch because too many handlers are running");
+    };
+    let body = match sdk::runtime::Letter::request(&letter.endpoint, &letter.body) {
+        Ok(body) => body.into(),
+        Err(error) => return tracing::error!(endpoint = id, %error, "cannot decode the request of a launched handler"),
+    };
+    let call = Call {
+        account,
+        endpoint: letter.endpoint,
+        request_id: RequestId::None,
+        deadline: monotonic_now() + LAUNCH_TIMEOUT,
+        trace: Trace::default(),
+        body,
+        stale_ok: false,
+    };
+    if let Err(error) = router.dispatch(call).await {
+        tracing::debug!(endpoint = id, %error, "a launched handler failed");
+    }
+}

@@ -1,0 +1,74 @@
+//! The steps that only read, which any replica can take.
+
+use super::walk::walk;
+use super::{account_call, holding, portable_service};
+use crate::call::Call;
+use crate::protocol::AccountStep;
+use crate::shard::account_rows;
+use crate::system::System;
+use sdk::Error;
+use sdk::runtime::Rows;
+use sdk::runtime::account_key::{AccountKey, KEY};
+use sdk::runtime::keys::{self, RowKey};
+use sdk::runtime::portable::Holding;
+use std::time::Instant;
+use wire::ids::GroupId;
+
+pub(super) fn count_rows(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<AccountStep, Error> {
+    let mut step = AccountStep::default();
+    step.next = walk(rows, keys::stored_by(account).into(), from, &mut |key, value| {
+        // An imported encryption key is stored in every group, and does not count as the account's data.
+        if keys::parse(&key).is_none_or(|at| at.table != KEY) {
+            step.count(keys::service_of(&key).unwrap_or_default(), 1, (key.len() + value.len()) as u64);
+        }
+        Ok(0)
+    })?;
+    Ok(step)
+}
+
+pub(super) fn count_records(rows: &dyn Rows, account: &str, from: &[u8]) -> Result<AccountStep, Error> {
+    let mut step = AccountStep::default();
+    step.next = walk(rows, vec![keys::once_of(account)], from, &mut |key, value| {
+        step.count(String::new(), 1, (key.len() + value.len()) as u64);
+        Ok(0)
+    })?;
+    Ok(step)
+}
+
+pub(super) fn count_messages(rows: &dyn Rows, account: &str, service: &str, from: &[u8]) -> Result<AccountStep, Error> {
+    let mut step = AccountStep::default();
+    step.next = walk(rows, vec![account_rows::MESSAGES.into()], from, &mut |key, value| {
+        if account_rows::is_message_of(account, service, &key, &value)? {
+            step.count(service.into(), 1, value.len() as u64);
+        }
+        Ok(0)
+    })?;
+    Ok(step)
+}
+
+pub(super) async fn export(
+    system: &System,
+    group: GroupId,
+    call: &Call,
+    name: &str,
+    from: &[u8],
+    until: Instant,
+) -> Result<AccountStep, Error> {
+    let service = portable_service(system, name)?;
+    let holding = holding(system, service, call);
+    // The read is made in the service's name, because rows expire by the clock of their own service.
+    let call = &account_call(service, call, "Export")?;
+    let read_step = |rows: &dyn Rows, now: sdk::Time| {
+        let key = AccountKey::read(rows, &system.local.key, &call.account, name)?;
+        let mut step = AccountStep { key: wire::Bytes(wire::endpoint::encode(&key)?), now, ..AccountStep::default() };
+        let tables = Holding::shared(&service.definition).chain([RowKey::service(&call.account, name)]);
+        step.next = walk(rows, tables.map(|table| table.as_bytes().to_vec()).collect(), from, &mut |key, value| {
+            let Some(row) = holding.export(&key, value, now.0)? else { return Ok(0) };
+            let json_bytes = row.key_json.len() + row.value_json.len();
+            step.rows.push(row);
+            Ok(json_bytes)
+        })?;
+        Ok(step)
+    };
+    Ok(system.local.read(group, call, until, read_step).await?.0)
+}
