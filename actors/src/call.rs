@@ -1,4 +1,4 @@
-//! What a door hands over, and what it gets back.
+//! The interface between ingress and the router: a call, and its answer.
 
 use bytes::Bytes;
 use sdk::runtime::RawItems;
@@ -13,37 +13,36 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error};
 
-/// A call behind the door: who calls is proved, the body is binary and of the endpoint's type.
+/// A call that has passed ingress. Its caller is authenticated, and its body is a binary value of the endpoint's type.
 #[derive(Clone)]
 pub struct Call {
-    /// The account every row of this call belongs to.
+    /// The account that owns every row of this call.
     pub account: Arc<str>,
     pub endpoint: Endpoint,
     pub request_id: RequestId,
-    /// After it nobody waits for the answer: work not begun by then is dropped (P14).
+    /// The caller stops waiting at this time, and work that has not begun by then is dropped (P14).
     pub deadline: Instant,
     pub trace: Trace,
-    /// [`wire::codec`], of the endpoint's request type.
+    /// The request, encoded with [`wire::codec`].
     pub body: Bytes,
-    /// A query or gather may be answered from this node's own rows as they are, without asking whether they are the
-    /// latest (P22). Of no account to other calls.
+    /// Allows a query or gather to be answered from local rows that may be out of date (P22). Other calls ignore it.
     pub stale_ok: bool,
 }
 
-/// What comes back, binary as well.
+/// The successful result of a call, in binary.
 pub enum Answer {
     Reply(Bytes),
-    /// Of rows that may be behind: only for who said `stale_ok`.
+    /// A reply from rows that may be out of date. Only a call with `stale_ok` gets one.
     Stale(Bytes),
-    /// Of a stream that is live. Dropping them ends its code.
+    /// The items of a live stream. Dropping them ends the stream's code.
     Items(RawItems),
 }
 
 pub type Pending = Pin<Box<dyn Future<Output = Result<Answer, Error>> + Send>>;
 
-/// The one way to reach a service, from every door, and from service to service.
+/// The only way to reach a service, from any ingress and from other services.
 pub trait Dispatch: Send + Sync + 'static {
-    /// Every error says whether the call ran.
+    /// Runs a call. Every error says whether the call ran.
     fn call(&self, call: Call) -> Pending;
 }
 

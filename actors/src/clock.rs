@@ -1,4 +1,4 @@
-//! The clock commands, queries and expiry live by (P13).
+//! The node's clock, which commands, queries and expiry use (P13).
 
 use crate::env::Env;
 use crate::peers::Peers;
@@ -6,23 +6,24 @@ use sdk::Time;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-/// How much further than the time that really passed the clock may move.
-const LEAP_MAX: Duration = Duration::from_millis(500);
-/// Behind a wall clock that leapt further it runs this part faster, until it has caught up.
+/// How far the clock may jump beyond the time that has really passed.
+const JUMP_MAX: Duration = Duration::from_millis(500);
+/// After a larger jump of the wall clock, the clock runs faster by one part in this many until it has caught up.
 const CATCH_UP: u32 = 20;
 
-/// Follows a wall clock, never goes back, and in any span of time moves at most that span, a twentieth and 500 ms:
-/// setting the machine's clock forward by a day expires nothing at once, however often it is asked.
+/// A clock that follows a wall clock, never goes back, and limits forward jumps.
 ///
-/// Pure: both clocks are handed in, so that the simulation can play with them.
+/// In any interval it advances by at most that interval, plus a twentieth of it, plus 500 ms, however often it is read.
+/// Setting the machine's clock forward by a day therefore expires nothing at once. It is pure: both clocks are passed
+/// in, so that simulations can control them.
 #[derive(Clone, Debug)]
 pub struct SlewedClock {
     time_ns: i64,
-    /// Where the monotonic clock was then.
+    /// The monotonic time of the last reading.
     at: Duration,
-    /// It may not go beyond; moves with the time that really passes.
+    /// The limit for `time_ns`, which advances with the time that really passes.
     ceiling_ns: i64,
-    leapt: bool,
+    is_catching_up: bool,
 }
 
 pub type Hand = SlewedClock; // TEMPORARY-ALIAS
@@ -32,54 +33,57 @@ impl SlewedClock {
         SlewedClock {
             time_ns: wall_ns,
             at,
-            ceiling_ns: wall_ns.saturating_add(LEAP_MAX.as_nanos() as i64),
-            leapt: false,
+            ceiling_ns: wall_ns.saturating_add(JUMP_MAX.as_nanos() as i64),
+            is_catching_up: false,
         }
     }
 
-    /// The cluster was at `time` before: not earlier than that.
+    /// Raises the clock to `time`, which the cluster has already reached.
     pub fn not_before(&mut self, time: Time) {
         self.time_ns = self.time_ns.max(time.0);
         self.ceiling_ns = self.ceiling_ns.max(self.time_ns);
     }
 
-    /// A group has `seen` that time: as far as the wall clock agrees, going there is no leap. Without this a node that started a
-    /// day behind and was set right would keep the clocks of the groups it leads standing for most of a day.
+    /// Jumps to the time that a group has `seen`, as far as the wall clock agrees.
+    ///
+    /// Without this, a node that started a day late and was then corrected would stop the clocks of the groups that it
+    /// leads for most of a day.
     pub fn catch_up(&mut self, seen: Time, wall_ns: i64) {
         self.not_before(wire::Rfc3339(seen.0.min(wall_ns)));
     }
 
-    /// Now, by a wall clock and a monotonic one (since any fixed moment).
+    /// Returns the current time, given the wall clock and the monotonic time since any fixed instant.
     pub fn move_to(&mut self, wall_ns: i64, at: Duration) -> Time {
         let passed = at.saturating_sub(self.at);
         self.at = self.at.max(at);
         let grown = i64::try_from((passed + passed / CATCH_UP).as_nanos()).unwrap_or(i64::MAX);
         self.ceiling_ns = self.ceiling_ns.saturating_add(grown);
-        let leaps = wall_ns > self.ceiling_ns;
-        if leaps && !self.leapt {
+        let is_ahead = wall_ns > self.ceiling_ns;
+        if is_ahead && !self.is_catching_up {
             let ahead_ms = (wall_ns - self.ceiling_ns) / 1_000_000;
-            tracing::warn!(ahead_ms, "the machine's clock leapt ahead; following it slowly");
+            tracing::warn!(ahead_ms, "the wall clock jumped forward; the node's clock will catch up gradually");
         }
-        self.leapt = leaps;
-        let stands = wall_ns < self.time_ns;
+        self.is_catching_up = is_ahead;
+        let is_stopped = wall_ns < self.time_ns;
         self.time_ns = wall_ns.clamp(self.time_ns, self.ceiling_ns);
-        if !stands {
-            // Time in which it followed is no credit for a leap; time in which it stood still did pass.
-            self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(LEAP_MAX.as_nanos() as i64));
+        if !is_stopped {
+            // Time during which the clock followed earns no credit for a jump. Time during which it stood still does.
+            self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(JUMP_MAX.as_nanos() as i64));
         }
         wire::Rfc3339(self.time_ns)
     }
 }
 
-/// The steady clock, as tokio has it: a simulation holds it.
+/// The monotonic time. It comes from tokio, so that simulations can pause it.
 pub(crate) fn monotonic_now() -> Instant {
     tokio::time::Instant::now().into_std()
 }
 
-/// A node's clock: a [`SlewedClock`] over the machine's clocks, which is set once the node's peers agree with its wall clock.
+/// A node's clock: a [`SlewedClock`] over the machine's clocks. It is *set* once the node's peers agree with its wall
+/// clock.
 pub struct Clock {
     started: Instant,
-    /// And whether it is set.
+    /// The clock, and whether it is set.
     slewed: Mutex<(SlewedClock, bool)>,
     env: Arc<dyn Env>,
     peers: Arc<dyn Peers>,
@@ -90,25 +94,26 @@ impl Clock {
         Clock { started: monotonic_now(), slewed: Mutex::new((SlewedClock::new(0, Duration::ZERO), false)), env, peers }
     }
 
-    /// As [`SlewedClock::not_before`].
+    /// See [`SlewedClock::not_before`].
     pub fn not_before(&self, time: Time) {
         self.slewed.lock().unwrap_or_else(|broken| broken.into_inner()).0.not_before(time);
     }
 
-    /// Now, for what is written to a group that has `seen` some time ([`SlewedClock::catch_up`]); `None` until the clock is set.
+    /// The time for a write to a group that has `seen` some time (see [`SlewedClock::catch_up`]). It is `None` until
+    /// the clock is set.
     pub fn now_after(&self, seen: Time) -> Option<Time> {
         let (slewed, is_set) = &mut *self.slewed.lock().unwrap_or_else(|broken| broken.into_inner());
         let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
         if !*is_set {
             (*slewed, *is_set) = (SlewedClock::new(self.peers.clock_agreed(wall_ns)?.max(slewed.time_ns), at), true);
         }
-        // First, so that the time since it last moved is not added to what it catches up.
+        // This comes first, so that the time since the last reading is not added on top of the jump.
         slewed.move_to(wall_ns, at);
         slewed.catch_up(seen, wall_ns);
         Some(wire::Rfc3339(slewed.time_ns))
     }
 
-    /// Until it is set this is the wall clock, of which nothing is remembered.
+    /// The current time. Until the clock is set this is the plain wall clock, and reading it has no lasting effect.
     pub fn now(&self) -> Time {
         self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
     }
@@ -168,7 +173,7 @@ mod tests {
     fn a_clock_set_back_stands_and_goes_on_where_the_wall_catches_up() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
         assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START);
-        // Set right again a minute later: that minute did pass.
+        // The wall clock is corrected a minute later, and that minute really passed.
         assert_eq!(slewed.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
     }
 }

@@ -1,37 +1,39 @@
-//! What differs in every run of a node. Steady time is not among it: that is tokio's, which can be held.
+//! The environment of a node: the inputs that differ in every run, which simulations replace.
+//!
+//! Monotonic time is not among them. It comes from tokio, which simulations can pause.
 
 use crate::shard::{Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// A node's wall clock, and chance. A simulation brings its own.
+/// A node's wall clock, randomness and cores.
 pub trait Env: Send + Sync + 'static {
-    /// Nanoseconds since 1970, by this machine.
+    /// Nanoseconds since 1970 by this machine's wall clock.
     fn wall_ns(&self) -> i64;
 
-    /// A generator nobody else has.
+    /// A new, independently seeded generator.
     fn random(&self) -> StdRng;
 
-    /// Cores for the CPU pool. `None`: there are no threads, and `cx.compute` runs on the spot.
+    /// The number of cores for the CPU pool. With `None` there is no pool, and `cx.compute` runs inline.
     fn cores(&self) -> Option<usize> {
         None
     }
 
-    /// Wrong turns that its shards take: none, but where a simulation proves that it would notice.
+    /// The deliberate faults that are enabled. There are none, except where a simulation proves that it detects them.
     fn mutants(&self) -> Mutants {
         Mutants::default()
     }
 }
 
 impl dyn Env {
-    /// Whether the rule is left out. Without the feature not even the call is made.
+    /// Whether `mutant` is enabled. Without the `mutants` feature this compiles to `false`.
     pub(crate) fn has(&self, mutant: Mutant) -> bool {
         cfg!(feature = "mutants") && self.mutants().has(mutant)
     }
 }
 
-/// The machine this process runs on.
+/// The environment of the real machine.
 #[derive(Clone, Copy, Debug)]
 pub struct SystemEnv;
 

@@ -1,4 +1,4 @@
-//! Which request ids have a call under way on this node: from its arrival until its answer is certain.
+//! Tracks which request ids have a call in flight on this node, from its arrival until its outcome is certain.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -9,7 +9,8 @@ type Ids = BTreeMap<(Arc<str>, String), usize>;
 #[derive(Default)]
 pub(crate) struct InFlight(Mutex<Ids>);
 
-/// Held while a call is under way: by whoever waits for its answer, and by the command until it is decided.
+/// Keeps a call registered. It is held by the task that waits for the reply, and by the command until that has an
+/// outcome.
 #[derive(Clone)]
 pub(crate) struct InFlightGuard {
     _held: Arc<Registration>,
@@ -21,7 +22,7 @@ struct Registration {
 }
 
 impl InFlight {
-    /// `None` for calls without an id of their caller's.
+    /// Registers a call. Returns `None` unless it has a request id that its caller chose.
     pub(crate) fn begin(self: &Arc<InFlight>, account: &Arc<str>, id: &RequestId) -> Option<InFlightGuard> {
         let RequestId::Caller(id) = id else { return None };
         let key = (account.clone(), id.clone());
@@ -29,10 +30,10 @@ impl InFlight {
         Some(InFlightGuard { _held: Arc::new(Registration { of: self.clone(), key }) })
     }
 
-    /// Is a call of this id under way?
+    /// Whether a call with this id is in flight.
     pub(crate) fn has(&self, account: &Arc<str>, id: &str) -> bool {
         let ids = self.lock();
-        // Also what a handler called under it: theirs are the id, a space, and a number.
+        // Calls that a handler made under the id count too. Their ids are the id, a space and a number.
         let inner = (account.clone(), format!("{id} "));
         let calls = ids.range(inner.clone()..).next();
         ids.contains_key(&(account.clone(), id.to_string()))
@@ -61,15 +62,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_id_is_under_way_until_the_last_of_its_calls_is_answered() {
+    fn an_id_is_in_flight_until_the_last_of_its_calls_is_answered() {
         let (ids, alice): (Arc<InFlight>, Arc<str>) = (Arc::default(), "alice".into());
         let id = RequestId::Caller("k".into());
         let (first, second) = (ids.begin(&alice, &id), ids.begin(&alice, &id));
-        let kept_by_the_command = first.clone();
+        let held_by_the_command = first.clone();
         drop(first);
         drop(second);
         assert!(ids.has(&alice, "k") && !ids.has(&"bob".into(), "k") && !ids.has(&alice, "l"));
-        drop(kept_by_the_command);
+        drop(held_by_the_command);
         assert!(!ids.has(&alice, "k") && ids.lock().is_empty());
         assert!(ids.begin(&alice, &RequestId::None).is_none());
         let _inner = ids.begin(&alice, &RequestId::Caller("k 0".into()));

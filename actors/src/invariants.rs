@@ -1,18 +1,20 @@
-//! What a shard checks of every command, in every build and in the simulations. A violation fails that command as a panic of its
-//! own would, and nothing else.
+//! The invariants that a shard checks for every command, in all builds and in simulations.
+//!
+//! A violation fails that command in the same way as a panic, and affects nothing else.
 
 use sdk::Time;
 use sdk::runtime::Op;
 
-/// Tags of the keys that go on with an account: rows, kept replies, orders ([`sdk::runtime::keys`]).
+/// The tags of the keys that continue with an account name: rows, idempotency records and ordered indexes
+/// ([`sdk::runtime::keys`]).
 const OF_ACCOUNTS: [u8; 3] = [1, 4, 11];
 
-/// A timer rings at its time or later, by the group's clock (P13).
+/// A timer fires at or after its due time, by the group's clock (P13).
 pub fn never_early(due: Time, now: Time) -> Result<(), String> {
     if due <= now { Ok(()) } else { Err(format!("a timer rings {} ns early", due.0.abs_diff(now.0))) }
 }
 
-/// A command changes its caller's rows and those that all accounts share, never another account's.
+/// A command changes only its caller's rows and shared rows, never those of another account.
 pub fn own_rows(account: &str, ops: &[Op]) -> Result<(), String> {
     let own = |op: &Op, account| match op {
         Op::Put { key, .. } | Op::Delete { key } => is_open_to(account, key),
@@ -26,7 +28,7 @@ pub fn own_rows(account: &str, ops: &[Op]) -> Result<(), String> {
     Err(format!("a command of {account} changes a row of another account"))
 }
 
-/// Compares with the escaped name in place: this runs for every key that is written.
+/// It compares the escaped name without allocating, because it runs for every key that is written.
 fn is_open_to(account: &str, key: &[u8]) -> bool {
     let mut key = key.iter().copied();
     if !key.next().is_some_and(|tag| OF_ACCOUNTS.contains(&tag)) {

@@ -1,4 +1,17 @@
-//! How services run: supervised actors over consensus groups, and the one way a call takes to reach them.
+//! The runtime for services: it routes each call to the node that can answer it, and runs it there.
+//!
+//! The unit of execution is the *shard*, which is one service in one Raft group. Each layer uses the layers below it:
+//!
+//! | layer | modules |
+//! |---|---|
+//! | dispatch by kind of endpoint | [`router`] |
+//! | the system service `_`, and delivery of messages | [`system`], [`messaging::delivery`] |
+//! | finding a group's leader or replica, retries, scatter-gather | `groups`, `registry`, `protocol`, [`peers`] |
+//! | one supervised actor for each active shard | `actor` |
+//! | a shard connected to its Raft group, without tasks or clocks | [`driver`] |
+//! | the pure state machine of a shard | [`shard`], [`messaging`], [`invariants`] |
+//!
+//! Start reading at [`call::Dispatch`] and its implementation in [`router`].
 
 mod actor;
 mod aliases; // TEMPORARY-ALIAS

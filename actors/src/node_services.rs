@@ -1,4 +1,5 @@
-//! What the node lends to endpoints without an entity: clock, randomness, its worker number.
+//! What a node provides to endpoints that belong to no entity: the clock, randomness, its worker number and outbound
+//! HTTP.
 
 use crate::clock::{Clock, monotonic_now};
 use crate::env::Env;
@@ -15,8 +16,7 @@ use std::time::{Duration, Instant};
 use wire::error::reasons;
 use wire::ids::{Incarnation, NodeId};
 
-/// Which node, which life of it, where browsers reach it, its way to servers that are not of the cluster, and the machine it
-/// is on.
+/// The identity of this node and its connections to the outside.
 #[derive(Clone)]
 pub struct NodeConfig {
     pub node: NodeId,
@@ -26,8 +26,10 @@ pub struct NodeConfig {
     pub surroundings: Arc<dyn Env>,
 }
 
-/// How long one try to lease a number takes, and the rest between tries while there is none.
+/// The timeout of one attempt to lease a worker number, and the wait between attempts while the node has none.
 const LEASE_ATTEMPT: Duration = Duration::from_secs(2);
+/// For this long after start-up, a missing worker number is no cause for a warning: the cluster may be electing leaders.
+const STARTUP_GRACE: Duration = Duration::from_secs(30);
 
 pub(crate) struct LocalNodeServices {
     config: NodeConfig,
@@ -35,9 +37,10 @@ pub(crate) struct LocalNodeServices {
     random: Mutex<StdRng>,
     stamps: Stamps,
     lease: Mutex<Option<WorkerLease>>,
+    started_at: Instant,
 }
 
-/// A worker number, and until when by this machine's steady clock.
+/// A worker number, and when its lease ends by the monotonic clock.
 #[derive(Clone, Copy, Debug)]
 struct WorkerLease {
     number: u16,
@@ -47,12 +50,21 @@ struct WorkerLease {
 impl LocalNodeServices {
     pub(crate) fn new(config: NodeConfig, clock: Arc<Clock>) -> LocalNodeServices {
         let random = Mutex::new(config.surroundings.random());
-        LocalNodeServices { config, clock, random, stamps: Stamps::default(), lease: Mutex::default() }
+        LocalNodeServices {
+            config,
+            clock,
+            random,
+            stamps: Stamps::default(),
+            lease: Mutex::default(),
+            started_at: monotonic_now(),
+        }
     }
 
-    /// Leases a number from the meta group, and renews it as long as the machine and its router are there. `alone`: it has one
-    /// when this returns. With others it must not be waited for: until this node's doors are open they cannot reach it, and
-    /// after a power loss all would wait for a leader that none of them can elect.
+    /// Leases a worker number from the meta group, and renews it for as long as the router exists.
+    ///
+    /// A node that is `alone` has its number when this returns. Any other node must not wait for it: its peers cannot
+    /// reach it until its listeners are open, so after a power loss all nodes would wait for a leader that none of them
+    /// can elect.
     pub(crate) async fn maintain_lease(self: &Arc<LocalNodeServices>, leases: &Arc<WorkerLeases>, alone: bool) {
         if alone {
             self.renew(leases).await;
@@ -78,8 +90,12 @@ impl LocalNodeServices {
         let requested_at = monotonic_now();
         match leases.acquire(self.config.incarnation, requested_at + LEASE_ATTEMPT).await {
             Ok(number) => *lock(&self.lease) = Some(WorkerLease { number, until: requested_at + meta::LEASE }),
-            // The old one holds a while yet.
-            Err(error) => tracing::warn!(%error, "the lease of this node's worker number could not be renewed"),
+            // An earlier lease stays valid until it expires.
+            Err(error) if lock(&self.lease).is_some() => tracing::warn!(%error, "cannot renew the worker number lease"),
+            Err(error) if requested_at - self.started_at < STARTUP_GRACE => {
+                tracing::debug!(%error, "no worker number yet");
+            }
+            Err(error) => tracing::warn!(%error, "cannot lease a worker number"),
         }
     }
 }
@@ -109,7 +125,7 @@ impl Machine for LocalNodeServices {
     }
 
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
-        // Stamps only rise: one by a clock that is a day ahead would be the last for a day.
+        // Stamps only increase, so one from a clock that is a day ahead would block all others for a day.
         let unset =
             || reasons::CLOCK_OFF.refuse("no other node has agreed with this one's clock yet").retry_after_ms(100);
         let now = self.clock.now_after(wire::Rfc3339(0)).ok_or_else(unset)?;

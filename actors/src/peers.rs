@@ -1,4 +1,4 @@
-//! The other nodes, as far as the router needs them: one call there, one answer back.
+//! The router's interface to the other nodes: requests, and what the node knows about its own health.
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
@@ -6,50 +6,51 @@ use std::time::Instant;
 use wire::Error;
 use wire::ids::{GroupId, NodeId};
 
-/// How calls reach the routers of other nodes; there [`crate::router::Router::remote`] answers them.
+/// Sends requests to other nodes, where [`crate::router::Router::remote`] answers them.
 pub trait Peers: Send + Sync + 'static {
     fn me(&self) -> NodeId;
 
-    /// Hands `body` to the router of `to` and brings back what it says.
+    /// Sends `body` to the router of `to`, and returns its response.
     fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>>;
 
-    /// For over a second this node has heard from fewer than a quorum of the cluster (P22).
+    /// Whether this node has been in contact with fewer than a quorum of the cluster for over a second (P22).
     fn cut_off(&self) -> bool;
 
-    /// Why nothing may be answered from what lies here: this node's clock is off (P13).
+    /// The error for local calls while this node's clock differs too much from the cluster's (P13).
     fn clock_off(&self) -> Option<Error> {
         None
     }
 
-    /// Now, in nanoseconds, by the first wall clock of this life that the others agreed with; `None` until they have (P13).
+    /// The current time in nanoseconds, by the first wall clock of this incarnation that the peers agreed with. It is
+    /// `None` until they have agreed (P13).
     fn clock_agreed(&self, wall_ns: i64) -> Option<i64> {
         Some(wall_ns)
     }
 
-    /// Why commands of a group that is led here may not make anything grow just now: a disk is full.
+    /// The error for commands that would use more space, while a disk of a group that this node leads is full.
     fn no_room(&self, _: GroupId) -> Option<Error> {
         None
     }
 }
 
-/// Why no answer of the other router came back.
+/// Why no response came from the other router.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum PeerError {
-    /// It never left this node: it did not and will not run.
+    /// The request never left this node, so it did not run and will not run.
     #[error("not sent: {0}")]
     NotSent(String),
-    /// It was sent and the link broke: it may have run, or may yet.
+    /// The request was sent and the connection broke, so it may have run or may still run.
     #[error("sent, and the link was lost: {0}")]
     Lost(String),
-    /// The other side took the call and would not hand it to its router.
+    /// The other node received the request and did not pass it to its router.
     #[error("{0}")]
     Refused(Error),
-    /// No answer in time: it may have run, or may yet.
+    /// No response came in time, so the request may have run or may still run.
     #[error("no answer in time")]
     TimedOut,
 }
 
-/// A cluster of one: there are no others.
+/// The peers of a single-node cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct NoPeers(NodeId);
 

@@ -1,9 +1,9 @@
-//! The most recent items of something that never ends: spans, log lines, fsyncs.
+//! A ring buffer for the most recent items of an endless series, such as spans, log lines or fsyncs.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// A bounded buffer that forgets its oldest item. Readers take nothing out; each keeps its own position.
+/// A bounded buffer that drops its oldest item. Reading removes nothing, and each reader keeps its own position.
 pub struct Ring<T> {
     capacity: usize,
     inner: Mutex<Inner<T>>,
@@ -11,17 +11,17 @@ pub struct Ring<T> {
 
 struct Inner<T> {
     items: VecDeque<T>,
-    /// How many were forgotten: the position of the first item.
+    /// The position of the first item, which is also the number of dropped items.
     first: u64,
 }
 
-/// What a reader gets.
+/// The result of a read.
 #[derive(Debug, PartialEq)]
 pub struct Batch<T> {
     pub items: Vec<T>,
-    /// Where to go on.
+    /// The position for the next read.
     pub next: u64,
-    /// Items that were forgotten before this reader came.
+    /// The number of items that were dropped before this reader got to them.
     pub missed: u64,
 }
 
@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_reader_that_falls_behind_is_told_how_much_it_missed() {
+    fn a_slow_reader_learns_how_much_it_missed() {
         let ring = Ring::new(3);
         (0..5).for_each(|n| ring.push(n));
         assert_eq!(ring.read(1, 2), Batch { items: vec![2, 3], next: 4, missed: 1 });

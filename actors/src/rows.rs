@@ -1,4 +1,4 @@
-//! A replica's rows, as the kit reads them.
+//! Adapts a replica's rows to the [`Rows`] trait through which the SDK reads them.
 
 use bytes::Bytes;
 use sdk::runtime::{Order, Rows};
@@ -8,7 +8,7 @@ use storage::replica;
 use storage::state::{self, View};
 use wire::error::reasons;
 
-/// Committed rows of one moment.
+/// A snapshot of the committed rows.
 pub struct Committed<'a>(pub &'a replica::Rows<'a>);
 
 impl Rows for Committed<'_> {
@@ -25,8 +25,8 @@ impl Rows for Committed<'_> {
     }
 }
 
-/// The same, remembering the last few that were asked for: a command that writes a row has mostly just read it, and the kit
-/// reads it again for its indexes and its end.
+/// Committed rows with a cache of the last few lookups. A command has usually just read the row that it writes, and the
+/// SDK reads that row again to update its indexes and its expiry.
 pub(crate) struct CachedRows<'a> {
     rows: Committed<'a>,
     last: RefCell<[(Vec<u8>, Option<Bytes>); 4]>,
@@ -57,14 +57,14 @@ impl Rows for CachedRows<'_> {
     }
 }
 
-/// What a caller hears when the disk fails it; the log says it louder.
+/// Logs a storage failure, and converts it to the error for the caller.
 pub(crate) fn engine_error(error: impl std::fmt::Display) -> Error {
-    tracing::error!(%error, "rows cannot be read");
+    tracing::error!(%error, "cannot read rows");
     reasons::STORAGE.refuse(error.to_string())
 }
 
-/// The group's clock for a look at `rows`: never before what its commands, here or elsewhere, have seen already. A
-/// restarted node's own clock may be: what it knew at its start was what was flushed (P13).
+/// The group's time for a read of `rows`, which is never earlier than any of its commands has seen. A restarted node's
+/// own clock may be earlier, because at start-up it knew only what had been flushed (P13).
 pub fn group_time(rows: &replica::Rows<'_>, service: &str, now: Time) -> Result<Time, Error> {
     let mark = cluster::node::mark_in(rows, service).map_err(engine_error)?;
     Ok(mark.map_or(now, |mark| now.max(wire::Rfc3339(mark.now_ns))))

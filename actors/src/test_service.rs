@@ -1,4 +1,5 @@
-//! A service for the tests of this crate: every kind of endpoint, and commands that misbehave.
+//! The service that this crate's tests call. It is named `kit`, and has every kind of endpoint and some commands that
+//! misbehave.
 
 use schemars::JsonSchema;
 use sdk::prelude::*;
@@ -148,7 +149,7 @@ pub fn service() -> Service {
                 let by: i64 = job.run(&format!("step {n}"), async { Ok(1) }).await?;
                 job.call(BumpRequest { entity: to, by }).await?;
             }
-            // The first attempt fails behind all it did.
+            // The first attempt fails after it has done all its steps.
             if job.attempt() == 1 {
                 return Err(Reason::unavailable("tired").because("tired"));
             }
@@ -173,7 +174,7 @@ pub fn service() -> Service {
         })
 }
 
-/// By −1 it panics, by −2 it refuses.
+/// It panics if `by` is −1, and returns an application error if `by` is −2.
 fn ring(tx: &mut Tx, RingRequest { by, due_ns, .. }: RingRequest) -> Result<Counted> {
     let mut alarms = tx.get_or_default(&ALARMS)?;
     alarms.fired += 1;
@@ -186,7 +187,8 @@ fn ring(tx: &mut Tx, RingRequest { by, due_ns, .. }: RingRequest) -> Result<Coun
     }
 }
 
-/// `full` takes nothing, `shut` nothing before it is bumped, and `boom` panics; with `then` it is only on its way.
+/// The entity `full` rejects everything, `shut` rejects until it has been bumped, and `boom` panics. If `then` is set,
+/// the amount is passed on to that entity.
 fn take(tx: &mut Tx, TakeRequest { entity, by, then }: TakeRequest) -> Result<Counted> {
     match entity.as_str() {
         "full" => Err(DENIED.because("full")),

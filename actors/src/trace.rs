@@ -1,7 +1,7 @@
-//! Spans of traced calls. Each node keeps its most recent ones in memory.
+//! Spans of traced calls. Each node keeps its most recent spans in memory.
 //!
-//! A call is traced if its [`Trace`] is not all zeros; the door decides. Any other call costs one comparison at each
-//! step. Spans name endpoints, accounts, groups and nodes: never an entity, a body or an error's detail.
+//! A call is traced if ingress gave it a [`Trace`] that is not all zeros. Any other call costs one comparison at each
+//! step. Spans name endpoints, accounts, groups and nodes, but never an entity, a body or an error's detail.
 
 use crate::call::Call;
 use crate::clock::monotonic_now;
@@ -28,20 +28,20 @@ pub const ABANDONED: &str = "abandoned";
 pub struct Span {
     /// Its trace, and its own id.
     pub context: Trace,
-    /// All zeros: it has none.
+    /// The parent span's id, or all zeros if there is none.
     pub parent: [u8; 8],
     pub name: Cow<'static, str>,
-    /// The call came into the cluster here.
+    /// Whether the call entered the cluster at this span.
     pub at_door: bool,
     pub account: Arc<str>,
     pub began: Instant,
     pub took: Duration,
-    /// The reason it failed for; empty if it did not.
+    /// The reason of the step's error, or empty if it succeeded.
     pub error: Cow<'static, str>,
     pub attributes: Vec<(&'static str, String)>,
 }
 
-/// A log entry that carried a traced command. Replicas do not know that it did, until they are told.
+/// A log entry that carried a traced command. Replicas learn that it did only when they are sent this.
 #[derive(Clone, Debug)]
 pub struct Commit {
     /// The span that waited for it.
@@ -70,13 +70,13 @@ pub struct Tracer {
     next: AtomicU64,
 }
 
-/// A span under way, or nothing for a call that is not traced. It is recorded when dropped.
+/// A span in progress, which is recorded when it is dropped. For a call that is not traced it does nothing.
 pub(crate) struct OpenSpan<'a> {
     tracer: &'a Tracer,
     span: Option<Box<Span>>,
 }
 
-/// Is the call traced?
+/// Whether the call is traced.
 pub fn is_on(trace: &Trace) -> bool {
     trace.trace != [0; 16]
 }
@@ -129,7 +129,7 @@ impl OpenSpan<'_> {
         self
     }
 
-    /// What steps below this one carry.
+    /// The context to pass to child spans.
     pub(crate) fn context(&self) -> Trace {
         self.span.as_ref().map(|span| span.context).unwrap_or_default()
     }
@@ -152,7 +152,7 @@ impl OpenSpan<'_> {
             context
         };
         record("queue", span.began, stages.taken.get());
-        // A turn of the shard reads the clock once, perhaps just before this command arrived.
+        // A shard reads the clock once for each batch, perhaps just before this command arrived.
         let Some(taken) = stages.taken.get().map(|taken| span.began.max(*taken)) else { return };
         let Some((proposed, proposal)) = stages.proposed.get() else {
             record("execute", taken, stages.decided.get());

@@ -1,5 +1,7 @@
-//! What comes back to a shard's actor. Callers are answered without it, so it is woken only if it has something to go on with;
-//! else it finds the words at its next call or tick.
+//! The queue of [`ShardEvent`]s that wait for a shard's actor.
+//!
+//! Callers get their replies without the actor, so an event wakes it only if it has work that depends on one. Otherwise
+//! the actor handles the events with its next message.
 
 use crate::driver::ShardEvent;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,7 +16,7 @@ struct Inner {
 }
 
 impl EventQueue {
-    /// Whether the actor is to be woken.
+    /// Adds an event, and returns whether the actor must be woken.
     pub(crate) fn put(&self, event: ShardEvent) -> bool {
         let mut inner = self.lock();
         inner.events.push(event);
@@ -25,7 +27,7 @@ impl EventQueue {
         std::mem::take(&mut *self.lock()).events
     }
 
-    /// Has the next word wake the actor; `false`: there is one already.
+    /// Makes the next event wake the actor. Returns `false` if an event is already queued.
     pub(crate) fn await_next(&self) -> bool {
         let mut inner = self.lock();
         inner.awaited = inner.events.is_empty();

@@ -1,4 +1,7 @@
-//! Where commands wait for their shard: bounded by count and bytes, outside the actor, so that they outlive it.
+//! The mailbox, in which commands and message batches wait for their shard.
+//!
+//! It is bounded by count and by bytes. It belongs to the shard and not to the actor, so its contents survive a
+//! restart.
 
 #[cfg(test)]
 mod tests;
@@ -11,17 +14,17 @@ use ractor::{ActorId, ActorRef};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 
-/// Commands one shard lets wait.
+/// The most commands that may wait for one shard.
 pub const COMMANDS_MAX: usize = 4096;
-/// And those for one entity of an account: a busy one does not take its neighbours' places.
+/// The most commands for one entity of an account, so that a busy entity leaves capacity for the others.
 pub const ENTITY_MAX: usize = COMMANDS_MAX / 2;
-/// And their bytes.
+/// The most bytes of all waiting commands.
 pub const BYTES_MAX: usize = 16 << 20;
-/// So many bytes gain nothing by waiting for more.
+/// A batch of this many bytes gains nothing by waiting for more commands.
 const BATCH_BYTES: usize = 64 << 10;
 
-/// One shard's queue of user work. Control messages (settled proposals, ticks) go to the actor itself and never queue
-/// behind it.
+/// One shard's queue of user work. Control messages, such as events and ticks, go straight to the actor and never wait
+/// for it.
 #[derive(Default)]
 pub struct Mailbox {
     inner: Mutex<Inner>,
@@ -31,22 +34,22 @@ pub struct Mailbox {
 struct Inner {
     commands: VecDeque<Command>,
     bytes: usize,
-    /// How many are for each entity, told apart by a hash: two that share one share their places.
+    /// The number of commands for each entity, by hash. Entities whose hashes collide share one limit.
     entities: BTreeMap<u64, usize>,
-    /// One a lane at most is under way, so they are bounded by their senders.
-    parcels: Vec<IncomingBatch>,
+    /// These need no limit here, because each channel has at most one batch in flight.
+    batches: Vec<IncomingBatch>,
     actor: Option<ActorRef<ActorMessage>>,
-    /// A wake-up is under way, or an actor is being started: nobody need send another.
+    /// Set while a wake-up is in flight or an actor is starting, so that no second one is sent.
     woken: bool,
 }
 
-/// What became of a command handed in.
+/// The result of adding to a mailbox.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Pushed {
     Queued,
-    /// Queued, and there is no actor: have one started.
+    /// The item is queued, but the shard has no actor. The caller must have one started.
     NeedsActor,
-    /// Full: refused, and its reply dropped.
+    /// The mailbox is full. The command and its reply handle are dropped.
     Full,
 }
 
@@ -66,19 +69,19 @@ impl Mailbox {
         if std::mem::replace(&mut inner.woken, true) || inner.wake() { Pushed::Queued } else { Pushed::NeedsActor }
     }
 
-    /// A parcel came. Of the two that it may become, [`Pushed::Full`] is none.
-    pub fn put(&self, arrived: IncomingBatch) -> Pushed {
+    /// Adds a message batch. This never returns [`Pushed::Full`].
+    pub fn put(&self, incoming: IncomingBatch) -> Pushed {
         let mut inner = self.lock();
-        inner.parcels.push(arrived);
+        inner.batches.push(incoming);
         if std::mem::replace(&mut inner.woken, true) || inner.wake() { Pushed::Queued } else { Pushed::NeedsActor }
     }
 
-    /// The wake-up arrived.
+    /// Records that the actor received its wake-up, so that the next item sends another.
     pub fn wake_received(&self) {
         self.lock().woken = false;
     }
 
-    /// `actor` serves from now on.
+    /// Makes `actor` the one that serves this mailbox.
     pub fn attach(&self, actor: ActorRef<ActorMessage>) {
         let mut inner = self.lock();
         inner.actor = Some(actor);
@@ -86,7 +89,7 @@ impl Mailbox {
         inner.wake();
     }
 
-    /// `actor` wants to rest: yes, unless something came in. One that was replaced may go in any case.
+    /// Returns whether the idle `actor` may stop. It may if nothing has arrived, or if another actor has replaced it.
     pub fn detach(&self, actor: ActorId) -> bool {
         let mut inner = self.lock();
         if inner.is_served_by_another(actor) {
@@ -99,7 +102,7 @@ impl Mailbox {
         quiet
     }
 
-    /// `actor` ended; does work wait for another? Not if another serves already.
+    /// Records that `actor` has ended, and returns whether a new actor is needed for waiting work.
     pub fn lost(&self, actor: ActorId) -> bool {
         let mut inner = self.lock();
         if inner.is_served_by_another(actor) {
@@ -110,10 +113,11 @@ impl Mailbox {
         inner.woken
     }
 
-    /// No actor can be started: whoever waits hears at once that nothing happened.
+    /// Empties the mailbox when no actor can be started. Message batches fail, and the commands are returned for
+    /// rejection.
     pub fn abandon(&self) -> VecDeque<Command> {
         self.lock().woken = false;
-        self.parcels().into_iter().for_each(|arrived| (arrived.reply)(None));
+        self.parcels().into_iter().for_each(|incoming| (incoming.reply)(None));
         self.drain()
     }
 
@@ -121,7 +125,7 @@ impl Mailbox {
         self.lock().actor.clone()
     }
 
-    /// Commands that wait.
+    /// The number of waiting commands.
     pub fn waiting(&self) -> usize {
         self.lock().commands.len()
     }
@@ -152,11 +156,12 @@ impl Inbox for Mailbox {
     }
 
     fn parcels(&self) -> Vec<IncomingBatch> {
-        std::mem::take(&mut self.lock().parcels)
+        std::mem::take(&mut self.lock().batches)
     }
 }
 
-/// One of each account's at a time, each account's own in their order: who sends one does not wait for another's thousand.
+/// Takes one command of each account in turn, and keeps each account's order. An account with one command then does not
+/// wait for another account's thousand.
 fn interleave_accounts(commands: VecDeque<Command>) -> VecDeque<Command> {
     let first = commands.front().map(|command| command.account.clone());
     if commands.iter().all(|command| Some(&command.account) == first.as_ref()) {
@@ -175,7 +180,7 @@ fn interleave_accounts(commands: VecDeque<Command>) -> VecDeque<Command> {
 
 impl Inner {
     fn is_empty(&self) -> bool {
-        self.commands.is_empty() && self.parcels.is_empty()
+        self.commands.is_empty() && self.batches.is_empty()
     }
 
     fn wake(&mut self) -> bool {

@@ -1,36 +1,38 @@
-//! The actor of a shard: a [`ShardDriver`] with a mailbox, the node's clock, and rest when nobody calls.
+//! The actor of a shard, which gives a [`ShardDriver`] a task, a mailbox and the node's clock.
+//!
+//! An actor is started by the first call to its shard, and stops (is *passivated*) when it has been idle for a while.
 
 pub(crate) mod events;
 pub(crate) mod mailbox;
 pub(crate) mod supervisor;
 
-use crate::actor::events::EventQueue;
-use crate::actor::mailbox::Mailbox;
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::{ShardConfig, ShardDriver};
 use crate::env::Env;
 use crate::shard::{Now, QuarantineEntry};
+use events::EventQueue;
+use mailbox::Mailbox;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use sdk::Time;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 
-/// What an actor of a shard hears beside its mailbox.
+/// The control messages of a shard's actor. User work arrives through the mailbox instead.
 pub enum ActorMessage {
-    /// There is something in the mailbox.
+    /// The mailbox has work.
     Wake,
-    /// A proposal ended, or a parcel's carrier is back.
+    /// The event queue has events.
     Events,
     /// A timer is due.
     TimerDue,
-    /// Look for due rows, and whether to rest.
+    /// Delete expired rows, and stop if idle.
     Tick,
-    /// Which entities are left alone?
+    /// Report the quarantined entities.
     GetQuarantined(oneshot::Sender<Vec<QuarantineEntry>>),
 }
 
-/// What a shard works on, and how.
+/// What is needed to start the actor of a shard.
 #[derive(Clone)]
 pub struct ActorConfig {
     pub shard: ShardConfig,
@@ -42,7 +44,7 @@ pub struct ActorConfig {
     pub idle_timeout: Duration,
 }
 
-/// Timers that are further ahead are left to a later look round.
+/// A timer that is further ahead than this is scheduled by a later tick.
 const TIMER_HORIZON: Duration = Duration::from_secs(10);
 
 pub struct ShardActor;
@@ -54,7 +56,7 @@ pub struct State {
     idle_timeout: Duration,
     events: Arc<EventQueue>,
     last_used: Instant,
-    /// A message [`ActorMessage::TimerDue`] is under way for then.
+    /// The time for which an [`ActorMessage::TimerDue`] is already scheduled.
     timer_wake_at: Option<Time>,
 }
 
@@ -69,7 +71,7 @@ impl Actor for ShardActor {
         config: ActorConfig,
     ) -> Result<State, ActorProcessingErr> {
         let ActorConfig { shard, mailbox, clock, env, idle_timeout } = config;
-        // An actor that is gone left nothing behind: its view closes with the next one's opening.
+        // A previous actor needs no clean-up: this one's opening entry fences its speculative state.
         let events = Arc::new(EventQueue::default());
         let on_event = Arc::new({
             let events = events.clone();
@@ -98,13 +100,13 @@ impl Actor for ShardActor {
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
         let Some(time) = state.clock.now_after(state.driver.latest()) else {
-            // Nothing can be under way yet, and a later tick finds what waits.
+            // The clock is not set yet, so nothing is in flight. A later tick picks up the waiting work.
             state.mailbox.wake_received();
             return Ok(());
         };
         let now = Now { time, instant: monotonic_now() };
         if let ActorMessage::Wake = message {
-            // What comes in from here on sends a wake-up of its own.
+            // Anything that arrives after this sends a new wake-up.
             state.mailbox.wake_received();
             state.last_used = now.instant;
         }
@@ -133,14 +135,14 @@ impl Actor for ShardActor {
 }
 
 impl State {
-    /// Has the next timer fire in time. One that is due already and could not is tried again at the next look round, or when
-    /// what keeps it is settled.
+    /// Schedules a wake-up for the next timer. A timer that is already due but could not fire is retried on the next
+    /// tick, or when the proposal that blocks it has an outcome.
     fn schedule_timer(&mut self, myself: &ActorRef<ActorMessage>, now: Time) {
         let Some(next) = self.driver.next_timer() else { return };
         let soon = next.0 > now.0 && next.0 - now.0 <= TIMER_HORIZON.as_nanos() as i64;
         if soon && self.timer_wake_at.is_none_or(|at| at > next) {
             self.timer_wake_at = Some(next);
-            // To the next whole millisecond of the machine's timers: not early.
+            // The runtime's timers have a resolution of one millisecond, and this one must not fire early.
             let wait = Duration::from_nanos((next.0 - now.0) as u64) + Duration::from_millis(1);
             drop(myself.send_after(wait, || ActorMessage::TimerDue));
         }

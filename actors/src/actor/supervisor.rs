@@ -1,6 +1,8 @@
-//! Who restarts whom: node → service → shard. A shard that fails takes nobody along; its supervisor starts it again.
+//! The supervision tree: a node supervisor has one supervisor for each service, which has one actor for each shard. A
+//! shard that fails is restarted and affects no other.
 //!
-//! No actor has a name and none is in a process group: both are process-global, and a simulation runs many nodes in one.
+//! Actors have no names and join no process groups, because both are global to the process and a simulation runs many
+//! nodes in one.
 
 use crate::actor::{ActorConfig, ShardActor};
 use crate::clock::monotonic_now;
@@ -10,10 +12,10 @@ use std::time::{Duration, Instant};
 use tokio::sync::oneshot;
 use wire::ids::GroupId;
 
-/// Root of a node's actors.
+/// The root of a node's actors.
 pub struct NodeSupervisor;
 
-/// Starts a supervisor for each service.
+/// Asks the node supervisor to start the supervisor of a service.
 pub struct StartService {
     pub configs: BTreeMap<GroupId, ActorConfig>,
     pub started: oneshot::Sender<ActorRef<SupervisorMessage>>,
@@ -35,7 +37,7 @@ impl Actor for NodeSupervisor {
         (): &mut (),
     ) -> Result<(), ActorProcessingErr> {
         let (service, _) = Actor::spawn_linked(None, ServiceSupervisor, start.configs, myself.get_cell()).await?;
-        // The router waits for it, unless the node is being dropped.
+        // The router is waiting for this, unless the node is being dropped.
         let _ = start.started.send(service);
         Ok(())
     }
@@ -47,7 +49,8 @@ impl Actor for NodeSupervisor {
         (): &mut (),
     ) -> Result<(), ActorProcessingErr> {
         if let SupervisionEvent::ActorFailed(who, error) = event {
-            // It only starts shards: should it fail, the shards there are go on, and the log says why no new one comes.
+            // A service's supervisor only starts shards. Running shards continue, and this log explains why no new one
+            // starts.
             tracing::error!(actor = %who.get_id(), %error, "a service's supervisor failed");
         }
         Ok(())
@@ -57,24 +60,25 @@ impl Actor for NodeSupervisor {
 /// Starts and restarts the shards of one service.
 pub struct ServiceSupervisor;
 
-/// What a service's supervisor is asked for.
+/// A request to a service's supervisor.
 pub enum SupervisorMessage {
-    /// Have an actor for the shard in this group.
+    /// Start an actor for the shard in this group, unless it has one.
     Start(GroupId),
-    /// Say how the shards are that ever failed.
+    /// Report on every shard that has ever failed.
     GetFailures(oneshot::Sender<BTreeMap<GroupId, FailureReport>>),
 }
 
-/// A shard that failed, as its supervisor knows it.
+/// The failures of one shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FailureReport {
     pub failures: u64,
     pub why: String,
-    /// It failed too often just now, and waits.
+    /// The time until the next restart, if the shard has failed too often recently.
     pub starts_in: Option<Duration>,
 }
 
-/// A shard that failed so often within [`FAILURE_WINDOW`] is left alone until the first of these failures is that old.
+/// A shard that fails this often within [`FAILURE_WINDOW`] is not restarted until the first of those failures is that
+/// old.
 const FAILURES_MAX: usize = 20;
 const FAILURE_WINDOW: Duration = Duration::from_secs(10);
 
@@ -88,7 +92,7 @@ pub struct Shards {
 struct FailureHistory {
     count: u64,
     why: String,
-    /// The last few.
+    /// The times of the latest failures.
     recent: VecDeque<Instant>,
 }
 
@@ -143,7 +147,7 @@ impl Actor for ServiceSupervisor {
     ) -> Result<(), ActorProcessingErr> {
         match event {
             SupervisionEvent::ActorFailed(who, error) => {
-                tracing::error!(%error, "a shard failed; it is started again when called");
+                tracing::error!(%error, "a shard's actor failed and will be restarted");
                 if let Some(group) = shards.running.get(&who.get_id()) {
                     shards.failed.entry(*group).or_default().add(error.to_string(), monotonic_now());
                 }
@@ -165,7 +169,7 @@ impl Shards {
         self.failed.iter().map(reports).collect()
     }
 
-    /// Whatever waits for it finds another.
+    /// Handles the end of an actor, and starts another if work is waiting.
     async fn ended(&mut self, myself: &ActorRef<SupervisorMessage>, who: &ActorCell) -> Result<(), ActorProcessingErr> {
         let Some(group) = self.running.remove(&who.get_id()) else { return Ok(()) };
         if self.configs.get(&group).is_some_and(|config| config.mailbox.lost(who.get_id())) {
@@ -195,7 +199,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_fails_again_and_again_waits_and_is_started_again() {
+    fn a_shard_that_keeps_failing_is_restarted_after_a_delay() {
         let (mut failed, began) = (FailureHistory::default(), Instant::now());
         for n in 0..FAILURES_MAX as u32 {
             assert_eq!(failed.restart_delay(began), None);

@@ -1,6 +1,7 @@
-//! A shard at work: the pure [`Shard`] between an inbox, a group and a replica's rows.
+//! The driver of a shard, which connects the pure [`Shard`] to an inbox, a Raft group and a replica's rows.
 //!
-//! No task, no clock, no thread: the actor around it ([`crate::actor`]) runs it in production, the simulation by hand.
+//! It has no task, clock or thread of its own. In production a shard's actor calls it, and simulations call it
+//! directly.
 
 use crate::messaging::{Ack, IncomingBatch, OutboxRelay, ShardAddress, TimerBlockers};
 use crate::rows::{CachedRows, engine_error};
@@ -22,26 +23,28 @@ use std::time::Instant;
 use storage::replica::ReplicaStore;
 use wire::error::reasons;
 
-/// Behind so many proposals under way commands gather for the next: the slower commits are, the larger batches get.
+/// With this many proposals in flight, commands accumulate for the next one. The slower commits are, the larger batches
+/// become.
 const PIPELINE: u64 = 2;
-/// Behind so many nothing is taken in. A proposal is under way until the slowest follower that the quorum needs has it and the
-/// engine has taken it, so either one's backlog fills the inbox, which refuses callers while their commands have not run.
+/// With this many proposals in flight, no commands are taken. A proposal is in flight until a quorum has it and the
+/// storage engine has applied it. A backlog in either therefore fills the inbox, which rejects callers before their
+/// commands have run.
 const PIPELINE_MAX: u64 = 32;
 
-/// Where commands wait for their shard. Bounded there: nothing is taken out before it can run.
+/// The queue in which work waits for a shard. It enforces the limits, so nothing is taken out before it can run.
 pub trait Inbox: Send + Sync + 'static {
     fn is_empty(&self) -> bool;
-    /// Whether what waits is worth a proposal of its own, while others are under way.
+    /// Whether the waiting commands are worth a proposal of their own while others are in flight.
     fn is_batch(&self) -> bool {
         true
     }
-    /// Every command that waits, in order.
+    /// Takes all waiting commands, in order.
     fn drain(&self) -> VecDeque<Command>;
-    /// Every parcel that waits.
+    /// Takes all waiting message batches.
     fn parcels(&self) -> Vec<IncomingBatch>;
 }
 
-/// How a proposal of the shard ended; goes back to [`ShardDriver::handle_events`], in order.
+/// The outcome of one of the shard's proposals. Outcomes must reach [`ShardDriver::handle_events`] in order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ProposalOutcome {
     pub epoch: u64,
@@ -49,38 +52,38 @@ pub struct ProposalOutcome {
     pub how: Settled,
 }
 
-/// A parcel of the shard's is delivered, or is not known to be; goes back to [`ShardDriver::handle_events`].
+/// The result of sending a message batch. Without an `ack` it is unknown whether any of it arrived.
 #[derive(Clone, Debug, PartialEq)]
 pub struct DeliveryOutcome {
     pub to: ShardAddress,
     pub ack: Option<Ack>,
 }
 
-/// What comes back to a host.
+/// The completion of something that a driver started.
 #[derive(Clone, Debug, PartialEq)]
 pub enum ShardEvent {
     Ended(ProposalOutcome),
     Delivery(DeliveryOutcome),
 }
 
-/// Brings words back; called on the node's own threads, so it must not block.
+/// Passes an event back to the driver's owner. It is called on the node's own threads, so it must not block.
 pub type EventCallback = Arc<dyn Fn(ShardEvent) + Send + Sync>;
 
-/// What a shard works on.
+/// The identity and dependencies of a shard.
 #[derive(Clone)]
 pub struct ShardConfig {
     pub service: Arc<Service>,
     pub group: Arc<dyn Group>,
-    /// The group's rows, if it has a replica here just now.
+    /// The group's rows, while this node has a replica.
     pub rows: Arc<Slot>,
     pub inbox: Arc<dyn Inbox>,
-    /// How parcels leave.
+    /// Sends the shard's messages and launches its handlers.
     pub carrier: Arc<dyn OutboxRelay>,
-    /// How many groups own entities.
+    /// The number of groups that own entities.
     pub groups: u16,
-    /// The cluster's own: what sensitive replies are sealed under.
+    /// The cluster's key, from which the key for sensitive replies is derived.
     pub key: [u8; 32],
-    /// Where browsers reach the cluster.
+    /// The URL at which browsers reach the cluster.
     pub public_url: Arc<str>,
 }
 
@@ -97,25 +100,25 @@ impl ShardDriver {
         self.handle_events(events, now);
     }
 
-    /// `random` never the same twice: epochs are drawn from it.
+    /// `random` must never repeat an earlier driver's sequence, because epochs are drawn from it.
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =
             Shard::new(config.service.clone(), config.group.id(), config.groups, config.key, config.public_url.clone());
         ShardDriver { config, shard, on_event, random }
     }
 
-    /// For the harness alone.
+    /// Enables deliberate faults. Only simulations use it.
     pub fn with_mutants(mut self, mutants: Mutants) -> ShardDriver {
         self.shard.set_mutants(mutants);
         self
     }
 
-    /// Runs what waits, or opens the view it waits for.
+    /// Runs the waiting work, or opens the speculative state that it needs.
     pub fn advance(&mut self, now: Now) {
         if self.config.inbox.is_empty() {
             return;
         }
-        self.close_if_over();
+        self.close_if_term_changed();
         let in_flight = self.shard.in_flight();
         if in_flight >= PIPELINE_MAX || (in_flight >= PIPELINE && !self.config.inbox.is_batch()) {
             return;
@@ -127,24 +130,25 @@ impl ShardDriver {
         }
     }
 
-    /// Leadership went, and perhaps came back: a view of another term confirms nothing any more, and while only answers without
-    /// effects are asked of it no proposal would tell it so. Nor does it know of messages and timers that came meanwhile.
-    fn close_if_over(&mut self) {
+    /// Closes the speculative state if leadership was lost, even if it has since come back. State from an old term
+    /// confirms nothing and misses the messages and timers of other leaders. As long as only calls without effects
+    /// arrive, no failed proposal would reveal that.
+    fn close_if_term_changed(&mut self) {
         if self.shard.opened_in().is_some_and(|term| self.config.group.leading() != Some(term)) {
             self.shard.close();
         }
     }
 
-    /// Takes what came back, in order, and goes on with all that can.
+    /// Handles `events` in order, and then does all work that has become possible.
     pub fn handle_events(&mut self, events: impl IntoIterator<Item = ShardEvent>, now: Now) {
         let mut received = false;
         for event in events {
             received = true;
             match event {
-                ShardEvent::Ended(outcome) => self.settled(outcome),
+                ShardEvent::Ended(outcome) => self.on_outcome(outcome),
                 ShardEvent::Delivery(DeliveryOutcome { to, ack }) => {
                     if let Some(blocked_by) = ack.as_ref().and_then(|ack| ack.blocked_by.as_ref()) {
-                        tracing::debug!(to = to.service, group = to.group.0, %blocked_by, "a message has to wait");
+                        tracing::debug!(to = to.service, group = to.group.0, %blocked_by, "the receiver cannot take a message yet");
                     }
                     self.shard.on_ack(&to, ack.as_ref());
                 }
@@ -158,35 +162,35 @@ impl ShardDriver {
         self.fire(now);
     }
 
-    /// Whether anything here can only go on once a word has come.
+    /// Whether any work can continue only after an event.
     pub fn awaits_event(&self) -> bool {
         !self.config.inbox.is_empty() || self.shard.awaits_event()
     }
 
-    /// What is committed and not sent leaves.
+    /// Sends the committed messages that have not been sent yet.
     fn send(&mut self) {
         let Some(store) = self.config.rows.get().filter(|_| self.shard.has_unsent()) else { return };
         let shard = &mut self.shard;
-        let parcels = match store.view(|rows| Ok(shard.take_batches(&Committed(rows)))) {
-            Ok(Ok(parcels)) => parcels,
-            Ok(Err(error)) => return tracing::error!(%error, "messages cannot be read"),
-            Err(error) => return tracing::error!(%error, "messages cannot be read"),
+        let batches = match store.view(|rows| Ok(shard.take_batches(&Committed(rows)))) {
+            Ok(Ok(batches)) => batches,
+            Ok(Err(error)) => return tracing::error!(%error, "cannot read the outbox"),
+            Err(error) => return tracing::error!(%error, "cannot read the outbox"),
         };
-        for (parcel, tries) in parcels {
-            let (on_event, to) = (self.on_event.clone(), parcel.to.clone());
+        for (batch, failures) in batches {
+            let (on_event, to) = (self.on_event.clone(), batch.to.clone());
             let done = Box::new(move |ack| on_event(ShardEvent::Delivery(DeliveryOutcome { to, ack })));
-            self.config.carrier.carry(parcel, tries, done);
+            self.config.carrier.carry(batch, failures, done);
         }
     }
 
-    /// A proposal ended.
-    fn settled(&mut self, ProposalOutcome { epoch, n, how }: ProposalOutcome) {
+    /// Handles the outcome of a proposal.
+    fn on_outcome(&mut self, ProposalOutcome { epoch, n, how }: ProposalOutcome) {
         let opens = n == 0 && self.shard.is_opening(epoch);
         let store = self.config.rows.get().filter(|_| opens);
         let shard = &mut self.shard;
         let result = match &store {
             Some(store) => store.view(|rows| Ok(shard.settled(epoch, n, how, Some(&Committed(rows))))),
-            // An opening without rows, its replica having gone, opens nothing.
+            // If the replica was removed during an opening, there are no rows and the shard stays closed.
             None => Ok(shard.settled(epoch, n, how, None)),
         };
         if let Err(error) = result.unwrap_or_else(|error| Err(engine_error(error))) {
@@ -198,11 +202,11 @@ impl ShardDriver {
         }
     }
 
-    /// Timers that are due run; when the next one is, [`ShardDriver::next_timer`] tells.
+    /// Fires the timers that are due. [`ShardDriver::next_timer`] says when to call it again.
     pub fn fire(&mut self, now: Now) {
         let Some(store) = self.config.rows.get().filter(|_| self.shard.has_due(now)) else { return };
         if self.shard.opened_in() != self.config.group.leading() {
-            // Whoever leads now fires them; what this view stages nobody would take.
+            // The current leader fires them. Anything that this shard proposed would be rejected.
             return;
         }
         let TimerBlockers { clock_off, disk_full } = self.config.carrier.hinders(self.config.group.id());
@@ -214,22 +218,23 @@ impl ShardDriver {
             store.view(|rows| Ok(shard.fire(&Committed(rows), now, disk_full.as_ref(), &mut || random.random())));
         match fired {
             Ok(Ok(steps)) => steps.into_iter().for_each(|step| self.perform(step)),
-            Ok(Err(error)) => tracing::error!(%error, "timers cannot fire"),
-            Err(error) => tracing::error!(%error, "timers cannot be read"),
+            Ok(Err(error)) => tracing::error!(%error, "cannot fire timers"),
+            Err(error) => tracing::error!(%error, "cannot read timers"),
         }
     }
 
-    /// When the next timer is due; `None`: none is, or it is another's to fire.
+    /// When the next timer is due. `None` means that there is none, or that another node fires it.
     pub fn next_timer(&self) -> Option<Time> {
         self.shard.next_timer()
     }
 
-    /// Due rows go, and sessions that ended.
+    /// Does the periodic work: deletes expired rows and sessions, sends messages and fires timers.
     pub fn tick(&mut self, now: Now) {
-        // A leader that was cut off never hears of the proposals that these wait behind.
+        // A leader that was cut off gets no outcome for its proposals, so the commands that wait for them are rejected
+        // here.
         self.advance(now);
         let Some(store) = self.config.rows.get() else { return };
-        self.close_if_over();
+        self.close_if_term_changed();
         if self.shard.is_closed() {
             if has_work(&store, self.config.service.name(), now.time) {
                 self.open(now);
@@ -241,23 +246,23 @@ impl ShardDriver {
         match store.view(|rows| Ok(shard.sweep(&Committed(rows), now))) {
             Ok(Ok(Some(step))) => self.perform(step),
             Ok(Ok(None)) => {}
-            Ok(Err(error)) => tracing::error!(%error, "due rows cannot be swept"),
-            Err(error) => tracing::error!(%error, "due rows cannot be read"),
+            Ok(Err(error)) => tracing::error!(%error, "cannot delete expired rows"),
+            Err(error) => tracing::error!(%error, "cannot read expired rows"),
         }
         self.fire(now);
     }
 
-    /// Nothing waits, nothing is under way and nothing is remembered: it may go (P2).
+    /// Whether nothing is waiting, in flight or held only in memory, so that the driver may be dropped (P2).
     pub fn is_idle(&self, now: Now) -> bool {
         self.config.inbox.is_empty() && self.shard.is_idle(now.time)
     }
 
-    /// The latest time its shard has seen.
+    /// The latest time that the shard has seen.
     pub fn latest(&self) -> sdk::Time {
         self.shard.latest()
     }
 
-    /// Entities that are left alone for a while.
+    /// The entities that are currently quarantined.
     pub fn quarantined(&self, now: Instant) -> Vec<QuarantineEntry> {
         self.shard.quarantined(now)
     }
@@ -270,28 +275,28 @@ impl ShardDriver {
             Ok(mark) => self.shard.not_before(wire::Rfc3339(mark.map_or(0, |mark| mark.now_ns))),
             Err(error) => return self.fail_waiting(engine_error(error)),
         }
-        // Random, so that no life of any node ever opened a view under it before.
+        // The epoch is random, so that no incarnation of any node has used it before.
         let step = self.shard.open(term, self.random.random(), now);
         self.perform(step);
     }
 
     fn run(&mut self, now: Now) {
         let Some(store) = self.config.rows.get() else {
-            // The replica was taken away with the view open: what it proposed settles on its own.
+            // The replica was removed while the shard was open. Its proposals still get their outcomes.
             self.shard.close();
             return self.refuse_waiting();
         };
         let mut waiting = Some((self.config.inbox.drain(), self.config.inbox.parcels()));
         let (shard, random) = (&mut self.shard, &mut self.random);
         let steps = store.view(|rows| {
-            let (commands, parcels) = waiting.take().unwrap_or_default();
-            Ok(shard.run(commands, parcels, &CachedRows::of(Committed(rows)), now, &mut || random.random()))
+            let (commands, batches) = waiting.take().unwrap_or_default();
+            Ok(shard.run(commands, batches, &CachedRows::of(Committed(rows)), now, &mut || random.random()))
         });
         match steps {
             Ok(steps) => steps.into_iter().for_each(|step| self.perform(step)),
             Err(error) => {
-                let (commands, parcels) = waiting.unwrap_or_default();
-                fail(commands, parcels, &engine_error(error));
+                let (commands, batches) = waiting.unwrap_or_default();
+                fail(commands, batches, &engine_error(error));
             }
         }
     }
@@ -301,25 +306,25 @@ impl ShardDriver {
             Step::Propose { term, entry, replies, launches } => {
                 let (on_event, epoch, n) = (self.on_event.clone(), replies.epoch, replies.n);
                 replies.proposed();
-                let carrier = self.config.carrier.clone();
+                let relay = self.config.carrier.clone();
                 let done = move |how| {
                     replies.finish(how);
                     if how == Settled::Applied {
-                        launches.into_iter().for_each(|launch| carrier.launch(launch));
+                        launches.into_iter().for_each(|launch| relay.launch(launch));
                     }
                     on_event(ShardEvent::Ended(ProposalOutcome { epoch, n, how }));
                 };
                 self.config.group.propose(term, entry, Box::new(done));
             }
-            // The only voter, in the same term still, with nothing under way: what was read is the truth.
+            // This node is the only voter, its term is unchanged and nothing is in flight, so what was read is current.
             Step::Confirm { term, replies } if self.config.group.sole() == Some(term) => {
                 replies.finish(Settled::Applied);
             }
             Step::Confirm { term, replies } => {
                 let group = self.config.group.clone();
                 self.config.group.read(Box::new(move |answer| {
-                    // A follower's round is answered too, by whoever leads now, and says nothing about rows read before
-                    // it: only an unbroken term does (P3).
+                    // A read index is also granted to a follower, by the new leader, and says nothing about rows that
+                    // were read before it. Only an unbroken term confirms them (P3).
                     let holds = answer.is_ok() && group.leading() == Some(term);
                     replies.finish(if holds { Settled::Applied } else { Settled::NotRun });
                 }));
@@ -338,20 +343,20 @@ impl ShardDriver {
     }
 }
 
-fn fail(commands: VecDeque<Command>, parcels: Vec<IncomingBatch>, error: &wire::Error) {
-    parcels.into_iter().for_each(|arrived| (arrived.reply)(None));
+fn fail(commands: VecDeque<Command>, batches: Vec<IncomingBatch>, error: &wire::Error) {
+    batches.into_iter().for_each(|incoming| (incoming.reply)(None));
     for command in commands {
         command.reply.send(Err(error.clone().at(&command.endpoint.id())));
     }
 }
 
-/// Is there anything a shard of `service` would do unasked: rows and timers that are due, sessions that may have ended, messages that
-/// wait to be sent or forgotten?
+/// Whether a shard of `service` has work without a call: expired rows, due timers, sessions that may have ended, or
+/// messages to send or delete.
 pub fn has_work(store: &ReplicaStore, service: &str, now: Time) -> bool {
     matches!(store.view(|rows| Ok(next_work(&Committed(rows), service))), Ok(Ok(from_ns)) if from_ns <= now.0)
 }
 
-/// From when on [`has_work`] says yes of these rows, ns.
+/// The time, in nanoseconds, from which [`has_work`] is true for these rows.
 pub(crate) fn next_work(rows: &Committed<'_>, service: &str) -> Result<i64, wire::Error> {
     if has_sessions(rows, service)? || has_pending_messages(rows, service)? {
         return Ok(i64::MIN);

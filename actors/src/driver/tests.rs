@@ -1,3 +1,5 @@
+//! Tests of the driver against a scripted Raft group: when it takes commands, opens the shard and confirms replies.
+
 use super::*;
 use crate::messaging::{IncomingBatch, OutboxRelay};
 use crate::shard::ReplyTo;
@@ -16,7 +18,7 @@ use wire::ids::{GroupId, Index, ReplicaId, Term};
 use wire::rpc::RequestId;
 use wire::{Endpoint, Outcome};
 
-/// A group of several voters, played by the test.
+/// A group of several voters that the test controls.
 #[derive(Default)]
 struct ScriptedGroup {
     leading: Mutex<Option<Term>>,
@@ -61,7 +63,7 @@ impl Inbox for TestInbox {
     }
 }
 
-/// Nothing is sent here.
+/// A relay that delivers nothing.
 struct NoRelay;
 
 impl OutboxRelay for NoRelay {
@@ -135,7 +137,7 @@ impl Fixture {
         answer
     }
 
-    /// The oldest proposal ends, and the shard hears of it.
+    /// Ends the oldest proposal and passes its outcome to the driver.
     fn end(&mut self, how: Settled) -> Entry {
         let (entry, done) = self.group.proposals.lock().unwrap().remove(0);
         done(how);
@@ -174,7 +176,7 @@ fn p3_a_read_round_confirms_only_while_the_term_lasts() {
         let mut answer = fixture.arrive(0);
         fixture.end(Settled::Applied);
         assert!(answer.try_recv().is_err(), "told before it was confirmed");
-        // A round of a node that was deposed is answered by whoever leads now: it says nothing about the old rows.
+        // The new leader grants the read index of a deposed node, which says nothing about the old rows.
         *fixture.group.leading.lock().unwrap() = leading;
         let round = fixture.group.reads.lock().unwrap().pop().expect("a round was asked for");
         round(Ok(()));
@@ -185,27 +187,27 @@ fn p3_a_read_round_confirms_only_while_the_term_lasts() {
     }
 }
 
-/// Found by `chaos --only cut`: only ids that were answered before were asked for again, and none got an answer any more.
+/// `chaos --only cut` found this: when only already answered ids were retried, none of them got a reply.
 #[test]
-fn a_view_of_a_term_that_is_over_is_opened_anew_though_nothing_is_written() {
+fn a_shard_reopens_in_a_new_term_even_if_nothing_is_written() {
     let mut fixture = Fixture::new();
     let _first = fixture.arrive(0);
     fixture.end(Settled::Applied);
     fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
-    // Somebody else led in term 8.
+    // Another node led in term 8.
     *fixture.group.leading.lock().unwrap() = Some(Term(9));
     let mut answer = fixture.arrive(0);
     assert_eq!(fixture.end(Settled::Applied).fence.n, 0, "another opening");
     fixture.group.reads.lock().unwrap().pop().expect("a round was asked for")(Ok(()));
     assert!(answer.try_recv().expect("answered").is_ok());
-    // Nobody leads here any more: said at once.
+    // This node no longer leads, and says so at once.
     *fixture.group.leading.lock().unwrap() = None;
     let refused = fixture.arrive(0).try_recv().expect("answered").unwrap_err();
     assert_eq!(refused.outcome, Outcome::NotRun);
 }
 
 #[test]
-fn a_word_of_another_shards_proposal_is_not_heard() {
+fn the_outcome_of_another_epochs_proposal_is_ignored() {
     let mut fixture = Fixture::new();
     let mut answer = fixture.arrive(1);
     for n in [0, 1] {

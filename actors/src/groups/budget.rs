@@ -1,5 +1,6 @@
-//! How often calls may be sent again to other nodes: a share of the calls there are, so that a failure is not made worse by
-//! everybody asking again (LESSONS §5).
+//! The retry budget, which limits how often a node sends calls to other nodes again.
+//!
+//! The limit is a share of the calls that the node receives, so that retries cannot multiply the load during a failure.
 
 use rand::Rng;
 use rand::rngs::StdRng;
@@ -7,13 +8,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// What each call adds: one more send for ten calls.
+/// Ten calls earn one retry.
 const EARNED_PER_CALL: f64 = 0.1;
-/// What each second adds, so that a quiet node may try again too.
+/// Retries are also earned by time, so that a quiet node can retry too.
 const EARNED_PER_SECOND: f64 = 20.0;
-/// The most that can be saved up.
+/// The most retries that can be saved up.
 const BALANCE_MAX: f64 = 1000.0;
-/// The first wait between tries; it doubles.
+/// The first wait between rounds, which doubles up to the longest.
 const WAIT_MIN: Duration = Duration::from_millis(10);
 const WAIT_MAX: Duration = Duration::from_millis(200);
 
@@ -34,12 +35,12 @@ impl RetryBudget {
         RetryBudget { calls: AtomicU64::new(0), balance: Mutex::new(balance) }
     }
 
-    /// There was a call.
+    /// Records a call.
     pub(super) fn earn(&self) {
         self.calls.fetch_add(1, Ordering::Relaxed);
     }
 
-    /// May something be sent again?
+    /// Pays for one retry, and returns `false` if the budget is empty.
     pub(super) fn spend(&self, now: Instant) -> bool {
         let mut balance = self.balance.lock().unwrap_or_else(PoisonError::into_inner);
         let earned = self.calls.swap(0, Ordering::Relaxed) as f64 * EARNED_PER_CALL;
@@ -52,7 +53,7 @@ impl RetryBudget {
         can_pay
     }
 
-    /// How long to wait before the `n`th round of tries, from 0: different for everybody who waits.
+    /// The wait before round `n`, counted from 0. It is jittered, so that waiting calls do not retry together.
     pub(super) fn wait(&self, n: u32) -> Duration {
         let longest = WAIT_MIN.saturating_mul(1 << n.min(8)).min(WAIT_MAX);
         let mut balance = self.balance.lock().unwrap_or_else(PoisonError::into_inner);

@@ -1,7 +1,11 @@
-//! Messages between shards on their way: who sends what to whom, and how it gets there (P7).
+//! Messages between entities, which are delivered exactly once and in order (P7).
 //!
-//! A *lane* leads from a service in a group to a service in a group. Its messages are numbered 1, 2, 3 …; they lie in the
-//! sender's rows until the receiver has them, and the receiver's mark, which moves with their effects, says how far it has.
+//! A *channel* leads from one shard to another. The HTTP API and the CLI call it a *lane*. Its messages are numbered 1,
+//! 2, 3 and so on, and stay in the sender's outbox rows until the receiver acknowledges them. The receiver stores a
+//! *high-water mark*, the number of the last message that it took, in the same log entry as that message's effects.
+//!
+//! This module defines the types. [`delivery`] moves batches between nodes, and [`crate::shard`] stores and runs them.
+//! `pubsub` is separate: it carries in-memory publications that are never stored.
 
 pub mod delivery;
 pub(crate) mod pubsub;
@@ -10,14 +14,14 @@ use serde::{Deserialize, Serialize};
 use wire::ids::GroupId;
 use wire::{Bytes, Error};
 
-/// One end of a lane.
+/// The address of a shard, and so of one end of a channel.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ShardAddress {
     pub service: String,
     pub group: GroupId,
 }
 
-/// A command to be run: its body is JSON, since the types of the program that reads it may be newer ones.
+/// A command to run. Its body is JSON, because the binary that reads it may have newer types.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invocation {
     pub endpoint: String,
@@ -25,24 +29,24 @@ pub struct Invocation {
     pub body: Bytes,
 }
 
-/// What a message wants of its receiver.
+/// What a message asks its receiver to do. It is stored, so the order of the variants must not change.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub enum MessageKind {
-    /// A command; `undo` is for the sending service if it refuses.
+    /// Run a command. If the command is rejected, `undo` is sent back to the sending service.
     Letter { letter: Invocation, undo: Option<Invocation> },
-    /// What follows a refusal.
+    /// Run the command that compensates for a rejected message.
     Undo(Invocation),
-    /// To whoever keeps a chain: message `done` has ended, and `more` were sent by it (P9).
+    /// Tells the shard that holds a saga that message `done` has ended, and that it sent the messages `more` (P9).
     Report { saga: u64, done: u64, more: Vec<u64>, refused: Option<Error> },
 }
 
-/// The chain a message belongs to.
+/// Links a message to its saga.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SagaLink {
-    /// Where the chain is kept.
+    /// The shard that holds the saga.
     pub end: ShardAddress,
     pub saga: u64,
-    /// This message's own number in it: random.
+    /// This message's random id within the saga.
     pub id: u64,
 }
 
@@ -51,65 +55,66 @@ pub struct Message {
     pub account: String,
     pub what: MessageKind,
     pub link: Option<SagaLink>,
-    /// The sending group's clock.
+    /// The time of sending, by the sending group's clock.
     pub sent_ns: i64,
 }
 
-/// Neighbouring messages of one lane.
+/// Consecutive messages of one channel.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct MessageBatch {
     pub from: ShardAddress,
     pub to: ShardAddress,
-    /// The first one's number.
+    /// The number of the first message.
     pub first: u64,
     pub messages: Vec<Message>,
 }
 
-/// What the receiver says; true for ever.
+/// A receiver's cumulative acknowledgement. What it confirms is committed, and stays true.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Ack {
-    /// It has all up to this one.
+    /// The receiver has taken all messages up to and including this number.
     pub received_up_to: u64,
-    /// Why it could not take the next one just now.
+    /// Why the receiver cannot take the next message at the moment.
     pub blocked_by: Option<Error>,
 }
 
-/// Told once: the receipt, or nothing, and then nobody knows whether the receiver took any.
+/// Receives the result of sending a batch. `None` means that it is unknown whether the receiver took any of it.
 pub type AckCallback = Box<dyn FnOnce(Option<Ack>) + Send>;
 
-/// A parcel at its receiver.
+/// A batch that has reached the receiving node.
 pub struct IncomingBatch {
     pub parcel: MessageBatch,
-    /// Why nothing may be taken that makes a full disk fuller.
+    /// Set while the disk is full: the error for messages that would use more space.
     pub no_room: Option<Error>,
     pub reply: AckCallback,
 }
 
-/// Async code that a committed command wants run: a handler of its service, as its account.
+/// A request by a committed command to run a handler of its service under its account.
 #[derive(Clone)]
 pub struct Launch {
     pub account: std::sync::Arc<str>,
     pub letter: sdk::runtime::Letter,
 }
 
-/// The way of parcels to the shards they are for, on whatever node leads them.
+/// Connects a shard to the rest of the cluster.
 pub trait OutboxRelay: Send + Sync + 'static {
-    /// Brings `parcel` there. `tries`: how often in a row its lane came no further; the more, the longer the carrier waits
-    /// before it says that it did not again.
-    fn carry(&self, parcel: MessageBatch, tries: u32, done: AckCallback);
+    /// Delivers `batch` to the leader of the receiving shard. `failures` counts the attempts in a row that made no
+    /// progress on its channel, and lengthens the wait before this one.
+    fn carry(&self, batch: MessageBatch, failures: u32, done: AckCallback);
 
-    /// Has it run on some node, or not: whoever wants it for certain looks again.
+    /// Runs a handler on some node, on a best-effort basis. A job that needs it to run checks later and launches it
+    /// again.
     fn launch(&self, launch: Launch);
 
-    /// Why a timer in `group` may not fire now: the node's clock is off; or only if it frees room.
+    /// What currently keeps the timers of `group` from firing.
     fn hinders(&self, group: wire::ids::GroupId) -> TimerBlockers;
 }
 
-/// What keeps timers from firing.
+/// The conditions that keep timers from firing.
 #[derive(Clone, Debug, Default)]
 pub struct TimerBlockers {
-    /// All of them.
+    /// The node's clock is off, which blocks all timers.
     pub clock_off: bool,
-    /// All that could make a full disk fuller.
+    /// The disk is full, which blocks all timers except those that free space.
     pub disk_full: Option<Error>,
 }

@@ -1,4 +1,7 @@
-//! Bodies between nodes: binary, or JSON where the two programs' types differ, so that mixed versions talk.
+//! Encodes the bodies that nodes send to each other.
+//!
+//! A body is binary when both nodes have the same types for its endpoint, as their schema hashes show. Otherwise it is
+//! JSON, so that nodes of different releases can talk to each other.
 
 use super::ServiceEntry;
 use bytes::Bytes;
@@ -10,7 +13,7 @@ use wire::error::reasons;
 use wire::fit::{Fit, Origin};
 use wire::rpc::Body;
 
-/// How the types of an endpoint travel.
+/// The encoding of a body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Codec {
     Binary,
@@ -30,7 +33,7 @@ impl ServiceEntry {
         }
     }
 
-    /// A request of another node, in our own types.
+    /// Converts another node's request to this binary's types, and returns the codec that it came in.
     pub(crate) fn decode_request(&self, endpoint: &Endpoint, body: Body) -> Result<(Bytes, Codec), Error> {
         match body {
             Body::Binary { schema, bytes } if schema == self.schema(endpoint) => Ok((bytes.0.into(), Codec::Binary)),
@@ -53,7 +56,7 @@ impl ServiceEntry {
 
     pub(crate) fn decode_reply(&self, endpoint: &Endpoint, body: Body) -> Result<Bytes, Error> {
         match body {
-            // Of the types the request was of, which are ours.
+            // A binary reply has the types of the request, which are this binary's.
             Body::Binary { bytes, .. } => Ok(bytes.0.into()),
             Body::Json(text) => {
                 let json = coerce(endpoint.response, &text.0).map_err(ran)?;
@@ -62,12 +65,12 @@ impl ServiceEntry {
         }
     }
 
-    /// The items of a page's lines, of our types, on their way to another node.
+    /// Converts the items of a gather page for another node.
     pub(crate) fn encode_items(&self, endpoint: &Endpoint, lines: &mut [Gathered], codec: Codec) -> Result<(), Error> {
         self.items(endpoint, lines, codec, |item_json, item| Ok((item_json.to)(item)?.to_string().into_bytes()))
     }
 
-    /// And those of another node's lines.
+    /// Converts the items of another node's gather page to this binary's types.
     pub(crate) fn decode_items(&self, endpoint: &Endpoint, lines: &mut [Gathered], codec: Codec) -> Result<(), Error> {
         self.items(endpoint, lines, codec, |item_json, item| {
             (item_json.from)(serde_json::from_slice(item).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?)
@@ -94,7 +97,8 @@ impl ServiceEntry {
     }
 }
 
-/// As every door shows and takes it: versions differ in fields, and missing ones are fitted.
+/// This is the JSON form that ingress uses. It tolerates differences in fields, because missing ones get their
+/// defaults.
 fn to_json(schema: fn() -> Value, strict: Value) -> Body {
     Body::Json(wire::Bytes(Fit::of(&schema()).show(strict).to_string().into_bytes()))
 }
@@ -104,7 +108,7 @@ fn coerce(schema: fn() -> Value, text: &[u8]) -> Result<Value, Error> {
     Fit::of(&schema()).take(json, Origin::Json).map_err(Error::from)
 }
 
-/// It ran; only its reply cannot be read.
+/// Marks an error as coming after the call ran: only its reply cannot be converted.
 fn ran(error: Error) -> Error {
     error.with_outcome(Outcome::Ran)
 }

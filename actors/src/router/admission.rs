@@ -1,5 +1,7 @@
-//! How much one account may have under way, so that it cannot take the whole node. Beyond it calls are refused at once, never
-//! parked. What the node takes in over all accounts is its doors' business (`node::door::gate`).
+//! Limits the calls that one account has in flight, so that it cannot occupy the whole node.
+//!
+//! Calls over the limit are rejected at once and never queued. The limit for all accounts together is enforced by
+//! ingress.
 
 use sdk::Error;
 use std::collections::BTreeMap;
@@ -8,7 +10,7 @@ use wire::error::reasons;
 
 const ACCOUNT_MAX: Usage = Usage { calls: 16_384, bytes: 128 << 20 };
 
-/// Calls and bytes of their bodies.
+/// A number of calls, and the bytes of their bodies.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Usage {
     calls: usize,
@@ -20,7 +22,7 @@ pub(super) struct Admission {
     used: Mutex<BTreeMap<Arc<str>, Usage>>,
 }
 
-/// Held while a call is under way.
+/// Counts a call against its account until it is dropped.
 pub(super) struct Permit {
     admission: Arc<Admission>,
     account: Arc<str>,
@@ -44,7 +46,7 @@ impl Admission {
 }
 
 impl Usage {
-    /// With one more call of `bytes`, if it stays within `most`.
+    /// The usage with one more call of `bytes`, if that stays within `limit`.
     fn with(self, bytes: usize, limit: Usage) -> Option<Usage> {
         let more = Usage { calls: self.calls + 1, bytes: self.bytes + bytes };
         (more.calls <= limit.calls && more.bytes <= limit.bytes).then_some(more)

@@ -1,4 +1,5 @@
-//! The CPU pool behind `cx.compute`: so many threads, so much that waits, and never all of either for one account.
+//! The CPU pool that runs `cx.compute`. Both its threads and its queue are bounded, and no account can take all of
+//! either.
 
 use sdk::Result;
 use sdk::runtime::Work;
@@ -7,9 +8,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Semaphore;
 use wire::error::reasons;
 
-/// Each may hold a decoded picture: this bounds memory too.
+/// Each thread may hold a decoded image, so this also bounds memory.
 const THREADS_MAX: usize = 16;
-/// Work that waits or runs: of all accounts, and of one.
+/// The most tasks that may wait or run, in total and for one account.
 const TASKS_MAX: usize = 256;
 const TASKS_PER_ACCOUNT: usize = 64;
 
@@ -27,7 +28,7 @@ struct Share {
     threads: Arc<Semaphore>,
 }
 
-/// A place in the pool, until dropped.
+/// Counts a task as waiting or running until it is dropped.
 struct Permit {
     account: Arc<str>,
     shares: Arc<Mutex<Shares>>,
@@ -43,14 +44,14 @@ impl Pool {
         }
     }
 
-    /// Returns when the work is done. Dropped while it waits, it gives its place back and the work never runs.
+    /// Returns when the work is done. If the future is dropped while it waits, the work never runs.
     pub(super) async fn run(&self, account: &Arc<str>, work: Work) -> Result<()> {
         let (permit, account_thread) = self.enter(account)?;
-        // First the account's own turn: its long queue stands in front of nobody else.
+        // The account's own limit comes first, so that its long queue does not delay other accounts.
         let account_thread = account_thread.acquire_owned().await.expect("nobody closes it");
         let thread = self.threads.clone().acquire_owned().await.expect("nobody closes it");
         let running = tokio::task::spawn_blocking(move || {
-            // Held by the work, not by its caller: hanging up frees no thread.
+            // The work holds these and not its caller, because the thread stays busy when the caller disconnects.
             let _held = (thread, account_thread, permit);
             work();
         });
@@ -96,7 +97,7 @@ mod tests {
     use futures::future::BoxFuture;
     use std::sync::mpsc;
 
-    /// Work that has its place, and does not end before its sender is dropped.
+    /// Submits work that does not end until the returned sender is dropped.
     fn hold<'p>(pool: &'p Pool, account: &str) -> (mpsc::Sender<()>, BoxFuture<'p, Result<()>>) {
         let ((release, released), account) = (mpsc::channel(), account.into());
         let work = Box::new(move || assert!(released.recv().is_err()));

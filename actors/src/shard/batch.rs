@@ -1,11 +1,11 @@
-//! Effects of neighbouring commands, on their way to become one entry.
+//! A batch collects the effects and replies of consecutive commands, which become one log entry.
 
 use super::Replies;
 use crate::messaging::Launch;
 use sdk::runtime::{Letter, Op};
 use std::sync::Arc;
 
-/// An entry is closed when it reaches this many bytes: big enough to batch, small enough to move quickly.
+/// A batch is closed at this many bytes, which is large enough to be efficient and small enough to replicate quickly.
 const BATCH_BYTES_MAX: usize = 512 << 10;
 
 pub(super) struct Batch {
@@ -32,7 +32,7 @@ impl Batch {
         self.ops.push(op);
     }
 
-    /// Async code to run once all this is committed.
+    /// Adds handlers to launch once the batch is committed.
     pub(super) fn launch(&mut self, account: &Arc<str>, letters: Vec<Letter>) {
         self.launches.extend(letters.into_iter().map(|letter| Launch { account: account.clone(), letter }));
     }

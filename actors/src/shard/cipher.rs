@@ -1,4 +1,4 @@
-//! Kept replies of sensitive endpoints: on disk and in the log only as ciphertext.
+//! Encrypts the stored replies of sensitive endpoints, so that the log and the disk hold only ciphertext.
 
 use hmac::{Hmac, Mac};
 use sdk::Error;
@@ -6,7 +6,7 @@ use sdk::runtime::seal::{NONCE_BYTES, Seal as Cipher};
 use sha2::Sha256;
 use wire::error::reasons;
 
-/// Seals under a key made of the cluster's own, each reply for its row.
+/// Encrypts replies under a key that is derived from the cluster's key.
 pub(super) struct ReplyCipher {
     cipher: Cipher,
     hash_key: [u8; 32],
@@ -20,7 +20,7 @@ impl ReplyCipher {
         }
     }
 
-    /// `place`: the key of the row; elsewhere it does not open.
+    /// The ciphertext is bound to `row_key`, and cannot be decrypted under another row's key.
     pub(super) fn seal(&self, row_key: &[u8], plain: &[u8], nonce: [u8; NONCE_BYTES]) -> Vec<u8> {
         self.cipher.seal(row_key, plain, nonce)
     }
@@ -30,7 +30,8 @@ impl ReplyCipher {
         opened.ok_or_else(|| reasons::STORAGE.refuse("a kept reply was sealed under another key"))
     }
 
-    /// For what is too short to be hashed plainly: without the key nobody can try all values.
+    /// A keyed hash for payloads that are too short to hash plainly. Without the key, an attacker cannot try all
+    /// values.
     pub(super) fn keyed_hash(&self) -> Hmac<Sha256> {
         Mac::new_from_slice(&self.hash_key).expect("HMAC takes keys of any length")
     }

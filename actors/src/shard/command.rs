@@ -1,7 +1,7 @@
-//! Running one command: once, over the staged view, with nothing half done.
+//! Runs one command on the speculative state: at most once for each request id, and with all of its effects or none.
 
 use super::batch::Batch;
-use super::idempotency::{self, Decided, IdempotencyRecord};
+use super::idempotency::{self, CommandResult, IdempotencyRecord};
 use super::outgoing::IdGenerator;
 use super::sessions::SessionVerdict;
 use super::{Mutant, Now, ReplyTo, Shard, saga};
@@ -19,13 +19,13 @@ use wire::error::reasons;
 use wire::rpc::RequestId;
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
-/// The most one command may change: an entry must fit into a batch of the log, or it would stop the node.
+/// The most that one command may change. An entry that does not fit into a batch of the log would stop the node.
 pub const EFFECTS_BYTES_MAX: usize = 4 << 20;
 
-/// The erased function of a command endpoint.
+/// The type-erased function of a command endpoint.
 pub type RunCommand = Arc<dyn Fn(&mut Tx, &[u8]) -> Result<Vec<u8>, Error> + Send + Sync>;
 
-/// A command on its way to its entity.
+/// A command that waits to be run.
 pub struct Command {
     pub account: Arc<str>,
     pub entity: Arc<str>,
@@ -34,25 +34,25 @@ pub struct Command {
     pub request_id: RequestId,
     pub body: Bytes,
     pub deadline: Instant,
-    /// Why it may not run, unless it has already: it would make a full disk fuller.
+    /// Set while the disk is full: the error for this command, unless it has already run.
     pub no_room: Option<Error>,
     pub reply: ReplyTo,
 }
 
 impl Command {
-    /// What it counts for in a queue's budget.
+    /// The size that it counts for in a mailbox.
     pub fn size_bytes(&self) -> usize {
         self.body.len() + self.entity.len() + 256
     }
 
-    /// Of account and entity.
+    /// A hash of the account and the entity.
     pub fn entity_hash(&self) -> u64 {
         xxh3_64_with_seed(self.entity.as_bytes(), xxh3_64(self.account.as_bytes()))
     }
 }
 
 impl Shard {
-    /// Runs `command` and adds its effects and reply to `batch`. What can be said without looking at rows is said at once.
+    /// Runs `command` and adds its effects and reply to `batch`. An error that depends on no row is returned at once.
     pub(super) fn run_one(&mut self, command: Command, rows: &dyn Rows, now: Now, seed: [u8; 32], batch: &mut Batch) {
         command.reply.taken(now.instant);
         if let Err(error) = self.admit(&command, now) {
@@ -66,27 +66,28 @@ impl Shard {
                 Ok(Some(record)) if record.is_of(*hash) && record.saga().is_some() => {
                     return self.hold(record.saga().unwrap_or_default(), command.reply, batch);
                 }
-                // Found staged or committed: the answer waits for this batch, so it is never told before it holds.
+                // The record may be only staged, so the reply waits for this batch and is never sent before it is
+                // durable.
                 Ok(Some(record)) => {
                     return match record.replay(key, *hash, &self.cipher) {
-                        Ok(decided) => batch.replies.push_replayed(command.reply, decided),
+                        Ok(result) => batch.replies.push_replayed(command.reply, result),
                         Err(refused) => batch.replies.push(command.reply, Err(refused)),
                     };
                 }
                 Err(error) => return command.reply.send(Err(error)),
             }
         }
-        // Behind what is kept: whoever asks again hears what became of the first try.
+        // This comes after the lookup, so that a retry gets the result of the first attempt even on a full disk.
         if let Some(error) = command.no_room.clone() {
             return command.reply.send(Err(error));
         }
         match self.execute(Execution::of(&command), rows, now, seed) {
-            Ok(done) => self.finish(command, once, done, now, seed, batch),
+            Ok(output) => self.finish(command, once, output, now, seed, batch),
             Err(error) => command.reply.send(Err(error)),
         }
     }
 
-    /// What is kept under the command's id: its own reply, or the tombstone of the id.
+    /// Finds the record of the command's request id, or else the id's tombstone.
     fn find_record(
         &self,
         command: &Command,
@@ -97,7 +98,7 @@ impl Shard {
         if let RequestId::Session { client, n, .. } = command.request_id
             && !self.sessions.holds(&command.account, client, n)
         {
-            // The index knows every row of a session: nearly every call is new, and spares the disk's rows a look.
+            // The index knows every record of a session. Nearly every call is new, so this saves a read.
             return Ok(None);
         }
         let staged = Layered { base: rows, delta: &self.staged };
@@ -110,7 +111,7 @@ impl Shard {
         }
     }
 
-    /// Refusals that depend on no row.
+    /// Checks the conditions that depend on no row.
     fn admit(&self, command: &Command, now: Now) -> Result<(), Error> {
         if command.deadline <= now.instant || command.reply.is_gone() {
             return Err(reasons::DEADLINE.refuse("the call's time was over before it ran"));
@@ -124,7 +125,7 @@ impl Shard {
                 SessionVerdict::Accept => {}
                 SessionVerdict::Answered => {
                     let error = reasons::ID_REUSED.refuse("a late copy of a call that was answered");
-                    // Whether it ran, the rows no longer say.
+                    // The record is gone, so it is unknown whether the call ran.
                     return Err(error.with_outcome(Outcome::Unknown));
                 }
                 SessionVerdict::Full => {
@@ -135,8 +136,8 @@ impl Shard {
         Ok(())
     }
 
-    /// What a command decided: its effects and its reply, which become true together. Or an error: it did not decide,
-    /// nothing happened and nothing is kept.
+    /// Runs the command's function. Its effects and its result take effect together. An `Err` means that the command
+    /// reached no result, so nothing happens and no record is stored.
     pub(super) fn execute(
         &mut self,
         command: Execution<'_>,
@@ -161,7 +162,7 @@ impl Shard {
             never_early(due.due, self.due_by(now.time)).map_err(|violation| command.violation_error(&violation))?;
             tx.fire(due);
         }
-        // The command's own overlay is all it can touch: a panic takes that with it and nothing else (P2).
+        // The command can touch only its own overlay, so a panic loses that and nothing else (P2).
         match catch_unwind(AssertUnwindSafe(|| (command.run)(&mut tx, command.body))) {
             Ok(Ok(reply)) => {
                 let Effects { delta, outgoing, launches, reply_until: until } = tx.into_effects();
@@ -176,7 +177,7 @@ impl Shard {
                 let sent = outgoing.iter().map(sent_bytes).sum::<usize>();
                 match ops.iter().map(size_bytes).sum::<usize>() + sent + reply.len() {
                     0..=EFFECTS_BYTES_MAX => {
-                        Ok(CommandOutput { ops, outgoing, launches, decided: Ok(reply.into()), until })
+                        Ok(CommandOutput { ops, outgoing, launches, result: Ok(reply.into()), until })
                     }
                     bytes => {
                         let id = command.endpoint.id();
@@ -186,7 +187,7 @@ impl Shard {
                 }
             }
             Ok(Err(error)) if error.is_refusal() && !self.mutants.has(Mutant::RefuseAtOnce) => {
-                Ok(CommandOutput { decided: Err(error.at(&command.endpoint.id())), ..CommandOutput::default() })
+                Ok(CommandOutput { result: Err(error.at(&command.endpoint.id())), ..CommandOutput::default() })
             }
             Ok(Err(error)) => Err(error.at(&command.endpoint.id())),
             Err(panic) => {
@@ -197,7 +198,7 @@ impl Shard {
                 if self.mutants.has(Mutant::PanicKeepsOverlay) {
                     return Ok(CommandOutput {
                         ops: tx.into_effects().delta.into_ops(),
-                        decided: Err(error),
+                        result: Err(error),
                         ..CommandOutput::default()
                     });
                 }
@@ -210,12 +211,12 @@ impl Shard {
         &mut self,
         command: Command,
         once: Option<IdempotencyKey>,
-        done: CommandOutput,
+        output: CommandOutput,
         now: Now,
         seed: [u8; 32],
         batch: &mut Batch,
     ) {
-        let CommandOutput { mut ops, outgoing, launches, decided, until } = done;
+        let CommandOutput { mut ops, outgoing, launches, result, until } = output;
         let account = command.account.clone();
         let mut id_generator = IdGenerator::new(seed);
         let settles = command.endpoint.settles && !self.mutants.has(Mutant::SettleAtOnce);
@@ -227,7 +228,7 @@ impl Shard {
             Ok(encoded) => encoded,
             Err(error) => return command.reply.send(Err(error)),
         };
-        if let (Some(saga), Ok(reply)) = (saga, &decided) {
+        if let (Some(saga), Ok(reply)) = (saga, &result) {
             let once = once.as_ref().map(|once| &once.key);
             let what = saga::Saga::of(encoded.ids.clone(), reply, command.endpoint.id(), once);
             match saga::row(self.shard_id.service, saga, &what) {
@@ -238,9 +239,9 @@ impl Shard {
         if let Some(IdempotencyKey { key, hash }) = once {
             let record = match saga {
                 Some(saga) => IdempotencyRecord::pending(&command, hash, saga),
-                None => IdempotencyRecord::of(&command, &key, hash, &decided, &self.cipher, || nonce(seed)),
+                None => IdempotencyRecord::of(&command, &key, hash, &result, &self.cipher, || nonce(seed)),
             };
-            // What is pending stays until its end is known, however long that takes.
+            // A pending record stays until its saga has ended, however long that takes.
             let due = if saga.is_some() { None } else { idempotency::due(&command, now.time, until) };
             match idempotency::store(command.endpoint.service, key, &record, due) {
                 Ok(rows) if self.mutants.has(Mutant::DeferRequestRow) => {
@@ -263,18 +264,18 @@ impl Shard {
         self.stage(batch, ops);
         match saga {
             Some(saga) => self.hold(saga, command.reply, batch),
-            None => batch.replies.push(command.reply, decided),
+            None => batch.replies.push(command.reply, result),
         }
     }
 
-    /// The answer comes when `chain` has ended; until then its caller hears at most that it ran.
+    /// Holds the reply until `saga` has ended. Until then the caller can learn only that the command ran.
     fn hold(&mut self, saga: u64, reply: ReplyTo, batch: &mut Batch) {
         batch.replies.note(reply.progress());
         self.settling.entry(saga).or_default().push(reply);
     }
 }
 
-/// A command, whoever wants it run.
+/// A command to run, whether it comes from a call, a message or a timer.
 #[derive(Clone, Copy)]
 pub(super) struct Execution<'a> {
     pub(super) account: &'a Arc<str>,
@@ -282,9 +283,10 @@ pub(super) struct Execution<'a> {
     pub(super) endpoint: &'a Endpoint,
     pub(super) run: &'a RunCommand,
     pub(super) body: &'a [u8],
-    /// The timer that wants it run.
+    /// The timer that it comes from.
     pub(super) fired: Option<&'a Due>,
-    /// A message wants it run: what it sends has room however many wait, or two full lanes would wait for each other for ever.
+    /// Whether it comes from a message. Such a command may send beyond the backlog limit, because two full channels
+    /// would otherwise wait for each other for ever.
     pub(super) from_message: bool,
 }
 
@@ -294,27 +296,27 @@ impl Execution<'_> {
         Execution { account, entity, endpoint, run, body, fired: None, from_message: false }
     }
 
-    /// What its caller hears of a broken invariant.
+    /// Logs a violated invariant, and returns the error for the caller.
     fn violation_error(&self, violation: &str) -> Error {
         let endpoint = self.endpoint.id();
-        tracing::error!(endpoint, violation, "a command is discarded");
+        tracing::error!(endpoint, violation, "discarded a command that violated an invariant");
         reasons::PANICKED.refuse(format!("{violation}; nothing was changed")).at(&endpoint)
     }
 }
 
-/// What a command that decided wants to happen.
+/// The effects and the result of a command.
 pub(super) struct CommandOutput {
     pub(super) ops: Vec<Op>,
     pub(super) outgoing: Vec<Outgoing>,
     pub(super) launches: Vec<sdk::runtime::Letter>,
-    pub(super) decided: Decided,
-    /// When what is kept of the reply goes, if the command says so.
+    pub(super) result: CommandResult,
+    /// When the idempotency record expires, if the command set a time.
     until: Option<Time>,
 }
 
 impl Default for CommandOutput {
     fn default() -> CommandOutput {
-        CommandOutput { ops: vec![], outgoing: vec![], launches: vec![], decided: Ok(Bytes::new()), until: None }
+        CommandOutput { ops: vec![], outgoing: vec![], launches: vec![], result: Ok(Bytes::new()), until: None }
     }
 }
 
@@ -323,7 +325,7 @@ fn sent_bytes(out: &Outgoing) -> usize {
     of(&out.letter) + out.undo.as_ref().map_or(0, of)
 }
 
-/// Of the same seed as the command's randomness, and telling nothing of it.
+/// A nonce that is derived from the command's seed and reveals nothing about the command's random values.
 fn nonce(seed: [u8; 32]) -> [u8; 12] {
     *Sha256::new().chain_update("nonce").chain_update(seed).finalize().first_chunk().expect("SHA-256 has 32 bytes")
 }
@@ -336,7 +338,7 @@ fn size_bytes(op: &Op) -> usize {
     }
 }
 
-/// Where the command's reply is kept, and for which call.
+/// The key of a command's idempotency record, and the hash of the call that it belongs to.
 struct IdempotencyKey {
     key: Bytes,
     hash: [u8; 16],

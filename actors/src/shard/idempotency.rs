@@ -1,4 +1,7 @@
-//! The reply kept under a request id (P5): written in the command's own entry, found again by any later arrival.
+//! Idempotency records: the reply that is stored under a request id (P5).
+//!
+//! A record is written in the same log entry as its command's effects. Any later call with that id gets the stored
+//! reply.
 
 use super::Command;
 use super::cipher::ReplyCipher;
@@ -11,20 +14,20 @@ use sha2::{Digest, Sha256};
 use wire::rpc::RequestId;
 use wire::{Outcome, codec, error::reasons};
 
-/// A caller's own id is good for this long; the docs and the reply's header say so.
+/// How long an id that a caller chose is remembered. The documentation and the reply's header state this time.
 pub const CALLER_ID_RETENTION_NS: i64 = 24 * 3600 * 1_000_000_000;
-/// The most calls told of one id and group: an id is meant for one.
+/// The most records that are reported for one id and group. An id is meant for a single call.
 const CALLS_MAX: usize = 1_000;
-/// Tag of a session's rows; the other tags are [`keys`]'s.
+/// The tag of a session's rows. The other tags are defined in [`keys`].
 const SESSION: u8 = 3;
 
-/// What was decided: what the caller hears.
-pub(crate) type Decided = Result<Bytes, Error>;
+/// The final result of a command: its reply or its application error.
+pub(crate) type CommandResult = Result<Bytes, Error>;
 
-/// What a row of either kind holds.
+/// The row that is stored under a caller's id or a session's call number.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct IdempotencyRecord {
-    /// Of endpoint, entity and payload: another call under the same id is refused.
+    /// A hash of the endpoint, entity and payload. A different call under the same id is rejected.
     pub(super) hash: [u8; 16],
     /// The session's lowest outstanding number when this was written; 0 for a caller's id.
     pub(super) low: u64,
@@ -34,26 +37,26 @@ pub(crate) struct IdempotencyRecord {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum StoredReply {
     Plain(Result<wire::Bytes, Error>),
-    /// Of a sensitive endpoint: a `Result` as above, sealed.
+    /// The encrypted form of `Plain`, for a sensitive endpoint.
     Sealed(wire::Bytes),
-    /// None: a caller asked whether a call of this id ran, and was told that none ever will (P6).
+    /// A tombstone: the id was fenced, and no call under it may run (P6).
     Never,
-    /// None yet: it is held until this chain has ended (P9). Since format 3.
+    /// The reply is held until this saga has ended (P9). This variant exists since format 3.
     Pending(u64),
 }
 
 impl IdempotencyRecord {
-    /// `nonce`: random; asked for only if the reply is sealed.
+    /// `nonce` must be random. It is called only if the reply is encrypted.
     pub(super) fn of(
         command: &Command,
         key: &[u8],
         hash: [u8; 16],
-        decided: &Decided,
+        result: &CommandResult,
         cipher: &ReplyCipher,
         nonce: impl FnOnce() -> [u8; 12],
     ) -> IdempotencyRecord {
         let low = if let RequestId::Session { low, .. } = command.request_id { low } else { 0 };
-        let plain = decided.clone().map(|bytes| wire::Bytes(bytes.to_vec()));
+        let plain = result.clone().map(|bytes| wire::Bytes(bytes.to_vec()));
         let reply = match command.endpoint.sensitive {
             false => StoredReply::Plain(plain),
             true => {
@@ -64,13 +67,13 @@ impl IdempotencyRecord {
         IdempotencyRecord { hash, low, reply }
     }
 
-    /// Of a call whose reply is held until `chain` has ended.
+    /// The record of a call whose reply is held until `saga` has ended.
     pub(super) fn pending(command: &Command, hash: [u8; 16], saga: u64) -> IdempotencyRecord {
         let low = if let RequestId::Session { low, .. } = command.request_id { low } else { 0 };
         IdempotencyRecord { hash, low, reply: StoredReply::Pending(saga) }
     }
 
-    /// The chain that the reply is held for.
+    /// The saga that the reply is held for.
     pub(super) fn saga(&self) -> Option<u64> {
         match self.reply {
             StoredReply::Pending(saga) => Some(saga),
@@ -78,9 +81,9 @@ impl IdempotencyRecord {
         }
     }
 
-    /// The same, its chain having ended.
-    pub(super) fn settled(self, decided: &Decided) -> IdempotencyRecord {
-        let reply = StoredReply::Plain(decided.clone().map(|bytes| wire::Bytes(bytes.to_vec())));
+    /// The record after its saga has ended.
+    pub(super) fn settled(self, result: &CommandResult) -> IdempotencyRecord {
+        let reply = StoredReply::Plain(result.clone().map(|bytes| wire::Bytes(bytes.to_vec())));
         IdempotencyRecord { reply, ..self }
     }
 
@@ -89,8 +92,9 @@ impl IdempotencyRecord {
         IdempotencyRecord { hash: [0; 16], low: 0, reply: StoredReply::Never }
     }
 
-    /// What was decided, from the row at `key`; the outer error is the disk's. `None`: nothing, for ever or yet.
-    fn decided(self, key: &[u8], cipher: &ReplyCipher) -> Result<Option<Decided>, Error> {
+    /// The stored result, from the row at `key`. It is `None` for a tombstone or a pending reply. The outer error means
+    /// that the row is corrupt.
+    fn result(self, key: &[u8], cipher: &ReplyCipher) -> Result<Option<CommandResult>, Error> {
         let plain = match self.reply {
             StoredReply::Plain(plain) => plain,
             StoredReply::Sealed(sealed) => codec::decode(&cipher.open(key, &sealed.0)?).map_err(broken)?,
@@ -99,20 +103,20 @@ impl IdempotencyRecord {
         Ok(Some(plain.map(|bytes| Bytes::from(bytes.0))))
     }
 
-    /// It is kept for a call of this hash.
+    /// Whether the record belongs to the call with this hash.
     pub(super) fn is_of(&self, hash: [u8; 16]) -> bool {
         self.hash == hash
     }
 
-    /// As [`IdempotencyRecord::decided`], for the call of this `hash`.
-    pub(super) fn replay(self, key: &[u8], hash: [u8; 16], cipher: &ReplyCipher) -> Result<Decided, Error> {
+    /// The result for a repeated call with this `hash`. The outer error rejects the call.
+    pub(super) fn replay(self, key: &[u8], hash: [u8; 16], cipher: &ReplyCipher) -> Result<CommandResult, Error> {
         let is_same = self.is_of(hash);
         if !is_same && self.reply != StoredReply::Never {
-            // Also while the other call's reply is pending: it runs, or ran.
+            // This also applies while the other call's reply is pending, because that call ran.
             return Err(reasons::ID_REUSED.refuse("this request id was used for another call; use a new one"));
         }
-        match self.decided(key, cipher)? {
-            Some(decided) => Ok(decided),
+        match self.result(key, cipher)? {
+            Some(result) => Ok(result),
             None => {
                 let detail = "this request id was given up: its outcome was asked for with a fence; use a new one";
                 Err(reasons::ID_GIVEN_UP.refuse(detail))
@@ -121,7 +125,7 @@ impl IdempotencyRecord {
     }
 }
 
-/// Hash of what a request id stands for.
+/// The hash of the call that a request id stands for.
 pub(super) fn hash(command: &Command, cipher: &ReplyCipher) -> [u8; 16] {
     let parts = [command.endpoint.name.as_bytes(), command.entity.as_bytes(), &command.body];
     let frame = |part: &[u8]| (part.len() as u32).to_le_bytes();
@@ -140,7 +144,7 @@ pub(super) fn hash(command: &Command, cipher: &ReplyCipher) -> [u8; 16] {
     *whole.first_chunk().expect("SHA-256 has 32 bytes")
 }
 
-/// Key of the row that keeps this command's reply, if it has an id.
+/// The key of this command's record, if it has a request id.
 pub(super) fn key(command: &Command) -> Option<Bytes> {
     let (service, account) = (command.endpoint.service, command.account.as_ref());
     match &command.request_id {
@@ -150,10 +154,10 @@ pub(super) fn key(command: &Command) -> Option<Bytes> {
     }
 }
 
-/// Key of the tombstone that would forbid this command.
+/// The key of the tombstone that would forbid this command.
 pub(super) fn tombstone_key(command: &Command) -> Option<Bytes> {
     match &command.request_id {
-        // A handler's call is its handler's id, a space and a number: who gave up that id gave up all it would call.
+        // The id of a handler's call is the handler's id, a space and a number. Fencing an id fences all such calls.
         RequestId::Caller(id) => {
             let own = id.split(' ').next().unwrap_or_default();
             Some(keys::once(&command.account, own, command.endpoint.service, "", ""))
@@ -169,7 +173,7 @@ pub(super) fn session_prefix(service: &str) -> Vec<u8> {
     key
 }
 
-/// Are there replies kept for sessions of `service`?
+/// Whether `service` has any session records.
 pub(crate) fn has_sessions(rows: &dyn Rows, service: &str) -> Result<bool, Error> {
     let from = session_prefix(service);
     Ok(!rows.scan(&from, &keys::successor(&from), Order::Ascending, 1)?.is_empty())
@@ -183,7 +187,7 @@ pub(super) fn session_key(service: &str, account: &str, client: u128, n: u64) ->
     key.into()
 }
 
-/// Account, client and n of a session's row.
+/// The account, client and call number in the key of a session's row.
 pub(super) fn parse_session_key(service: &str, key: &[u8]) -> Option<(String, u128, u64)> {
     let (account, rest) = keys::unescape(key.strip_prefix(session_prefix(service).as_slice())?)?;
     let (client, rest) = rest.split_first_chunk::<16>()?;
@@ -191,7 +195,7 @@ pub(super) fn parse_session_key(service: &str, key: &[u8]) -> Option<(String, u1
     Some((String::from_utf8(account).ok()?, u128::from_be_bytes(*client), u64::from_be_bytes(*n)))
 }
 
-/// The kept reply, if there is one and it has not run out.
+/// The record at `key`, unless there is none or it has expired.
 pub(super) fn find(rows: &dyn Rows, key: &[u8], now: Time) -> Result<Option<IdempotencyRecord>, Error> {
     let Some(bytes) = rows.get(key)? else { return Ok(None) };
     let stored = Value::decode("~once", bytes)?;
@@ -205,7 +209,7 @@ pub(super) fn decode(payload: &[u8]) -> Result<IdempotencyRecord, Error> {
     codec::decode(payload).map_err(broken)
 }
 
-/// Effects that keep `kept` in `service`'s row `key`; `due` = it goes then, if ever.
+/// The effects that store `record` in the row `key` of `service`. It expires at `due`, if that is set.
 pub(crate) fn store(
     service: &str,
     key: Bytes,
@@ -223,13 +227,14 @@ pub(crate) fn store(
     Ok(ops)
 }
 
-/// Service, endpoint, entity and what was decided, of every call kept below `prefix` ([`keys::once_prefix`], [`keys::once_inner`]).
+/// The service, endpoint, entity and result of every record under `prefix` ([`keys::once_prefix`],
+/// [`keys::once_inner`]).
 pub(crate) fn find_records(
     rows: &dyn Rows,
     prefix: &[u8],
     cluster_key: &[u8; 32],
     now: Time,
-) -> Result<Vec<(String, String, String, Decided)>, Error> {
+) -> Result<Vec<(String, String, String, CommandResult)>, Error> {
     let cipher = ReplyCipher::new(cluster_key);
     let mut found = Vec::new();
     for (key, _) in rows.scan(prefix, &keys::successor(prefix), Order::Ascending, CALLS_MAX)? {
@@ -239,36 +244,38 @@ pub(crate) fn find_records(
             let detail = "it ran, and what it began has not ended yet";
             Err(reasons::SETTLING.refuse(detail).with_outcome(Outcome::Ran))
         });
-        let decided = record.decided(&key, &cipher)?.or(settling);
-        found.extend(decided.map(|decided| (service, endpoint, entity, decided)));
+        let result = record.result(&key, &cipher)?.or(settling);
+        found.extend(result.map(|result| (service, endpoint, entity, result)));
     }
     Ok(found)
 }
 
-/// As long as a client's session lasts that nobody uses (P5).
+/// The lifetime of an idle client session (P5).
 const SESSION_CALL_RETENTION_NS: i64 = 600_000_000_000;
 
-/// How the ids of a job's calls begin: no caller's id has a space.
+/// The prefix of the ids of a job's calls. No caller's id contains a space.
 const JOB_CALL: &str = " job ";
 
-/// When the row at `key` goes whose call has settled just now: a session takes its own along.
+/// When the record at `key` expires if its saga ends now. A session's record has no expiry, and is deleted with the
+/// session.
 pub(super) fn settled_due(key: &[u8], now: Time) -> Option<Time> {
     keys::once_id(key).map(|id| expires_at(&id, now))
 }
 
-/// When what is kept under an id goes.
+/// When a record that is stored now under `id` expires.
 fn expires_at(id: &str, now: Time) -> Time {
     let retention_ns = match id {
-        // As long as the job may be tried again (P12).
+        // It is needed for as long as the job may be retried (P12).
         id if id.starts_with(JOB_CALL) => sdk::runtime::JOB_CALLS_KEPT.as_nanos() as i64,
-        // A handler's calls for a client's session: that has no rows of theirs to take along, and asks no more after this.
+        // This is a handler's call for a client's session. The session does not delete it, and does not retry after
+        // this time.
         id if id.starts_with(' ') => SESSION_CALL_RETENTION_NS,
         _ => CALLER_ID_RETENTION_NS,
     };
     wire::Rfc3339(now.0.saturating_add(retention_ns))
 }
 
-/// When the row of this command goes: `until` is what the command itself said.
+/// When this command's record expires. `until` is the time that the command itself set.
 pub(super) fn due(command: &Command, now: Time, until: Option<Time>) -> Option<Time> {
     let by_id = match &command.request_id {
         RequestId::Caller(id) => Some(expires_at(id, now)),
@@ -285,9 +292,9 @@ fn broken(error: codec::CodecError) -> Error {
 mod tests {
     use super::*;
 
-    /// A job's transfer that was forgotten before the job would be made again.
+    /// If the record of a job's transfer expired before the job, the transfer would be made again.
     #[test]
-    fn an_id_is_kept_as_long_as_somebody_may_ask_again() {
+    fn a_record_lasts_as_long_as_its_call_may_be_retried() {
         let days = |id: &str| {
             let due = settled_due(&keys::once("a", id, "wallet", "Transfer", "w"), wire::Rfc3339(0));
             due.map(|due| due.0 as f64 / CALLER_ID_RETENTION_NS as f64)

@@ -1,4 +1,6 @@
-//! What a shard receives: each message of a lane once, in order, its mark moving in the entry of its effects (P7, P8).
+//! Receives messages: each message of a channel is taken once and in order (P7, P8).
+//!
+//! The channel's high-water mark advances in the same log entry as the message's effects.
 
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution};
@@ -13,26 +15,26 @@ use sdk::runtime::{Layered, Op, Rows, Run};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// Tag of the rows that say how far a lane was received.
+/// The tag of the rows that hold each channel's high-water mark.
 pub(super) const HIGH_WATER_MARK: u8 = 7;
 
-/// A message or timer whose command panics so often is not tried again (P2).
+/// A message or timer whose command panics this many times is not tried again (P2).
 pub(super) const PANICS_MAX: u32 = 3;
 
-/// What became of a letter, for good.
+/// The final outcome of a message's command.
 type FinalOutcome = Result<CommandOutput, Error>;
 
-/// A message, and its place in its lane.
+/// A message, its sender and its number in the channel.
 #[derive(Clone, Copy)]
 pub(super) struct Incoming<'a> {
     pub(super) from: &'a ShardAddress,
     pub(super) n: u64,
     pub(super) message: &'a Message,
-    /// Why nothing may be taken that makes a full disk fuller.
+    /// Set while the disk is full: the error for messages that would use more space.
     pub(super) no_room: Option<&'a Error>,
 }
 
-/// What a command runs on.
+/// The rows, time and random seed with which a command runs.
 #[derive(Clone, Copy)]
 pub(super) struct RunContext<'a> {
     pub(super) rows: &'a dyn Rows,
@@ -41,14 +43,15 @@ pub(super) struct RunContext<'a> {
 }
 
 impl Shard {
-    /// The last message of the lane from `from` that was taken, in the staged view.
+    /// The number of the last message that was taken from `from`, in the speculative state.
     pub(super) fn mark(&self, from: &ShardAddress, rows: &dyn Rows) -> Result<u64, Error> {
         let staged = Layered { base: rows, delta: &self.staged };
         let row = staged.get(&channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from))?;
         row.map_or(Ok(0), |bytes| decode(&bytes))
     }
 
-    /// Takes the next message of a lane, and adds what follows to `batch`. An error: not now, and nothing happened.
+    /// Takes the next message of a channel, and adds its effects to `batch`. An error means that nothing happened and
+    /// that the message must be delivered again later.
     pub(super) fn receive(
         &mut self,
         incoming: Incoming<'_>,
@@ -85,14 +88,14 @@ impl Shard {
                                 &mut id_generator,
                             )?;
                         }
-                        // Somebody hears of it.
+                        // The saga reports the error to its caller.
                         None if saga.is_some() => {}
                         None => ops.push(self.park(incoming, &error, now)?),
                     }
                     refused = Some(error);
                 }
             },
-            // It ends something: a full disk bears that.
+            // An undo is allowed on a full disk, because it finishes work that has already begun.
             MessageKind::Undo(letter) => {
                 match self.run_invocation(Incoming { no_room: None, ..incoming }, letter, on)? {
                     Ok(done) => {
@@ -110,7 +113,7 @@ impl Shard {
         if let Some(SagaLink { end, saga, id }) = &message.link {
             let (saga, done, more) = (*saga, *id, encoded.ids.clone());
             if *end == self.shard_id.end() {
-                // The chain is kept here: it hears in this very entry.
+                // This shard holds the saga, so it is updated in this same entry.
                 let (more, result) = self.on_saga_report(SagaReport { saga, done, more, refused }, on.rows, now)?;
                 ops.extend(more);
                 waiting = result;
@@ -123,13 +126,13 @@ impl Shard {
         batch.launch(&message.account.as_str().into(), launches);
         self.enqueue(encoded, &mut ops);
         self.stage(batch, ops);
-        if let Some((waiting, decided)) = waiting {
-            waiting.into_iter().for_each(|reply| batch.replies.push_replayed(reply, decided.clone()));
+        if let Some((waiting, result)) = waiting {
+            waiting.into_iter().for_each(|reply| batch.replies.push_replayed(reply, result.clone()));
         }
         Ok(())
     }
 
-    /// Runs a letter, however its entity did before. The outer error: not now.
+    /// Runs a message's command, even if its entity is quarantined. The outer error means that it cannot run yet.
     fn run_invocation(
         &mut self,
         incoming: Incoming<'_>,
@@ -139,7 +142,7 @@ impl Shard {
         let Incoming { message, no_room, .. } = incoming;
         let service = self.service.clone();
         let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
-            // A node with a newer program may lead the next time.
+            // A node with a newer binary may become the leader and run it.
             let id = format!("{}.{}", service.name(), letter.endpoint);
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
         };
@@ -154,7 +157,7 @@ impl Shard {
         if let Err(error) = endpoint.check(&body) {
             return Ok(Err(error.at(&endpoint.id())));
         }
-        let work = Execution {
+        let execution = Execution {
             account: &account,
             entity: &entity,
             endpoint,
@@ -163,12 +166,13 @@ impl Shard {
             fired: None,
             from_message: true,
         };
-        // One try behind the other: while a lane waits for an entity that panics, all entities behind it would.
-        self.execute_with_retries(work, on.rows, on.now, on.seed)
+        // Retries are immediate, because waiting for an entity that panics would block all later messages of the
+        // channel.
+        self.execute_with_retries(execution, on.rows, on.now, on.seed)
     }
 
     fn park(&self, Incoming { from, n, message, .. }: Incoming<'_>, why: &Error, now: Now) -> Result<Op, Error> {
-        tracing::warn!(service = self.shard_id.service, from = from.service, %why, "a message is parked");
+        tracing::warn!(service = self.shard_id.service, from = from.service, %why, "parked a rejected message");
         park(self.shard_id.service, self.shard_id.group, n, &parked(from, message.clone(), why.clone(), now.time))
     }
 }

@@ -1,8 +1,13 @@
-//! A shard: one service in one group, on the group's leader. Pure: no I/O, no clock, no tasks.
+//! The state machine of a *shard*: one service in one Raft group (not a key range), on the group's leader.
 //!
-//! Commands run one at a time over the *staged view*: committed rows with everything staged before on top. What a run of
-//! neighbours wants becomes one proposal; the next run does not wait for it. Every reply waits until what it was
-//! computed from is on a quorum's disk and applied (P3). [`crate::driver`] drives it, in production and in the simulation.
+//! It is pure, with no I/O, clock or tasks. [`crate::driver`] drives it, in production and in simulations.
+//!
+//! Commands run one at a time on the *speculative state*: the committed rows, overlaid with the effects that earlier
+//! commands have *staged*. The effects of consecutive commands become one proposal, and the next commands do not wait
+//! for it. Every reply is held until the state that it was computed from is on a quorum's disks and applied (P3).
+//!
+//! The speculative state is valid for one term and one *epoch*, a random fencing token. A shard *opens* it by
+//! committing an empty entry with a new epoch, and *closes* it when leadership is lost or a proposal fails (P1).
 
 pub(crate) mod account_rows;
 mod batch;
@@ -58,23 +63,25 @@ use wire::ids::{GroupId, Term};
 pub type Lanes = Channels; // TEMPORARY-ALIAS
 pub type Mended = Reconciled; // TEMPORARY-ALIAS
 
-/// Most due rows one sweep takes (P15).
+/// The most expired rows that one sweep deletes (P15).
 const SWEEP_ROWS_MAX: usize = 256;
 
-/// What its driver must do next, in order.
+/// An action that the driver must perform. Steps are performed in order.
 pub enum Step {
-    /// Propose, then tell [`Shard::settled`] how it ended, finish `replies` with it, and if it is applied launch `launches`.
+    /// Propose `entry`. Pass its outcome to [`Shard::settled`] and to `replies`, and start `launches` if it was
+    /// applied.
     Propose { term: Term, entry: Entry, replies: Replies, launches: Vec<Launch> },
-    /// Run a ReadIndex round begun now, then finish `replies`, if this node has led in `term` all the while.
+    /// Start a ReadIndex round now. Then finish `replies`, which succeed only if this node has led in `term`
+    /// throughout.
     Confirm { term: Term, replies: Replies },
 }
 
-/// The moment a run happens at.
+/// The time at which commands run.
 #[derive(Clone, Copy)]
 pub struct Now {
     /// The group's clock.
     pub time: Time,
-    /// For deadlines.
+    /// The monotonic time, for deadlines.
     pub instant: Instant,
 }
 
@@ -82,7 +89,7 @@ pub struct Shard {
     service: Arc<Service>,
     shard_id: ShardId,
     tables: Arc<[Declared]>,
-    /// The cluster's own.
+    /// The cluster's key.
     key: [u8; 32],
     public_url: Arc<str>,
     cipher: ReplyCipher,
@@ -90,22 +97,22 @@ pub struct Shard {
     staged: Delta,
     sessions: Sessions,
     outbox: Outbox,
-    /// Callers whose replies wait for the end of a chain.
+    /// The callers that wait for each saga to end.
     settling: BTreeMap<u64, Vec<ReplyTo>>,
     quarantine: Quarantine,
     timers: Timers,
-    /// Never goes back within this shard (P13).
+    /// The latest time seen. It never goes back within this shard (P13).
     latest: Time,
     mutants: Mutants,
-    /// For [`Mutant::DeferRequestRow`] alone.
+    /// Used only by [`Mutant::DeferRequestRow`].
     deferred: Vec<Op>,
 }
 
-/// The staged view: it belongs to one term and one epoch (P1).
+/// The phase of the speculative state, which belongs to one term and one epoch (P1).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum SpeculativeState {
     Closed,
-    /// Its opening entry is under way; nothing runs.
+    /// The opening entry is in flight, and no command runs.
     Opening {
         term: Term,
         epoch: u64,
@@ -119,7 +126,7 @@ enum SpeculativeState {
 }
 
 impl Shard {
-    /// `key`: the cluster's own.
+    /// Creates a closed shard. `groups` is the number of groups that own entities, and `key` is the cluster's key.
     pub fn new(service: Arc<Service>, group: GroupId, groups: u16, key: [u8; 32], public_url: Arc<str>) -> Shard {
         let shard_id = ShardId { service: service.name(), group, groups };
         let tables = service.tables().into();
@@ -151,7 +158,7 @@ impl Shard {
         matches!(self.view, SpeculativeState::Open { .. })
     }
 
-    /// The term of the open view.
+    /// The term in which the shard was opened, if it is open.
     pub fn opened_in(&self) -> Option<Term> {
         match self.view {
             SpeculativeState::Open { term, .. } => Some(term),
@@ -159,7 +166,7 @@ impl Shard {
         }
     }
 
-    /// Proposals of the open view that are not applied yet.
+    /// The number of proposals that are not applied yet.
     pub fn in_flight(&self) -> u64 {
         match self.view {
             SpeculativeState::Open { proposed, applied, .. } => proposed - applied,
@@ -171,17 +178,17 @@ impl Shard {
         self.view == SpeculativeState::Closed
     }
 
-    /// The opening under way is this one.
+    /// Whether the shard is opening under this epoch.
     pub fn is_opening(&self, under: u64) -> bool {
         matches!(self.view, SpeculativeState::Opening { epoch, .. } if epoch == under)
     }
 
-    /// Entities that are left alone for a while.
+    /// The entities that are currently quarantined.
     pub fn quarantined(&self, now: Instant) -> Vec<QuarantineEntry> {
         self.quarantine.all(now)
     }
 
-    /// Nothing under way and nothing remembered: it may go.
+    /// Whether nothing is in flight or held only in memory, so that the shard may be dropped.
     pub fn is_idle(&self, now: Time) -> bool {
         let settled = match self.view {
             SpeculativeState::Closed => true,
@@ -192,22 +199,22 @@ impl Shard {
         settled && is_quiet && self.sessions.is_empty() && self.settling.is_empty()
     }
 
-    /// Whether the end of a proposal or a receipt would give it something to do.
+    /// Whether the outcome of a proposal or an acknowledgement would give it work.
     pub fn awaits_event(&self) -> bool {
         !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || !self.timers.is_quiet(self.latest)
     }
 
-    /// Begins a view in `term` under an `epoch` nobody used before.
+    /// Starts opening the shard in `term`, under an `epoch` that has never been used.
     pub fn open(&mut self, term: Term, epoch: u64, now: Now) -> Step {
         self.close();
-        // The mark it leaves is the group's clock for whoever comes next.
+        // The entry records this time, which is the lower bound of the group's clock for the next leader.
         let now = self.tick(now);
         self.view = SpeculativeState::Opening { term, epoch };
         let entry = self.entry(epoch, 0, vec![], now.time);
         Step::Propose { term, entry, replies: Replies::none(epoch, 0), launches: vec![] }
     }
 
-    /// How a proposal ended. For an opening (`n` = 0), `rows` are the committed rows as they are now.
+    /// Handles the outcome of a proposal. For an opening (`n` = 0), `rows` are the current committed rows.
     pub fn settled(&mut self, epoch: u64, n: u64, how: Settled, rows: Option<&dyn Rows>) -> Result<(), Error> {
         match &mut self.view {
             SpeculativeState::Opening { term, epoch: ours } if *ours == epoch && n == 0 => {
@@ -229,23 +236,24 @@ impl Shard {
                 }
                 Settled::NotRun | Settled::Unknown => self.close(),
             },
-            // Of a view that is closed already.
+            // The proposal belongs to an epoch that is already closed.
             _ => {}
         }
         Ok(())
     }
 
-    /// The group's clock was seen at `time` by this writer before: it never goes back.
+    /// Raises the shard's clock to `time`, which an earlier entry of this service carries.
     pub fn not_before(&mut self, time: Time) {
         self.latest = self.latest.max(time);
     }
 
-    /// The latest time it has seen, on this node or in its mark.
+    /// The latest time that it has seen, on this node or in its last entry.
     pub fn latest(&self) -> Time {
         self.latest
     }
 
-    /// Leadership is gone: what was staged and not proposed never was; what was proposed settles on its own.
+    /// Discards the speculative state. Effects that were not proposed never happen, and proposals still get their
+    /// outcomes.
     pub fn close(&mut self) {
         self.view = SpeculativeState::Closed;
         if !self.mutants.has(Mutant::KeepStaged) {
@@ -254,19 +262,19 @@ impl Shard {
         self.sessions = Sessions::default();
         self.outbox = Outbox::default();
         self.timers = Timers::default();
-        // Whoever asks again under the same id waits on, wherever the group is led by then.
+        // A retry under the same id waits for the saga again, on whichever node leads by then.
         for reply in std::mem::take(&mut self.settling).into_values().flatten() {
             reply.send(Err(replies::lost(Outcome::Unknown)));
         }
         self.deferred.clear();
     }
 
-    /// Is there any mail that [`Shard::take_batches`] could find?
+    /// Whether [`Shard::take_batches`] could find anything to send.
     pub fn has_unsent(&self) -> bool {
         self.is_open() && self.outbox.is_waiting()
     }
 
-    /// Parcels that can leave, and how often each lane came no further.
+    /// Takes the batches that can be sent, each with the number of its channel's failed attempts in a row.
     pub fn take_batches(&mut self, rows: &dyn Rows) -> Result<Vec<(MessageBatch, u32)>, Error> {
         if !self.is_open() {
             return Ok(vec![]);
@@ -281,12 +289,13 @@ impl Shard {
         Ok(batches)
     }
 
-    /// The carrier of a parcel for `to` is back.
+    /// Handles the result of sending a batch to `to`.
     pub fn on_ack(&mut self, to: &ShardAddress, ack: Option<&Ack>) {
         self.outbox.on_ack(to, ack);
     }
 
-    /// Runs `commands` in order over committed `rows`, then takes what `parcels` bring; the view must be open.
+    /// Runs `commands` in order on top of the committed `rows`, and then the messages in `batches`. The shard must be
+    /// open.
     pub fn run(
         &mut self,
         commands: VecDeque<Command>,
@@ -299,7 +308,7 @@ impl Shard {
             commands
                 .into_iter()
                 .for_each(|c| c.reply.send(Err(reasons::NO_LEADER.refuse("the group has no leader here"))));
-            batches.into_iter().for_each(|arrived| (arrived.reply)(None));
+            batches.into_iter().for_each(|incoming| (incoming.reply)(None));
             return vec![];
         };
         let now = self.tick(now);
@@ -321,7 +330,7 @@ impl Shard {
             }
             let mut blocked_by = None;
             for (n, message) in (first..).zip(&messages) {
-                // Those before it came with an earlier copy; those behind a gap wait for what is missing.
+                // Earlier messages came with an earlier copy of the batch. Those after a gap wait for the missing ones.
                 if n == received_up_to + 1 && blocked_by.is_none() {
                     let incoming = Incoming { from: &from, n, message, no_room: no_room.as_ref() };
                     match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {
@@ -334,12 +343,12 @@ impl Shard {
             batch.replies.ack(reply, Ack { received_up_to, blocked_by });
         }
         if batch.has_effects() {
-            // What receivers have is forgotten by the way.
+            // Acknowledged messages are deleted in the same entry.
             let acks = self.outbox.acks(self.shard_id.service);
             self.stage(&mut batch, acks);
         }
         if batch.has_effects() || (batch.has_replies() && self.proposed() > applied) {
-            // Without effects of its own but with proposals under way: an empty entry behind them confirms it all.
+            // If the batch has no effects but proposals are in flight, an empty entry after them confirms its replies.
             steps.push(self.propose(term, batch, now));
         } else if batch.has_replies() {
             steps.push(Step::Confirm { term, replies: batch.replies });
@@ -347,7 +356,7 @@ impl Shard {
         steps
     }
 
-    /// A batch that is large enough goes.
+    /// Proposes the batch if it is full, and starts the next one.
     fn cut(&mut self, term: Term, batch: &mut Batch, now: Now) -> Option<Step> {
         batch.is_full().then(|| {
             let next = Batch::new(batch.epoch, batch.n + 1);
@@ -355,7 +364,7 @@ impl Shard {
         })
     }
 
-    /// Takes away what is due, and messages that their receivers have; `None` if nothing is.
+    /// Deletes expired rows, idle sessions and acknowledged messages. Returns `None` if there are none.
     pub fn sweep(&mut self, rows: &dyn Rows, now: Now) -> Result<Option<Step>, Error> {
         let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
         let now = self.tick(now);

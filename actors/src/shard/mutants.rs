@@ -1,5 +1,7 @@
-//! Wrong turns of a shard or a router that the simulation must find. Without the feature `mutants` (never on in the shipped binary,
-//! nor by default) a [`Mutants`] is empty and every question costs nothing.
+//! Mutants: deliberate faults in a shard or router, which the simulations must detect.
+//!
+//! Without the `mutants` feature, which is off by default and in the shipped binary, [`Mutants`] is empty and its
+//! checks cost nothing.
 
 /// One rule left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,5 @@
-//! What a shard sends: messages beside the rows of the commands that sent them, until their receivers have them (P7).
+//! A shard's outbox. Messages are stored in the entry of the command that sends them, and stay until their receiver
+//! acknowledges them (P7).
 
 use crate::messaging::{Ack, Message, MessageBatch, ShardAddress};
 use bytes::Bytes;
@@ -10,21 +11,21 @@ use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::{Outcome, codec};
 
-/// Tags of the rows: a message, and how far a lane is.
+/// The tags of a message's row and of a channel's row.
 pub(super) const MESSAGE: u8 = 5;
 pub(super) const CHANNEL: u8 = 6;
 
-/// So many messages may wait for one receiver; commands that would send more are refused.
+/// The most messages that may wait for one receiver. Commands that would send more are rejected.
 pub(super) const BACKLOG_MAX: u64 = if cfg!(test) { 300 } else { 10_000 };
-/// More lanes than services and groups can make.
+/// This is more channels than the services and groups of a cluster can form.
 const CHANNELS_MAX: usize = 1 << 20;
-/// The most messages forgotten in one entry.
+/// The most messages that one entry deletes.
 const ACKS_MAX: u64 = 2_000;
-/// The most in one parcel.
+/// The most messages, and bytes, in one batch.
 const MESSAGES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
-/// All lanes of a shard, as its staged view has them.
+/// All outgoing channels of a shard, in its speculative state.
 #[derive(Default)]
 pub(super) struct Outbox {
     channels: BTreeMap<ShardAddress, Channel>,
@@ -34,14 +35,14 @@ pub(super) struct Outbox {
 struct Channel {
     /// The last message's number.
     last: u64,
-    /// The receiver has all up to this one.
+    /// The receiver has acknowledged all messages up to this number.
     acked: u64,
-    /// And the rows up to this one are gone.
+    /// The rows of the messages up to this number are deleted.
     deleted: u64,
-    /// A parcel is on its way.
+    /// Whether a batch is in flight.
     in_flight: bool,
-    /// Parcels in a row that the receiver took nothing of.
-    tries: u32,
+    /// The number of batches in a row of which the receiver took nothing.
+    failures: u32,
 }
 
 impl Channel {
@@ -50,7 +51,7 @@ impl Channel {
     }
 }
 
-/// A lane's row.
+/// The stored state of a channel.
 #[derive(Serialize, Deserialize)]
 pub(super) struct ChannelState {
     pub(super) last: u64,
@@ -65,7 +66,7 @@ impl Outbox {
         Ok(Outbox { channels: channels(rows, service)?.into_iter().map(channel).collect() })
     }
 
-    /// May a command send to these?
+    /// Fails if the backlog of any of these receivers is full.
     pub(super) fn check_capacity(&self, to: impl Iterator<Item = ShardAddress>) -> Result<(), Error> {
         for end in to {
             if self.channels.get(&end).is_some_and(|channel| channel.last - channel.acked >= BACKLOG_MAX) {
@@ -77,7 +78,7 @@ impl Outbox {
         Ok(())
     }
 
-    /// The next message of a lane, encoded: from here on nothing may fail, or the lane has a hole.
+    /// Appends an encoded message to a channel. Nothing may fail after this, or the channel would have a gap.
     pub(super) fn put(&mut self, service: &str, to: ShardAddress, message: Bytes) -> [Op; 2] {
         let channel = self.channels.entry(to.clone()).or_default();
         channel.last += 1;
@@ -85,50 +86,53 @@ impl Outbox {
         [row, channel_row(service, &to, channel)]
     }
 
-    /// Is there anything that no parcel has taken along yet?
+    /// Whether any channel has messages to send and no batch in flight.
     pub(super) fn is_waiting(&self) -> bool {
         self.channels.values().any(Channel::is_waiting)
     }
 
-    /// What can leave: of *committed* `rows`, since what is staged may never be.
+    /// Takes the batches that can be sent. It reads only *committed* `rows`, because a staged message may never be
+    /// committed.
     pub(super) fn take(&mut self, rows: &dyn Rows, from: &ShardAddress) -> Result<Vec<(MessageBatch, u32)>, Error> {
         let mut batches = Vec::new();
         for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.is_waiting()) {
             let first = channel.acked + 1;
             let (mut messages, mut bytes) = (Vec::new(), 0);
-            // One by one: mostly there are one or two, and a scan costs as much as ten gets.
+            // They are read one by one, because there are usually only one or two and a scan costs as much as ten
+            // lookups.
             for n in (first..=channel.last).take(MESSAGES_MAX) {
                 let row = rows.get(&message_key(&from.service, to, n));
                 match row.and_then(|row| row.inspect(|row| bytes += row.len()).map(|row| decode(&row)).transpose()) {
                     Ok(Some(message)) if bytes <= BATCH_BYTES_MAX || messages.is_empty() => messages.push(message),
                     Ok(_) => break,
                     Err(error) => {
-                        // This lane's own trouble: parcels of the others are on their way already.
-                        tracing::error!(to = to.service, group = to.group.0, %error, "a message cannot be read");
+                        // Only this channel is held up. The other channels' batches are already marked as in flight,
+                        // and must be sent.
+                        tracing::error!(to = to.service, group = to.group.0, %error, "cannot read a message from the outbox");
                         break;
                     }
                 }
             }
             if !messages.is_empty() {
                 channel.in_flight = true;
-                batches.push((MessageBatch { from: from.clone(), to: to.clone(), first, messages }, channel.tries));
+                batches.push((MessageBatch { from: from.clone(), to: to.clone(), first, messages }, channel.failures));
             }
         }
         Ok(batches)
     }
 
-    /// A parcel's carrier is back.
+    /// Handles the result of sending a batch.
     pub(super) fn on_ack(&mut self, to: &ShardAddress, ack: Option<&Ack>) {
         let Some(channel) = self.channels.get_mut(to) else { return };
         channel.in_flight = false;
         let received_up_to = ack.map_or(0, |ack| ack.received_up_to.min(channel.last));
         match received_up_to > channel.acked {
-            true => (channel.acked, channel.tries) = (received_up_to, 0),
-            false => channel.tries = channel.tries.saturating_add(1),
+            true => (channel.acked, channel.failures) = (received_up_to, 0),
+            false => channel.failures = channel.failures.saturating_add(1),
         }
     }
 
-    /// Effects that forget what receivers have, some at a time; they ride with whatever comes next.
+    /// The effects that delete a bounded number of acknowledged messages. They are added to the next entry.
     pub(super) fn acks(&mut self, service: &str) -> Vec<Op> {
         let mut ops = Vec::new();
         for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.acked > channel.deleted) {
@@ -142,18 +146,18 @@ impl Outbox {
         ops
     }
 
-    /// Receivers have everything, and nothing is left to forget.
+    /// Whether all messages are acknowledged and deleted.
     pub(super) fn is_quiet(&self) -> bool {
         self.channels.values().all(|channel| channel.last == channel.deleted)
     }
 }
 
-/// Does anything wait to be sent, or to be forgotten?
+/// Whether any message waits to be sent or deleted.
 pub(crate) fn has_pending_messages(rows: &dyn Rows, service: &str) -> Result<bool, Error> {
     Ok(channels(rows, service)?.iter().any(|(_, channel)| channel.last > channel.deleted))
 }
 
-/// The lanes that hold messages: where to, how many, and when the oldest was sent.
+/// The receiver, the number of messages and the time of the oldest message, for each channel that holds any.
 pub(crate) fn pending_channels(rows: &dyn Rows, service: &str) -> Result<Vec<(ShardAddress, u64, Time)>, Error> {
     let mut waiting = vec![];
     for (to, channel) in channels(rows, service)?.into_iter().filter(|(_, channel)| channel.last > channel.deleted) {
@@ -181,7 +185,7 @@ fn message_key(service: &str, to: &ShardAddress, n: u64) -> Bytes {
     key.into()
 }
 
-/// Of all rows of one kind of a service's.
+/// The key prefix of a service's rows with this tag.
 pub(super) fn prefix(tag: u8, service: &str) -> Vec<u8> {
     let mut key = Vec::with_capacity(48);
     key.push(tag);
@@ -190,7 +194,7 @@ pub(super) fn prefix(tag: u8, service: &str) -> Vec<u8> {
     key
 }
 
-/// Of rows about the lane between `service` here and `other`.
+/// The key prefix of the rows about the channel between the local `service` and `other`.
 pub(super) fn channel_prefix(tag: u8, service: &str, other: &ShardAddress) -> Vec<u8> {
     let mut key = prefix(tag, service);
     key.extend_from_slice(other.service.as_bytes());

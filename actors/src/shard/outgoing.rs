@@ -1,4 +1,4 @@
-//! What commands send, on its way into the outbox.
+//! Addresses and encodes the messages that commands send, and adds them to the outbox.
 
 use super::outbox::encode;
 use super::{Now, Shard};
@@ -9,24 +9,24 @@ use sdk::runtime::{self, Op, Outgoing};
 use sha2::{Digest, Sha256};
 use std::collections::VecDeque;
 
-/// Where a shard is among all others.
+/// Identifies a shard, and locates the shards that it sends to.
 #[derive(Clone, Debug)]
 pub(super) struct ShardId {
     pub service: &'static str,
     pub group: wire::ids::GroupId,
-    /// How many groups own entities: fixed when the cluster is founded.
+    /// The number of groups that own entities, which is fixed when the cluster is created.
     pub groups: u16,
 }
 
-/// Messages that can be put into the outbox without failing.
+/// Messages that are already encoded, so that adding them to the outbox cannot fail.
 #[derive(Default)]
 pub(super) struct EncodedMessages {
     messages: Vec<(ShardAddress, Bytes)>,
-    /// Their numbers in the chain they belong to.
+    /// Their ids within their saga.
     pub(super) ids: Vec<u64>,
 }
 
-/// Numbers nobody else draws, from a command's seed.
+/// Derives unique ids from a command's seed.
 pub(super) struct IdGenerator {
     seed: [u8; 32],
     drawn: VecDeque<u64>,
@@ -64,7 +64,7 @@ impl ShardId {
     }
 }
 
-/// As it lies in rows and travels.
+/// Converts a command to the form in which it is stored and sent.
 pub(super) fn invocation(from: &runtime::Letter) -> Invocation {
     let (endpoint, entity, body) = (from.endpoint.name.into(), from.entity.clone(), wire::Bytes(from.body.clone()));
     Invocation { endpoint, entity, body }
@@ -81,7 +81,7 @@ impl Shard {
         outgoing.iter().map(move |out| self.shard_id.shard_of(to(out).0, to(out).1, &out.letter.entity))
     }
 
-    /// Letters of a command, in a chain or in none.
+    /// Encodes the messages that a command sends, and links them to `saga` if there is one.
     pub(super) fn encode_messages(
         &self,
         account: &str,
@@ -98,7 +98,7 @@ impl Shard {
         Ok(encoded)
     }
 
-    /// Into the outbox; nothing may fail behind this.
+    /// Adds the messages to the outbox. Nothing may fail after this.
     pub(super) fn enqueue(&mut self, encoded: EncodedMessages, ops: &mut Vec<Op>) {
         for (to, message) in encoded.messages {
             ops.extend(self.outbox.put(self.shard_id.service, to, message));

@@ -1,5 +1,6 @@
-//! Messages that their receivers refuse, with nobody to tell: they lie until an operator has seen them (P8), who sends them again
-//! or drops them.
+//! Parked messages (dead letters): messages that were rejected and have no caller or undo to report that to.
+//!
+//! They stay in the receiver's rows until an operator resends or drops them (P8).
 
 use super::RunCommand;
 use super::outbox::{decode, encode, prefix};
@@ -19,7 +20,7 @@ use wire::ids::GroupId;
 const PARKED: u8 = 8;
 /// Rows read at a time.
 const ROWS_AT_ONCE: usize = 32;
-/// What an account's name keeps as it is in an id, which is typed and pasted.
+/// The characters of an account name that are escaped in an id. Ids are typed and pasted, so the common ones are kept.
 const ACCOUNT: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'@').remove(b'.');
 
 /// A parked message's row.
@@ -32,7 +33,7 @@ pub(crate) struct Parked {
 }
 
 impl Parked {
-    /// What is to be run, and whether it undoes something.
+    /// The command, and whether it is an undo.
     pub(crate) fn invocation(&self) -> Option<(&Invocation, bool)> {
         match &self.message.what {
             MessageKind::Letter { letter, .. } => Some((letter, false)),
@@ -42,16 +43,17 @@ impl Parked {
     }
 }
 
-/// The name of a parked message, and of its row: `wallet.3.local.1764087565000000000.wallet.5.17`.
+/// The id of a parked message, from which its row's key follows. Its text looks like
+/// `wallet.3.local.1764087565000000000.wallet.5.17`.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct ParkedId {
-    /// By account and time; the lane it came by and its number there make it the only one.
+    /// Ids sort by service, account and time. The sender and the number in its channel make them unique.
     pub(crate) service: String,
     account: String,
     at_ns: i64,
     from: ShardAddress,
     n: u64,
-    /// Last, so that names sort as keys do, in whatever groups these are.
+    /// This field is last, so that ids sort like their keys, whatever groups those are in.
     pub(crate) group: GroupId,
 }
 
@@ -111,14 +113,14 @@ impl FromStr for ParkedId {
                 n: n.parse().ok()?,
                 group: GroupId(group.parse().ok()?),
             };
-            // Only as it was printed: one message has one name.
+            // Only the printed form is accepted, so that one message has exactly one id.
             (id.to_string() == text).then_some(id)
         };
         parsed().ok_or_else(|| reasons::BAD_BODY.refuse(format!("{text:?} is no parked message's name")))
     }
 }
 
-/// Of all rows of a service's, or of one account's of them.
+/// The key prefix of a service's parked messages, or of one account's among them.
 pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
     let mut key = prefix(PARKED, service);
     if !account.is_empty() {
@@ -127,7 +129,7 @@ pub(super) fn within(service: &str, account: &str) -> Vec<u8> {
     key
 }
 
-/// The effect that parks it; `n`: its number in its lane.
+/// The effect that parks a message. `n` is its number in its channel.
 pub(super) fn park(service: &str, group: GroupId, n: u64, parked: &Parked) -> Result<Op, Error> {
     let (account, at_ns) = (parked.message.account.clone(), parked.at_ns);
     let id = ParkedId { service: service.into(), account, at_ns, from: parked.from.clone(), n, group };
@@ -138,24 +140,24 @@ pub(super) fn parked(from: &ShardAddress, message: Message, why: Error, now: Tim
     Parked { from: from.clone(), message, why, at_ns: now.0.max(0) }
 }
 
-/// Which parked messages are asked for.
+/// Selects parked messages.
 pub(crate) struct ParkedFilter<'a> {
     pub(crate) service: &'a str,
-    /// Empty: of any.
+    /// An empty name matches all accounts.
     pub(crate) account: &'a str,
-    /// Only those behind it.
+    /// Only messages after this one match.
     pub(crate) after: Option<&'a ParkedId>,
     pub(crate) limit: ScanLimit,
 }
 
-/// No more once there are as many.
+/// A scan stops once it has reached either limit.
 #[derive(Clone, Copy)]
 pub(crate) struct ScanLimit {
     pub(crate) rows: usize,
     pub(crate) bytes: usize,
 }
 
-/// Some parked messages of a group, as they lie there, in the order of their names; and whether there are more.
+/// The ids and rows of some of a group's parked messages, ordered by id, and whether there are more.
 pub(crate) fn find(
     rows: &dyn Rows,
     group: GroupId,
@@ -165,7 +167,7 @@ pub(crate) fn find(
     let (mut from, end) = (first.clone(), keys::successor(&first));
     if let Some(after) = filter.after {
         let mut next = after.key();
-        // The same key may lie in a group whose turn comes later.
+        // The same key may exist in several groups, and sorts after the cursor only in a later group.
         if group <= after.group {
             next.push(0);
         }
@@ -191,12 +193,12 @@ pub(crate) fn find(
     Ok((found, false))
 }
 
-/// A row's value.
+/// Decodes a row.
 pub(crate) fn read(row: &[u8]) -> Result<Parked, Error> {
     decode(row)
 }
 
-/// What an operator wants of a parked message.
+/// What an operator does with a parked message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Unpark {
     /// It is sent again, as a new message (P7).
@@ -204,7 +206,8 @@ pub(crate) enum Unpark {
     Drop,
 }
 
-/// The command that does it, in an entry of the shard that has the row; its reply says whether the row was still there.
+/// The command that resends or drops a message, in the shard that holds it. Its reply says whether the row still
+/// existed.
 pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> RunCommand {
     let key = Bytes::from(id.key());
     Arc::new(move |tx, _| {
@@ -220,7 +223,7 @@ pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> Ru
     })
 }
 
-/// The same letter, of an endpoint that this program has.
+/// Rebuilds the parked command. Fails if this binary lacks its endpoint.
 fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
     let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
@@ -246,7 +249,7 @@ mod tests {
             let id = id(account, 7, 3);
             assert!(id.to_string().bytes().all(|byte| byte.is_ascii_graphic()), "{id}");
             assert_eq!(id.to_string().parse::<ParkedId>().unwrap(), id);
-            // An account without a name is one that no call has.
+            // No call has an account with an empty name.
             if !account.is_empty() {
                 assert_eq!(ParkedId::of_key(GroupId(3), &id.key()), Some(id));
             }

@@ -1,14 +1,16 @@
-//! Entities whose commands panic are left alone for a while: per account and entity, never a service for everybody (P2).
+//! Quarantine: calls to an entity whose commands keep panicking are rejected for a while.
+//!
+//! It applies to one account's calls to one entity, and never to a whole service (P2).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Panics in a row before an entity rests.
+/// An entity is quarantined after this many panics in a row.
 const PANICS_ALLOWED: u32 = 3;
 const QUARANTINE_MIN: Duration = Duration::from_millis(100);
 const QUARANTINE_MAX: Duration = Duration::from_secs(10);
-/// The most entities remembered; the rest panic at their own pace.
+/// The most entities that are tracked. Further ones are not quarantined.
 const ENTITIES_MAX: usize = 1024;
 
 #[derive(Default)]
@@ -16,12 +18,12 @@ pub(super) struct Quarantine {
     entities: BTreeMap<(Arc<str>, Arc<str>), (u32, Instant)>,
 }
 
-/// An entity that is left alone.
+/// A quarantined entity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct QuarantineEntry {
     pub account: Arc<str>,
     pub entity: Arc<str>,
-    /// In a row.
+    /// The number of panics in a row.
     pub panics: u32,
     pub left: Duration,
 }
@@ -38,7 +40,7 @@ impl Quarantine {
         quarantined
     }
 
-    /// How long the entity still rests.
+    /// The remaining time of the entity's quarantine.
     pub(super) fn remaining(&self, account: &Arc<str>, entity: &Arc<str>, now: Instant) -> Option<Duration> {
         if self.entities.is_empty() {
             return None;

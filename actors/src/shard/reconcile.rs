@@ -1,5 +1,7 @@
-//! Lanes whose two ends went back to different moments, as after a lost quorum: made to fit again, so that no message is taken
-//! for a copy of a lost one, and none waits for numbers that nobody has.
+//! Reconciles channels whose two ends were restored to different points in time, as happens after a quorum is lost.
+//!
+//! Afterwards no new message is mistaken for a copy of a lost one, and no receiver waits for a message that no longer
+//! exists.
 
 use super::incoming::HIGH_WATER_MARK;
 use super::outbox::{CHANNEL, ChannelState, MESSAGE, channel_prefix, decode, encode, end_of};
@@ -11,22 +13,22 @@ use storage::state::Op;
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// More rows of a kind than services and groups can make.
+/// This is more rows of one kind than the services and groups of a cluster can produce.
 const ROWS_MAX: usize = 1 << 20;
 
-/// What has to be done to groups' rows, and what that leaves lost.
+/// The changes to make to each group's rows, and what remains lost.
 #[derive(Default)]
 pub struct Reconciled {
     pub ops: BTreeMap<GroupId, Vec<Op>>,
-    /// Messages that their receivers had taken, and have lost with what they did.
+    /// The number of messages that their receivers had taken and have lost, together with their effects.
     pub lost: u64,
 }
 
-/// The lanes among some groups.
+/// The channels between some groups.
 #[derive(Default)]
 pub struct Channels(BTreeMap<(ShardAddress, ShardAddress), Channel>);
 
-/// The ends of a lane, as they stand.
+/// The stored state of both ends of a channel.
 #[derive(Clone, Copy, Default)]
 struct Channel {
     last: u64,
@@ -40,7 +42,7 @@ impl Channels {
         self.reconcile()
     }
 
-    /// Adds the ends that lie in a group's rows.
+    /// Adds the channel ends that are stored in a group's rows.
     pub fn read(&mut self, group: GroupId, rows: &dyn Rows) -> Result<(), Error> {
         for (service, to, value) in ends(rows, CHANNEL)? {
             let ChannelState { last, deleted } = decode(&value)?;
@@ -53,12 +55,12 @@ impl Channels {
         Ok(())
     }
 
-    /// Makes both ends of each fit; all groups were read.
+    /// Computes the changes that make both ends of every channel agree. All groups must have been read.
     pub fn reconcile(self) -> Result<Reconciled, Error> {
         let mut reconciled = Reconciled::default();
         for ((from, to), Channel { last, deleted, mark }) in self.0 {
             if mark > last {
-                // What the sender lost, the receiver has: the next number is one that neither has seen.
+                // The receiver has messages that the sender lost. Continue with a number that neither has seen.
                 let first = channel_prefix(MESSAGE, &from.service, &to);
                 let all = Op::DeleteRange { to: keys::successor(&first).into(), from: first.into() };
                 let key = channel_prefix(CHANNEL, &from.service, &to).into();
@@ -74,7 +76,7 @@ impl Channels {
     }
 }
 
-/// Rows of one kind: the service they are of, the other end, and the value.
+/// The owning service, the other end and the value of every row with this tag.
 fn ends(rows: &dyn Rows, tag: u8) -> Result<Vec<(String, ShardAddress, bytes::Bytes)>, Error> {
     let broken = || reasons::STORAGE.refuse("a lane's row has a key that makes no sense");
     let found = rows.scan(&[tag], &[tag + 1], Order::Ascending, ROWS_MAX)?;
@@ -97,7 +99,7 @@ mod tests {
         ShardAddress { service: service.into(), group: GroupId(group) }
     }
 
-    /// A sender that has sent so many and knows so many taken; a receiver that took so many.
+    /// A sender that has sent `last` messages and deleted `deleted`, and a receiver that has taken `mark`.
     fn rows(last: u64, deleted: u64, mark: u64) -> BTreeMap<GroupId, Committed> {
         let (mut sender, mut receiver) = (Committed::default(), Committed::default());
         if last > 0 {
@@ -118,7 +120,7 @@ mod tests {
         BTreeMap::from([(GroupId(1), sender), (GroupId(2), receiver)])
     }
 
-    /// Sender's last and first to send, receiver's mark, and how many are lost, once mended.
+    /// After reconciling: the sender's last number, the first that it sends, the receiver's mark, and the number lost.
     fn reconciled(last: u64, deleted: u64, mark: u64) -> (u64, u64, u64, u64) {
         let mut all = rows(last, deleted, mark);
         let mut channels = Channels::default();

@@ -1,4 +1,4 @@
-//! Replies that wait for their proposal or read round.
+//! Replies that are held until their proposal or ReadIndex round has an outcome.
 
 use crate::clock::monotonic_now;
 use crate::in_flight::InFlightGuard;
@@ -15,32 +15,32 @@ use wire::Error;
 use wire::Outcome;
 use wire::error::reasons;
 
-/// Where one call's answer goes. A caller that gave up costs nothing.
+/// The handle through which one call gets its reply.
 pub struct ReplyTo {
     to: oneshot::Sender<Result<Bytes, Error>>,
-    /// Until then the call counts as under way (P6).
-    running: Option<InFlightGuard>,
+    /// Keeps the call registered as in flight until the reply is sent (P6).
+    in_flight: Option<InFlightGuard>,
     progress: Arc<Progress>,
 }
 
 impl ReplyTo {
     pub fn new(to: oneshot::Sender<Result<Bytes, Error>>) -> ReplyTo {
-        ReplyTo { to, running: None, progress: Arc::default() }
+        ReplyTo { to, in_flight: None, progress: Arc::default() }
     }
 
     pub(crate) fn counted(
         to: oneshot::Sender<Result<Bytes, Error>>,
-        running: Option<InFlightGuard>,
+        in_flight: Option<InFlightGuard>,
         stages: Option<Box<Stages>>,
     ) -> ReplyTo {
-        ReplyTo { to, running, progress: Arc::new(Progress { ran: AtomicBool::new(false), stages }) }
+        ReplyTo { to, in_flight, progress: Arc::new(Progress { ran: AtomicBool::new(false), stages }) }
     }
 
     pub(crate) fn progress(&self) -> Arc<Progress> {
         self.progress.clone()
     }
 
-    /// Its command has left the mailbox.
+    /// Records that the command has left the mailbox.
     pub(super) fn taken(&self, now: Instant) {
         if let Some(stages) = &self.progress.stages {
             stages.taken.get_or_init(|| now);
@@ -48,7 +48,7 @@ impl ReplyTo {
     }
 
     pub fn send(self, reply: Result<Bytes, Error>) {
-        drop(self.running);
+        drop(self.in_flight);
         // The caller may have gone at its deadline.
         let _ = self.to.send(reply);
     }
@@ -58,29 +58,29 @@ impl ReplyTo {
     }
 }
 
-/// The answers of a run of commands, and the proposal they wait for.
+/// The replies of a batch of commands, and the proposal that they wait for.
 pub struct Replies {
     pub epoch: u64,
     pub n: u64,
     waiting: Vec<Waiting>,
     acks: Vec<(AckCallback, Ack)>,
-    /// Of calls whose replies wait for more than this: that they ran is certain then.
+    /// The calls whose replies also wait for a saga. Once this proposal is applied, they are known to have run.
     ran: Vec<Arc<Progress>>,
 }
 
-/// How far a call has come, for whoever waits for it. Nothing in a shard depends on it.
+/// How far a call has progressed, for the task that waits for it. No decision of a shard depends on it.
 #[derive(Default)]
 pub(crate) struct Progress {
-    /// Becomes true should the reply be held although the call ran (P9).
+    /// Set when the call has run and its reply is held for a saga (P9).
     pub ran: AtomicBool,
-    /// Of a call that is traced.
+    /// Present if the call is traced.
     pub stages: Option<Box<Stages>>,
 }
 
 struct Waiting {
     to: ReplyTo,
     reply: Result<Bytes, Error>,
-    /// The reply was kept under the call's request id: an earlier copy ran, or may have.
+    /// Whether the reply comes from an idempotency record, which means that an earlier attempt ran or may have run.
     replayed: bool,
 }
 
@@ -93,13 +93,13 @@ impl Replies {
         self.waiting.push(Waiting { to, reply, replayed: false });
     }
 
-    /// As [`Replies::push`], for a call that ran before or is on its way: whatever becomes of this proposal, nobody may
-    /// hear that the call never will.
+    /// Like [`Replies::push`], for a call whose earlier attempt ran or is in flight. Whatever happens to this proposal,
+    /// the caller must not be told that the call did not run.
     pub fn push_replayed(&mut self, to: ReplyTo, reply: Result<Bytes, Error>) {
         self.waiting.push(Waiting { to, reply, replayed: true });
     }
 
-    /// As [`Replies::push`], for a parcel.
+    /// Like [`Replies::push`], for the acknowledgement of a message batch.
     pub(super) fn ack(&mut self, to: AckCallback, ack: Ack) {
         self.acks.push((to, ack));
     }
@@ -112,7 +112,7 @@ impl Replies {
         self.waiting.is_empty() && self.acks.is_empty() && self.ran.is_empty()
     }
 
-    /// Their entry is about to be proposed.
+    /// Records that their entry is about to be proposed.
     pub(crate) fn proposed(&self) {
         for stages in self.traced() {
             stages.proposed.get_or_init(|| (monotonic_now(), ProposalId { epoch: self.epoch, n: self.n }));
@@ -124,7 +124,7 @@ impl Replies {
         all.filter_map(|progress| progress.stages.as_deref())
     }
 
-    /// Answers everybody, now that it is known how the proposal ended.
+    /// Sends all replies and acknowledgements, according to the proposal's outcome.
     pub fn finish(self, how: Settled) {
         for stages in self.traced() {
             stages.decided.get_or_init(monotonic_now);

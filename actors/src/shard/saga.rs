@@ -1,9 +1,11 @@
-//! Replies held until everything a call has sent, and what that has sent, has ended (P9).
+//! Sagas. A *saga* is the tree of messages that a `settles` command sends, directly or through other messages. The
+//! command's reply is held until all of them have ended (P9).
 //!
-//! A chain's row counts by names, not by number: what a message reports as sent may have ended, and said so, before that
-//! report arrives. `open` are those known of that have not ended, `early` those that ended and were not known of yet.
+//! A saga's row tracks ids and not a count, because a message may report its end before the report arrives that
+//! announces it. `open` holds the announced messages that have not ended, and `early` those that ended before they were
+//! announced.
 
-use super::idempotency::Decided;
+use super::idempotency::CommandResult;
 use super::outbox::{decode, encode, prefix};
 use super::{Now, ReplyTo, Shard};
 use bytes::Bytes;
@@ -12,25 +14,25 @@ use sdk::runtime::{Layered, Op, Rows, value::Value};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
-/// Tag of a chain's row.
+/// The tag of a saga's row.
 const SAGA: u8 = 9;
 
-/// A chain's row.
+/// A saga's row.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Saga {
     open: BTreeSet<u64>,
     early: BTreeSet<u64>,
-    /// The first refusal told of.
+    /// The first rejection that was reported.
     refused: Option<Error>,
-    /// What the call answers unless something of it was refused.
+    /// The call's reply, if no message is rejected.
     reply: wire::Bytes,
-    /// `wallet.transfer`
+    /// The endpoint that started the saga, such as `wallet.transfer`.
     endpoint: String,
-    /// Where the reply is kept under the call's request id.
+    /// The key of the call's idempotency record.
     once: Option<wire::Bytes>,
 }
 
-/// A message that ended, as its receiver tells.
+/// A receiver's report that a message has ended.
 pub(super) struct SagaReport {
     pub(super) saga: u64,
     pub(super) done: u64,
@@ -38,8 +40,8 @@ pub(super) struct SagaReport {
     pub(super) refused: Option<Error>,
 }
 
-/// Who waited for a chain, and what they hear.
-pub(super) type SagaResult = (Vec<ReplyTo>, Decided);
+/// The callers that waited for a saga, and their result.
+pub(super) type SagaResult = (Vec<ReplyTo>, CommandResult);
 
 impl Saga {
     pub(super) fn of(sent: Vec<u64>, reply: &Bytes, endpoint: String, once: Option<&Bytes>) -> Saga {
@@ -47,7 +49,7 @@ impl Saga {
         Saga { open, early: BTreeSet::new(), refused: None, reply: wire::Bytes(reply.to_vec()), endpoint, once }
     }
 
-    /// Whether that was the last of it.
+    /// Applies a report, and returns whether the saga has ended.
     fn on_report(&mut self, SagaReport { done, more, refused, .. }: SagaReport) -> bool {
         if self.refused.is_none() {
             self.refused = refused;
@@ -63,16 +65,16 @@ impl Saga {
         self.open.is_empty()
     }
 
-    fn decided(&self) -> Decided {
+    fn result(&self) -> CommandResult {
         match &self.refused {
             None => Ok(self.reply.0.clone().into()),
-            // Of the call that its caller made, not of a message it never heard of.
+            // The error names the endpoint that the caller called, and not a message that it knows nothing about.
             Some(refused) => Err(Error { id: self.endpoint.clone(), ..refused.clone() }),
         }
     }
 }
 
-/// The row of a chain.
+/// The effect that writes a saga's row.
 pub(super) fn row(service: &str, saga: u64, what: &Saga) -> Result<Op, Error> {
     Ok(Op::Put { key: key(service, saga), value: encode(what)? })
 }
@@ -84,7 +86,7 @@ fn key(service: &str, saga: u64) -> Bytes {
 }
 
 impl Shard {
-    /// A message of a chain kept here has ended: the effects of that, and if it was the last, who waits and for what.
+    /// Applies a report to a saga that this shard holds. Returns the effects and, if the saga has ended, its result.
     pub(super) fn on_saga_report(
         &mut self,
         report: SagaReport,
@@ -94,27 +96,27 @@ impl Shard {
         let (service, number) = (self.service.name(), report.saga);
         let staged = Layered { base: rows, delta: &self.staged };
         let Some(bytes) = staged.get(&key(service, number))? else {
-            tracing::error!(service, saga = number, "a message reports to a chain that is not there");
+            tracing::error!(service, saga = number, "received a report for an unknown saga");
             return Ok((vec![], None));
         };
         let mut saga: Saga = decode(&bytes)?;
         if !saga.on_report(report) {
             return Ok((vec![row(service, number, &saga)?], None));
         }
-        let decided = saga.decided();
+        let result = saga.result();
         let mut ops = vec![Op::Delete { key: key(service, number) }];
         if let Some(once) = saga.once.map(|key| Bytes::from(key.0))
             && let Some(row) = staged.get(&once)?
         {
-            // One that belongs to another call is left alone.
+            // A record that belongs to another call is left unchanged.
             let record = super::idempotency::decode(&Value::decode("~once", row)?.payload)?;
             if record.saga() == Some(number) {
                 let due = super::idempotency::settled_due(&once, now.time);
-                ops.extend(super::idempotency::store(service, once, &record.settled(&decided), due)?);
+                ops.extend(super::idempotency::store(service, once, &record.settled(&result), due)?);
             }
         }
         let waiting = self.settling.remove(&number).unwrap_or_default();
-        Ok((ops, Some((waiting, decided))))
+        Ok((ops, Some((waiting, result))))
     }
 }
 
@@ -127,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn a_chain_ends_with_the_last_of_it_in_whatever_order_that_is_told() {
+    fn a_saga_ends_with_its_last_report_in_any_order() {
         // 1 sends 3 and 4, 3 sends 5.
         let reports = [(1, vec![3, 4]), (2, vec![]), (3, vec![5]), (4, vec![]), (5, vec![])];
         let mut orders: Vec<Vec<usize>> = vec![vec![]];

@@ -1,7 +1,8 @@
-//! Sessions of Rust clients: which of their kept replies lie here, and when they may go.
+//! Sessions of Rust clients: which idempotency records each has in this shard, and when they can be deleted.
 //!
-//! A client numbers its calls 1, 2, 3 … and says with each the lowest it still waits for. Rows below go with the next
-//! entry; a session idle for ten minutes goes whole. What is in memory is only an index of the rows: a new view loads it.
+//! A client numbers its calls 1, 2, 3 and so on, and sends with each the lowest number that it still waits for. Records
+//! below that number are deleted in the next entry, and a session that is idle for ten minutes is deleted entirely. The
+//! state in memory is only an index of the rows, and is loaded whenever the shard opens.
 
 use super::idempotency;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
@@ -10,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 const IDLE_NS: i64 = 10 * 60 * 1_000_000_000;
-/// The most sessions a shard remembers; a new client beyond them is refused.
+/// The most sessions in a shard. Further clients are rejected.
 const SESSIONS_MAX: usize = 65_536;
 
 #[derive(Default)]
@@ -24,18 +25,18 @@ struct Session {
     used: Time,
 }
 
-/// What a session says about a call's number.
+/// Whether a call with some number may run in its session.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum SessionVerdict {
     Accept,
-    /// Below what the client said it waits for: a late copy of a call that was answered.
+    /// The number is below the lowest that the client waits for, so this is a late copy of an answered call.
     Answered,
-    /// No room for another client.
+    /// The shard cannot take another client.
     Full,
 }
 
 impl Sessions {
-    /// Reads the index back from the rows; all count as used `now`.
+    /// Loads the index from the rows. All sessions count as used at `now`.
     pub(super) fn load(rows: &dyn Rows, service: &str, now: Time) -> Result<Sessions, Error> {
         let mut sessions = Sessions::default();
         let mut from = idempotency::session_prefix(service);
@@ -64,12 +65,13 @@ impl Sessions {
         }
     }
 
-    /// Is there a row for `n`, staged or committed? Certain: a view begins with all there are, and none comes or goes unseen.
+    /// Whether a record for `n` exists, staged or committed. The answer is exact, because the index starts with all
+    /// rows and sees every change.
     pub(super) fn holds(&self, account: &Arc<str>, client: u128, n: u64) -> bool {
         self.sessions.get(&(account.clone(), client)).is_some_and(|session| session.rows.contains(&n))
     }
 
-    /// A row for `n` is being written: returns the numbers whose rows may go with it.
+    /// Adds the record for `n`, and returns the numbers whose records can be deleted in the same entry.
     pub(super) fn insert(&mut self, account: Arc<str>, client: u128, n: u64, low: u64, now: Time) -> BTreeSet<u64> {
         let session = self.sessions.entry((account, client)).or_insert_with(|| Session {
             low: 0,
@@ -83,7 +85,7 @@ impl Sessions {
         std::mem::replace(&mut session.rows, remaining)
     }
 
-    /// Effects that forget sessions idle for too long: up to `rows_max` of their rows, the rest another time (P15).
+    /// The effects that delete idle sessions, up to `rows_max` rows. A later sweep deletes the rest (P15).
     pub(super) fn sweep(&mut self, service: &str, now: Time, rows_max: usize) -> Vec<Op> {
         let mut ops = Vec::new();
         self.sessions.retain(|(account, client), session| {

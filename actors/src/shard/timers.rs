@@ -1,4 +1,4 @@
-//! Timers that are due: each is one command, whose entry takes the timer away as well. Never early, never twice.
+//! Fires timers. A timer runs one command, whose entry also deletes the timer, so it fires once and never early.
 
 use super::batch::Batch;
 use super::command::{CommandOutput, Execution};
@@ -12,20 +12,20 @@ use sdk::{Error, Time};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// Most timers that fire in one go. The next go waits until these are committed, so that calls come in between, and a node
-/// that comes back to a million of them stays a node.
+/// The most timers that fire in one round. The next round waits until these are committed, so that calls run in between
+/// and a node that restarts with a million overdue timers stays responsive.
 const FIRE_MAX: usize = 256;
-/// And those that are looked at for it, most of which cannot fire just now.
+/// The most timers that one round examines, including those that cannot fire at the moment.
 const SCAN_MAX: usize = 16 * FIRE_MAX;
-/// A shard is at work this long before its next timer is due.
+/// A shard's actor is started this long before its next timer is due.
 pub(crate) const AHEAD_NS: i64 = 2_000_000_000;
 
-/// What a shard knows of its timers without looking.
+/// What a shard knows about its timers without reading rows.
 #[derive(Default)]
 pub(super) struct Timers {
-    /// None of them is due before.
+    /// No timer is due before this time.
     next_ns: Option<i64>,
-    /// The proposal that the last ones fire with.
+    /// The proposal that carries the last round of timers.
     in_flight: Option<u64>,
 }
 
@@ -34,7 +34,7 @@ impl Timers {
         Ok(Timers { next_ns: next(rows, service)?, in_flight: None })
     }
 
-    /// One may have been set.
+    /// Takes note of a staged effect that sets a timer.
     pub(super) fn staged(&mut self, op: &Op, service: &str) {
         if let Op::Put { key, .. } = op
             && let Some((due_ns, _)) = keys::parse_timer(service, key)
@@ -51,7 +51,7 @@ impl Timers {
         self.next_ns.map(wire::Rfc3339)
     }
 
-    /// Neither firing nor about to.
+    /// Whether no timer is firing or due soon.
     pub(super) fn is_quiet(&self, now: Time) -> bool {
         self.in_flight.is_none() && self.next_ns.is_none_or(|next| next > now.0.saturating_add(AHEAD_NS))
     }
@@ -61,7 +61,7 @@ impl Timers {
     }
 }
 
-/// When the first one is due.
+/// When the service's first timer is due.
 pub(crate) fn next(rows: &dyn Rows, service: &str) -> Result<Option<i64>, Error> {
     let (from, to) = keys::timers_until(service, i64::MAX);
     let first = rows.scan(&from, &to, Order::Ascending, 1)?;
@@ -69,22 +69,23 @@ pub(crate) fn next(rows: &dyn Rows, service: &str) -> Result<Option<i64>, Error>
 }
 
 impl Shard {
-    /// When the next timer is due, if the view is open and there is one.
+    /// When the next timer is due, if the shard is open and has one.
     pub fn next_timer(&self) -> Option<Time> {
         self.is_open().then(|| self.timers.next()).flatten()
     }
 
-    /// Is there anything that [`Shard::fire`] could do?
+    /// Whether [`Shard::fire`] may have something to do.
     pub fn has_due(&self, now: Now) -> bool {
         self.is_open() && self.timers.is_due(self.due_by(now.time.max(self.latest)))
     }
 
-    /// Timers up to this one are due: to the nanosecond, unless that rule is left out.
+    /// The time up to which timers are due. It is exactly `now`, unless a mutant is enabled.
     pub(super) fn due_by(&self, now: Time) -> Time {
         if self.mutants.has(Mutant::RingEarly) { wire::Rfc3339(now.0 + 1_000_000_000) } else { now }
     }
 
-    /// Fires timers that are due. `no_room`: why nothing may be done that makes a full disk fuller.
+    /// Fires the timers that are due. `no_room` is set while the disk is full, and then only timers that free space
+    /// fire.
     pub fn fire(
         &mut self,
         rows: &dyn Rows,
@@ -100,18 +101,18 @@ impl Shard {
         }
         let service = self.service.name();
         let (from, to) = keys::timers_until(service, by.0);
-        // What is not fired now is found again; what these set or leave is told as it is staged.
+        // Timers that do not fire now are found again below, and new ones are noted as they are staged.
         self.timers.next_ns = None;
         let (mut batch, mut steps) = (Batch::new(epoch, proposed + 1), vec![]);
         let (mut left, mut fired, mut scanned, mut at) = (None, 0, 0, from.clone());
-        // Those that cannot fire just now are passed over: they must not keep the others.
+        // Timers that cannot fire at the moment are skipped, so that they do not block the others.
         while fired < FIRE_MAX && scanned < SCAN_MAX {
             let due = Layered { base: rows, delta: &self.staged }.scan(&at, &to, Order::Ascending, FIRE_MAX - fired)?;
             let Some((last, _)) = due.last() else { break };
             (at, scanned) = (keys::successor(last), scanned + due.len());
             for (index, _) in &due {
                 let done = self.fire_one(index, rows, now, no_room, seed(), &mut batch).unwrap_or_else(|error| {
-                    tracing::error!(service, %error, "a timer cannot be read");
+                    tracing::error!(service, %error, "cannot read a timer");
                     false
                 });
                 match done {
@@ -135,13 +136,13 @@ impl Shard {
             .first()
             .and_then(|(key, _)| keys::parse_timer(service, key))
             .map(|(due, _)| due);
-        // One that cannot fire just now rests, if nothing else comes of it.
+        // If no timer could fire, wait before the next attempt.
         let next = if left.is_some() && steps.is_empty() { Some(now.time.0 + RETRY_NS) } else { next };
         self.timers.next_ns = [self.timers.next_ns, next].into_iter().flatten().min();
         Ok(steps)
     }
 
-    /// False: not now, and nothing happened.
+    /// Returns `false` if the timer cannot fire yet. In that case nothing has happened.
     fn fire_one(
         &mut self,
         index: &[u8],
@@ -159,8 +160,12 @@ impl Shard {
             return Ok(true);
         };
         let Some((endpoint, Run::Command(run))) = service.run(&due.timer.endpoint) else {
-            // A node with a newer program may lead the next time.
-            tracing::debug!(service = service.name(), endpoint = due.timer.endpoint, "a timer for no command of ours");
+            // A node with a newer binary may become the leader and fire it.
+            tracing::debug!(
+                service = service.name(),
+                endpoint = due.timer.endpoint,
+                "skipped a timer whose endpoint this binary lacks"
+            );
             return Ok(false);
         };
         if no_room.is_some() && !endpoint.frees {
@@ -168,10 +173,10 @@ impl Shard {
         }
         let (account, entity): (Arc<str>, Arc<str>) = (due.account.as_str().into(), due.entity.as_str().into());
         let body = runtime::Letter::request(endpoint, &due.timer.body.0);
-        let decided = match body.and_then(|body| endpoint.check(&body).map(|()| body)) {
+        let result = match body.and_then(|body| endpoint.check(&body).map(|()| body)) {
             Err(error) => Err(error),
             Ok(body) => {
-                let work = Execution {
+                let execution = Execution {
                     account: &account,
                     entity: &entity,
                     endpoint,
@@ -180,7 +185,7 @@ impl Shard {
                     fired: Some(&due),
                     from_message: false,
                 };
-                match self.execute_with_retries(work, rows, now, seed) {
+                match self.execute_with_retries(execution, rows, now, seed) {
                     Ok(Ok(done)) => Ok(done),
                     Ok(Err(error)) => Err(error),
                     Err(_) => return Ok(false),
@@ -188,7 +193,7 @@ impl Shard {
             }
         };
         let mut id_generator = IdGenerator::new(seed);
-        let ops = match decided {
+        let ops = match result {
             Ok(CommandOutput { mut ops, outgoing, launches, .. }) => {
                 let encoded = self.encode_messages(&account, &outgoing, None, now, &mut id_generator)?;
                 batch.launch(&account, launches);
@@ -213,9 +218,9 @@ impl Shard {
         Ok(true)
     }
 
-    /// Where an operator finds it: as a message that this shard sent to itself.
+    /// Parks a failed timer as a message from this shard to itself, where an operator can find it.
     fn park_timer(&self, due: &Due, why: &Error, now: Now, n: u64) -> Result<Op, Error> {
-        tracing::warn!(service = self.shard_id.service, endpoint = due.timer.endpoint, %why, "a timer is parked");
+        tracing::warn!(service = self.shard_id.service, endpoint = due.timer.endpoint, %why, "parked a failed timer");
         let letter = Invocation {
             endpoint: due.timer.endpoint.clone(),
             entity: due.entity.clone(),
@@ -231,17 +236,18 @@ impl Shard {
         )
     }
 
-    /// Runs a command whose caller cannot ask again: up to three times in a row while it panics. The outer error: not now.
+    /// Runs a command that has no caller to retry it, up to three times in a row while it panics. The outer error means
+    /// that it cannot run yet.
     pub(super) fn execute_with_retries(
         &mut self,
-        work: Execution<'_>,
+        execution: Execution<'_>,
         rows: &dyn Rows,
         now: Now,
         seed: [u8; 32],
     ) -> Result<Result<CommandOutput, Error>, Error> {
         for tries in 1.. {
-            return match self.execute(work, rows, now, seed) {
-                Ok(CommandOutput { decided: Err(refusal), .. }) => Ok(Err(refusal)),
+            return match self.execute(execution, rows, now, seed) {
+                Ok(CommandOutput { result: Err(refusal), .. }) => Ok(Err(refusal)),
                 Ok(done) => Ok(Ok(done)),
                 Err(error) if error.is(&reasons::PANICKED) && tries < PANICS_MAX => continue,
                 Err(error) if error.is(&reasons::PANICKED) || error.is(&reasons::TOO_LARGE) => Ok(Err(error)),
@@ -252,5 +258,5 @@ impl Shard {
     }
 }
 
-/// How long a timer that cannot fire just now rests.
+/// The wait before a timer that could not fire is tried again.
 const RETRY_NS: i64 = 1_000_000_000;

@@ -1,7 +1,7 @@
-//! Which entities a node is asked for most.
+//! Finds the entities that receive the most calls on this node.
 //!
-//! Counted in a bounded map (Misra and Gries, 1982): whoever has more than one in [`TRACKED`] of all calls is never missed, and no
-//! count is too high.
+//! Calls are counted in a bounded map (Misra and Gries, 1982). An entity with more than one in [`TRACKED`] of all calls
+//! is never missed, and no count is too high.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,21 +10,21 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use wire::Endpoint;
 
-/// What is told is of the last whole window.
+/// The report covers the last complete window of this length.
 const WINDOW: Duration = Duration::from_secs(10);
 const TRACKED: usize = 1024;
-/// How many are told.
+/// How many entities are reported.
 const REPORTED: usize = 20;
 
-/// The entity's hash comes first, so that finding a name follows no pointers.
+/// The entity's hash comes first, so that a lookup rarely has to compare strings.
 type EntityKey = (u64, Arc<str>, Arc<str>, &'static str);
 
-/// An entity that is asked for a lot.
+/// An entity that receives many calls.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct HotEntity {
     /// its service
     pub service: String,
-    /// whose calls
+    /// the calling account
     pub account: String,
     /// the entity
     pub entity: String,
@@ -38,7 +38,7 @@ pub struct HotEntities(Mutex<State>);
 struct State {
     began: Instant,
     counts: BTreeMap<EntityKey, u64>,
-    /// Of the window before, and when that ended.
+    /// The report of the previous window.
     last: Vec<HotEntity>,
 }
 
@@ -52,7 +52,8 @@ impl HotEntities {
         HotEntities(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
     }
 
-    /// Somebody called it. Entities of sensitive endpoints, which may be people's addresses, are counted as one without a name.
+    /// Counts a call. Entities of sensitive endpoints may be people's addresses, so they are counted together without a
+    /// name.
     pub(crate) fn record(&self, endpoint: &Endpoint, account: &Arc<str>, entity: &Arc<str>, now: Instant) {
         let entity: Arc<str> = if endpoint.sensitive { "…".into() } else { entity.clone() };
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
@@ -69,11 +70,11 @@ impl HotEntities {
         }
     }
 
-    /// The busiest first.
+    /// The busiest entities, in descending order.
     pub fn busiest(&self, now: Instant) -> Vec<HotEntity> {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.roll_window(now);
-        // A node that has just begun has no whole window yet.
+        // A node that has just started has no complete window yet.
         if state.last.is_empty() { state.top(now) } else { state.last.clone() }
     }
 }
@@ -82,7 +83,7 @@ impl State {
     fn roll_window(&mut self, now: Instant) {
         let lasted = now.saturating_duration_since(self.began);
         if lasted >= WINDOW {
-            // Of a window that ended long ago nothing is hot any more.
+            // A window that ended long ago says nothing about the present.
             self.last = if lasted < 2 * WINDOW { self.top(now) } else { vec![] };
             (self.began, self.counts) = (now, BTreeMap::new());
         }
@@ -109,7 +110,7 @@ mod tests {
     use crate::test_service::{BumpRequest, WhisperRequest};
 
     #[test]
-    fn the_busiest_are_told_however_many_there_are() {
+    fn the_busiest_are_reported_however_many_there_are() {
         let began = Instant::now();
         let (hot, account): (_, Arc<str>) = (HotEntities::new(began), "a".into());
         let bump = Endpoint::of::<BumpRequest>();
@@ -131,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn a_young_node_tells_what_it_has() {
+    fn a_new_node_reports_its_incomplete_window() {
         let began = Instant::now();
         let hot = HotEntities::new(began);
         (0..30).for_each(|_| hot.record(&Endpoint::of::<WhisperRequest>(), &"a".into(), &"k".into(), began));

@@ -31,30 +31,30 @@ crate::own_endpoints! {
     "Outcome": OutcomeRequest => OutcomeResponse;
 }
 
-/// Ask what became of the calls that were made under a request id.
+/// Find out what happened to the calls that were made under a request id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OutcomeRequest {
     /// the request id (Idempotency-Key) that was used
     pub id: String,
-    /// forbid it to all calls that have not run by now, so that the answer is final
+    /// forbid the id for all calls that have not run yet, so that the answer is final
     pub fence: bool,
     /// only what this service did under it; empty = all services
     pub service: String,
 }
 
-/// What became of them.
+/// What happened to the calls.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OutcomeResponse {
     /// done: here are the replies; running: ask again; not_seen: none that this cluster knows of
     pub state: String,
-    /// nothing can change any more: what is done stays done, and what was not seen will never run
+    /// whether the answer is final: what is done stays done, and what was not seen will never run
     pub definite: bool,
     /// what was done under the id, kept for 24 hours
     pub calls: Vec<CallOutcome>,
 }
 
-/// One call and its answer, as its caller heard it or should have.
+/// One call and the result that its caller received, or would have received.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CallOutcome {
     /// the service

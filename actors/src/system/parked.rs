@@ -35,7 +35,8 @@ crate::own_endpoints! {
     "DropParked": DropParkedRequest => UnparkedResponse;
 }
 
-/// List the messages that were refused with nobody to tell, by receiving service, account and time.
+/// List parked messages (dead letters), which were rejected and had no caller to report to. They are ordered by
+/// receiving service, account and time.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ParkedRequest {
@@ -46,22 +47,22 @@ pub struct ParkedRequest {
     /// most to return; 0 = 100
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// where the page before ended
+    /// the cursor of the previous page
     pub cursor: String,
 }
 
-/// A page of them.
+/// A page of parked messages.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ParkedResponse {
     pub messages: Vec<ParkedMessage>,
-    /// there are more: ask again with it; empty = these were the last
+    /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
 }
 
 /// A message that was refused.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ParkedMessage {
-    /// its name, for `RetryParked` and `DropParked`
+    /// its id, for `RetryParked` and `DropParked`
     pub id: String,
     /// when it was refused
     pub at: Rfc3339,
@@ -75,38 +76,39 @@ pub struct ParkedMessage {
     pub entity: String,
     /// whose it is
     pub account: String,
-    /// it takes back what another message's refusal left undone
+    /// whether it is an undo, which compensates for another message that was rejected
     pub undo: bool,
     /// the refusal
     pub why: Json,
-    /// what it asks for; null when that is secret, or this program does not know the endpoint
+    /// its request; null if the endpoint is sensitive or unknown to this binary
     pub request: Json,
 }
 
-/// Send parked messages again, each once however often it is asked: as new messages, which may be refused and parked again.
+/// Resend parked messages. Each is sent once, however often this is called, as a new message that may be rejected and
+/// parked again.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RetryParkedRequest {
-    /// their names
+    /// the ids of the messages
     #[schemars(transform = IDS.on())]
     pub ids: Vec<String>,
 }
 
-/// Forget parked messages: what they asked for never happens.
+/// Delete parked messages. Their commands will never run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DropParkedRequest {
-    /// their names
+    /// the ids of the messages
     #[schemars(transform = IDS.on())]
     pub ids: Vec<String>,
 }
 
-/// What became of them.
+/// What happened to the messages.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UnparkedResponse {
     /// sent again, or dropped, by this call
     pub done: Vec<String>,
-    /// not there any more: sent again or dropped before, perhaps by a try of this very call whose answer was lost
+    /// no longer parked: resent or dropped earlier, perhaps by an attempt of this same call whose reply was lost
     pub gone: Vec<String>,
 }
 
@@ -322,7 +324,7 @@ fn trim(attempts: &mut [(GroupId, Attempt)], limit: usize) {
 mod tests {
     use super::*;
 
-    /// Rows of these times in a group; the last one is all that the part knows of, or there are no others.
+    /// A group's part with messages of these times. With `more`, the group has further messages after the last one.
     fn part(group: u64, times: &[i64], more: bool) -> ParkedPart {
         let id = |at: &i64| format!("kit.{group}.a.{at}.kit.1.1").parse::<ParkedId>().unwrap();
         let row = |at: &i64| ParkedRow { id: id(at), row: wire::Bytes(vec![]) };

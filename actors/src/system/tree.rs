@@ -25,7 +25,7 @@ crate::own_endpoints! {
     "Tree": TreeRequest => TreeResponse;
 }
 
-/// Show the actors of the node that is asked, what failed in them, and its busiest entities.
+/// Show the actors of the node that receives the call, their failures, and the node's busiest entities.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TreeRequest {}
@@ -37,7 +37,7 @@ pub struct TreeResponse {
     pub node: u64,
     /// its services, each with a supervisor
     pub services: Vec<ServiceInfo>,
-    /// the entities most asked for, the busiest first
+    /// the entities that receive the most calls, the busiest first
     pub hottest: Vec<HotEntity>,
 }
 
@@ -47,7 +47,7 @@ pub struct TreeResponse {
 pub struct ServiceInfo {
     /// its name
     pub service: String,
-    /// those that run, rest after a failure, or failed before
+    /// the shards that are running or have ever failed
     pub shards: Vec<ShardInfo>,
 }
 
@@ -57,25 +57,25 @@ pub struct ServiceInfo {
 pub struct ShardInfo {
     /// the group
     pub group: u64,
-    /// `runs`, `waits` to be started again after a failure, or `rests`: nobody calls it
+    /// `runs`; `waits` to be restarted after a failure; or `rests`, which means stopped because it is idle
     pub state: String,
     /// commands that wait for it
     pub waiting: u64,
     /// how often it failed since the node started
     pub failures: u64,
-    /// the last failure's words
+    /// the message of the last failure
     pub why: String,
     /// milliseconds until it is started again
     pub starts_in_ms: u64,
-    /// entities that are left alone for a while, since their commands panicked again and again
+    /// entities that are quarantined because their commands panicked repeatedly
     pub resting: Vec<QuarantinedEntity>,
 }
 
-/// An entity in quarantine: its own account's calls to it are refused, and nobody else's.
+/// A quarantined entity. Calls to it from this account are rejected, and other accounts are not affected.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "RestingEntity")]
 pub struct QuarantinedEntity {
-    /// whose calls
+    /// the calling account
     pub account: String,
     /// the entity
     pub entity: String,

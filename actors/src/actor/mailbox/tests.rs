@@ -1,3 +1,5 @@
+//! Tests of the mailbox: its limits, its fairness between accounts, and how it wakes and replaces actors.
+
 use super::*;
 use crate::shard::ReplyTo;
 use crate::test_service::BumpRequest;
@@ -93,13 +95,13 @@ fn the_first_command_asks_for_an_actor_and_the_others_do_not() {
     let mailbox = Mailbox::default();
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
     assert_eq!(mailbox.push(command(0)), Pushed::Queued);
-    // None can be started: the next must ask again.
+    // No actor can be started, so the next command must request one again.
     assert_eq!(mailbox.abandon().len(), 2);
     assert_eq!(mailbox.push(command(0)), Pushed::NeedsActor);
 }
 
 #[tokio::test]
-async fn an_actor_is_woken_once_until_it_heard() {
+async fn an_actor_has_one_wake_up_in_flight_at_most() {
     let mailbox = Mailbox::default();
     let (actor, count, ended) = actor().await;
     mailbox.attach(actor.clone());
@@ -114,7 +116,7 @@ async fn an_actor_is_woken_once_until_it_heard() {
 }
 
 #[tokio::test]
-async fn it_rests_only_when_nothing_came_in() {
+async fn an_actor_stops_only_if_nothing_has_arrived() {
     let mailbox = Mailbox::default();
     let (actor, _, _) = actor().await;
     mailbox.attach(actor.clone());
@@ -140,7 +142,7 @@ async fn commands_outlive_their_actor() {
     assert!(mailbox.lost(first.get_id()), "work waits for another");
     let (second, _, _) = actor().await;
     mailbox.attach(second.clone());
-    // The word of the first comes late, or twice: the second serves and is left alone.
+    // The end of the first actor is reported late, or twice. The second actor keeps serving.
     assert!(!mailbox.lost(first.get_id()));
     assert_eq!(mailbox.actor().map(|actor| actor.get_id()), Some(second.get_id()));
     assert!(mailbox.detach(first.get_id()), "whoever was replaced may go");

@@ -1,4 +1,4 @@
-//! Group commit: what comes while a disk syncs goes with the next sync.
+//! Tests of group commit: commands that arrive during an fsync share the next one.
 
 use super::fixture::{TestNode, bump};
 use crate::system::tree::TreeRequest;
@@ -7,7 +7,8 @@ use std::sync::Arc;
 const WRITERS: usize = 64;
 const ROUNDS: usize = 30;
 
-/// The disk is held until all have come, however slow the machine is. On one thread, tasks run in the order of their spawning.
+/// The disk is blocked until all commands have arrived, however slow the machine is. On one thread, tasks run in the
+/// order in which they were spawned.
 #[tokio::test]
 async fn sixty_four_writers_share_their_fsyncs() {
     let test_node = Arc::new(TestNode::start().await);

@@ -1,6 +1,7 @@
-//! Several routers over the same groups, and a network between them that does as it is told.
+//! A test cluster: three routers over the same groups, with a network whose faults the test controls.
 //!
-//! Underneath is a real node of one; in front of it stands who leads what, and what each router knows of that.
+//! The groups belong to one real single-node Raft runtime. A layer on top of it decides which node leads each group,
+//! and what each router knows about that.
 
 use super::fixture::{GROUPS, KEY, RaftNode, TestNode, node_row};
 use crate::call::{Answer, Call, Dispatch};
@@ -26,23 +27,23 @@ use tokio::sync::watch;
 use wire::ids::{GroupId, Incarnation, NodeId, ReplicaId, Term};
 use wire::rpc::RequestId;
 
-/// What becomes of a message.
+/// What happens to a request between two nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
     Arrives,
-    /// It never leaves.
+    /// It is never sent.
     NotSent,
     /// It is sent, does not arrive, and the link breaks.
     Lost,
-    /// It arrives, and the answer does not.
+    /// It arrives, and the response is lost.
     AnswerLost,
-    /// It arrives when its time is over.
+    /// It arrives after its deadline.
     Late,
-    /// Nothing comes, ever.
+    /// It does not arrive, and the sender times out.
     Swallowed,
 }
 
-/// Who leads what.
+/// The leaders and faults that the test has set up.
 #[derive(Default)]
 pub struct ClusterState {
     /// Leader and term of each group.
@@ -182,7 +183,7 @@ impl Cluster {
         Cluster::of(|_, _| true, |_| test_service::service()).await
     }
 
-    /// `holds`: has the node a replica of the group? `service`: the node's program.
+    /// `holds` says whether a node has a replica of a group, and `service` gives each node's version of the service.
     pub async fn of(holds: impl Fn(u64, GroupId) -> bool, service: impl Fn(u64) -> Service) -> Cluster {
         Cluster::build(holds, service, None).await
     }
@@ -223,7 +224,7 @@ impl Cluster {
                 };
                 (group, GroupEntry { handle: handle as Arc<dyn Group>, rows })
             });
-            // Worker numbers are another test's: only the first node, which leads meta, has one.
+            // Only the first node, which leads the meta group, has a worker number. Another test covers leases.
             let groups = groups.filter(|(group, _)| node == 1 || *group != GroupId::META).collect();
             let net = TestPeers { me: NodeId(node), state: state.clone(), routers: shared.clone() };
             let me = NodeConfig {
@@ -240,7 +241,7 @@ impl Cluster {
             routers.insert(node, router);
         }
         assert!(shared.set(routers.clone()).is_ok());
-        // Before anybody else leads, so that it is not asked for between the messages counted here.
+        // Wait for the lease before any leader changes, so that its requests are not among those that tests count.
         let give_up = Instant::now() + Duration::from_secs(20);
         while routers[&1].parts.handlers.context.worker().is_err() {
             assert!(Instant::now() < give_up, "no worker number");
@@ -249,7 +250,7 @@ impl Cluster {
         Cluster { routers, state, meta, raft: Some(raft) }
     }
 
-    /// `node` leads every group from now on, in a new term; 0 = nobody does.
+    /// Makes `node` the leader of every group, in a new term. With 0, no node leads.
     pub fn lead(&self, node: u64) {
         self.lead_some(node, |_| true);
     }
@@ -279,7 +280,7 @@ impl Cluster {
         self.state.lock().unwrap().fates.insert(NodeId(node), fates.into_iter().collect());
     }
 
-    /// The messages since this was last asked.
+    /// The requests that were sent since the last call of this method.
     pub fn sent(&self) -> Vec<(u64, u64)> {
         std::mem::take(&mut self.state.lock().unwrap().sent)
     }
@@ -308,7 +309,8 @@ impl Cluster {
         }
     }
 
-    /// Why nobody takes it, as told when its time is nearly over. A last try that wakes too late says only that: then once more.
+    /// The error that a call gets shortly before its deadline. If the last attempt wakes too late, the error names only
+    /// the deadline, and the call is made again with more time.
     pub async fn refusal_at<R: Request>(&self, node: u64, request: R) -> Error {
         for ms in [100, 200, 400, 800, 1600, 3200, 6400] {
             let deadline = Instant::now() + Duration::from_millis(ms);
@@ -321,7 +323,7 @@ impl Cluster {
         panic!("no reason but the deadline is ever given");
     }
 
-    /// What a read that may be behind says.
+    /// Makes a call with `stale_ok`, whose reply must be marked as stale.
     pub async fn stale_at<R: Request>(&self, node: u64, request: R) -> Result<R::Response, Error> {
         let call = Call { stale_ok: true, ..TestNode::call_of("alice", &request, RequestId::None) };
         match self.routers[&node].call(call).await? {

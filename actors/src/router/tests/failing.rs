@@ -1,4 +1,4 @@
-//! What goes wrong stays where it went wrong.
+//! Tests that a failure is contained: panics, failed actors, full mailboxes and oversized commands affect nothing else.
 
 use super::fixture::{RaftNode, TestNode, bump};
 use crate::actor::mailbox::ENTITY_MAX;
@@ -45,7 +45,7 @@ async fn p2_an_actor_that_fails_is_replaced_and_what_it_answered_is_there() {
         test_node.break_actor.store(true, Ordering::SeqCst);
         let error = test_node.call(bump("e", 1)).await.unwrap_err();
         assert_eq!(error.outcome, Outcome::Unknown, "nobody can tell: {error:?}");
-        // Under an id it is asked again, and done once.
+        // With a request id the call is retried, and takes effect once.
         test_node.break_actor.store(true, Ordering::SeqCst);
         assert_eq!(test_node.call_once(bump("e", 1), &format!("k{round}")).await.unwrap().count, 2 + round);
     }
@@ -90,7 +90,7 @@ async fn p14_a_call_whose_time_is_over_does_not_run() {
     call.deadline = Instant::now();
     let error = test_node.send::<BumpRequest>(call).await.unwrap_err();
     assert!(error.is(&reasons::DEADLINE) && error.code == 504 && error.outcome == Outcome::NotRun, "{error:?}");
-    // One whose time ends while it waits: nobody can tell its caller, and it does not run later.
+    // This command's deadline passes while it waits. Its outcome is unknown to the caller, and it does not run later.
     test_node.syncs.close();
     let mut call = TestNode::call_of("alice", &bump("e", 1), RequestId::None);
     call.deadline = Instant::now() + Duration::from_millis(30);
@@ -108,7 +108,7 @@ async fn an_idle_shard_goes_and_comes_back() {
         assert_eq!(test_node.call(bump("e", 1)).await.unwrap().count, count);
         test_node.until(|test_node| test_node.router.active_shards().is_empty()).await;
     }
-    // Calls and rests at the same time.
+    // Calls arrive while actors stop for being idle.
     for count in 11..=300 {
         assert_eq!(test_node.call(bump("e", 1)).await.unwrap().count, count);
     }
@@ -128,7 +128,7 @@ async fn p15_due_rows_go_though_nobody_calls() {
         };
         stores.values().filter_map(due).count()
     };
-    // It must be seen before it goes: on a slow machine that takes a longer life.
+    // The row must be seen before it expires, which needs a longer lifetime on a slow machine.
     let mut seen = 0;
     for ttl_ms in [30, 300, 3000] {
         test_node.call(FadeRequest { entity: "e".into(), ttl_ms }).await.unwrap();
@@ -191,7 +191,7 @@ async fn a_router_that_stops_says_so_at_once_to_everybody() {
 }
 
 /// How long another account's calls take, one after the other.
-async fn monotonic_now(test_node: &TestNode, calls: usize) -> Vec<Duration> {
+async fn call_latencies(test_node: &TestNode, calls: usize) -> Vec<Duration> {
     let mut took = vec![];
     for n in 0..calls {
         let began = Instant::now();
@@ -202,14 +202,15 @@ async fn monotonic_now(test_node: &TestNode, calls: usize) -> Vec<Duration> {
     took
 }
 
-/// Commands that panic a thousand times a second rest, and nobody else hears of it. By hand, with what it costs others:
-/// PANICKING_CALLS=20000 cargo test --release --workspace --lib a_thousand_panics -- --nocapture
+/// Entities whose commands panic a thousand times a second are quarantined, and other accounts are not affected. To
+/// measure what it costs them, run `PANICKING_CALLS=20000 cargo test --release --workspace --lib a_thousand_panics --
+/// --nocapture`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
-    let calls = std::env::var("PANICKING_CALLS").ok().and_then(|said| said.parse().ok()).unwrap_or(1000);
+    let calls = std::env::var("PANICKING_CALLS").ok().and_then(|text| text.parse().ok()).unwrap_or(1000);
     let test_node = std::sync::Arc::new(TestNode::start().await);
-    monotonic_now(&test_node, calls / 10).await;
-    let before = monotonic_now(&test_node, calls).await;
+    call_latencies(&test_node, calls / 10).await;
+    let before = call_latencies(&test_node, calls).await;
     let router = test_node.router.clone();
     let storm = tokio::spawn(async move {
         let (mut beat, mut n) = (tokio::time::interval(Duration::from_millis(1)), 0_usize);
@@ -220,12 +221,12 @@ async fn p2_a_thousand_panics_a_second_are_their_own_accounts() {
             n += 1;
         }
     });
-    // Three in a row have an entity rest.
+    // Three panics in a row quarantine an entity.
     test_node
-        .until(|test_node| test_node.router.hot().told(Instant::now()).iter().any(|hot| hot.account == "alice"))
+        .until(|test_node| test_node.router.hot().busiest(Instant::now()).iter().any(|hot| hot.account == "alice"))
         .await;
-    let meanwhile = monotonic_now(&test_node, calls).await;
-    // The first rests are short: at any one moment none may have begun, or all be over.
+    let meanwhile = call_latencies(&test_node, calls).await;
+    // The first quarantines are short, so at any one instant there may be none.
     let give_up = Instant::now() + Duration::from_secs(20);
     let tree = loop {
         let tree = test_node.call(TreeRequest {}).await.unwrap();

@@ -1,4 +1,4 @@
-//! A node to call.
+//! The fixture for router tests: a single real node with a router, whose disk and actors can be made to stall or fail.
 
 use crate::call::{Answer, Call, Dispatch};
 use crate::node_services::NodeConfig;
@@ -115,7 +115,7 @@ impl File for GatedFile {
     }
 }
 
-/// A group at whose door an actor can be made to fail.
+/// A group that can make the proposing actor panic.
 struct Breakable(Arc<dyn Group>, Arc<AtomicBool>);
 
 impl Group for Breakable {
@@ -143,7 +143,7 @@ impl Group for Breakable {
     }
 }
 
-/// A real node of one, as routers stand on it.
+/// The Raft runtime of a real single node, on which routers are started.
 pub struct RaftNode {
     pub running: Running,
     pub syncs: Arc<SyncGate>,
@@ -173,7 +173,7 @@ impl RaftNode {
     }
 }
 
-/// The cluster's.
+/// The cluster's key.
 pub const KEY: [u8; 32] = [3; 32];
 
 pub fn node_row(node: u64) -> NodeRow {

@@ -1,4 +1,4 @@
-//! Calls that come in at one node and are answered by another.
+//! Tests of calls that arrive at one node and are answered by another.
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -38,7 +38,7 @@ async fn a_new_entity_has_the_name_the_first_node_gave_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_does_not_lead_says_who_does_and_that_is_remembered() {
+async fn a_follower_names_the_leader_and_the_hint_is_remembered() {
     // The third node holds nothing, so it must ask.
     let cluster = Cluster::of(|node, _| node != 3, |_| service()).await;
     cluster.lead(2);
@@ -140,7 +140,7 @@ async fn what_was_lost_is_asked_again_under_an_id_and_never_without() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_hears_not_run_of_a_call_that_may_have() {
+async fn a_call_that_may_have_run_is_never_reported_as_not_run() {
     let cluster = Cluster::start().await;
     // It runs, its answer is lost, and nobody leads any more.
     cluster.next(1, [vec![Fate::AnswerLost], vec![Fate::NotSent; 10_000]].concat());
@@ -150,7 +150,7 @@ async fn nobody_hears_not_run_of_a_call_that_may_have() {
     let error = cluster.send::<BumpRequest>(2, call).await.unwrap_err();
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::Unknown, "{error:?}");
     assert_eq!(cluster.count(1, "e").await, 1);
-    // One that never left is another matter.
+    // A request that was never sent is known not to have run.
     let error = cluster.refusal_at(2, bump("e", 1)).await;
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
 }
@@ -196,12 +196,12 @@ async fn replicas_that_move_are_found_where_they_are_now() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_an_outcome_is_told_by_all_nodes() {
+async fn p6_every_node_reports_an_outcome() {
     let cluster = std::sync::Arc::new(Cluster::start().await);
     let ask = |id: &str, fence: bool| OutcomeRequest { id: id.into(), fence, ..Default::default() };
     cluster.once_at(3, bump("e", 1), "done").await.unwrap();
-    let respond = cluster.at(2, ask("done", false)).await.unwrap();
-    assert_eq!((respond.state.as_str(), respond.calls.len()), ("done", 1));
+    let response = cluster.at(2, ask("done", false)).await.unwrap();
+    assert_eq!((response.state.as_str(), response.calls.len()), ("done", 1));
     // Came in at the third, runs on the first, asked for at the second.
     let syncs = cluster.raft.as_ref().unwrap().syncs.clone();
     syncs.close();
@@ -214,9 +214,9 @@ async fn p6_an_outcome_is_told_by_all_nodes() {
     }
     syncs.open();
     assert_eq!(call.await.unwrap().unwrap().count, 2);
-    // A fence at one node holds at all.
-    let respond = cluster.at(2, ask("late", true)).await.unwrap();
-    assert_eq!((respond.state.as_str(), respond.definite), ("not_seen", true));
+    // A fence that is set through one node applies to all nodes.
+    let response = cluster.at(2, ask("late", true)).await.unwrap();
+    assert_eq!((response.state.as_str(), response.definite), ("not_seen", true));
     for node in 1..=3 {
         let error = cluster.once_at(node, bump("e", 1), "late").await.unwrap_err();
         assert!(error.is(&reasons::ID_GIVEN_UP) && error.outcome == Outcome::NotRun, "{error:?}");
@@ -252,9 +252,9 @@ async fn worker_numbers_come_from_who_leads_meta() {
     assert_eq!(lease(3, 1).await, third);
 }
 
-/// A node that led once and has been told of it again by one that did not know better.
+/// A node that once led gets an outdated hint that names itself.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_that_is_told_that_it_leads_goes_on_asking() {
+async fn a_hint_that_names_this_node_is_ignored() {
     let cluster = Cluster::start().await;
     cluster.lead(3);
     // The first hears from the third, and remembers it.

@@ -1,4 +1,4 @@
-//! Gathers over nodes none of which holds all groups, and programs whose types differ.
+//! Tests of gathers over nodes that each hold only some groups, and between binaries whose types differ.
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::bump;
@@ -51,7 +51,7 @@ async fn a_gather_is_one_message_to_each_other_node() {
     assert_eq!(sent.iter().filter(|to| **to == (1, 3)).count(), 5);
 }
 
-/// The kit of a later version: `Bump` takes a field more and tells one more.
+/// A later version of the test service, in which the request and reply of `Bump` each have one more field.
 mod later {
     use schemars::JsonSchema;
     use sdk::prelude::*;
@@ -118,7 +118,7 @@ mod later {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn programs_of_two_versions_talk() {
+async fn binaries_of_two_versions_interoperate() {
     // The first node's program is the later one.
     let program = |node| if node == 1 { later::service() } else { service() };
     let cluster = Cluster::of(apart, program).await;
@@ -129,9 +129,9 @@ async fn programs_of_two_versions_talk() {
         let entity = format!("n{n}");
         assert_eq!(cluster.at(2, bump(&entity, 5)).await.unwrap().count, 5, "{entity}");
         let later = later::BumpRequest { entity: entity.clone(), by: 5, times: None };
-        let told = cluster.at(1, later).await.unwrap();
-        // Where the older program answered, what it does not know has its zero.
-        assert_eq!(told.count, 10, "{entity}");
+        let response = cluster.at(1, later).await.unwrap();
+        // Where the older binary answered, the field that it does not know has its default.
+        assert_eq!(response.count, 10, "{entity}");
         assert_eq!(cluster.count(3, &entity).await, 10);
         assert_eq!(cluster.at(1, later::CountRequest { entity: entity.clone() }).await.unwrap().count, 10);
         names.push(entity);

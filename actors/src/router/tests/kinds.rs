@@ -1,4 +1,4 @@
-//! Every kind of endpoint.
+//! Tests that the router dispatches every kind of endpoint.
 
 use super::fixture::{TestNode, bump};
 use crate::call::{Answer, Dispatch};
@@ -104,7 +104,7 @@ async fn p12_a_new_entity_has_the_same_name_at_every_retry() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn internal_endpoints_cannot_be_reached_from_a_door() {
+async fn internal_endpoints_cannot_be_reached_from_ingress() {
     let test_node = TestNode::start().await;
     let error = test_node.call(HiddenRequest { entity: "e".into() }).await.unwrap_err();
     assert!(error.is(&reasons::NO_SUCH_ENDPOINT) && error.code == 404, "{error:?}");

@@ -1,4 +1,4 @@
-//! What comes by itself: answers that change, messages to whoever listens.
+//! Tests of live queries and of publish-subscribe.
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -23,7 +23,7 @@ async fn follow(router: &Router, entity: &str, seen: i64, time: Duration, truste
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_state_that_is_waited_for_is_told() {
+async fn a_live_query_sees_every_state_that_it_waits_for() {
     let cluster = Cluster::start().await;
     for node in 1..=3 {
         let entity = format!("e{node}");
@@ -48,7 +48,7 @@ async fn every_state_that_is_waited_for_is_told() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_stays_the_same_is_told_when_the_time_is_over() {
+async fn an_unchanged_reply_is_returned_at_the_timeout() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("e", 3)).await.unwrap();
     let trusted = TrustedReplicas::default();
@@ -83,10 +83,10 @@ async fn next(subscription: &mut Box<dyn Heard>) -> u32 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn whoever_listens_hears_all_from_then_on_in_order() {
+async fn a_subscriber_gets_all_later_publications_in_order() {
     let cluster = Cluster::start().await;
     for round in 0..20 {
-        // Just now nobody listened, and everybody was told so.
+        // There was no subscriber a moment ago, so the publishers have muted this node.
         publish(&cluster, 1, "t", 0).await;
         publish(&cluster, 3, "t", 0).await;
         let mut subscription = cluster.routers[&2].parts.pubsub.subscribe(topic("t")).await.unwrap();

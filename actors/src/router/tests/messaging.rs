@@ -1,4 +1,4 @@
-//! Messages between entities, over real groups: P7, P8, P9.
+//! Tests of messages between entities over real groups (P7, P8, P9).
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -16,7 +16,7 @@ fn give(entity: &str, to: &str, by: i64) -> GiveRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p9_a_gift_is_there_when_its_giver_hears_of_it_and_back_when_it_is_refused() {
+async fn p9_a_transfer_has_arrived_or_is_undone_when_its_caller_gets_the_reply() {
     let test_node = TestNode::start().await;
     test_node.call(bump("a", 100)).await.unwrap();
     for n in 0..20 {
@@ -31,14 +31,14 @@ async fn p9_a_gift_is_there_when_its_giver_hears_of_it_and_back_when_it_is_refus
     assert_eq!(test_node.call_once(give("a", "full", 5), "f").await.unwrap_err(), refused);
     assert_eq!(test_node.call_once(give("a", "b0", 3), "b0").await.unwrap().count, 97);
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "b0").await), (40, 3));
-    // A chain of two, its end refusing: given back to the one between.
-    let chain = GiveRequest { then: "full".into(), ..give("a", "b1", 2) };
-    assert!(test_node.call(chain).await.unwrap_err().is(&DENIED));
+    // A saga of two messages whose second is rejected: the amount goes back to the entity in the middle.
+    let saga = GiveRequest { then: "full".into(), ..give("a", "b1", 2) };
+    assert!(test_node.call(saga).await.unwrap_err().is(&DENIED));
     assert_eq!((test_node.count("alice", "a").await, test_node.count("alice", "b1").await), (38, 5));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p9_who_stops_waiting_hears_that_it_ran_and_the_reply_is_kept_for_later() {
+async fn p9_a_caller_that_times_out_learns_that_it_ran_and_gets_the_reply_later() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("a", 10)).await.unwrap();
     // Of another group than `a`, which nobody leads for a while.
@@ -56,12 +56,12 @@ async fn p9_who_stops_waiting_hears_that_it_ran_and_the_reply_is_kept_for_later(
     cluster.lead_some(2, |group| group == away);
     assert_eq!(cluster.once_at(3, give("a", &to, 4), "k").await.unwrap().count, 6);
     assert_eq!((cluster.count(1, "a").await, cluster.count(1, &to).await), (6, 4));
-    let told = cluster.at(1, OutcomeRequest { id: "k".into(), ..Default::default() }).await.unwrap();
-    assert_eq!((told.state.as_str(), told.calls.len()), ("done", 1));
+    let response = cluster.at(1, OutcomeRequest { id: "k".into(), ..Default::default() }).await.unwrap();
+    assert_eq!((response.state.as_str(), response.calls.len()), ("done", 1));
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p7_parcels_that_are_lost_or_come_twice_between_nodes_are_taken_once() {
+async fn p7_batches_that_are_lost_or_duplicated_between_nodes_are_taken_once() {
     let cluster = Cluster::start().await;
     let names: Vec<String> = (0..12).map(|n| format!("e{n}")).collect();
     for name in &names {
@@ -75,8 +75,8 @@ async fn p7_parcels_that_are_lost_or_come_twice_between_nodes_are_taken_once() {
         let cluster = &cluster;
         async move { cluster.once_at(1, give(from, to, 7), &id).await }
     });
-    for told in join_all(gifts).await {
-        told.unwrap();
+    for response in join_all(gifts).await {
+        response.unwrap();
     }
     for name in &names {
         assert_eq!(cluster.count(1, name).await, 100, "{name}");

@@ -1,4 +1,5 @@
-//! P22: a node that is cut off says so at once; only reads that may be behind are answered, and marked.
+//! Tests of a node that is cut off from the majority (P22). It rejects calls at once, and answers only reads with
+//! `stale_ok`, which it marks as stale.
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -33,7 +34,7 @@ async fn p22_a_node_cut_off_refuses_at_once_and_sends_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p22_reads_that_may_be_behind_are_answered_and_marked() {
+async fn p22_stale_reads_are_answered_and_marked() {
     let cluster = Cluster::start().await;
     for n in 0..20 {
         cluster.at(1, bump(&format!("e{n}"), n)).await.unwrap();
@@ -84,13 +85,13 @@ async fn p13_a_node_whose_clock_is_off_answers_nothing_from_its_own_rows() {
 
 /// Found by seed 104 of `storm`.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_no_outcome_is_told_by_a_clock_that_is_off() {
+async fn p6_a_node_whose_clock_is_off_reports_no_outcome() {
     let cluster = Cluster::start().await;
     (1..=3).for_each(|node| cluster.clock_off(node));
     for fence in [false, true] {
-        let asked = OutcomeRequest { id: "k".into(), fence, service: String::new() };
+        let requested = OutcomeRequest { id: "k".into(), fence, service: String::new() };
         let deadline = Instant::now() + Duration::from_millis(300);
-        let call = Call { deadline, ..TestNode::call_of("alice", &asked, RequestId::None) };
+        let call = Call { deadline, ..TestNode::call_of("alice", &requested, RequestId::None) };
         cluster.send::<OutcomeRequest>(1, call).await.expect_err("nobody can tell");
     }
 }

@@ -1,4 +1,4 @@
-//! The router over a real node of one: threads, log on a memory disk, memory engine, ractor.
+//! Tests of the router on a real single node, with threads and actors, and with the log and the rows in memory.
 
 mod batching;
 mod cluster;

@@ -1,4 +1,4 @@
-//! P6.
+//! Tests of `_.Outcome` and of fencing a request id (P6).
 
 use super::fixture::TestNode;
 use crate::system::outcome::{OutcomeRequest, OutcomeResponse};
@@ -12,24 +12,25 @@ fn bump(entity: &str, by: i64) -> BumpRequest {
 }
 
 async fn ask(test_node: &TestNode, account: &str, id: &str, fence: bool) -> OutcomeResponse {
-    let asked = OutcomeRequest { id: id.into(), fence, service: String::new() };
-    test_node.call_as(account, asked).await.unwrap()
+    let requested = OutcomeRequest { id: id.into(), fence, service: String::new() };
+    test_node.call_as(account, requested).await.unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_what_was_done_under_an_id_is_told_to_its_account() {
+async fn p6_an_account_gets_the_outcome_of_its_id() {
     let test_node = TestNode::start().await;
     test_node.call_once(bump("e", 3), "k").await.unwrap();
     test_node.call_once(bump("f", 4), "k").await.unwrap();
     test_node.call_once(DenyRequest { entity: "g".into() }, "k").await.unwrap_err();
     test_node.call_once(bump("e", 100), "kk").await.unwrap();
-    let told = ask(&test_node, "alice", "k", false).await;
-    assert_eq!((told.state.as_str(), told.definite), ("done", false));
-    let mut calls: Vec<_> = told.calls.iter().map(|c| (c.entity.as_str(), c.endpoint.as_str(), &c.reply.0)).collect();
+    let response = ask(&test_node, "alice", "k", false).await;
+    assert_eq!((response.state.as_str(), response.definite), ("done", false));
+    let mut calls: Vec<_> =
+        response.calls.iter().map(|c| (c.entity.as_str(), c.endpoint.as_str(), &c.reply.0)).collect();
     calls.sort_by_key(|call| call.0);
     let (three, four) = (json!({"count": "3"}), json!({"count": "4"}));
     assert_eq!(calls, [("e", "Bump", &three), ("f", "Bump", &four), ("g", "Deny", &json!(null))]);
-    let refused = told.calls.iter().find(|call| call.entity == "g").unwrap();
+    let refused = response.calls.iter().find(|call| call.entity == "g").unwrap();
     assert_eq!((&refused.error.0["reason"], &refused.error.0["outcome"]), (&json!(DENIED.word), &json!("ran")));
     assert_eq!(ask(&test_node, "bob", "k", false).await.state, "not_seen");
     assert_eq!(
@@ -39,22 +40,22 @@ async fn p6_what_was_done_under_an_id_is_told_to_its_account() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_a_handlers_calls_are_told_too_and_sealed_replies_to_their_owner() {
+async fn p6_an_outcome_includes_a_handlers_calls_and_sensitive_replies() {
     let test_node = TestNode::start().await;
     test_node.call_once(TwiceRequest { entity: "e".into(), by: 5 }, "k").await.unwrap();
-    let told = ask(&test_node, "alice", "k", false).await;
-    assert_eq!(told.calls.len(), 2, "{told:?}");
+    let response = ask(&test_node, "alice", "k", false).await;
+    assert_eq!(response.calls.len(), 2, "{response:?}");
     test_node.call_once(WhisperRequest { entity: "e".into(), ttl_ms: 60_000 }, "w").await.unwrap();
-    let told = ask(&test_node, "alice", "w", false).await;
-    assert_eq!(told.calls[0].reply.0["entity"], "the secret of the day");
+    let response = ask(&test_node, "alice", "w", false).await;
+    assert_eq!(response.calls[0].reply.0["entity"], "the secret of the day");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn p6_only_a_fence_makes_not_seen_definite() {
     let test_node = TestNode::start().await;
     test_node.call_once(bump("e", 3), "done").await.unwrap();
-    let told = ask(&test_node, "alice", "late", true).await;
-    assert_eq!((told.state.as_str(), told.definite), ("not_seen", true));
+    let response = ask(&test_node, "alice", "late", true).await;
+    assert_eq!((response.state.as_str(), response.definite), ("not_seen", true));
     // The call comes after all: it is refused in every group, and nothing happens.
     for n in 0..50 {
         let error = test_node.call_once(bump(&format!("e{n}"), 1), "late").await.unwrap_err();
@@ -67,13 +68,13 @@ async fn p6_only_a_fence_makes_not_seen_definite() {
     assert_eq!(test_node.count("alice", "e0").await, 0);
     // Other ids and accounts go on, and what was done before is told again.
     assert_eq!(test_node.call_once(bump("e0", 1), "later").await.unwrap().count, 1);
-    let told = ask(&test_node, "alice", "done", true).await;
-    assert_eq!((told.state.as_str(), told.calls.len()), ("done", 1));
+    let response = ask(&test_node, "alice", "done", true).await;
+    assert_eq!((response.state.as_str(), response.calls.len()), ("done", 1));
     assert_eq!(test_node.call_once(bump("e", 3), "done").await.unwrap().count, 3);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn p6_a_call_under_way_is_told_as_running_until_it_is_certain() {
+async fn p6_a_call_in_flight_is_reported_as_running() {
     let test_node = std::sync::Arc::new(TestNode::start().await);
     test_node.call(bump("e", 1)).await.unwrap();
     test_node.syncs.close();
@@ -90,14 +91,14 @@ async fn p6_a_call_under_way_is_told_as_running_until_it_is_certain() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_question_under_the_id_it_asks_for_is_no_call_under_way() {
+async fn an_outcome_request_does_not_count_as_a_call_in_flight() {
     let test_node = TestNode::start().await;
-    let asked = OutcomeRequest { id: "k".into(), ..Default::default() };
-    assert_eq!(test_node.call_once(asked, "k").await.unwrap().state, "not_seen");
+    let requested = OutcomeRequest { id: "k".into(), ..Default::default() };
+    assert_eq!(test_node.call_once(requested, "k").await.unwrap().state, "not_seen");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn bad_questions() {
+async fn invalid_outcome_requests_are_rejected() {
     let test_node = TestNode::start().await;
     let ask = |id: &str, service: &str| OutcomeRequest { id: id.into(), fence: false, service: service.into() };
     let error = test_node.call(ask("", "")).await.unwrap_err();

@@ -1,4 +1,4 @@
-//! Parked messages, seen, sent again and dropped through any node (P7, P8).
+//! Tests that parked messages can be listed, resent and dropped through any node (P7, P8).
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -13,11 +13,11 @@ async fn pass(cluster: &Cluster, account: &str, to: &str, by: i64) {
     cluster.send::<PassRequest>(1, TestNode::call_of(account, &request, RequestId::None)).await.unwrap();
 }
 
-async fn listed(cluster: &Cluster, node: u64, asked: ParkedRequest) -> ParkedResponse {
-    cluster.at(node, asked).await.unwrap()
+async fn listed(cluster: &Cluster, node: u64, requested: ParkedRequest) -> ParkedResponse {
+    cluster.at(node, requested).await.unwrap()
 }
 
-/// All of them, once there are so many.
+/// Waits until that many messages are parked, and returns them.
 async fn parked(cluster: &Cluster, count: usize) -> Vec<ParkedMessage> {
     let give_up = Instant::now() + Duration::from_secs(20);
     loop {
@@ -84,23 +84,23 @@ async fn p7_a_retry_happens_once_though_its_answers_are_lost() {
     }
     let all = ids(&parked(&cluster, 4).await);
     // Refused again: parked again, under other names.
-    let told = cluster.at(3, RetryParkedRequest { ids: all[..1].to_vec() }).await.unwrap();
-    assert_eq!((told.done, told.gone), (all[..1].to_vec(), vec![]));
+    let response = cluster.at(3, RetryParkedRequest { ids: all[..1].to_vec() }).await.unwrap();
+    assert_eq!((response.done, response.gone), (all[..1].to_vec(), vec![]));
     let left = parked(&cluster, 4).await;
     assert!(!ids(&left).contains(&all[0]));
     let dropped = left.iter().find(|message| message.request.0["by"] == "8").unwrap().id.clone();
-    let told = cluster.at(3, DropParkedRequest { ids: vec![dropped.clone(), dropped.clone()] }).await.unwrap();
-    assert_eq!((told.done, told.gone.len()), (vec![dropped.clone()], 0));
+    let response = cluster.at(3, DropParkedRequest { ids: vec![dropped.clone(), dropped.clone()] }).await.unwrap();
+    assert_eq!((response.done, response.gone.len()), (vec![dropped.clone()], 0));
 
     cluster.at(1, bump("shut", 100)).await.unwrap();
     for node in 1..=2 {
         cluster.next(node, [Fate::AnswerLost, Fate::NotSent, Fate::AnswerLost]);
     }
-    let told = cluster.at(3, RetryParkedRequest { ids: ids(&left) }).await.unwrap();
-    assert_eq!(told.done.len() + told.gone.len(), 4);
-    assert!(told.gone.contains(&dropped));
-    let told = cluster.at(2, RetryParkedRequest { ids: ids(&left) }).await.unwrap();
-    assert_eq!((told.done.len(), told.gone.len()), (0, 4));
+    let response = cluster.at(3, RetryParkedRequest { ids: ids(&left) }).await.unwrap();
+    assert_eq!(response.done.len() + response.gone.len(), 4);
+    assert!(response.gone.contains(&dropped));
+    let response = cluster.at(2, RetryParkedRequest { ids: ids(&left) }).await.unwrap();
+    assert_eq!((response.done.len(), response.gone.len()), (0, 4));
     let give_up = Instant::now() + Duration::from_secs(20);
     while cluster.count(1, "shut").await < 107 {
         assert!(Instant::now() < give_up, "they never came");

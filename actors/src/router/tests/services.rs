@@ -1,4 +1,5 @@
-//! `--services`: code that is bound to no entity runs on the nodes that run its service, and rows are everywhere.
+//! Tests of `--services`: endpoints that belong to no entity run on the nodes that run their service, while rows are on
+//! all nodes.
 
 use super::cluster::{Cluster, Fate};
 use super::fixture::{TestNode, bump};
@@ -16,11 +17,11 @@ use wire::rpc::RequestId;
 /// Only `nodes` run the service.
 async fn run_on(nodes: &[u64]) -> Cluster {
     let cluster = Cluster::start().await;
-    told(&cluster, nodes);
+    assign_service(&cluster, nodes);
     cluster
 }
 
-fn told(cluster: &Cluster, nodes: &[u64]) {
+fn assign_service(cluster: &Cluster, nodes: &[u64]) {
     let mut meta = (*cluster.routers[&1].meta()).clone();
     for row in &mut meta.nodes {
         let those = if nodes.contains(&row.node.0) { BTreeSet::from(["kit".to_string()]) } else { BTreeSet::new() };
@@ -104,7 +105,7 @@ async fn a_handler_whose_node_dies_runs_again_under_its_id_and_counts_once() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn nobody_runs_it_is_said_with_the_flag() {
+async fn the_error_for_a_service_that_no_node_runs_names_the_flag() {
     let cluster = run_on(&[]).await;
     let error = cluster.at(2, echo()).await.unwrap_err();
     assert!(error.is(&reasons::NOT_RUN) && error.code == 503 && error.outcome == Outcome::NotRun, "{error:?}");
@@ -113,16 +114,16 @@ async fn nobody_runs_it_is_said_with_the_flag() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn who_does_not_run_it_either_never_sends_it_on() {
+async fn a_forwarded_call_is_never_forwarded_again() {
     let cluster = run_on(&[2]).await;
     let call = TestNode::call_of("alice", &echo(), RequestId::None);
     let endpoint = wire::Endpoint::of::<EchoRequest>();
     let body = wire::rpc::Body::Binary { schema: (endpoint.schema_hash)(), bytes: wire::Bytes(call.body.to_vec()) };
-    let asked =
+    let requested =
         CallRequest { header: CallHeader::new(&call, body), request_id: RequestId::None, entity: String::new() };
-    let message = crate::protocol::encode(&PeerRequest::Run(asked)).unwrap();
+    let message = crate::protocol::encode(&PeerRequest::Run(requested)).unwrap();
     let answer = cluster.routers[&3].remote(NodeId(1), message, std::time::Duration::from_secs(20)).await;
-    let told: PeerResponse<PeerReply> = wire::endpoint::decode(&answer.unwrap()).unwrap();
-    assert!(told.result.is_err_and(|error| error.is(&reasons::NOT_RUN)));
+    let response: PeerResponse<PeerReply> = wire::endpoint::decode(&answer.unwrap()).unwrap();
+    assert!(response.result.is_err_and(|error| error.is(&reasons::NOT_RUN)));
     assert_eq!(cluster.sent(), []);
 }

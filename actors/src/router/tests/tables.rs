@@ -1,4 +1,5 @@
-//! System tables, read at a node that has no replicas. Scans give up after four keys here, so cursors do the work.
+//! Tests of the system tables, read through a node that has no replicas. In tests a scan stops after four keys, so the
+//! cursors are exercised.
 
 use super::cluster::Cluster;
 use super::fixture::{TestNode, bump};
@@ -26,28 +27,29 @@ async fn timers_are_listed_soonest_first_each_once() {
         call_as(&cluster, owner(n), alarm).await;
     }
     for (account, limit) in [("", 1), ("", 3), ("", 0), ("bob", 2), ("nobody", 2)] {
-        let (mut asked, mut names) = (TimersRequest { account: account.into(), limit, ..Default::default() }, vec![]);
+        let (mut requested, mut names) =
+            (TimersRequest { account: account.into(), limit, ..Default::default() }, vec![]);
         loop {
-            let page = cluster.at(3, asked.clone()).await.unwrap();
+            let page = cluster.at(3, requested.clone()).await.unwrap();
             assert!(limit == 0 || page.timers.len() <= limit as usize);
             names.extend(page.timers.iter().map(|timer| timer.name.parse::<u64>().unwrap()));
-            asked.cursor = page.cursor;
-            if asked.cursor.is_empty() {
+            requested.cursor = page.cursor;
+            if requested.cursor.is_empty() {
                 break;
             }
         }
-        assert_eq!(names, (1..=30).filter(|n| ["", owner(*n)].contains(&account)).collect::<Vec<_>>(), "{asked:?}");
+        assert_eq!(names, (1..=30).filter(|n| ["", owner(*n)].contains(&account)).collect::<Vec<_>>(), "{requested:?}");
     }
 }
 
 async fn jobs(cluster: &Cluster, account: &str, state: &str) -> Vec<String> {
-    let mut asked = JobsRequest { account: account.into(), state: state.into(), limit: 2, ..Default::default() };
+    let mut requested = JobsRequest { account: account.into(), state: state.into(), limit: 2, ..Default::default() };
     let mut all = vec![];
     loop {
-        let page = cluster.at(3, asked.clone()).await.unwrap();
+        let page = cluster.at(3, requested.clone()).await.unwrap();
         all.extend(page.jobs.iter().map(|job| format!("{} {} {} {}", job.account, job.entity, job.name, job.endpoint)));
-        asked.cursor = page.cursor;
-        if asked.cursor.is_empty() {
+        requested.cursor = page.cursor;
+        if requested.cursor.is_empty() {
             return all;
         }
     }

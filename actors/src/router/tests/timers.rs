@@ -1,4 +1,4 @@
-//! Timers and jobs over real groups.
+//! Tests of timers and jobs over real groups.
 
 use super::cluster::Cluster;
 use super::fixture::{TestNode, bump};
@@ -7,7 +7,7 @@ use futures::future::join_all;
 use sdk::Request;
 use std::time::{Duration, Instant};
 
-/// Long enough for any of it, and waited for only by what fails.
+/// It is long enough for any of these tests, and only a failing test waits that long.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 async fn until<F: Future<Output = bool>>(what: &str, mut there: impl FnMut() -> F) {
@@ -23,7 +23,7 @@ fn alarm(entity: &str, name: &str, ms: u64) -> AlarmRequest {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn timers_ring_once_and_not_early() {
+async fn timers_fire_once_and_not_early() {
     let test_node = TestNode::start().await;
     for n in 0..50 {
         test_node.call(alarm("a", &format!("{n}"), 20 * (n % 10))).await.unwrap();
@@ -33,11 +33,11 @@ async fn timers_ring_once_and_not_early() {
     assert_eq!(alarms, AlarmsResponse { set: 50, fired: 50, replaced: 0, early: 0 });
 }
 
-/// More by hand: TIMERS=100000, all of them due within a second.
+/// Set `TIMERS=100000` for a larger run, in which all timers are due within a second.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn they_ring_under_whoever_leads() {
+async fn timers_fire_under_any_leader() {
     let cluster = Cluster::start().await;
-    let timers = std::env::var("TIMERS").ok().and_then(|said| said.parse().ok()).unwrap_or(400_u64);
+    let timers = std::env::var("TIMERS").ok().and_then(|text| text.parse().ok()).unwrap_or(400_u64);
     // Time enough to set them all.
     let (ahead, since) = (300 + timers / 4, Instant::now());
     for chunk in (0..timers).collect::<Vec<_>>().chunks(200) {
@@ -50,14 +50,14 @@ async fn they_ring_under_whoever_leads() {
                     cluster.at(1, alarm(&format!("e{}", n % 40), &format!("{n}"), due.saturating_sub(passed))).await
                 }
             });
-        for told in join_all(set).await {
-            told.unwrap();
+        for response in join_all(set).await {
+            response.unwrap();
         }
     }
     println!("{timers} set after {:?}", since.elapsed());
     let first = timers.div_ceil(40) as i64;
     for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1)].into_iter().cycle().take(8).enumerate() {
-        // Some ring under each.
+        // Some timers fire under each leader.
         until("some ring", || async { cluster.count(1, "e0").await >= first * n as i64 / 8 }).await;
         cluster.lead_some(node, |group| group.0 % 2 == odd);
     }
@@ -93,7 +93,7 @@ async fn jobs_run_to_their_end_while_leaders_come_and_go() {
         cluster.at(1, BeginRequest { entity: format!("j{n}"), to: to.clone() }).await.unwrap();
     }
     for (n, (node, odd)) in [(2, 0), (3, 1), (1, 0), (2, 1), (3, 0)].into_iter().enumerate() {
-        // Some go on under each.
+        // Some jobs make progress under each leader.
         until("some go on", || async { cluster.count(1, "t0").await >= n as i64 }).await;
         cluster.lead_some(node, |group| group.0 % 2 == odd);
     }

@@ -1,4 +1,4 @@
-//! Ground for a shard: committed rows in a map, and calls made by hand.
+//! The fixture for shard tests: committed rows in a map, and calls that the test drives step by step.
 
 use crate::shard::{Command, Now, Replies, ReplyTo, Shard, Step};
 use crate::test_service;
@@ -51,7 +51,7 @@ impl Rows for Committed {
     }
 }
 
-/// A proposal not yet settled.
+/// A proposal that has no outcome yet.
 pub struct Proposed {
     pub entry: Entry,
     pub replies: Replies,
@@ -69,7 +69,7 @@ pub const TERM: Term = Term(7);
 pub const HOUR: Duration = Duration::from_secs(3600);
 
 impl TestShard {
-    /// With an open view, in the first of four groups.
+    /// An open shard in the first of four groups.
     pub fn new() -> TestShard {
         TestShard::in_group(1)
     }
@@ -83,7 +83,7 @@ impl TestShard {
         fixture
     }
 
-    /// Another view; what the opening's entry says.
+    /// Opens the shard under a new epoch, and returns the opening entry.
     pub fn open(&mut self) -> Entry {
         self.epoch += 1;
         let Step::Propose { entry, .. } = self.shard.open(TERM, self.epoch, self.now) else {
@@ -133,7 +133,7 @@ impl TestShard {
         (Proposed { entry, replies }, answer)
     }
 
-    /// It is applied, or not; everybody hears.
+    /// Gives a proposal its outcome, and sends its replies.
     pub fn settle(&mut self, proposed: Proposed, how: Settled) {
         let Proposed { entry, replies } = proposed;
         if how == Settled::Applied {
@@ -144,7 +144,7 @@ impl TestShard {
         self.shard.settled(epoch, n, how, None).unwrap();
     }
 
-    /// The whole way of a command that changes something.
+    /// Runs a command that has effects, from proposal to reply.
     pub fn call<R: Request>(&mut self, request: &R, request_id: RequestId) -> Result<R::Response, Error> {
         let (proposed, answer) = self.propose(request, request_id);
         self.settle(proposed, Settled::Applied);
@@ -152,7 +152,7 @@ impl TestShard {
     }
 }
 
-/// What the caller heard by now.
+/// The reply, if the caller has received one.
 pub fn reply_of<R: Request>(mut answer: Answer) -> Option<Result<R::Response, Error>> {
     let reply = answer.try_recv().ok()?;
     Some(reply.and_then(|bytes| wire::endpoint::decode(&bytes)))

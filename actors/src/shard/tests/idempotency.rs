@@ -1,4 +1,4 @@
-//! P5.
+//! Tests that a call takes effect once under its request id (P5).
 
 use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of, session};
 use crate::shard::Step;
@@ -36,7 +36,7 @@ fn p5_the_reply_lies_in_the_commands_own_entry() {
 }
 
 #[test]
-fn what_only_grows_does_not_run_on_a_full_disk_and_what_ran_is_told_again() {
+fn a_full_disk_rejects_new_commands_and_replays_old_ones() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller("before")).unwrap();
     let no_room = || Some(reasons::DISK_FULL.refuse("the disk of n1 is full"));
@@ -53,7 +53,7 @@ fn what_only_grows_does_not_run_on_a_full_disk_and_what_ran_is_told_again() {
 }
 
 #[test]
-fn p5_a_refusal_is_kept_with_its_words() {
+fn p5_an_application_error_is_stored_with_its_detail() {
     let mut fixture = TestShard::new();
     let deny = DenyRequest { entity: "e".into() };
     let first = fixture.call(&deny, caller("k")).unwrap_err();
@@ -80,7 +80,7 @@ fn p5_another_payload_or_entity_is_422_staged_or_not() {
 }
 
 #[test]
-fn p5_a_second_arrival_waits_and_never_hears_that_the_call_will_not_run() {
+fn p5_a_retry_waits_and_is_never_reported_as_not_run() {
     let mut fixture = TestShard::new();
     let (first, _) = fixture.propose(&bump("e", 1), caller("k"));
     let (copy, mut second) = fixture.command(&bump("e", 1), caller("k"));

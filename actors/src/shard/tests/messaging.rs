@@ -1,5 +1,5 @@
-//! Messages between four shards whose parcels are lost, late, doubled and out of order, and whose leaders come and go: P7, P8
-//! and P9 at rest.
+//! Tests of messages between four shards (P7, P8, P9). Batches are lost, delayed, duplicated and reordered, and leaders
+//! change. The results are checked once the faults have stopped.
 
 use super::fixture::{Answer, Proposed, TestShard, caller};
 use crate::messaging::{Ack, IncomingBatch, MessageBatch};
@@ -20,20 +20,20 @@ const NAMES: [&str; 9] = ["a", "b", "c", "d", "e", "f", "g", "h", "full"];
 /// Every call ends in one of these, or is asked again.
 const TRIES_MAX: usize = 10_000;
 
-/// A parcel, and what came back of it.
+/// A batch and its acknowledgement.
 type Delivery = (MessageBatch, Option<Ack>);
 
 pub struct World {
-    pub grounds: Vec<TestShard>,
+    pub shards: Vec<TestShard>,
     proposed: Vec<VecDeque<Proposed>>,
-    /// On their way, in no order.
-    parcels: Vec<MessageBatch>,
+    /// The batches in flight, in no order.
+    batches: Vec<MessageBatch>,
     acks: Vec<Delivery>,
     reply_of: (Sender<Delivery>, Receiver<Delivery>),
     pub random: SmallRng,
 }
 
-/// A call that its client asks again until it knows.
+/// A call that its client retries until it knows the outcome.
 pub struct SentCall {
     request: GiveRequest,
     id: usize,
@@ -47,19 +47,19 @@ pub fn group_of(entity: &str) -> usize {
 impl World {
     pub fn new(seed: u64) -> World {
         World {
-            grounds: (1..=GROUPS).map(TestShard::in_group).collect(),
+            shards: (1..=GROUPS).map(TestShard::in_group).collect(),
             proposed: (0..GROUPS).map(|_| VecDeque::new()).collect(),
-            parcels: vec![],
+            batches: vec![],
             acks: vec![],
             reply_of: channel(),
             random: SmallRng::seed_from_u64(seed),
         }
     }
 
-    pub fn run(&mut self, at: usize, commands: Vec<Command>, parcels: Vec<IncomingBatch>) {
-        let TestShard { shard, rows, now, .. } = &mut self.grounds[at];
+    pub fn run(&mut self, at: usize, commands: Vec<Command>, batches: Vec<IncomingBatch>) {
+        let TestShard { shard, rows, now, .. } = &mut self.shards[at];
         let random = &mut self.random;
-        let steps = shard.run(commands.into(), parcels, rows, *now, &mut || random.random());
+        let steps = shard.run(commands.into(), batches, rows, *now, &mut || random.random());
         for step in steps {
             match step {
                 Step::Propose { entry, replies, .. } => self.proposed[at].push_back(Proposed { entry, replies }),
@@ -71,14 +71,14 @@ impl World {
     /// The oldest proposal of a shard is applied.
     pub fn apply(&mut self, at: usize) {
         if let Some(proposed) = self.proposed[at].pop_front() {
-            self.grounds[at].settle(proposed, Settled::Applied);
+            self.shards[at].settle(proposed, Settled::Applied);
         }
         self.take_batches(at);
     }
 
     fn take_batches(&mut self, at: usize) {
-        let TestShard { shard, rows, .. } = &mut self.grounds[at];
-        self.parcels.extend(shard.take_batches(rows).unwrap().into_iter().map(|(parcel, _)| parcel));
+        let TestShard { shard, rows, .. } = &mut self.shards[at];
+        self.batches.extend(shard.take_batches(rows).unwrap().into_iter().map(|(parcel, _)| parcel));
     }
 
     /// Another leader: what was proposed is applied up to some point, the rest never is.
@@ -87,8 +87,8 @@ impl World {
             let how = if self.random.random_bool(0.5) { Settled::NotRun } else { Settled::Unknown };
             proposed.replies.finish(how);
         }
-        self.grounds[at].shard.close();
-        self.grounds[at].open();
+        self.shards[at].shard.close();
+        self.shards[at].open();
         self.take_batches(at);
     }
 
@@ -102,33 +102,33 @@ impl World {
         );
     }
 
-    /// One thing happens; `faults`: it may be a bad one.
+    /// Takes one random step. With `faults` the step may be a fault.
     pub fn step(&mut self, faults: bool) {
         let at = self.random.random_range(0..GROUPS as usize);
         self.acks.extend(self.reply_of.1.try_iter());
         match self.random.random_range(0..if faults { 12 } else { 8 }) {
             0..3 => self.apply(at),
-            3..6 if !self.parcels.is_empty() => {
-                let which = self.random.random_range(0..self.parcels.len());
-                let parcel = self.parcels.swap_remove(which);
+            3..6 if !self.batches.is_empty() => {
+                let which = self.random.random_range(0..self.batches.len());
+                let parcel = self.batches.swap_remove(which);
                 self.deliver(&parcel);
             }
             6..8 if !self.acks.is_empty() => {
                 let which = self.random.random_range(0..self.acks.len());
                 let (parcel, ack) = self.acks.swap_remove(which);
                 let sender = parcel.from.group.0 as usize - 1;
-                self.grounds[sender].shard.on_ack(&parcel.to, ack.as_ref());
+                self.shards[sender].shard.on_ack(&parcel.to, ack.as_ref());
                 self.take_batches(sender);
             }
-            8 if !self.parcels.is_empty() => {
-                let which = self.random.random_range(0..self.parcels.len());
-                let again = self.parcels[which].clone();
+            8 if !self.batches.is_empty() => {
+                let which = self.random.random_range(0..self.batches.len());
+                let again = self.batches[which].clone();
                 self.deliver(&again);
             }
-            9 if !self.parcels.is_empty() => {
-                // Lost, and after a while its carrier says so.
-                let which = self.random.random_range(0..self.parcels.len());
-                let parcel = self.parcels.swap_remove(which);
+            9 if !self.batches.is_empty() => {
+                // The batch is lost, and the relay reports that later.
+                let which = self.random.random_range(0..self.batches.len());
+                let parcel = self.batches.swap_remove(which);
                 self.acks.push((parcel, None));
             }
             10 if !self.acks.is_empty() => {
@@ -141,58 +141,60 @@ impl World {
     }
 
     pub fn count(&self, entity: &str) -> i64 {
-        let TestShard { rows, now, .. } = &self.grounds[group_of(entity)];
+        let TestShard { rows, now, .. } = &self.shards[group_of(entity)];
         let (entity, tables, now) = (entity.into(), ["count".into()].into(), now.time);
         let (account, caller) = ("alice".into(), "alice".into());
         let scope = Scope { account, caller, service: "kit", entity, now, public_url: "".into(), key: [3; 32], tables };
         View::new(scope, rows).get_or_default(&test_service::COUNT).unwrap()
     }
 
-    fn ask(&mut self, asked: &mut SentCall) {
-        let at = group_of(&asked.request.entity);
-        let (command, answer) = self.grounds[at].command(&asked.request, caller(&format!("id{}", asked.id)));
-        asked.answer = Some(answer);
+    fn ask(&mut self, requested: &mut SentCall) {
+        let at = group_of(&requested.request.entity);
+        let (command, answer) = self.shards[at].command(&requested.request, caller(&format!("id{}", requested.id)));
+        requested.answer = Some(answer);
         self.run(at, vec![command], vec![]);
     }
 
-    /// Nothing goes wrong any more, until nothing happens any more.
-    pub fn heal(&mut self, asked: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
-        let mut told_now: Vec<Option<Result<test_service::Counted, Error>>> = asked.iter().map(|_| None).collect();
+    /// Runs without faults until nothing more happens.
+    pub fn heal(&mut self, requested: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
+        let mut replies: Vec<Option<Result<test_service::Counted, Error>>> = requested.iter().map(|_| None).collect();
         for tries in 0.. {
             assert!(tries < TRIES_MAX, "it never comes to rest");
             (0..64).for_each(|_| self.step(false));
-            for (asked, heard) in asked.iter_mut().zip(&mut told_now).filter(|(_, heard)| heard.is_none()) {
-                match asked.answer.take().map(told_or_waiting) {
-                    Some(Ok(Ok(reply))) => *heard = Some(Ok(reply)),
-                    Some(Ok(Err(error))) if error.is_refusal() => *heard = Some(Err(error)),
-                    Some(Err(waiting)) => asked.answer = Some(waiting),
-                    Some(Ok(Err(_))) | None => self.ask(asked),
+            for (requested, reply_slot) in
+                requested.iter_mut().zip(&mut replies).filter(|(_, reply_slot)| reply_slot.is_none())
+            {
+                match requested.answer.take().map(try_reply) {
+                    Some(Ok(Ok(reply))) => *reply_slot = Some(Ok(reply)),
+                    Some(Ok(Err(error))) if error.is_refusal() => *reply_slot = Some(Err(error)),
+                    Some(Err(waiting)) => requested.answer = Some(waiting),
+                    Some(Ok(Err(_))) | None => self.ask(requested),
                 }
             }
             // What receivers have said by now is still on its way.
             self.acks.extend(self.reply_of.1.try_iter());
-            let quiet = self.parcels.is_empty() && self.acks.is_empty() && self.proposed.iter().all(|p| p.is_empty());
-            if quiet && told_now.iter().all(Option::is_some) {
+            let quiet = self.batches.is_empty() && self.acks.is_empty() && self.proposed.iter().all(|p| p.is_empty());
+            if quiet && replies.iter().all(Option::is_some) {
                 break;
             }
         }
-        told_now.into_iter().flatten().collect()
+        replies.into_iter().flatten().collect()
     }
 
-    /// Rows of messages, lanes that wait, chains: none may be left.
+    /// The rows of messages, waiting channels and sagas. None may be left.
     fn left(&mut self) -> Vec<Bytes> {
-        for fixture in &mut self.grounds {
+        for fixture in &mut self.shards {
             if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap()
             {
                 fixture.settle(Proposed { entry, replies }, Settled::Applied);
             }
         }
         let tag = |key: &Bytes| matches!(key[0], 5 | 8 | 9);
-        self.grounds.iter().flat_map(|fixture| fixture.rows.0.keys().filter(|key| tag(key)).cloned()).collect()
+        self.shards.iter().flat_map(|fixture| fixture.rows.0.keys().filter(|key| tag(key)).cloned()).collect()
     }
 }
 
-fn told_or_waiting(mut answer: Answer) -> Result<Result<test_service::Counted, Error>, Answer> {
+fn try_reply(mut answer: Answer) -> Result<Result<test_service::Counted, Error>, Answer> {
     match answer.try_recv() {
         Ok(reply) => Ok(reply.and_then(|bytes| wire::endpoint::decode(&bytes))),
         Err(tokio::sync::oneshot::error::TryRecvError::Empty) => Err(answer),
@@ -203,21 +205,21 @@ fn told_or_waiting(mut answer: Answer) -> Result<Result<test_service::Counted, E
 pub fn fill(world: &mut World) {
     for name in NAMES {
         let at = group_of(name);
-        let (command, _answer) = world.grounds[at].command(&super::fixture::bump(name, 100), caller("fill"));
+        let (command, _answer) = world.shards[at].command(&super::fixture::bump(name, 100), caller("fill"));
         world.run(at, vec![command], vec![]);
         world.apply(at);
     }
 }
 
-/// However often and in whatever order messages come, across changes of leaders: each gift once, or back; and callers hear
-/// which.
+/// However often and in whatever order messages arrive, and across leader changes, each transfer happens once or is
+/// undone, and its caller learns which.
 #[test]
-fn every_gift_arrives_once_or_comes_back_and_its_giver_hears_which() {
+fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
     let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(300);
     for seed in 0..seeds {
         let mut world = World::new(seed);
         fill(&mut world);
-        let mut asked: Vec<SentCall> = vec![];
+        let mut requested: Vec<SentCall> = vec![];
         for id in 0..40 {
             let random = &mut world.random;
             let mut pick = || NAMES[random.random_range(0..NAMES.len())].to_string();
@@ -229,15 +231,15 @@ fn every_gift_arrives_once_or_comes_back_and_its_giver_hears_which() {
                 answer: None,
             };
             world.ask(&mut one);
-            asked.push(one);
+            requested.push(one);
             (0..10).for_each(|_| world.step(true));
         }
         (0..200).for_each(|_| world.step(true));
-        let reply_of = world.heal(&mut asked);
+        let reply_of = world.heal(&mut requested);
         let mut want: Vec<i64> = NAMES.iter().map(|_| 100).collect();
         let place = |name: &str| NAMES.iter().position(|known| *known == name).unwrap();
-        for (asked, reply_of) in asked.iter().zip(&reply_of) {
-            let GiveRequest { entity, to, by, then } = &asked.request;
+        for (requested, reply_of) in requested.iter().zip(&reply_of) {
+            let GiveRequest { entity, to, by, then } = &requested.request;
             let last = if then.is_empty() { to } else { then };
             match reply_of {
                 Ok(_) => {
@@ -261,28 +263,28 @@ fn every_gift_arrives_once_or_comes_back_and_its_giver_hears_which() {
     }
 }
 
-/// As many as may be wait each way, and whoever receives one sends another back: they pass each other all the same.
+/// Both channels are full, and each received message sends another one back. They must not deadlock.
 #[test]
 fn two_full_channels_do_not_wait_for_each_other() {
     let mut world = World::new(1);
     fill(&mut world);
     let (one, other) = ("a", NAMES.into_iter().find(|name| group_of(name) != group_of("a")).unwrap());
-    let mut asked = vec![];
+    let mut requested = vec![];
     for id in 0..2 * BACKLOG_MAX as usize + 20 {
         let (entity, to) = if id % 2 == 0 { (one, other) } else { (other, one) };
         let request = GiveRequest { entity: entity.into(), to: to.into(), by: 0, then: entity.into() };
         let mut gift = SentCall { request, id, answer: None };
         world.ask(&mut gift);
         world.apply(group_of(entity));
-        asked.push(gift);
+        requested.push(gift);
     }
-    let refused = asked.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
+    let refused = requested.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
     assert!(refused.len() >= 20 && refused.iter().all(Result::is_err), "{} of them", refused.len());
-    asked.truncate(2 * BACKLOG_MAX as usize);
-    assert!(world.heal(&mut asked).iter().all(Result::is_ok));
+    requested.truncate(2 * BACKLOG_MAX as usize);
+    assert!(world.heal(&mut requested).iter().all(Result::is_ok));
 }
 
-/// Refused or panicking for good and with nobody to tell: parked, and the lane goes on behind it.
+/// A message that is rejected or keeps panicking, and has no caller to report to, is parked, and its channel continues.
 #[test]
 fn what_cannot_be_taken_is_parked_and_blocks_nobody() {
     let mut world = World::new(1);
@@ -290,13 +292,13 @@ fn what_cannot_be_taken_is_parked_and_blocks_nobody() {
     for to in ["full", "boom", "b"] {
         let at = group_of("a");
         let request = PassRequest { entity: "a".into(), to: to.into(), by: 5 };
-        let (command, _answer) = world.grounds[at].command(&request, caller(to));
+        let (command, _answer) = world.shards[at].command(&request, caller(to));
         world.run(at, vec![command], vec![]);
     }
     for _ in 0..2_000 {
         world.step(false);
-        // Who panicked rests a while.
-        world.grounds.iter_mut().for_each(|fixture| fixture.passes(std::time::Duration::from_millis(50)));
+        // The entity that panicked is quarantined for a while.
+        world.shards.iter_mut().for_each(|fixture| fixture.passes(std::time::Duration::from_millis(50)));
     }
     assert_eq!((world.count("a"), world.count("b"), world.count("full")), (85, 105, 100));
     let parked = world.left();

@@ -1,4 +1,4 @@
-//! The shard alone: what it proposes, what it answers when, and what it forgets.
+//! Tests of the pure shard: what it proposes, when it replies, and what it deletes.
 
 pub(crate) mod fixture;
 mod idempotency;

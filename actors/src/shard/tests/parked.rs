@@ -1,4 +1,5 @@
-//! Parked messages, sent again and dropped: each once, whoever leads and however often it is asked (P7, P8).
+//! Tests that a parked message is resent or dropped once, whichever node leads and however often that is requested (P7,
+//! P8).
 
 use super::fixture::{Answer, HOUR, bump, caller};
 use super::messaging::{World, group_of};
@@ -19,7 +20,7 @@ const LIMIT: ScanLimit = ScanLimit { rows: 1000, bytes: 1 << 20 };
 fn parked(world: &World) -> Vec<(ParkedId, i64)> {
     let at = group_of("shut");
     let wanted = ParkedFilter { service: "kit", account: "", after: None, limit: LIMIT };
-    let (found, more) = find_parked(&world.grounds[at].rows, GroupId(at as u64 + 1), &wanted).unwrap();
+    let (found, more) = find_parked(&world.shards[at].rows, GroupId(at as u64 + 1), &wanted).unwrap();
     assert!(!more);
     let by = |row: &[u8]| {
         let parked = read_parked(row).unwrap();
@@ -38,14 +39,14 @@ fn command(world: &World, id: &ParkedId, how: Unpark) -> (Command, Answer) {
         run: unpark(id, how, Arc::new(test_service::service())),
         request_id: RequestId::None,
         body: Default::default(),
-        deadline: world.grounds[0].now.instant + HOUR,
+        deadline: world.shards[0].now.instant + HOUR,
         no_room: None,
         reply: ReplyTo::new(reply),
     };
     (command, answer)
 }
 
-/// Was it still there, as whoever asked hears?
+/// Whether the reply says that the message was still parked.
 fn was_there(mut answer: Answer) -> bool {
     wire::endpoint::decode(&answer.try_recv().unwrap().unwrap()).unwrap()
 }
@@ -58,7 +59,7 @@ fn ask(world: &mut World, id: &ParkedId, how: Unpark) -> Answer {
 
 fn call<R: sdk::Request>(world: &mut World, entity: &str, request: &R, id: &str) {
     let at = group_of(entity);
-    let (command, _answer) = world.grounds[at].command(request, caller(id));
+    let (command, _answer) = world.shards[at].command(request, caller(id));
     world.run(at, vec![command], vec![]);
 }
 
@@ -76,11 +77,11 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
     let (first, _) = parked(&world).pop().unwrap();
     assert!(first.to_string().starts_with("kit."), "{first}");
     // Asked twice in one entry, and once more behind it: sent once.
-    let (one, heard) = command(&world, &first, Unpark::Retry);
+    let (one, answer_of_first) = command(&world, &first, Unpark::Retry);
     let (two, late) = command(&world, &first, Unpark::Retry);
     world.run(group_of("shut"), vec![one, two], vec![]);
     world.apply(group_of("shut"));
-    assert!(was_there(heard) && !was_there(late));
+    assert!(was_there(answer_of_first) && !was_there(late));
     let again = ask(&mut world, &first, Unpark::Retry);
     world.heal(&mut []);
     assert!(!was_there(again));
@@ -88,9 +89,9 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
     assert!(left.len() == 1 && left[0].0 != first && left[0].1 == 5, "refused again, under another name: {left:?}");
     call(&mut world, "shut", &bump("shut", 100), "open");
     world.heal(&mut []);
-    let heard = ask(&mut world, &left[0].0, Unpark::Retry);
+    let answer_of_first = ask(&mut world, &left[0].0, Unpark::Retry);
     world.heal(&mut []);
-    assert!(was_there(heard) && parked(&world).is_empty());
+    assert!(was_there(answer_of_first) && parked(&world).is_empty());
     assert_eq!(world.count("shut"), 105);
 }
 
@@ -143,7 +144,7 @@ fn a_page_goes_on_where_the_one_before_ended() {
     let group = GroupId(at as u64 + 1);
     let page = |after: Option<&ParkedId>, account, rows, bytes| {
         let wanted = ParkedFilter { service: "kit", account, after, limit: ScanLimit { rows, bytes } };
-        find_parked(&world.grounds[at].rows, group, &wanted).unwrap()
+        find_parked(&world.shards[at].rows, group, &wanted).unwrap()
     };
     let all = parked(&world);
     assert_eq!(all.len(), 70);
@@ -163,13 +164,13 @@ fn a_page_goes_on_where_the_one_before_ended() {
     // Of another group the same key comes behind the cursor, or did before it.
     let other = |group| {
         let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), limit: LIMIT };
-        find_parked(&world.grounds[at].rows, group, &wanted).unwrap().0.len()
+        find_parked(&world.shards[at].rows, group, &wanted).unwrap().0.len()
     };
     assert_eq!((other(group), other(GroupId(group.0 + 1)), other(GroupId(group.0 - 1))), (69, 70, 69));
 }
 
-/// Leaders come and go, parcels are lost and doubled, operators ask again and again: what is sent again arrives once, what is
-/// dropped never does.
+/// Leaders change, batches are lost and duplicated, and operators repeat their requests. A resent message arrives once,
+/// and a dropped one never arrives.
 #[test]
 fn p7_whoever_leads_a_message_is_sent_again_once_or_dropped() {
     let seeds = std::env::var("SEEDS").ok().and_then(|n| n.parse().ok()).unwrap_or(100);

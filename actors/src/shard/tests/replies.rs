@@ -1,4 +1,4 @@
-//! P3 and P14: when and what a caller hears.
+//! Tests of when a caller gets its reply, and of what the reply says (P3, P14).
 
 use super::fixture::{HOUR, Proposed, TERM, TestShard, bump, reply_of};
 use crate::shard::Step;
@@ -18,7 +18,7 @@ fn p3_a_reply_waits_for_its_proposal() {
 }
 
 #[test]
-fn p3_without_effects_and_with_nothing_under_way_a_read_round_of_the_term_confirms() {
+fn p3_without_effects_or_proposals_in_flight_a_read_index_confirms() {
     let mut fixture = TestShard::new();
     for refuses in [true, false] {
         let (deny, denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);
@@ -38,7 +38,7 @@ fn p3_without_effects_and_with_nothing_under_way_a_read_round_of_the_term_confir
 }
 
 #[test]
-fn p3_a_refusal_over_staged_rows_waits_behind_them() {
+fn p3_an_error_computed_from_staged_rows_waits_for_them() {
     let mut fixture = TestShard::new();
     let (in_flight, _) = fixture.propose(&bump("e", 5), RequestId::None);
     let (deny, mut denied) = fixture.command(&DenyRequest { entity: "e".into() }, RequestId::None);
@@ -68,7 +68,7 @@ fn p14_what_is_over_before_it_runs_does_not_run() {
 }
 
 #[test]
-fn it_is_idle_only_when_nothing_is_under_way_and_no_session_lives() {
+fn a_shard_is_idle_only_without_proposals_and_sessions() {
     let mut fixture = TestShard::new();
     assert!(fixture.shard.is_idle(fixture.now.time));
     let (proposed, _) = fixture.propose(&bump("e", 1), RequestId::None);

@@ -1,4 +1,4 @@
-//! Sensitive endpoints: what is kept of their replies, and for how long.
+//! Tests of how, and for how long, the replies of sensitive endpoints are stored.
 
 use super::fixture::{Proposed, TestShard, bump, caller, session};
 use crate::shard::Step;
@@ -21,7 +21,7 @@ fn shows_secret(ops: &[Op]) -> bool {
 }
 
 #[test]
-fn a_sensitive_reply_lies_in_log_and_rows_only_sealed_and_is_told_again() {
+fn a_sensitive_reply_is_stored_only_encrypted_and_is_replayed() {
     for id in [caller("k"), session(1, 1)] {
         let mut fixture = TestShard::new();
         let (proposed, _) = fixture.propose(&whisper(1000), id.clone());
@@ -42,7 +42,7 @@ fn a_sensitive_reply_lies_in_log_and_rows_only_sealed_and_is_told_again() {
 }
 
 #[test]
-fn what_is_kept_of_it_goes_when_the_command_said() {
+fn a_record_expires_when_its_command_said() {
     for id in [caller("k"), session(1, 1)] {
         let mut fixture = TestShard::new();
         fixture.call(&bump("e", 1), RequestId::None).unwrap();

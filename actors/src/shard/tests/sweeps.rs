@@ -1,4 +1,4 @@
-//! P15: sweeps are entries, bounded, of what is due alone.
+//! Tests that a sweep is a bounded log entry which deletes only what has expired (P15).
 
 use super::fixture::{Proposed, TestShard, bump, session};
 use crate::shard::Step;

@@ -1,5 +1,5 @@
-//! Timers of a shard whose proposals are lost and whose leaders come and go: each fires once, not early, in the entry that takes
-//! it away.
+//! Tests of timers while proposals are lost and leaders change. Each timer fires once, never early, and in the entry
+//! that deletes it.
 
 use super::fixture::{Proposed, TestShard, bump, caller, reply_of};
 use crate::shard::Step;
@@ -90,7 +90,7 @@ fn one_whose_entry_is_lost_fires_under_the_next_leader() {
 }
 
 #[test]
-fn a_thousand_due_at_once_fire_in_goes_with_calls_between() {
+fn a_thousand_due_at_once_fire_in_rounds_with_calls_between() {
     let mut fixture = TestShard::new();
     for n in 0..1000 {
         fixture.call(&alarm("a", &format!("{n}"), 1000, 1), caller(&format!("{n}"))).unwrap();
@@ -135,7 +135,7 @@ fn on_a_full_disk_they_wait() {
 fn storm(seed: u64) {
     let mut random = SmallRng::seed_from_u64(seed);
     let (mut fixture, mut in_flight) = (TestShard::new(), VecDeque::<Proposed>::new());
-    let mut asked = 0;
+    let mut requested = 0;
     for step in 0..300 {
         match random.random_range(0..10) {
             0..4 => {
@@ -146,7 +146,7 @@ fn storm(seed: u64) {
                     let Step::Propose { entry, replies, .. } = step else { panic!("it has effects") };
                     in_flight.push_back(Proposed { entry, replies });
                 }
-                asked += 1;
+                requested += 1;
             }
             4..6 => {
                 let fired = fixture.fire();
@@ -173,18 +173,18 @@ fn storm(seed: u64) {
     // Counted in the entries that set, replace and fire: nothing waits any more.
     let test_service::AlarmsResponse { set, fired, replaced, early } =
         fixture.call(&test_service::AlarmsRequest { entity: "a".into() }, caller("end")).unwrap();
-    assert_eq!((set, early), (fired + replaced, 0), "seed {seed}: of {asked}");
+    assert_eq!((set, early), (fired + replaced, 0), "seed {seed}: of {requested}");
     assert!(set > 10 && fired > 0, "seed {seed}");
     assert!(fixture.shard.next_timer().is_none());
 }
 
 #[test]
 fn whatever_is_lost_each_that_was_set_fires_once_or_is_replaced() {
-    let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|said| said.parse().ok()).unwrap_or(200);
+    let seeds = std::env::var("TIMER_SEEDS").ok().and_then(|text| text.parse().ok()).unwrap_or(200);
     (0..seeds).for_each(storm);
 }
 
-/// Nothing else would wake its actor before the next look round.
+/// Nothing else would wake its actor before the next tick.
 #[test]
 fn the_commit_of_one_that_is_due_already_is_awaited() {
     let mut fixture = TestShard::new();

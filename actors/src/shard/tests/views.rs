@@ -1,4 +1,4 @@
-//! P1 and P2.
+//! Tests of the speculative state: its epochs (P1), and its isolation from panics (P2).
 
 use super::fixture::{TERM, TestShard, bump, reply_of};
 use crate::shard::{EFFECTS_BYTES_MAX, Step};
@@ -54,7 +54,7 @@ fn p1_a_lost_proposal_closes_the_view_and_everything_staged_is_gone() {
         let outcome = reply_of::<BumpRequest>(answer).unwrap().unwrap_err().outcome;
         assert_eq!(outcome, if how == Settled::NotRun { Outcome::NotRun } else { Outcome::Unknown });
         assert!(fixture.shard.is_closed());
-        // Its word comes when another view is open already: it must not touch that one.
+        // Its outcome arrives when the shard is already open under another epoch, and must not affect that one.
         fixture.open();
         fixture.settle(behind, Settled::NotRun);
         assert!(fixture.shard.is_open());

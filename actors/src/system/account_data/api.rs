@@ -1,5 +1,4 @@
-//! All that an account holds: endpoints of the runtime itself that measure, export, import and erase it. For operators: they name
-//! any account.
+//! The requests, replies and error reasons of the account data endpoints.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,20 +7,21 @@ use wire::{Bytes, Reason, Rfc3339};
 
 pub use sdk::runtime::portable::Portable;
 
-/// The service that says who may do what in this cluster. Its rows never travel: an import must not bring rights along.
+/// The service that holds the cluster's accounts and permissions. Its rows are never exported or imported, because an
+/// import must not grant rights.
 pub const ACCOUNT_SERVICE: &str = "account";
-/// Rows in one call of `Import`.
+/// The most rows in one call of `Import`.
 pub const ROWS_MAX: usize = 1000;
 
-/// The account still writes, or messages of it are under way.
+/// The account is still writing, or has undelivered messages.
 pub const ACCOUNT_BUSY: Reason = Reason::conflict("account_busy");
-/// An import would mix with what is there.
+/// An import would be mixed with existing rows.
 pub const NOT_EMPTY: Reason = Reason::conflict("not_empty");
 
 const NAME: Bound = Bound::bytes(1, 256);
 const ROWS: Bound = Bound::items(0, ROWS_MAX);
 
-/// Count what an account stores, by service. It reads every row.
+/// Count the rows and bytes that an account stores, by service. This reads every row of the account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StoredRequest {
@@ -30,14 +30,14 @@ pub struct StoredRequest {
     pub account: String,
 }
 
-/// Keys and values of one replica, before compression; without rows of shared entities.
+/// The size of the keys and values in one replica, before compression. Rows of shared entities are not counted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StoredResponse {
-    /// of all services together
+    /// the bytes of all services together
     pub bytes: u64,
-    /// those that hold anything, by name
+    /// the services that hold any rows, ordered by name
     pub services: Vec<ServiceUsage>,
-    /// beside those: of replies and fences kept under request ids, mostly for a day
+    /// the additional bytes of replies and fences that are stored under request ids, mostly for a day
     pub kept_bytes: u64,
 }
 
@@ -53,8 +53,8 @@ pub struct ServiceUsage {
     pub bytes: u64,
 }
 
-/// Delete all that an account holds: rows, timers, jobs, kept replies, parked messages. Suspend it first. After an error call
-/// again: it goes on with what is left.
+/// Delete all data of an account: rows, timers, jobs, stored replies and parked messages. Suspend the account first.
+/// After an error, call again to delete what is left.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EraseRequest {
@@ -70,7 +70,7 @@ pub struct EraseResponse {
     pub rows: u64,
 }
 
-/// Read a page of an account's rows in one service. `commons export` makes a whole of them.
+/// Read a page of an account's rows in one service. `commons export` assembles the pages into a complete export.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ExportRequest {
@@ -80,22 +80,22 @@ pub struct ExportRequest {
     /// which service
     #[schemars(transform = NAME.on())]
     pub service: String,
-    /// where the page before ended
+    /// the cursor of the previous page
     pub cursor: String,
 }
 
-/// A page: one moment of one group.
+/// A page of rows, from one snapshot of one group.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ExportResponse {
-    /// may be none, though more follow
+    /// may be empty even though more pages follow
     pub rows: Vec<Portable>,
-    /// there may be more: ask again with it; empty = these were the last
+    /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
-    /// opens what is sealed in them: a secret
+    /// the secret key that decrypts the encrypted values in the rows
     pub key: Bytes,
     /// rows that had expired by then are left out
     pub now: Rfc3339,
-    /// on the first page: messages of the account were under way from or to the service, which no row shows
+    /// on the first page: the account had undelivered messages from or to the service, which the rows do not show
     pub under_way: bool,
 }
 
@@ -103,7 +103,7 @@ pub struct ExportResponse {
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImportRequest {
-    /// whose they become
+    /// the account that will own the rows
     #[schemars(transform = NAME.on())]
     pub account: String,
     /// which service
@@ -118,10 +118,10 @@ pub struct ImportRequest {
     pub dry_run: bool,
 }
 
-/// They are on a quorum's disks.
+/// The rows are on a quorum's disks.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ImportResponse {
-    /// shared entities that were left out: their names are another account's here
+    /// shared entities that were skipped because another account owns their ids in this cluster
     pub taken: Vec<String>,
 }
 

@@ -1,18 +1,19 @@
-//! Going through ranges of a group's rows, a bounded step at a time.
+//! Walks over ranges of a group's rows in bounded steps.
 
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::{Order, Rows, keys};
 
-/// A step ends once its rows have cost so many bytes: it fits into a frame, and what it deletes into an entry.
+/// A step ends once its rows have cost this many bytes, so that it fits into a frame and its deletions fit into a log
+/// entry.
 const STEP_BYTES: usize = 2 << 20;
-/// What a row costs however small it is.
+/// The fixed cost of a row, however small it is.
 const ROW_BYTES: usize = 1024;
-/// Rows read at a time: few while they are large.
+/// How many rows are read at a time. The small number is used while rows are large.
 const SMALL_SCAN: usize = 8;
 const LARGE_SCAN: usize = 32;
 
-/// Takes a row's key and value, and says how many more bytes it has made of them.
+/// Takes a row's key and value, and returns how many additional bytes it produced from them.
 pub(super) type Visit<'a> = &'a mut dyn FnMut(Bytes, Bytes) -> Result<usize, Error>;
 
 /// Visits the rows below `prefixes` in key order, beginning at `from`. Returns where the next step begins, if one is needed.

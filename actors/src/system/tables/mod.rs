@@ -48,7 +48,7 @@ pub struct JobsRequest {
     /// most to return; 0 = 100
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// where the page before ended
+    /// the cursor of the previous page
     pub cursor: String,
 }
 
@@ -56,7 +56,7 @@ pub struct JobsRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct JobsResponse {
     pub jobs: Vec<JobInfo>,
-    /// there may be more: ask again with it; empty = these were the last
+    /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
 }
 
@@ -95,7 +95,7 @@ pub struct TimersRequest {
     /// most to return; 0 = 100
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// where the page before ended
+    /// the cursor of the previous page
     pub cursor: String,
 }
 
@@ -103,7 +103,7 @@ pub struct TimersRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TimersResponse {
     pub timers: Vec<TimerInfo>,
-    /// there may be more: ask again with it; empty = these were the last
+    /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
 }
 
@@ -123,7 +123,7 @@ pub struct TimerInfo {
     pub name: String,
     /// the command it runs
     pub endpoint: String,
-    /// when
+    /// when it fires
     pub due: Rfc3339,
 }
 
@@ -136,7 +136,7 @@ pub struct OutboxRequest {
     /// most to return; 0 = 100
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// where the page before ended
+    /// the cursor of the previous page
     pub cursor: String,
 }
 
@@ -144,7 +144,7 @@ pub struct OutboxRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OutboxResponse {
     pub lanes: Vec<ChannelInfo>,
-    /// there may be more: ask again with it; empty = these were the last
+    /// pass it to get the next page; empty = this was the last page
     pub cursor: String,
 }
 

@@ -1,4 +1,4 @@
-//! One group's part of a system table: pure functions of its rows.
+//! Reads one group's part of a system table. These are pure functions of the group's rows.
 
 use super::{ChannelInfo, JobInfo, TimerInfo};
 use crate::shard::pending_channels;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use wire::error::reasons;
 use wire::ids::GroupId;
 
-/// Keys that one scan looks at before it hands back a cursor: calls wait for the thread that does it.
+/// The most keys that one scan examines before it returns a cursor, because calls wait for the thread that runs it.
 const KEYS_MAX: usize = if cfg!(test) { 4 } else { 1024 };
 const ERROR_CHARS_MAX: usize = 300;
 
@@ -20,7 +20,7 @@ pub(super) enum Table {
     Outbox,
 }
 
-/// What groups are asked. An empty filter matches everything.
+/// The query that each group receives. An empty filter matches everything.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Select {
     pub table: Table,
@@ -36,7 +36,7 @@ impl Select {
         Wanted { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
     }
 
-    /// The first lines behind the cursor. `services`: those that the filter names.
+    /// The first lines after the cursor. `services` are those that the filter selects.
     pub(super) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
         let from = self.wanted().behind()?.map(|place| key_after(&place)).unwrap_or_default();
         let mut scan = Scan { select: self, rows, group, from, limit: self.wanted().of_each(), part: Part::default() };
@@ -55,14 +55,15 @@ struct Scan<'a> {
     select: &'a Select,
     rows: &'a dyn Rows,
     group: GroupId,
-    /// The first place that may be on the page.
+    /// The first position that may be on the page.
     from: Vec<u8>,
     limit: usize,
     part: Part,
 }
 
 impl Scan<'_> {
-    /// Jobs lie among the rows of their account and service, so this leaps from one such range to the next.
+    /// Jobs are stored among the other rows of their account and service, so this skips from one range of jobs to the
+    /// next.
     fn jobs(&mut self) -> Result<(), Error> {
         let all = keys::rows_within(Some(self.select.account.as_str()).filter(|account| !account.is_empty()));
         let (mut at, end) = (self.from.clone().max(all.clone()), keys::successor(&all));
@@ -113,7 +114,7 @@ impl Scan<'_> {
         self.push(key.to_vec(), &info)
     }
 
-    /// A timer's place is its index key without the service in front: when it is due, then its row.
+    /// A timer's position is its index key without the service prefix: its due time, and then its row's key.
     fn timers(&mut self, service: &str) -> Result<(), Error> {
         let (prefix, end) = keys::timers_until(service, i64::MAX);
         let start = [&prefix[..], &self.from].concat();
@@ -128,7 +129,7 @@ impl Scan<'_> {
             if !matches(&self.select.account, &account) {
                 continue;
             }
-            // An index row may outlive its timer, or one that was set anew.
+            // An index row may outlive its timer, or belong to a timer that has since been replaced.
             let timer = Timer::find(service, index, self.rows.get(row)?, due_ns)?;
             let Some(timer) = timer.filter(|timer| timer.due.0 == due_ns) else { continue };
             let info = TimerInfo {
@@ -167,7 +168,7 @@ impl Scan<'_> {
         Ok(())
     }
 
-    /// There may be lines behind `place` that this scan has not seen.
+    /// Records that there may be lines after `place` which this scan has not seen.
     fn stop_at(&mut self, place: Vec<u8>) {
         self.part.looked_to = self.part.looked_to.take().into_iter().chain([place]).min();
     }
