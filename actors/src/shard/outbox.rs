@@ -108,7 +108,7 @@ impl Outbox {
                     Err(error) => {
                         // Only this channel is held up. The other channels' batches are already marked as in flight,
                         // and must be sent.
-                        tracing::error!(to = to.service, group = to.group.0, %error, "cannot read a message from the outbox");
+                        tracing::error!(to = to.service, group = to.group.0, %error, "cannot read a message");
                         break;
                     }
                 }

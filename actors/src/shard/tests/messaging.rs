@@ -148,27 +148,25 @@ impl World {
         View::new(scope, rows).get_or_default(&test_service::COUNT).unwrap()
     }
 
-    fn ask(&mut self, requested: &mut SentCall) {
-        let at = group_of(&requested.request.entity);
-        let (command, answer) = self.shards[at].command(&requested.request, caller(&format!("id{}", requested.id)));
-        requested.answer = Some(answer);
+    fn ask(&mut self, sent: &mut SentCall) {
+        let at = group_of(&sent.request.entity);
+        let (command, answer) = self.shards[at].command(&sent.request, caller(&format!("id{}", sent.id)));
+        sent.answer = Some(answer);
         self.run(at, vec![command], vec![]);
     }
 
     /// Runs without faults until nothing more happens.
-    pub fn heal(&mut self, requested: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
-        let mut replies: Vec<Option<Result<test_service::Counted, Error>>> = requested.iter().map(|_| None).collect();
+    pub fn heal(&mut self, sent: &mut [SentCall]) -> Vec<Result<test_service::Counted, Error>> {
+        let mut replies: Vec<Option<Result<test_service::Counted, Error>>> = sent.iter().map(|_| None).collect();
         for tries in 0.. {
             assert!(tries < TRIES_MAX, "it never comes to rest");
             (0..64).for_each(|_| self.step(false));
-            for (requested, reply_slot) in
-                requested.iter_mut().zip(&mut replies).filter(|(_, reply_slot)| reply_slot.is_none())
-            {
-                match requested.answer.take().map(try_reply) {
+            for (sent, reply_slot) in sent.iter_mut().zip(&mut replies).filter(|(_, reply_slot)| reply_slot.is_none()) {
+                match sent.answer.take().map(try_reply) {
                     Some(Ok(Ok(reply))) => *reply_slot = Some(Ok(reply)),
                     Some(Ok(Err(error))) if error.is_refusal() => *reply_slot = Some(Err(error)),
-                    Some(Err(waiting)) => requested.answer = Some(waiting),
-                    Some(Ok(Err(_))) | None => self.ask(requested),
+                    Some(Err(waiting)) => sent.answer = Some(waiting),
+                    Some(Ok(Err(_))) | None => self.ask(sent),
                 }
             }
             // What receivers have said by now is still on its way.
@@ -219,7 +217,7 @@ fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
     for seed in 0..seeds {
         let mut world = World::new(seed);
         fill(&mut world);
-        let mut requested: Vec<SentCall> = vec![];
+        let mut sent: Vec<SentCall> = vec![];
         for id in 0..40 {
             let random = &mut world.random;
             let mut pick = || NAMES[random.random_range(0..NAMES.len())].to_string();
@@ -231,15 +229,15 @@ fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
                 answer: None,
             };
             world.ask(&mut one);
-            requested.push(one);
+            sent.push(one);
             (0..10).for_each(|_| world.step(true));
         }
         (0..200).for_each(|_| world.step(true));
-        let reply_of = world.heal(&mut requested);
+        let reply_of = world.heal(&mut sent);
         let mut want: Vec<i64> = NAMES.iter().map(|_| 100).collect();
         let place = |name: &str| NAMES.iter().position(|known| *known == name).unwrap();
-        for (requested, reply_of) in requested.iter().zip(&reply_of) {
-            let GiveRequest { entity, to, by, then } = &requested.request;
+        for (sent, reply_of) in sent.iter().zip(&reply_of) {
+            let GiveRequest { entity, to, by, then } = &sent.request;
             let last = if then.is_empty() { to } else { then };
             match reply_of {
                 Ok(_) => {
@@ -269,19 +267,19 @@ fn two_full_channels_do_not_wait_for_each_other() {
     let mut world = World::new(1);
     fill(&mut world);
     let (one, other) = ("a", NAMES.into_iter().find(|name| group_of(name) != group_of("a")).unwrap());
-    let mut requested = vec![];
+    let mut sent = vec![];
     for id in 0..2 * BACKLOG_MAX as usize + 20 {
         let (entity, to) = if id % 2 == 0 { (one, other) } else { (other, one) };
         let request = GiveRequest { entity: entity.into(), to: to.into(), by: 0, then: entity.into() };
         let mut gift = SentCall { request, id, answer: None };
         world.ask(&mut gift);
         world.apply(group_of(entity));
-        requested.push(gift);
+        sent.push(gift);
     }
-    let refused = requested.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
+    let refused = sent.iter_mut().filter_map(|gift| gift.answer.as_mut()?.try_recv().ok()).collect::<Vec<_>>();
     assert!(refused.len() >= 20 && refused.iter().all(Result::is_err), "{} of them", refused.len());
-    requested.truncate(2 * BACKLOG_MAX as usize);
-    assert!(world.heal(&mut requested).iter().all(Result::is_ok));
+    sent.truncate(2 * BACKLOG_MAX as usize);
+    assert!(world.heal(&mut sent).iter().all(Result::is_ok));
 }
 
 /// A message that is rejected or keeps panicking, and has no caller to report to, is parked, and its channel continues.

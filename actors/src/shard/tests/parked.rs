@@ -77,11 +77,11 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
     let (first, _) = parked(&world).pop().unwrap();
     assert!(first.to_string().starts_with("kit."), "{first}");
     // Asked twice in one entry, and once more behind it: sent once.
-    let (one, answer_of_first) = command(&world, &first, Unpark::Retry);
+    let (one, first_answer) = command(&world, &first, Unpark::Retry);
     let (two, late) = command(&world, &first, Unpark::Retry);
     world.run(group_of("shut"), vec![one, two], vec![]);
     world.apply(group_of("shut"));
-    assert!(was_there(answer_of_first) && !was_there(late));
+    assert!(was_there(first_answer) && !was_there(late));
     let again = ask(&mut world, &first, Unpark::Retry);
     world.heal(&mut []);
     assert!(!was_there(again));
@@ -89,9 +89,9 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
     assert!(left.len() == 1 && left[0].0 != first && left[0].1 == 5, "refused again, under another name: {left:?}");
     call(&mut world, "shut", &bump("shut", 100), "open");
     world.heal(&mut []);
-    let answer_of_first = ask(&mut world, &left[0].0, Unpark::Retry);
+    let first_answer = ask(&mut world, &left[0].0, Unpark::Retry);
     world.heal(&mut []);
-    assert!(was_there(answer_of_first) && parked(&world).is_empty());
+    assert!(was_there(first_answer) && parked(&world).is_empty());
     assert_eq!(world.count("shut"), 105);
 }
 
