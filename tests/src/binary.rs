@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, bail};
 use std::path::{Path, PathBuf};
 
-/// `COMMONS_BIN`, as `cargo xtask test` and `chaos` give it; else the release binary in the target folder this test is in.
+/// `COMMONS_BIN`, as `cargo xtask test` and `chaos` give it; else the binary in the target folder this test is in.
 pub fn commons() -> Result<PathBuf> {
     let told = std::env::var_os("COMMONS_BIN").filter(|path| !path.is_empty()).map(PathBuf::from);
     let path = match told {
@@ -12,7 +12,7 @@ pub fn commons() -> Result<PathBuf> {
     };
     if !path.is_file() {
         bail!(
-            "there is no node to test at {}: `cargo xtask build` builds it, COMMONS_BIN names another",
+            "there is no node to test at {}: `cargo build --workspace --bins` builds it, COMMONS_BIN names another",
             path.display()
         );
     }
@@ -23,7 +23,7 @@ pub fn commons() -> Result<PathBuf> {
 pub fn example(name: &str) -> Result<PathBuf> {
     let path = beside_this("examples")?.join(name);
     if !path.is_file() {
-        bail!("there is no {}: `cargo build --release -p client --examples` builds it", path.display());
+        bail!("there is no {}: `cargo build -p client --examples` builds it", path.display());
     }
     Ok(path)
 }
@@ -32,12 +32,12 @@ pub fn example(name: &str) -> Result<PathBuf> {
 pub fn program(name: &str) -> Result<PathBuf> {
     let path = beside_this(name)?;
     if !path.is_file() {
-        bail!("there is no {}: `cargo build --release --workspace --bins` builds it", path.display());
+        bail!("there is no {}: `cargo build --workspace --bins` builds it", path.display());
     }
     Ok(path)
 }
 
-/// Something in `target/release`: tests run in its `deps`, binaries in itself.
+/// Something in the profile's target directory: tests run in its `deps`, binaries in itself.
 fn beside_this(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;
     let folder = own.parent().context("a program lies in a folder")?;

@@ -31,3 +31,9 @@ pub use setup::{Setup, Verb};
 
 /// The key's file in a node's folder.
 pub const TOKEN: &str = "token";
+
+/// The seed of a randomised test: `COMMONS_TEST_SEED`, which `cargo xtask test` fixes, or else a new one.
+pub fn seed() -> u64 {
+    let fixed = std::env::var("COMMONS_TEST_SEED").ok().and_then(|seed| seed.parse().ok());
+    fixed.unwrap_or_else(|| rand::random::<u64>() % 1_000_000)
+}

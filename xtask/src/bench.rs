@@ -1,30 +1,39 @@
-//! `cargo xtask bench`: builds node and load generator, sees to the peers, and lets them run.
+//! `cargo xtask bench` and `profile`: build the release node and the load generator, install the peers, and measure.
 
-use crate::{cargo, house, needs, passing, pgo};
-use anyhow::Result;
+use crate::cargo::{self, Profile};
+use crate::{apt, paths, process, programs};
+use anyhow::{Context, Result};
 
 pub fn run(args: &[String]) -> Result<()> {
-    needs::install(&needs::PEERS)?;
-    measure(args)
+    // `--before` compares two builds of the node, and starts no peer.
+    if !args.iter().any(|arg| arg == "--before") {
+        apt::install(&apt::PEERS)?;
+    }
+    measure(args.to_vec())
 }
 
-/// `cargo xtask profile`: the same load on our nodes alone, under `perf`.
+/// Runs the same load on our nodes alone, under `perf`.
 pub fn profile(args: &[String]) -> Result<()> {
-    needs::install(&[needs::PERF])?;
-    let folder = ["--profile".to_string(), house::target().join("profile").display().to_string()];
-    measure(&[args, folder.as_slice()].concat())
+    apt::install(&[apt::PERF])?;
+    measure([args, &["--profile".into(), paths::target().join("profile").display().to_string()]].concat())
 }
 
-fn measure(args: &[String]) -> Result<()> {
-    let node = passing::build()?;
-    if let Some(amiss) = pgo::amiss(&node)? {
-        eprintln!("this node is slower than it could be, for {amiss}");
-    }
-    let mut command = passing::black_box("benchmarks", &node)?;
-    command.args(args);
+fn measure(mut args: Vec<String>) -> Result<()> {
+    let node = match args.iter().position(|arg| arg == "--binary") {
+        Some(at) => {
+            let node = std::path::absolute(args.get(at + 1).context("--binary needs the path of a node's binary")?)?;
+            args.drain(at..at + 2);
+            node
+        }
+        None => {
+            eprintln!("measuring the release build; pass `--binary` the binary of `cargo xtask dist` to measure that");
+            cargo::build(Profile::Release, "commons")?
+        }
+    };
+    let mut command = programs::with_node(&cargo::build(Profile::Release, "benchmarks")?, &node);
     if !args.iter().any(|arg| arg == "--data") {
-        // On the disk that builds go to: /tmp is memory on some systems.
-        command.arg("--data").arg(house::target().join("bench"));
+        // On some systems /tmp is in memory.
+        command.arg("--data").arg(paths::target().join("bench"));
     }
-    cargo::run(&mut command)
+    process::run(command.args(args))
 }

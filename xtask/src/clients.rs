@@ -1,20 +1,20 @@
-//! `cargo xtask clients`: the TypeScript client as an npm package, from `services/openapi.json`.
+//! `cargo xtask clients`: generates the TypeScript client as an npm package from `services/openapi.json`.
 
-use crate::{cargo, house, needs};
+use crate::{apt, paths, process};
 use anyhow::{Result, bail};
 use std::process::Command;
 
-/// The package's folder is the last line.
+/// Prints the package's directory as the last line.
 pub fn run(args: &[String]) -> Result<()> {
     let folder = match args {
-        [] => house::target().join("clients/typescript"),
+        [] => paths::target().join("clients/typescript"),
         [flag, folder] if flag == "--out" => std::path::absolute(folder)?,
         _ => bail!("cargo xtask clients [--out DIR]"),
     };
-    needs::install(&[needs::NODE])?;
+    apt::install(&[apt::NODE])?;
     let mut command = Command::new("node");
-    command.current_dir(house::root()).args(["client/typescript/generate.js", "services/openapi.json"]);
-    cargo::run(command.arg(&folder))?;
+    command.current_dir(paths::root()).args(["client/typescript/generate.js", "services/openapi.json"]);
+    process::run(command.arg(&folder))?;
     eprintln!("the TypeScript client is written; `npm install --install-links FOLDER` adds it to a project");
     println!("{}", folder.display());
     Ok(())

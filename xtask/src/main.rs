@@ -1,8 +1,9 @@
-//! `cargo xtask …`: the two commands of the README and the developer's chores.
+//! `cargo xtask`: builds, runs, tests and packages Commons, and installs what that needs.
 //!
-//! One flat table; a command is a function that takes its arguments. What scripts read (a path, exports, a trace hash) goes
-//! to stdout, what people read goes to stderr.
+//! Each command is a function in [`COMMANDS`]. Output that scripts read (a path, shell exports) goes to stdout, and
+//! messages for people go to stderr.
 
+mod apt;
 mod bench;
 mod cargo;
 mod clients;
@@ -11,66 +12,43 @@ mod dev;
 mod dist;
 mod docs;
 mod drill;
-mod house;
-mod needs;
 mod new;
-mod passing;
-mod pgo;
+mod paths;
+mod process;
+mod programs;
 mod rocksdb;
-mod schemathesis;
 mod test;
 mod tidy;
+mod tools;
 
 use anyhow::{Result, bail};
+use cargo::Profile;
 use std::process::ExitCode;
 
-type Command = (&'static str, &'static str, fn(&[String]) -> Result<()>);
+/// A command's name, purpose, arguments and function.
+type Command = (&'static str, &'static str, &'static str, fn(&[String]) -> Result<()>);
 
+#[rustfmt::skip]
 const COMMANDS: &[Command] = &[
-    (
-        "dev",
-        "a running cluster from a bare clone: build, start, make the README's calls [--nodes N] [--data DIR] [--once]",
-        dev::run,
-    ),
-    ("build", "build the release binary; its path is the last line", passing::build_and_print),
-    ("dist", "a tarball with a Dockerfile, a .deb and their checksums [--out DIR] [--revision N]", dist::run),
-    ("test", "everything that must hold [--fast: 8 minutes, for people at work]", test::run),
-    ("new", "a service to start from: new service NAME", new::run),
-    ("clients", "write the TypeScript client as an npm package [--out DIR]", clients::run),
-    (
-        "openapi",
-        "write services/openapi.json, the client's examples and README's table anew from the types",
-        passing::openapi,
-    ),
-    ("docs", "the catalogue's docs as a static site [DIR]; prints the path of its first page", docs::run),
-    ("tidy", "check the house rules that no compiler keeps", tidy::run),
-    ("simulate", "whole-cluster simulations: --seeds N | --seed S [--trace]", passing::simulate),
-    ("conformance", "the catalogue's published examples against a node, a line each", passing::conformance),
-    (
-        "schemathesis",
-        "requests made from /openapi.json, wrong ones too [--seed N] [--max-examples N]",
-        schemathesis::run,
-    ),
-    (
-        "chaos",
-        "hurt real nodes and compare: --nodes N --rounds N [--seed S] [--only kill|pause|restart|power|cut] [--moves]",
-        passing::chaos,
-    ),
-    ("drill", "nodes of an earlier commit rolled forward under load: upgrade [--from COMMIT] [--seed S]", drill::run),
-    (
-        "bench",
-        "measure beside Redis, etcd, PostgreSQL and NATS on this machine: [ID…|curves] [--quick] [--json FILE]",
-        bench::run,
-    ),
-    (
-        "profile",
-        "flame graph, allocations, syscalls and fsyncs of a case of bench: [CASE] [--writers N]",
-        bench::profile,
-    ),
-    ("pgo", "make the profile that guides the compiler anew, under the benchmarks' load (20 minutes)", pgo::run),
-    ("data", "make the data we check in anew from what registries serve [SET…] (needs pip, npm and apt)", data::run),
-    ("setup", "install what is missing and make the RocksDB archive (once a machine)", setup),
-    ("env", "print export lines for a shell: eval \"$(cargo xtask env)\"", env),
+    ("dev", "Build a local cluster, start it and make the first calls", "[--release] [--nodes N] [--data DIR] [--once]", dev::run),
+    ("test", "Run the checks that a change must pass", "[--fast | --full] [STEP…]", test::run),
+    ("build", "Build the release binary and print its path", "", programs::build),
+    ("dist", "Build a profile-guided binary and package it as a tarball and a .deb", "[--out DIR] [--revision N] [--no-pgo | --binary FILE]", dist::run),
+    ("new", "Create a service from a template", "service NAME", new::run),
+    ("openapi", "Regenerate services/openapi.json, the client's examples and the table of services", "", programs::openapi),
+    ("clients", "Generate the TypeScript client as an npm package", "[--out DIR]", clients::run),
+    ("docs", "Generate the API reference as a static site and print its first page", "[DIR]", docs::run),
+    ("tidy", "Check the project rules that the compiler does not", "", tidy::run),
+    ("simulate", "Run deterministic cluster simulations", "[--release] [--world NAME] (--seeds N | --seed S [--trace])", programs::simulate),
+    ("conformance", "Run the catalogue's public examples against a node", "[--release]", programs::conformance),
+    ("schemathesis", "Send valid and invalid requests generated from /openapi.json", "[--seed N] [--max-examples N]", programs::schemathesis),
+    ("chaos", "Inject faults into real nodes under load and check their answers", "[--release] --nodes N --rounds N [--seed S] [--only kill|pause|restart|power|cut] [--moves]", programs::chaos),
+    ("drill", "Upgrade a cluster of an earlier commit under load", "upgrade [--from COMMIT] [--seed S] [--release]", drill::run),
+    ("bench", "Measure Commons beside Redis, etcd, PostgreSQL and NATS", "[ID…|curves] [--quick] [--json FILE] [--binary FILE]", bench::run),
+    ("profile", "Show where a benchmark case spends its time", "[CASE] [--writers N]", bench::profile),
+    ("data", "Rebuild the embedded data sets (needs pip, npm and apt)", "[SET…]", data::run),
+    ("setup", "Install the system packages and the RocksDB library that builds need", "[--release]", setup),
+    ("env", "Print shell exports for plain cargo and for `commons`: eval \"$(cargo xtask env)\"", "[--release]", env),
 ];
 
 fn main() -> ExitCode {
@@ -90,31 +68,40 @@ fn run(args: &[String]) -> Result<()> {
         return Ok(());
     };
     match COMMANDS.iter().find(|(known, ..)| known == name) {
-        Some((.., command)) => cargo::forget_what_is_gone().and_then(|()| command(&args[1..])),
+        Some((.., command)) => command(&args[1..]),
         None => {
             print_help();
-            bail!("there is no `cargo xtask {name}`: the commands are above")
+            bail!("`{name}` is not a command; the commands are listed above")
         }
     }
 }
 
 fn print_help() {
-    eprintln!("cargo xtask COMMAND\n");
-    for (name, help, _) in COMMANDS {
-        eprintln!("    {name:<12} {help}");
+    eprintln!("Usage: cargo xtask COMMAND\n");
+    for (name, purpose, arguments, _) in COMMANDS {
+        eprintln!("    {name:<13} {purpose}");
+        if !arguments.is_empty() {
+            eprintln!("    {:<13}     {arguments}", "");
+        }
     }
 }
 
-/// Everything that a build needs, so that plain `cargo build` is as quick as ours afterwards.
-fn setup(_: &[String]) -> Result<()> {
-    let dir = cargo::environment()?.into_iter().find(|(name, _)| *name == "ROCKSDB_LIB_DIR");
-    eprintln!("RocksDB: {}", dir.map_or("built by cargo itself on this system".into(), |(_, dir)| dir));
+fn setup(args: &[String]) -> Result<()> {
+    match cargo::rocksdb_variables(Profile::from_args(args).0)?.first() {
+        Some((_, dir)) => eprintln!("RocksDB: {dir}"),
+        None => eprintln!("RocksDB: cargo compiles it on this system"),
+    }
     Ok(())
 }
 
-fn env(_: &[String]) -> Result<()> {
-    for (name, value) in cargo::environment()? {
-        println!("export {name}='{value}'");
+fn env(args: &[String]) -> Result<()> {
+    let (profile, _) = Profile::from_args(args);
+    let quoted = |text: String| format!("'{}'", text.replace('\'', r"'\''"));
+    println!("unset ROCKSDB_STATIC");
+    for (name, value) in cargo::rocksdb_variables(profile)? {
+        println!("export {name}={}", quoted(value));
     }
+    println!("export CARGO_TARGET_DIR={}", quoted(paths::target().display().to_string()));
+    println!("export PATH={}:\"$PATH\"", quoted(profile.dir().display().to_string()));
     Ok(())
 }

@@ -149,7 +149,7 @@ async fn a_feed_that_is_resumed_again_and_again_has_no_gap_and_no_double() -> Re
     for number in 0..3 {
         clients.push(cluster.client(number).await?);
     }
-    let (seed, resumes) = (rand::random::<u64>(), by_hand("RESUMES", 300));
+    let (seed, resumes) = (tests::seed(), by_hand("RESUMES", 300));
     println!("seed {seed}");
     let random = &mut SmallRng::seed_from_u64(seed);
     let (mut seen, mut after, began) = (0, String::new(), Instant::now());

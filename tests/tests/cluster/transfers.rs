@@ -119,7 +119,7 @@ async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()>
     let network = cuts.then(|| Network::make(THREE.nodes)).transpose()?;
     let mut cluster = Cluster::start(THREE, network).await?;
     cluster.settled(SOON).await?;
-    let seed = rand::random::<u64>() % 1_000_000;
+    let seed = tests::seed();
     println!("seed {seed}");
     let (doors, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
     for number in 0..wallets {

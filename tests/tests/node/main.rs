@@ -21,7 +21,6 @@ mod mcp;
 mod npm_clients;
 mod observe;
 mod outcome;
-mod package;
 mod parked;
 mod people;
 mod pictures;

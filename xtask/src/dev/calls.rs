@@ -1,23 +1,22 @@
-//! The README's calls: made by `cargo xtask dev`, so that what the README shows is what happens.
+//! The manual's first calls. `cargo xtask dev` runs them and checks their results.
 
-use crate::{cargo, house};
+use crate::cargo::{self, Profile};
 use anyhow::{Context, Result, bail};
 use std::net::SocketAddr;
-use std::path::Path;
 use std::process::{Command, Stdio};
 
 struct Call {
-    /// As the README has it, for a shell in the clone.
+    /// The command as the manual prints it.
     line: &'static str,
     exit: i32,
-    /// What the answer must hold, in a folder with nothing in it.
+    /// Text that the output must contain if the data directory was empty.
     says: &'static str,
 }
 
 const CREDIT_ONCE: &str =
     r#"curl localhost:8080/v1/wallet/Credit -H 'Idempotency-Key: order-17' -d '{"amount":5,"reference":"tip"}'"#;
 
-const EXAMPLE: &str = "cargo run -q --release -p client --example wallet";
+const EXAMPLE: &str = "cargo run -q --example wallet";
 
 const CALLS: &[Call] = &[
     Call {
@@ -45,18 +44,18 @@ pub enum Folder {
 }
 
 /// Makes each call and prints it and its output. All are made, then the first that went wrong is the error.
-pub fn make(node: &Path, http: SocketAddr, listen: SocketAddr, folder: Folder) -> Result<()> {
+pub fn make(profile: Profile, http: SocketAddr, listen: SocketAddr, folder: Folder) -> Result<()> {
     let mut wrong = Vec::new();
     for call in CALLS {
-        if call.line == EXAMPLE && !cargo::has_target("client", "example", "wallet")? {
-            eprintln!("(left out, the example is not written yet: {EXAMPLE})");
+        if call.line == EXAMPLE && profile == Profile::Release {
+            eprintln!("(the Rust example is not part of a release build; run it with `{EXAMPLE}`)");
             continue;
         }
         let line = call.line.replace("localhost:8080", &shown(http));
         println!("$ {line}");
         // Captured, curl would draw its progress; a reader's terminal shows none.
         let output =
-            shell(&line.replacen("curl ", "curl -sS ", 1), node, listen).output().context("cannot start sh")?;
+            shell(&line.replacen("curl ", "curl -sS ", 1), profile, listen).output().context("cannot start sh")?;
         let said = [output.stdout, output.stderr].concat();
         let said = String::from_utf8_lossy(&said);
         println!("{}", said.trim_end());
@@ -72,14 +71,13 @@ pub fn make(node: &Path, http: SocketAddr, listen: SocketAddr, folder: Folder) -
     Ok(())
 }
 
-/// `commons` and `cargo` mean what they mean in the README: our binary, our target folder.
-fn shell(line: &str, node: &Path, listen: SocketAddr) -> Command {
+/// A shell in which `commons` is the binary just built and `cargo` uses the shared target directory.
+fn shell(line: &str, profile: Profile, listen: SocketAddr) -> Command {
     let path = std::env::var("PATH").unwrap_or_default();
-    let bin = node.parent().unwrap_or(Path::new("."));
     let mut command = Command::new("sh");
-    command.arg("-c").arg(line).current_dir(house::root());
-    command.env("PATH", format!("{}:{path}", bin.display())).env("COMMONS_NODE", listen.to_string());
-    command.env("CARGO_TARGET_DIR", house::target()).stdin(Stdio::null());
+    cargo::isolate(command.arg("-c").arg(line));
+    command.env("PATH", format!("{}:{path}", profile.dir().display())).env("COMMONS_NODE", listen.to_string());
+    command.stdin(Stdio::null());
     command
 }
 
@@ -92,11 +90,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_readme_shows_these_calls() {
-        let Ok(readme) = std::fs::read_to_string(house::root().join("README.md")) else { return };
+    fn the_manual_shows_these_calls() {
+        let read = |file| std::fs::read_to_string(crate::paths::root().join(file)).unwrap();
+        let readme = read("README.md") + &read("docs/getting-started.md");
         for Call { line, .. } in CALLS.iter().filter(|call| call.line != EXAMPLE) {
-            assert!(readme.contains(line), "README.md does not show `{line}`: change it, or xtask/src/dev/calls.rs");
+            assert!(readme.contains(line), "the manual does not show `{line}`: change it, or xtask/src/dev/calls.rs");
         }
-        assert!(readme.contains("client/examples/wallet.rs"), "README.md does not lead to the client's example");
+        assert!(readme.contains("client/examples/wallet.rs"), "the manual does not lead to the client's example");
     }
 }

@@ -1,19 +1,20 @@
-//! `cargo xtask dev`: from a clone to nodes that answer, in one command.
+//! `cargo xtask dev`: builds the node, starts a local cluster and makes the manual's first calls.
 
 mod calls;
 mod nodes;
 
-use crate::{house, needs, passing};
+use crate::cargo::{self, Profile};
+use crate::{apt, paths};
 use anyhow::{Context, Result, bail};
 use calls::Folder;
 use nodes::Nodes;
-use std::fs;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::time::Instant;
 
 /// `dev`'s arguments. The two addresses are for machines on which a port is taken.
 pub struct Options {
+    profile: Profile,
     nodes: u16,
     data: Option<PathBuf>,
     once: bool,
@@ -23,12 +24,12 @@ pub struct Options {
     listen: SocketAddr,
 }
 
-const USAGE: &str = "cargo xtask dev [--nodes N] [--data DIR] [--once] [--calls] [--http ADDR] [--listen ADDR]";
+const USAGE: &str = "cargo xtask dev [--release] [--nodes N] [--data DIR] [--once] [--calls] [--http ADDR] [--listen ADDR]";
 
 impl Options {
     fn parse(args: &[String]) -> Result<Options> {
         let (http, listen) = ("127.0.0.1:8080".parse()?, "127.0.0.1:7070".parse()?);
-        let mut options = Options { nodes: 3, data: None, once: false, calls: false, http, listen };
+        let mut options = Options { profile: Profile::Dev, nodes: 3, data: None, once: false, calls: false, http, listen };
         let mut args = args.iter();
         while let Some(arg) = args.next() {
             let mut value = || args.next().with_context(|| format!("{arg} needs a value: {USAGE}"));
@@ -37,9 +38,10 @@ impl Options {
                 "--data" => options.data = Some(std::path::absolute(value()?)?),
                 "--http" => options.http = value()?.parse().context("--http takes ADDRESS:PORT")?,
                 "--listen" => options.listen = value()?.parse().context("--listen takes ADDRESS:PORT")?,
+                "--release" => options.profile = Profile::Release,
                 "--once" => options.once = true,
                 "--calls" => options.calls = true,
-                _ => bail!("`{arg}` is not known here: {USAGE}"),
+                _ => bail!("`{arg}` is not an option: {USAGE}"),
             }
         }
         if options.nodes == 0 {
@@ -51,48 +53,50 @@ impl Options {
 
 pub fn run(args: &[String]) -> Result<()> {
     let options = Options::parse(args)?;
-    needs::install(&[needs::CURL])?;
-    let node = house::target().join("release/commons");
+    apt::install(&[apt::CURL])?;
+    let node = options.profile.dir().join("commons");
     if options.calls {
         nodes::wait_until_ready(options.http, options.nodes, None)?;
-        return calls::make(&node, options.http, options.listen, Folder::Used);
+        return calls::make(options.profile, options.http, options.listen, Folder::Used);
     }
     let started = Instant::now();
-    let node = passing::build()?;
+    let node = cargo::build(options.profile, "commons")?;
     eprintln!("built {} in {} s", node.display(), started.elapsed().as_secs());
+    if options.profile == Profile::Dev {
+        eprintln!("this binary is unoptimised and several times slower than `cargo xtask dev --release`");
+    }
     if options.once { once(options, node, started) } else { stay(options, node) }
 }
 
-/// Starts, calls, stops. Without --data the folder is new, and the answers are the README's to the letter.
+/// Starts the nodes, makes the calls and stops. Without `--data` the directory is new, so the answers are checked too.
 fn once(options: Options, node: PathBuf, started: Instant) -> Result<()> {
-    let scratch = std::env::temp_dir().join(format!("commons-dev-{}", std::process::id()));
-    let data = options.data.clone().unwrap_or_else(|| scratch.clone());
+    let scratch = tempfile::Builder::new().prefix("commons-dev-").tempdir()?;
+    let data = options.data.clone().unwrap_or_else(|| scratch.path().join("data"));
     let folder = if data.exists() { Folder::Used } else { Folder::Fresh };
     let nodes = Nodes::start(&node, options.nodes, &data, options.http, options.listen)?;
-    let called = nodes.ready().and_then(|()| calls::make(&node, options.http, options.listen, folder));
+    let called = nodes.ready().and_then(|()| calls::make(options.profile, options.http, options.listen, folder));
     let stopped = nodes.stop();
     for error in [called.as_ref().err(), stopped.as_ref().err()].into_iter().flatten() {
         eprintln!("xtask: {error:#}");
     }
     if called.is_err() || stopped.is_err() {
-        bail!("dev --once did not go as the README has it: see above; the nodes' folders are in {}", data.display());
+        let _ = scratch.keep();
+        bail!("the calls did not give the documented results (see above); the nodes' data is in {}", data.display());
     }
-    if options.data.is_none() {
-        fs::remove_dir_all(&scratch).with_context(|| format!("cannot remove {}", scratch.display()))?;
-    }
-    eprintln!("all calls answered as the README has it; the nodes are gone ({} s)", started.elapsed().as_secs());
+    eprintln!("all calls gave the documented results, and the nodes have stopped ({} s)", started.elapsed().as_secs());
     Ok(())
 }
 
-/// Becomes `commons dev`, so that Ctrl-C and SIGTERM reach it and nobody stands between; the calls are made from beside it.
+/// Replaces this process with `commons dev`, so that Ctrl-C and SIGTERM reach it. A second process makes the calls.
 fn stay(options: Options, node: PathBuf) -> Result<()> {
     use std::os::unix::process::CommandExt;
-    let data = options.data.unwrap_or_else(|| house::cache().join("dev"));
+    let data = options.data.unwrap_or_else(|| paths::cache().join("dev"));
     eprintln!("data in {}", data.display());
     let mut dev = nodes::command(&node, options.nodes, &data, options.http, options.listen)?;
     let mut caller = std::process::Command::new("sh");
-    // Through a shell that ends at once: the caller then is nobody's zombie.
+    // The shell exits at once, so the caller is adopted by init and leaves no zombie.
     caller.arg("-c").arg("\"$0\" \"$@\" &").arg(std::env::current_exe()?).args(["dev", "--calls"]);
+    caller.args((options.profile == Profile::Release).then_some("--release"));
     caller.arg("--nodes").arg(options.nodes.to_string());
     caller.arg("--http").arg(options.http.to_string()).arg("--listen").arg(options.listen.to_string());
     caller.status().context("cannot start sh")?;
@@ -108,9 +112,10 @@ mod tests {
     }
 
     #[test]
-    fn the_contract_is_understood() {
+    fn options_are_parsed() {
         let options = parse("--nodes 3 --data /x --once").unwrap();
         assert!(options.nodes == 3 && options.once && options.data == Some("/x".into()) && !options.calls);
+        assert_eq!((options.profile, parse("--release").unwrap().profile), (Profile::Dev, Profile::Release));
         assert_eq!(parse("").unwrap().http.port(), 8080);
     }
 

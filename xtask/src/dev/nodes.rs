@@ -1,4 +1,4 @@
-//! The running `commons dev` and its nodes: started, waited for, and gone by their pids.
+//! Starts `commons dev`, waits until its nodes are ready, and stops them by pid.
 
 use anyhow::{Context, Result, bail};
 use std::cell::RefCell;
@@ -10,7 +10,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// The contract gives a node 10 s to drain; the parent waits for all of them.
+/// A node has 10 s to drain, and the parent waits for all of them.
 const GONE_WITHIN: Duration = Duration::from_secs(15);
 const POLL: Duration = Duration::from_millis(50);
 
@@ -21,7 +21,7 @@ pub struct Nodes {
     count: u16,
 }
 
-/// The command of the contract, once the ports are known to be free.
+/// The `commons dev` command line. Fails if one of its ports is taken.
 pub fn command(node: &Path, count: u16, data: &Path, http: SocketAddr, listen: SocketAddr) -> Result<Command> {
     for nth in 0..count {
         for (flag, first) in [("--http", http), ("--listen", listen)] {
@@ -69,7 +69,7 @@ impl Nodes {
             signal("KILL", *pid)?;
         }
         if !left.is_empty() {
-            bail!("commons dev went and left nodes behind: pids {left:?}, now killed");
+            bail!("commons dev exited and left nodes behind: pids {left:?}, now killed");
         }
         if !status.success() {
             bail!("commons dev ended with {status} after SIGTERM; it should drain and exit 0");
@@ -78,7 +78,7 @@ impl Nodes {
     }
 }
 
-/// The pid in the folder's pid file, if it is a `commons` that runs. Pids are used again, so the program is looked at.
+/// The pid in the folder's pid file, if it is a `commons` that runs. Pids are reused, so the executable is checked.
 fn running_node(dir: &Path) -> Option<u32> {
     let pid = fs::read_to_string(dir.join("pid")).ok()?.trim().parse().ok()?;
     let program = fs::read_link(format!("/proc/{pid}/exe")).ok()?;
@@ -101,7 +101,7 @@ pub fn wait_until_ready(http: SocketAddr, count: u16, mut dev: Option<&mut Child
             if let Some(dev) = &mut dev
                 && let Some(status) = dev.try_wait()?
             {
-                bail!("commons dev ended with {status} before it was ready; its words are above");
+                bail!("commons dev ended with {status} before it was ready; see its messages above");
             }
             Ok(is_ready(address).then_some(()))
         })?;
@@ -124,7 +124,7 @@ fn is_ready(address: SocketAddr) -> bool {
     ask().unwrap_or(false)
 }
 
-/// Asks until there is an answer or the time is over.
+/// Polls until there is a result or the limit has passed.
 fn wait<T>(limit: Duration, mut ask: impl FnMut() -> Result<Option<T>>) -> Result<Option<T>> {
     let started = Instant::now();
     loop {

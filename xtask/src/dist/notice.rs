@@ -1,6 +1,6 @@
-//! The notices that must go wherever the program goes: of the data in it, and of the crates it is made of.
+//! Builds the NOTICE file that ships with the binary, covering its embedded data and the crates that it links.
 
-use crate::{cargo, house};
+use crate::{cargo, paths, process};
 use anyhow::{Context, Result};
 use std::collections::BTreeMap;
 use std::fmt::Write;
@@ -10,11 +10,11 @@ use std::path::Path;
 /// Deep enough for the C libraries that crates carry, and for our services' data.
 const DEPTH: usize = 3;
 
-/// Ours, then every crate with its licence, then each text once.
-pub fn whole() -> Result<String> {
+/// Our own notice, then every crate with its licence, then each distinct licence text once.
+pub fn text() -> Result<String> {
     let tree = ["tree", "--quiet", "-p", "node", "--edges", "normal", "--prefix", "none", "--format", "|{p} "];
-    let (linked, metadata) = (super::said(&mut cargo::asking(&tree))? + " ", cargo::metadata(true)?);
-    let mut notice = fs::read_to_string(house::root().join("NOTICE"))? + "\nThe program is made of these crates:\n\n";
+    let (linked, metadata) = (process::output(&mut cargo::command(&tree))? + " ", cargo::metadata()?);
+    let mut notice = fs::read_to_string(paths::root().join("NOTICE"))? + "\nThe program is made of these crates:\n\n";
     let mut texts = BTreeMap::<String, Vec<&str>>::new();
     for package in metadata["packages"].as_array().context("cargo metadata without packages")? {
         let [name, version, licence, manifest] =

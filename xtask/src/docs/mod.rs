@@ -1,21 +1,21 @@
-//! `cargo xtask docs [DIR]`: the catalogue's docs as a static site, a page a service.
+//! `cargo xtask docs [DIR]`: generates the API reference as a static site, with one page per service.
 //!
-//! Made from `services/openapi.json`, so nothing is compiled. Links are relative and there is no script: the folder works from a
-//! disk and under any path of any server.
+//! The source is `services/openapi.json`, so nothing is compiled. The pages have relative links and no scripts, so they
+//! work from a disk and under any path of any server.
 
 mod fields;
 mod pages;
 #[cfg(test)]
 mod tests;
 
-use crate::house;
+use crate::paths;
 use anyhow::{Context, Result, bail};
 use std::fs;
 use std::path::PathBuf;
 
 pub fn run(args: &[String]) -> Result<()> {
     let dir = match args {
-        [] => house::root().join("target/docs"),
+        [] => paths::root().join("target/docs"),
         [dir] if !dir.starts_with('-') => PathBuf::from(dir),
         _ => bail!("cargo xtask docs [DIR]"),
     };
@@ -28,7 +28,7 @@ pub fn run(args: &[String]) -> Result<()> {
 }
 
 fn openapi() -> Result<String> {
-    fs::read_to_string(house::root().join("services/openapi.json")).context("cannot read services/openapi.json")
+    fs::read_to_string(paths::root().join("services/openapi.json")).context("cannot read services/openapi.json")
 }
 
 /// Each file's name and text.

@@ -1,4 +1,4 @@
-//! The making of the archive: killed at any moment it leaves no half archive, and two at once make one.
+//! Compiles the static archive. An interrupted run leaves no partial archive, and concurrent runs build it only once.
 
 use super::plan::{ARCHIVE, Plan};
 use anyhow::{Context, Result, bail};
@@ -10,8 +10,8 @@ use std::thread;
 use std::time::Instant;
 
 /// Compiles into `<dir>.partial` and renames it when it is whole. Objects of a killed run are kept and not made again.
-pub fn archive(plan: &Plan, shelf: &Path, dir: &Path) -> Result<()> {
-    let lock = File::create(shelf.join("lock")).context("cannot make the lock file")?;
+pub fn archive(plan: &Plan, archives: &Path, dir: &Path) -> Result<()> {
+    let lock = File::create(archives.join("lock")).context("cannot make the lock file")?;
     if lock.try_lock().is_err() {
         eprintln!("RocksDB: another xtask is compiling it; waiting");
         lock.lock().context("cannot lock")?;
@@ -24,9 +24,9 @@ pub fn archive(plan: &Plan, shelf: &Path, dir: &Path) -> Result<()> {
     work.push(".partial"); // not with_extension: the version has dots
     let work = PathBuf::from(work);
     fs::create_dir_all(&work).with_context(|| format!("cannot make {}", work.display()))?;
-    eprintln!("RocksDB: compiling one archive into {} (3 to 6 minutes on two cores, once a machine)", dir.display());
+    eprintln!("RocksDB: compiling one archive into {} (a few minutes, once per machine)", dir.display());
     let objects = compile(plan, &work, started)?;
-    let made = making(&work.join(ARCHIVE));
+    let made = temporary_name(&work.join(ARCHIVE));
     let output = Command::new("ar")
         .arg("crs")
         .arg(&made)
@@ -36,7 +36,7 @@ pub fn archive(plan: &Plan, shelf: &Path, dir: &Path) -> Result<()> {
     if !output.status.success() {
         bail!("ar failed:\n{}", String::from_utf8_lossy(&output.stderr));
     }
-    keep(&made, &work.join(ARCHIVE))?;
+    sync_and_rename(&made, &work.join(ARCHIVE))?;
     for entry in fs::read_dir(&work)? {
         let path = entry?.path();
         if path != work.join(ARCHIVE) {
@@ -48,7 +48,7 @@ pub fn archive(plan: &Plan, shelf: &Path, dir: &Path) -> Result<()> {
     Ok(())
 }
 
-/// One compiler a core, each taking the next unit; the first error stops the taking.
+/// Runs one compiler per core until all units are compiled or one of them fails.
 fn compile(plan: &Plan, work: &Path, started: Instant) -> Result<Vec<PathBuf>> {
     let units = plan.units()?;
     let objects: Vec<PathBuf> = (0..units.len()).map(|n| work.join(format!("unit{n}.o"))).collect();
@@ -90,21 +90,21 @@ fn unit(plan: &Plan, text: &str, object: &Path) -> Result<()> {
     }
     let source = object.with_extension("cc");
     fs::write(&source, text)?;
-    let made = making(object);
+    let made = temporary_name(object);
     let output = plan.compile(&source, &made).output().context("cannot start the C++ compiler")?;
     if !output.status.success() {
         bail!("compiling {} failed:\n{}", source.display(), String::from_utf8_lossy(&output.stderr));
     }
-    keep(&made, object)
+    sync_and_rename(&made, object)
 }
 
-/// A name of this process alone: the compiler of a killed xtask may still be writing under its own.
-fn making(file: &Path) -> PathBuf {
+/// A temporary name that is unique to this process, because the compiler of a killed xtask may still be writing.
+fn temporary_name(file: &Path) -> PathBuf {
     file.with_extension(format!("{}.making", std::process::id()))
 }
 
-/// A name stands for a whole file, after a power cut too.
-fn keep(made: &Path, name: &Path) -> Result<()> {
+/// Syncs before renaming, so that the final name refers to a complete file even after a power cut.
+fn sync_and_rename(made: &Path, name: &Path) -> Result<()> {
     File::open(made)?.sync_all()?;
     Ok(fs::rename(made, name)?)
 }

@@ -1,5 +1,6 @@
-//! What to compile and how: librocksdb-sys's build script for 64-bit Linux, read once and written down.
+//! The sources and compiler flags of the static archive. They follow the build script of librocksdb-sys for 64-bit Linux.
 
+use crate::cargo::Profile;
 use anyhow::{Context, Result, bail};
 use serde_json::Value;
 use std::env;
@@ -14,7 +15,7 @@ pub const ARCHIVE: &str = "librocksdb.a";
 const UNITS: usize = 12;
 
 /// `build_rocksdb` of librocksdb-sys 0.19 with the feature lz4; `cc` adds the first line.
-const FLAGS: &str = "-O3 -ffunction-sections -fdata-sections -fPIC -w \
+const FLAGS: &str = "-ffunction-sections -fdata-sections -fPIC -w \
     -std=c++20 -include cstdint -DNDEBUG=1 -DLZ4=1 -DHAVE_ALIGNED_NEW -DHAVE_UINT128_EXTENSION \
     -DOS_LINUX -DROCKSDB_PLATFORM_POSIX -DROCKSDB_LIB_IO_POSIX -DROCKSDB_SCHED_GETCPU_PRESENT \
     -DROCKSDB_AUXV_GETAUXVAL_PRESENT -DROCKSDB_FALLOCATE_PRESENT -DROCKSDB_RANGESYNC_PRESENT";
@@ -25,22 +26,30 @@ pub struct Plan {
     pub sources: PathBuf,
     lz4: PathBuf,
     compiler: String,
+    optimisation: &'static str,
 }
 
 impl Plan {
     /// From `cargo metadata`, so that Cargo.lock decides which RocksDB it is.
-    pub fn new(metadata: &Value) -> Result<Plan> {
+    pub fn new(metadata: &Value, profile: Profile) -> Result<Plan> {
         let (version, sources) = locate(metadata, "librocksdb-sys")?;
         let (_, lz4) = locate(metadata, "lz4-sys")?;
         let compiler = env::var("CXX").ok().filter(|cxx| !cxx.is_empty()).unwrap_or_else(|| "g++".into());
-        Ok(Plan { version, sources, lz4, compiler })
+        let optimisation = if profile == Profile::Release { "-O3" } else { "-O0" };
+        Ok(Plan { version, sources, lz4, compiler, optimisation })
     }
 
-    /// Names all that decides what is in the archive: versions, flags, compiler.
+    /// The version of RocksDB that the crate bundles. The crate's own version ends with it, as in `0.19.0+11.8.1`.
+    pub fn rocksdb_version(&self) -> &str {
+        self.version.rsplit('+').next().unwrap_or_default()
+    }
+
+    /// A directory name that changes with the version, the flags and the compiler.
     pub fn key(&self) -> String {
         let version = Command::new(&self.compiler).arg("--version").output().map(|out| out.stdout).unwrap_or_default();
-        let said = format!("{UNITS} {FLAGS} {:?} {}", cpu_flags(), String::from_utf8_lossy(&version));
-        format!("{}-{:016x}", self.version, fnv1a(said.as_bytes()))
+        let version = String::from_utf8_lossy(&version);
+        let inputs = format!("{UNITS} {} {FLAGS} {:?} {version}", self.optimisation, cpu_flags());
+        format!("{}-{:016x}", self.version, fnv1a(inputs.as_bytes()))
     }
 
     /// The text of each unity file: every twelfth source, an order known to compile without a clash of file-local names.
@@ -60,7 +69,7 @@ impl Plan {
     /// The compiler's command for one unity file. lz4 itself is lz4-sys's, compiled by cargo; here only its header is needed.
     pub fn compile(&self, unit: &Path, object: &Path) -> Command {
         let mut command = Command::new(&self.compiler);
-        command.current_dir(&self.sources).args(FLAGS.split_whitespace()).args(cpu_flags());
+        command.current_dir(&self.sources).arg(self.optimisation).args(FLAGS.split_whitespace()).args(cpu_flags());
         for include in ["rocksdb/include", "rocksdb", "rocksdb/third-party/gtest-1.8.1/fused-src", "."] {
             command.arg("-I").arg(include);
         }
@@ -84,7 +93,7 @@ fn locate(metadata: &Value, name: &str) -> Result<(String, PathBuf)> {
     Ok((found["version"].as_str().unwrap_or_default().into(), dir.into()))
 }
 
-/// A hash that no release of Rust will change under us.
+/// FNV-1a. Unlike the standard library's hash, it does not change between Rust releases.
 fn fnv1a(bytes: &[u8]) -> u64 {
     bytes.iter().fold(0xcbf2_9ce4_8422_2325, |hash, byte| (hash ^ u64::from(*byte)).wrapping_mul(0x0000_0100_0000_01b3))
 }
@@ -101,15 +110,14 @@ mod tests {
 
     #[test]
     fn each_source_is_in_one_unit_and_the_template_in_none() {
-        let dir = env::temp_dir().join(format!("xtask-plan-{}", std::process::id()));
-        fs::create_dir_all(&dir).unwrap();
+        let temporary = tempfile::tempdir().unwrap();
+        let dir = temporary.path();
         let names: Vec<String> = (0..30).map(|n| format!("db/f{n}.cc")).collect();
         fs::write(dir.join("rocksdb_lib_sources.txt"), names.join("\n") + "\nutil/build_version.cc\n").unwrap();
         let manifest = dir.join("Cargo.toml");
         let package = |name: &str| json!({ "name": name, "version": "1", "manifest_path": manifest });
-        let plan = Plan::new(&json!({ "packages": [package("librocksdb-sys"), package("lz4-sys")] })).unwrap();
+        let plan = Plan::new(&json!({ "packages": [package("librocksdb-sys"), package("lz4-sys")] }), Profile::Dev).unwrap();
         let all = plan.units().unwrap().concat();
-        fs::remove_dir_all(&dir).unwrap();
         assert!(names.iter().all(|name| all.matches(&format!("\"rocksdb/{name}\"")).count() == 1));
         assert_eq!(all.matches("build_version.cc").count(), 1);
     }

@@ -1,61 +1,43 @@
-//! Licences, bans and sources of the crates from outside; advisories when their database can be had.
+//! Checks the licences, bans, sources and security advisories of dependencies with cargo-deny.
 
-use super::{Done, Round};
-use crate::{cargo, house};
-use anyhow::{Context, Result, bail};
+use super::run_within;
+use crate::{cargo, paths, process, tools};
+use anyhow::Result;
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
-use std::time::Instant;
 
-/// Pinned, so that a new check of theirs does not fail a change of ours.
-const VERSION: &str = "0.20.2";
+/// Pinned, so that a new check in cargo-deny does not fail an unrelated change.
+const VERSION: &str = "0.19.0";
 
-pub fn check(round: Round) -> Result<Done> {
-    if round == Round::Fast {
-        return Ok(Done::Skipped("not in the fast round".into()));
-    }
-    let tool = install()?;
-    cargo::run(&mut deny(&tool, &["check", "licenses", "bans", "sources"]))?;
-    // The database is a git repository: not everywhere can it be reached, and without it this check says nothing.
-    let fetched = deny(&tool, &["fetch", "db"]).stderr(Stdio::null()).status();
-    if !fetched.is_ok_and(|status| status.success()) {
-        return Ok(Done::But("advisories NOT checked: their database could not be fetched".into()));
-    }
-    cargo::run(&mut deny(&tool, &["check", "--disable-fetch", "advisories"]))?;
-    Ok(Done::But("advisories checked".into()))
+pub fn licences() -> Result<()> {
+    run_within(5, deny()?.args(["check", "licenses", "bans", "sources"]))
 }
 
-/// A limit for the network's sake; the checks themselves take a second.
-fn deny(tool: &PathBuf, args: &[&str]) -> Command {
+/// The advisory database is a git repository that some networks cannot reach. The step then says that it checked nothing.
+pub fn advisories() -> Result<()> {
+    if !deny()?.args(["fetch", "db"]).stderr(Stdio::null()).status()?.success() {
+        eprintln!("advisories were NOT checked: their database could not be fetched");
+        return Ok(());
+    }
+    run_within(5, deny()?.args(["check", "--disable-fetch", "advisories"]))
+}
+
+fn deny() -> Result<Command> {
     let mut command = Command::new("timeout");
-    command.arg("120").arg(tool).arg("deny").args(["--log-level", "error"]).args(args);
-    command.current_dir(house::root()).stdin(Stdio::null());
-    command
+    command.arg("120").arg(install()?.join("bin/cargo-deny")).args(["deny", "--log-level", "error"]);
+    command.current_dir(paths::root()).stdin(Stdio::null());
+    Ok(command)
 }
 
-/// Once a machine, 80 s: it runs for a second, so nothing of it needs to be optimised.
 fn install() -> Result<PathBuf> {
-    let home = house::cache().join(format!("tools/cargo-deny-{VERSION}"));
-    let tool = home.join("bin/cargo-deny");
-    if tool.is_file() {
-        return Ok(tool);
+    if let Some(prefix) = tools::conda("cargo-deny", &[&format!("cargo-deny={VERSION}")], |_| Ok(())) {
+        return Ok(prefix);
     }
-    eprintln!("cargo-deny {VERSION}: compiling it (about 80 s on two cores, once a machine)");
-    let started = Instant::now();
-    let building = house::cache().join(format!("tools/building-{}", std::process::id()));
-    let mut command = cargo::asking(&["install", "cargo-deny", "--version", VERSION, "--locked", "--quiet"]);
-    command.arg("--root").arg(&home).env("CARGO_TARGET_DIR", &building);
-    for (name, value) in [("OPT_LEVEL", "0"), ("LTO", "off"), ("CODEGEN_UNITS", "256"), ("DEBUG", "false")] {
-        command.env(format!("CARGO_PROFILE_RELEASE_{name}"), value);
-    }
-    let installed = cargo::run(&mut command);
-    if building.exists() {
-        std::fs::remove_dir_all(&building).with_context(|| format!("cannot remove {}", building.display()))?;
-    }
-    installed?;
-    if !tool.is_file() {
-        bail!("cargo install made no {}", tool.display());
-    }
-    eprintln!("cargo-deny {VERSION}: done in {} s", started.elapsed().as_secs());
-    Ok(tool)
+    tools::cached("cargo-deny-source", VERSION, |root| {
+        eprintln!("compiling cargo-deny takes a few minutes, once per machine");
+        let target = tempfile::tempdir_in(paths::cache())?;
+        let args = ["install", "cargo-deny", "--version", VERSION, "--locked", "--quiet", "--debug", "--root"];
+        let mut install = cargo::command(&args);
+        process::run(install.arg(root).env("CARGO_TARGET_DIR", target.path()).env("CARGO_PROFILE_DEV_DEBUG", "false"))
+    })
 }

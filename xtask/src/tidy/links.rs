@@ -1,23 +1,17 @@
-//! Links from Markdown to files of the clone lead somewhere.
+//! Every relative link in Markdown leads to a file or directory, and its anchor to a heading.
 
 use super::Finding;
-use super::house::House;
+use super::workspace::{File, Workspace};
 
-pub fn resolve(house: &House) -> Vec<Finding> {
+pub fn resolve(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for file in house.files.iter().filter(|file| file.path.ends_with(".md")) {
+    for file in workspace.markdown() {
         let mut in_code = false;
         for (number, line) in (1..).zip(file.text.lines()) {
             in_code ^= line.trim_start().starts_with("```");
             for target in targets(line).into_iter().filter(|_| !in_code) {
-                let to = target.split(['#', ' ']).next().unwrap_or_default();
-                let is_local = !to.is_empty() && !to.contains("://") && !to.starts_with("mailto:");
-                if is_local && !join(&file.path, to).is_some_and(|path| path.is_empty() || house.has(&path)) {
-                    findings.push(Finding::new(
-                        &file.path,
-                        number,
-                        format!("the link to {to} leads nowhere in the clone"),
-                    ));
+                if !target.contains("://") && !target.starts_with("mailto:") && !exists(workspace, file, target) {
+                    findings.push(Finding::new(&file.path, number, format!("the link to {target} is broken")));
                 }
             }
         }
@@ -25,7 +19,25 @@ pub fn resolve(house: &House) -> Vec<Finding> {
     findings
 }
 
-/// What stands in `](…)`, outside of code spans.
+fn exists(workspace: &Workspace, from: &File, target: &str) -> bool {
+    let target = target.split(' ').next().unwrap_or_default();
+    let (to, anchor) = target.split_once('#').unwrap_or((target, ""));
+    let Some(path) = (if to.is_empty() { Some(from.path.clone()) } else { join(&from.path, to) }) else { return false };
+    match workspace.file(&path) {
+        Some(page) if path.ends_with(".md") && !anchor.is_empty() => {
+            page.text.lines().filter(|line| line.starts_with('#')).any(|heading| anchor_of(heading) == anchor)
+        }
+        _ => path.is_empty() || workspace.has(&path),
+    }
+}
+
+/// The anchor that GitHub gives a heading.
+fn anchor_of(heading: &str) -> String {
+    let title = heading.trim_start_matches('#').trim().to_lowercase().replace(' ', "-");
+    title.chars().filter(|c| c.is_alphanumeric() || "-_".contains(*c)).collect()
+}
+
+/// The contents of each `](…)` outside code spans.
 fn targets(line: &str) -> Vec<&str> {
     let outside_code = line.split('`').step_by(2);
     outside_code
@@ -34,7 +46,7 @@ fn targets(line: &str) -> Vec<&str> {
         .collect()
 }
 
-/// The path from the root, or None when it leaves the clone.
+/// The path from the root, or None when it leaves the checkout.
 fn join(from: &str, to: &str) -> Option<String> {
     let mut parts: Vec<&str> = from.split('/').collect();
     parts.pop();
@@ -57,9 +69,9 @@ mod tests {
 
     #[test]
     fn links_lead_to_files_and_folders() {
-        let text = "[a](b.md#part) [c](../wire/) [d](gone.md)\n[out](../../x) [web](https://a.b/c)\n```\n[no](x)\n```\n`[no](y)` [up](..)\n";
-        let house = House::of(&[("docs/a.md", text), ("docs/b.md", ""), ("wire/src/lib.rs", "")]);
-        let lines: Vec<_> = resolve(&house).iter().map(|finding| finding.line).collect();
-        assert_eq!(lines, [1, 2]);
+        let text = "[a](b.md#part) [c](../wire/) [d](gone.md)\n[out](../../x) [web](https://a.b/c)\n```\n[no](x)\n```\n`[no](y)` [up](..)\n[e](b.md#gone)\n";
+        let workspace = Workspace::of(&[("docs/a.md", text), ("docs/b.md", "## Part"), ("wire/src/lib.rs", "")]);
+        let lines: Vec<_> = resolve(&workspace).iter().map(|finding| finding.line).collect();
+        assert_eq!(lines, [1, 2, 7]);
     }
 }

@@ -1,7 +1,8 @@
-//! The one dependency table, and what each manifest must have. Read by line: our manifests are plain.
+//! Rules for Cargo manifests: one table of dependencies with a reason for each, and shared lints.
 
 use super::Finding;
-use super::house::House;
+use super::workspace::{File, Workspace};
+use toml::de::{DeTable, DeValue};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
@@ -10,80 +11,88 @@ pub enum Kind {
     Dev,
 }
 
-pub struct Dependency<'a> {
-    pub name: &'a str,
+const TABLES: [(&str, Kind); 3] =
+    [("dependencies", Kind::Normal), ("dev-dependencies", Kind::Dev), ("build-dependencies", Kind::Build)];
+
+pub struct Dependency {
+    pub name: String,
     pub line: usize,
     pub kind: Kind,
-    /// What follows the name: `.workspace = true`, `= { … }`.
-    rest: &'a str,
+    /// It takes its version from the root manifest.
+    inherited: bool,
+    /// It is one of our own crates, named by its path.
+    has_path: bool,
 }
 
-pub fn dependencies(text: &str) -> Vec<Dependency<'_>> {
-    let mut kind = None;
+/// Cargo has already rejected a manifest that does not parse, since it built xtask.
+fn parse(manifest: &File) -> DeTable<'_> {
+    DeTable::parse(&manifest.text).map(toml::Spanned::into_inner).unwrap_or_default()
+}
+
+fn table<'a>(parent: &'a DeTable<'a>, key: &str) -> Option<&'a DeTable<'a>> {
+    parent.get(key)?.get_ref().as_table()
+}
+
+fn inherits(table: &DeTable) -> bool {
+    table.get("workspace").is_some_and(|value| matches!(value.get_ref(), DeValue::Boolean(true)))
+}
+
+/// The dependencies of a package, including those for particular targets.
+pub fn dependencies(manifest: &File) -> Vec<Dependency> {
+    let root = parse(manifest);
+    let targets = table(&root, "target").into_iter().flat_map(|targets| targets.values());
+    let parents = std::iter::once(&root).chain(targets.filter_map(|target| target.get_ref().as_table()));
+    let mut all: Vec<_> = parents.flat_map(|parent| dependencies_in(manifest, parent)).collect();
+    all.sort_by_key(|dependency| dependency.line);
+    all
+}
+
+fn dependencies_in(manifest: &File, parent: &DeTable) -> Vec<Dependency> {
     let mut found = Vec::new();
-    for (number, line) in (1..).zip(text.lines().map(str::trim)) {
-        if line.starts_with('[') {
-            kind = match line.trim_matches(['[', ']']).rsplit('.').next() {
-                Some("dependencies") if !line.contains("workspace.") => Some(Kind::Normal),
-                Some("dev-dependencies") => Some(Kind::Dev),
-                Some("build-dependencies") => Some(Kind::Build),
-                _ => None,
-            };
-        } else if let Some(kind) = kind
-            && let Some(end) = line.find(['.', ' ', '='])
-            && !line.starts_with('#')
-        {
-            found.push(Dependency { name: &line[..end], line: number, kind, rest: &line[end..] });
+    for (key, kind) in TABLES {
+        for (name, value) in table(parent, key).into_iter().flatten() {
+            let fields = value.get_ref().as_table();
+            found.push(Dependency {
+                name: name.get_ref().to_string(),
+                line: manifest.line_at(name.span().start),
+                kind,
+                inherited: fields.is_some_and(inherits),
+                has_path: fields.is_some_and(|fields| fields.contains_key("path")),
+            });
         }
     }
     found
 }
 
-/// Each outside crate has a word on why it is here, on its line.
-pub fn reasons(house: &House) -> Vec<Finding> {
-    let Some(root) = house.root_manifest() else { return Vec::new() };
-    let mut in_table = false;
+/// Each outside crate has a comment on its line that says why it is needed.
+pub fn reasons(workspace: &Workspace) -> Vec<Finding> {
+    let Some(manifest) = workspace.file("Cargo.toml") else { return Vec::new() };
+    let root = parse(manifest);
+    let dependencies = table(&root, "workspace").map(|table| dependencies_in(manifest, table)).unwrap_or_default();
+    let has_reason = |dependency: &Dependency| {
+        let line = manifest.text.lines().nth(dependency.line - 1).unwrap_or_default();
+        line.rsplit_once('#').is_some_and(|(_, reason)| reason.trim().len() >= 8)
+    };
+    let without = dependencies.iter().filter(|dependency| !dependency.has_path && !has_reason(dependency));
+    let message = "this dependency has no reason: write `name = … # why it is needed`";
+    without.map(|dependency| Finding::new(&manifest.path, dependency.line, message)).collect()
+}
+
+/// The versions of outside crates are chosen once, in the root manifest.
+pub fn one_table(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (number, line) in (1..).zip(root.text.lines()) {
-        if line.starts_with('[') {
-            in_table = line == "[workspace.dependencies]";
-            continue;
-        }
-        let is_outside = in_table && line.contains('=') && !line.starts_with('#') && !line.contains("path = ");
-        // The last `#`, since a value may hold one; a reason is words, not a mark.
-        let reason = line.rsplit_once('#').map_or("", |(_, reason)| reason.trim());
-        if is_outside && reason.len() < 8 {
-            findings.push(Finding::new(
-                &root.path,
-                number,
-                "a dependency without its reason: `name = … # why it is here`",
-            ));
+    for manifest in workspace.manifests() {
+        for Dependency { name, line, .. } in dependencies(manifest).iter().filter(|it| !it.inherited && !it.has_path) {
+            let message = format!("{name} has its own version here: write `{name}.workspace = true`");
+            findings.push(Finding::new(&manifest.path, *line, message));
         }
     }
     findings
 }
 
-/// Versions and features are decided once, in the root's table.
-pub fn one_table(house: &House) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    for manifest in house.manifests() {
-        for dependency in dependencies(&manifest.text) {
-            let rest = dependency.rest.replace(' ', "");
-            if !rest.starts_with(".workspace=true") && !rest.contains("workspace=true") {
-                let what = format!("{} has its own version here: write `{0}.workspace = true`", dependency.name);
-                findings.push(Finding::new(&manifest.path, dependency.line, what));
-            }
-        }
-    }
-    findings
-}
-
-pub fn lints(house: &House) -> Vec<Finding> {
-    let lacks = |text: &str| !text.replace(' ', "").contains("[lints]\nworkspace=true");
-    let without = house.manifests().filter(|manifest| lacks(&manifest.text));
-    without
-        .map(|manifest| Finding::new(&manifest.path, 1, "lints are the house's: add `[lints]` with `workspace = true`"))
-        .collect()
+pub fn lints(workspace: &Workspace) -> Vec<Finding> {
+    let without = workspace.manifests().filter(|manifest| !table(&parse(manifest), "lints").is_some_and(inherits));
+    without.map(|manifest| Finding::new(&manifest.path, 1, "add `[lints]` with `workspace = true`")).collect()
 }
 
 #[cfg(test)]
@@ -92,27 +101,28 @@ mod tests {
     use super::*;
 
     #[test]
-    fn dependencies_are_read_from_all_three_tables() {
+    fn dependencies_are_read_from_all_tables_in_any_form() {
         let text = "[package]\nname = \"x\"\n[dependencies]\na.workspace = true\n# b = 1\n[dev-dependencies]\nb = { workspace = true }\n\
-                    [target.'cfg(unix)'.build-dependencies]\nc = \"1\"\n[features]\nd = []\n";
-        let found: Vec<_> = dependencies(text).iter().map(|found| (found.name, found.line, found.kind)).collect();
-        assert_eq!(found, [("a", 4, Kind::Normal), ("b", 7, Kind::Dev), ("c", 9, Kind::Build)]);
+                    [target.'cfg(unix)'.build-dependencies]\nc = \"1\"\n[features]\nd = []\n[dependencies.e]\nversion = \"1\"\n";
+        let found = dependencies(&File { path: "x/Cargo.toml".into(), text: text.into() });
+        let found: Vec<_> = found.iter().map(|found| (found.name.as_str(), found.line, found.kind)).collect();
+        assert_eq!(found, [("a", 4, Kind::Normal), ("b", 7, Kind::Dev), ("c", 9, Kind::Build), ("e", 12, Kind::Normal)]);
     }
 
     #[test]
     fn a_dependency_says_why() {
-        let text = "[workspace.dependencies]\nwire = { path = \"wire\" }\na = \"1\"\nb = \"1\" # the HTTP door\nc = \"1\" # !\n[profile.release]\nd = 1\n";
+        let text = "[workspace.dependencies]\nwire = { path = \"wire\" }\na = \"1\"\nb = \"1\" # the HTTP server\nc = \"1\" # !\n[profile.release]\nd = 1\n";
         assert_eq!(found(reasons, "Cargo.toml", text), [3, 5]);
     }
 
     #[test]
-    fn versions_live_in_the_root() {
+    fn versions_are_in_the_root_manifest() {
         let text = "[dependencies]\na = \"1\"\nb = { workspace = true, optional = true }\nc.workspace = true\n";
         assert_eq!(found(one_table, "wire/Cargo.toml", text), [2]);
     }
 
     #[test]
-    fn lints_are_the_houses() {
+    fn lints_are_shared() {
         assert_eq!(found(lints, "wire/Cargo.toml", "[package]\n"), [1]);
         clean(lints, "wire/Cargo.toml", "[package]\n\n[lints]\nworkspace = true\n");
     }

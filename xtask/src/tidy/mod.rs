@@ -1,40 +1,41 @@
-//! `cargo xtask tidy`: the house rules that no compiler keeps, as a test of a second.
+//! `cargo xtask tidy`: checks the project rules that the compiler does not.
 //!
-//! A rule is a function from the house to findings. An exception is said where it is made, with its reason:
-//! `// tidy: sleep because the kernel tells nobody when the port is free`, on the line or the one above it.
+//! A rule is a function from the workspace's files to findings. To make an exception, give its reason on the same line or
+//! the one above: `// tidy: sleep because the kernel does not signal when the port is free`.
 
-mod arrows;
-mod house;
+mod citations;
+mod layers;
 mod links;
 mod manifest;
 mod scan;
 mod text;
+mod workspace;
 
 use anyhow::{Result, bail};
-use house::House;
+use workspace::Workspace;
 use std::fmt;
 
 pub struct Finding {
     path: String,
     line: usize,
-    what: String,
+    message: String,
 }
 
 impl Finding {
-    fn new(path: &str, line: usize, what: impl Into<String>) -> Finding {
-        Finding { path: path.into(), line, what: what.into() }
+    fn new(path: &str, line: usize, message: impl Into<String>) -> Finding {
+        Finding { path: path.into(), line, message: message.into() }
     }
 }
 
 impl fmt::Display for Finding {
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        write!(f, "{}:{}: {}", self.path, self.line, self.what)
+        write!(f, "{}:{}: {}", self.path, self.line, self.message)
     }
 }
 
-const RULES: &[fn(&House) -> Vec<Finding>] = &[
-    arrows::between_rooms,
-    arrows::owners,
+const RULES: &[fn(&Workspace) -> Vec<Finding>] = &[
+    layers::direction,
+    layers::owners,
     manifest::reasons,
     manifest::one_table,
     manifest::lints,
@@ -46,30 +47,31 @@ const RULES: &[fn(&House) -> Vec<Finding>] = &[
     text::named_only_at_home,
     text::length,
     links::resolve,
+    citations::resolve,
 ];
 
 pub fn run(_: &[String]) -> Result<()> {
-    let house = House::read(crate::house::root())?;
-    let mut findings: Vec<Finding> = RULES.iter().flat_map(|rule| rule(&house)).collect();
+    let workspace = Workspace::read(crate::paths::root())?;
+    let mut findings: Vec<Finding> = RULES.iter().flat_map(|rule| rule(&workspace)).collect();
     findings.sort_by(|a, b| (&a.path, a.line).cmp(&(&b.path, b.line)));
     for finding in &findings {
         eprintln!("{finding}");
     }
     if !findings.is_empty() {
-        bail!("tidy: {} findings in {} files; each line above says what to do", findings.len(), house.files.len());
+        bail!("tidy: {} findings in {} files; each line above says what to do", findings.len(), workspace.files.len());
     }
-    eprintln!("tidy: {} files keep {} rules", house.files.len(), RULES.len());
+    eprintln!("tidy: {} files follow {} rules", workspace.files.len(), RULES.len());
     Ok(())
 }
 
-/// The findings of one rule on a house of one file, as line numbers: what the rules' own tests compare.
+/// The findings of one rule on a single file, as line numbers.
 #[cfg(test)]
-fn found(rule: fn(&House) -> Vec<Finding>, path: &str, text: &str) -> Vec<usize> {
-    let house = House::of(&[(path, text)]);
-    rule(&house).iter().map(|finding| finding.line).collect()
+fn found(rule: fn(&Workspace) -> Vec<Finding>, path: &str, text: &str) -> Vec<usize> {
+    let workspace = Workspace::of(&[(path, text)]);
+    rule(&workspace).iter().map(|finding| finding.line).collect()
 }
 
 #[cfg(test)]
-fn clean(rule: fn(&House) -> Vec<Finding>, path: &str, text: &str) {
+fn clean(rule: fn(&Workspace) -> Vec<Finding>, path: &str, text: &str) {
     assert!(found(rule, path, text).is_empty(), "a finding in {path}, where none should be");
 }

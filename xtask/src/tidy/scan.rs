@@ -1,5 +1,4 @@
-//! Rust source as the rules see it: lines with comments and the insides of strings blanked, so that a word in a sentence
-//! is not taken for code.
+//! Splits Rust source into lines with comments and string contents blanked out, so that rules do not mistake prose for code.
 
 pub struct Line<'a> {
     /// From 1, as editors count.
@@ -30,7 +29,7 @@ impl Line<'_> {
     }
 }
 
-/// `tidy: RULE because WHY`, where WHY is more than a grunt.
+/// `tidy: RULE because WHY`, where WHY has more than ten characters.
 pub fn excuse(line: &str, rule: &str) -> bool {
     let Some((_, rest)) = line.split_once("tidy: ") else { return false };
     rest.strip_prefix(rule).and_then(|rest| rest.strip_prefix(" because ")).is_some_and(|why| why.trim().len() > 10)
@@ -43,7 +42,7 @@ pub fn lines(text: &str, test_file: bool) -> Vec<Line<'_>> {
     let raws: Vec<&str> = text.lines().collect();
     let mut lines = Vec::with_capacity(raws.len());
     for (at, (raw, code)) in raws.iter().zip(blanked.lines()).enumerate() {
-        // By the house's habit the test module is the last thing in a file.
+        // By convention the test module is the last thing in a file.
         let next = raws.get(at + 1).map_or("", |next| next.trim_start());
         test |= code.trim() == "#[cfg(test)]" && next.starts_with("mod ") && next.ends_with('{');
         lines.push(Line { number: at + 1, code: code.into(), raw, test, above });

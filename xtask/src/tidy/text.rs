@@ -1,18 +1,18 @@
-//! Rules on the text of Rust files.
+//! Rules for the text of Rust files.
 
 use super::Finding;
-use super::house::{File, House};
+use super::workspace::{File, Workspace};
 use super::scan::{Line, excuse};
 
 const LINES_MAX: usize = 500;
 
-/// Rooms whose answers must be the same in each run of a seed.
+/// Layers whose behaviour must be the same in every run of a seed.
 const ORDERED: &[&str] = &["cluster", "actors", "storage", "places", "services", "sdk"];
 
-/// Where clock, disk, network and chance come in by argument only (DESIGN decision 16).
-const SEALED: &[&str] = &[
+/// Code that gets its clock, disk, network and randomness as arguments, so that simulations can replay it.
+const PURE: &[&str] = &[
     "places/src/",
-    "services/src/",
+    "services/",
     "sdk/src/",
     "cluster/src/consensus",
     "cluster/src/placement",
@@ -34,23 +34,23 @@ const OUTSIDE: &[&str] = &[
     "from_os_rng",
 ];
 
-/// An outside crate, the folder or file that may name it within the room that owns it.
-const AT_HOME: &[(&str, &str, &str)] = &[
+/// An outside crate, the layer that depends on it, and the only module there that may use it.
+const WRAPPED: &[(&str, &str, &str)] = &[
     ("bincode", "wire/", "wire/src/codec"),
     ("raft", "cluster/", "cluster/src/consensus"),
     ("rocksdb", "storage/", "storage/src/state"),
 ];
 
-/// Each line of each file that `broken` holds against, unless it is excused by the rule's name.
+/// Reports each line of the wanted files for which `broken` is true, unless the line has an exception for `rule`.
 fn lines(
-    house: &House,
+    workspace: &Workspace,
     rule: &str,
     what: &str,
     wanted: impl Fn(&File) -> bool,
     broken: impl Fn(&Line) -> bool,
 ) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for file in house.rust().filter(|file| wanted(file)) {
+    for file in workspace.rust().filter(|file| wanted(file)) {
         let lines = file.lines();
         let broken = lines.iter().filter(|line| broken(line) && !line.excused(rule));
         findings.extend(broken.map(|line| Finding::new(&file.path, line.number, what)));
@@ -58,10 +58,10 @@ fn lines(
     findings
 }
 
-pub fn unfinished(house: &House) -> Vec<Finding> {
+pub fn unfinished(workspace: &Workspace) -> Vec<Finding> {
     let what = "unfinished: finish it, or answer with a typed error that says so";
     lines(
-        house,
+        workspace,
         "unfinished",
         what,
         |_| true,
@@ -69,7 +69,7 @@ pub fn unfinished(house: &House) -> Vec<Finding> {
     )
 }
 
-pub fn sleeps(house: &House) -> Vec<Finding> {
+pub fn sleeps(workspace: &Workspace) -> Vec<Finding> {
     let what = "a sleep hides a race: wait for the thing itself, or say `// tidy: sleep because …`";
     // `clock.sleep(…)` is the injected clock; `fn sleep(` defines one.
     let sleeps = |line: &Line| {
@@ -78,29 +78,29 @@ pub fn sleeps(house: &House) -> Vec<Finding> {
             || line.says("sleep_ms")
             || line.says("sleep(") && !line.code.contains(".sleep(") && !line.code.contains("fn sleep(")
     };
-    lines(house, "sleep", what, |_| true, sleeps)
+    lines(workspace, "sleep", what, |_| true, sleeps)
 }
 
-pub fn hash_order(house: &House) -> Vec<Finding> {
+pub fn hash_order(workspace: &Workspace) -> Vec<Finding> {
     let what = "std's hash order differs in each run: BTreeMap or BTreeSet, or say `// tidy: order because …`";
     lines(
-        house,
+        workspace,
         "order",
         what,
-        |file| ORDERED.contains(&file.room()),
+        |file| ORDERED.contains(&file.layer()),
         |line| !line.test && (line.says("HashMap") || line.says("HashSet")),
     )
 }
 
-pub fn outside_world(house: &House) -> Vec<Finding> {
-    let what = "clock, disk, network, threads and chance come in by argument here, or simulations cannot replay";
-    let sealed = |file: &File| SEALED.iter().any(|prefix| file.path.starts_with(prefix));
-    lines(house, "outside", what, sealed, |line| !line.test && OUTSIDE.iter().any(|word| line.says(word)))
+pub fn outside_world(workspace: &Workspace) -> Vec<Finding> {
+    let what = "clock, disk, network, threads and randomness must be arguments here, or simulations cannot replay";
+    let pure = |file: &File| PURE.iter().any(|prefix| file.path.starts_with(prefix)) && file.path.contains("/src/");
+    lines(workspace, "outside", what, pure, |line| !line.test && OUTSIDE.iter().any(|word| line.says(word)))
 }
 
-pub fn biased_select(house: &House) -> Vec<Finding> {
+pub fn biased_select(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for file in house.rust() {
+    for file in workspace.rust() {
         let lines = file.lines();
         for (at, line) in
             lines.iter().enumerate().filter(|(_, line)| line.says("select!") && !line.code.contains("macro_rules!"))
@@ -118,13 +118,13 @@ pub fn biased_select(house: &House) -> Vec<Finding> {
     findings
 }
 
-pub fn named_only_at_home(house: &House) -> Vec<Finding> {
+pub fn named_only_at_home(workspace: &Workspace) -> Vec<Finding> {
     let mut findings = Vec::new();
-    for (name, room, home) in AT_HOME {
+    for (name, layer, home) in WRAPPED {
         let what = format!("only {home} names {name}: wrap what you need there");
-        let elsewhere = |file: &File| file.path.starts_with(room) && !file.path.starts_with(home);
+        let elsewhere = |file: &File| file.path.starts_with(layer) && !file.path.starts_with(home);
         let path = format!("{name}::");
-        findings.extend(lines(house, "home", &what, elsewhere, |line| {
+        findings.extend(lines(workspace, "home", &what, elsewhere, |line| {
             // `crate::raft::` is a module of ours that happens to have the name.
             let ours = line.code.contains(&format!("::{path}"));
             line.says(&path) && !ours || line.says(&format!("use {name}"))
@@ -133,7 +133,7 @@ pub fn named_only_at_home(house: &House) -> Vec<Finding> {
     findings
 }
 
-pub fn length(house: &House) -> Vec<Finding> {
+pub fn length(workspace: &Workspace) -> Vec<Finding> {
     let long =
         |file: &&File| file.text.lines().count() > LINES_MAX && !file.text.lines().any(|line| excuse(line, "long"));
     let what = |file: &File| {
@@ -144,7 +144,7 @@ pub fn length(house: &House) -> Vec<Finding> {
             format!("{count} lines, more than {LINES_MAX}: split it by meaning, or say `// tidy: long because …`"),
         )
     };
-    house.rust().filter(long).map(what).collect()
+    workspace.rust().filter(long).map(what).collect()
 }
 
 #[cfg(test)]
@@ -176,7 +176,7 @@ mod tests {
         let text = "let now = std::time::Instant::now();\nlet t = clock.now();\nuse std::fs;\n";
         assert_eq!(found(outside_world, "cluster/src/consensus/core.rs", text), [1, 3]);
         clean(outside_world, "cluster/src/transport.rs", text);
-        clean(outside_world, "services/src/wallet/tests.rs", text);
+        clean(outside_world, "services/wallet/src/tests.rs", text);
     }
 
     #[test]

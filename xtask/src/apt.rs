@@ -1,57 +1,66 @@
-//! System packages that a bare Debian lacks. We install them ourselves where we may, and say the command where we may not.
+//! System packages that a fresh Debian lacks. As root, xtask installs them; otherwise it prints the command to run.
 
+use crate::process::on_path;
 use anyhow::{Result, bail};
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-pub struct Need {
-    package: &'static str,
+pub struct Package {
+    name: &'static str,
     why: &'static str,
     present: fn() -> bool,
 }
 
-pub const CXX: Need =
-    Need { package: "g++", why: "compiles RocksDB, once", present: || on_path("g++") || is_set("CXX") };
-pub const LIBCLANG: Need =
-    Need { package: "libclang-dev", why: "reads RocksDB's header, so that Rust can call it", present: has_libclang };
-pub const CURL: Need = Need { package: "curl", why: "makes the README's HTTP calls", present: || on_path("curl") };
+pub const CXX: Package =
+    Package { name: "g++", why: "links and compiles RocksDB", present: || on_path("g++") || is_set("CXX") };
+pub const LIBCLANG: Package =
+    Package { name: "libclang-dev", why: "reads RocksDB's header, so that Rust can call it", present: has_libclang };
+pub const CURL: Package = Package { name: "curl", why: "makes the README's HTTP calls", present: || on_path("curl") };
 
-pub const DPKG_DEV: Need =
-    Need { package: "dpkg-dev", why: "finds what the .deb depends on", present: || on_path("dpkg-shlibdeps") };
+pub const DPKG_DEV: Package =
+    Package { name: "dpkg-dev", why: "finds what the .deb depends on", present: || on_path("dpkg-shlibdeps") };
 
-pub const STRACE: Need =
-    Need { package: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
+pub const STRACE: Package =
+    Package { name: "strace", why: "counts a node's fsyncs in the tests", present: || on_path("strace") };
 
-pub const PERF: Need =
-    Need { package: "linux-perf", why: "samples and counts what a node does", present: || on_path("perf") };
+pub const PERF: Package =
+    Package { name: "linux-perf", why: "samples and counts what a node does", present: || on_path("perf") };
 
-pub const NODE: Need =
-    Need { package: "nodejs", why: "runs JavaScript clients and browser tests", present: || on_path("node") };
-pub const NPM: Need = Need { package: "npm", why: "gets those clients", present: || on_path("npm") };
-pub const CHROMIUM: Need = Need {
-    package: "chromium",
+pub const NODE: Package =
+    Package { name: "nodejs", why: "runs JavaScript clients and browser tests", present: || on_path("node") };
+pub const NPM: Package = Package { name: "npm", why: "installs those clients", present: || on_path("npm") };
+pub const JQ: Package = Package { name: "jq", why: "is used by the manual's examples", present: || on_path("jq") };
+pub const NGINX: Package = Package {
+    name: "nginx-light",
+    why: "is the proxy that streams are tested behind",
+    present: || on_path("nginx") || Path::new("/usr/sbin/nginx").exists(),
+};
+pub const PIP: Package =
+    Package { name: "python3-pip", why: "installs and runs the Python test tools", present: || on_path("pip3") };
+pub const CHROMIUM: Package = Package {
+    name: "chromium",
     why: "is the browser of the console's tests",
     present: || on_path("chromium") || is_set("CHROMIUM"),
 };
 
 const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
-pub const PEERS: [Need; 4] = [
-    Need { package: "redis-server", why: PEER, present: || on_path("redis-server") },
-    Need { package: "etcd-server", why: PEER, present: || on_path("etcd") },
-    Need { package: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() },
-    Need { package: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() },
+pub const PEERS: [Package; 4] = [
+    Package { name: "redis-server", why: PEER, present: || on_path("redis-server") },
+    Package { name: "etcd-server", why: PEER, present: || on_path("etcd") },
+    Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() },
+    Package { name: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() },
 ];
 
-/// Installs what is missing, or says in one sentence what to type.
-pub fn install(needs: &[Need]) -> Result<()> {
-    let missing: Vec<&Need> = needs.iter().filter(|need| !(need.present)()).collect();
+/// Installs the packages that are missing, or fails with the command that installs them.
+pub fn install(packages: &[Package]) -> Result<()> {
+    let missing: Vec<&Package> = packages.iter().filter(|package| !(package.present)()).collect();
     if missing.is_empty() {
         return Ok(());
     }
-    for need in &missing {
-        eprintln!("missing: {} ({})", need.package, need.why);
+    for package in &missing {
+        eprintln!("missing: {} ({})", package.name, package.why);
     }
-    let packages: Vec<&str> = missing.iter().map(|need| need.package).collect();
+    let packages: Vec<&str> = missing.iter().map(|package| package.name).collect();
     let line = format!("apt-get update && apt-get install -y {}", packages.join(" "));
     if !on_path("apt-get") {
         bail!(
@@ -65,8 +74,8 @@ pub fn install(needs: &[Need]) -> Result<()> {
     eprintln!("installing them with apt-get (about a minute)");
     apt(&["update"])?;
     apt(&[&["install", "-y", "--no-install-recommends"], packages.as_slice()].concat())?;
-    match missing.iter().find(|need| !(need.present)()) {
-        Some(need) => bail!("{} was installed and still cannot be found: is its folder on PATH?", need.package),
+    match missing.iter().find(|package| !(package.present)()) {
+        Some(package) => bail!("{} was installed and still cannot be found: is its folder on PATH?", package.name),
         None => Ok(()),
     }
 }
@@ -85,12 +94,7 @@ fn is_set(name: &str) -> bool {
     std::env::var_os(name).is_some_and(|value| !value.is_empty())
 }
 
-pub fn on_path(program: &str) -> bool {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    std::env::split_paths(&path).any(|dir| dir.join(program).is_file())
-}
-
-/// The owner of /proc/self is the user we run as; std has no call for it.
+/// The standard library cannot report the current user, but that user owns /proc/self.
 fn is_root() -> Result<bool> {
     use std::os::unix::fs::MetadataExt;
     Ok(std::fs::metadata("/proc/self")?.uid() == 0)
@@ -111,7 +115,7 @@ fn has_libclang() -> bool {
             .any(|dir| in_dir(Path::new(dir)))
 }
 
-/// `libclang-cpp.so.14` lies beside it, or without it, and is another library.
+/// `libclang-cpp.so.14` has a similar name but is a different library.
 fn is_libclang(file: &str) -> bool {
     let versioned = file.strip_prefix("libclang-").is_some_and(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
     file.starts_with("libclang.so") || versioned && file.contains(".so")

@@ -1,63 +1,73 @@
-//! The files that rules look at.
+//! The files of the checkout, as the rules see them.
 
 use super::scan::{self, Line};
 use anyhow::{Context, Result};
 use std::fs;
 use std::path::Path;
 
-pub struct House {
+pub struct Workspace {
     pub files: Vec<File>,
 }
 
 pub struct File {
-    /// From the clone's root, with `/`.
+    /// Relative to the root of the checkout, with `/` as the separator.
     pub path: String,
     pub text: String,
 }
 
-/// Not ours to judge: built, fetched, or git's own.
+/// Directories that hold built or downloaded files.
 const SKIPPED: &[&str] = &["target", "node_modules", ".git"];
 
-impl House {
-    pub fn read(root: &Path) -> Result<House> {
+impl Workspace {
+    pub fn read(root: &Path) -> Result<Workspace> {
         let mut files = Vec::new();
         walk(root, "", &mut files)?;
         files.sort_by(|a, b| a.path.cmp(&b.path));
-        Ok(House { files })
+        Ok(Workspace { files })
     }
 
     #[cfg(test)]
-    pub fn of(files: &[(&str, &str)]) -> House {
+    pub fn of(files: &[(&str, &str)]) -> Workspace {
         let files = files.iter().map(|(path, text)| File { path: (*path).into(), text: (*text).into() });
-        House { files: files.collect() }
+        Workspace { files: files.collect() }
     }
 
     pub fn rust(&self) -> impl Iterator<Item = &File> {
         self.files.iter().filter(|file| file.path.ends_with(".rs"))
     }
 
-    /// The manifests of the rooms, not the root's, nor that of the example which shows a stranger's crate.
+    pub fn markdown(&self) -> impl Iterator<Item = &File> {
+        self.files.iter().filter(|file| file.path.ends_with(".md"))
+    }
+
+    /// The manifests of our packages. `examples/poll` is left out because it shows a third party's crate.
     pub fn manifests(&self) -> impl Iterator<Item = &File> {
         self.files.iter().filter(|file| file.path.ends_with("/Cargo.toml") && file.path != "examples/poll/Cargo.toml")
     }
 
-    pub fn root_manifest(&self) -> Option<&File> {
-        self.files.iter().find(|file| file.path == "Cargo.toml")
+    pub fn file(&self, path: &str) -> Option<&File> {
+        self.files.iter().find(|file| file.path == path)
     }
 
+    /// Whether a file or directory has this path.
     pub fn has(&self, path: &str) -> bool {
         self.files.iter().any(|file| file.path == path || file.path.starts_with(&format!("{path}/")))
     }
 }
 
 impl File {
-    /// The first part of the path: `wire`, `services`, …
-    pub fn room(&self) -> &str {
+    /// The top-level directory, such as `wire` or `services`.
+    pub fn layer(&self) -> &str {
         self.path.split('/').next().unwrap_or_default()
     }
 
     pub fn lines(&self) -> Vec<Line<'_>> {
         scan::lines(&self.text, is_test_file(&self.path))
+    }
+
+    /// The number of the line that contains a byte offset.
+    pub fn line_at(&self, offset: usize) -> usize {
+        1 + self.text[..offset].matches('\n').count()
     }
 }
 
@@ -74,7 +84,7 @@ fn walk(dir: &Path, prefix: &str, files: &mut Vec<File>) -> Result<()> {
         if kind.is_dir() && !SKIPPED.contains(&name.as_str()) {
             walk(&entry.path(), &format!("{path}/"), files)?;
         } else if kind.is_file() {
-            // Pictures and the like have no rules, but links may point at them.
+            // No rule applies to a binary file, but links may point at it.
             let text = fs::read_to_string(entry.path()).unwrap_or_default();
             files.push(File { path, text });
         }

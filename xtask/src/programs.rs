@@ -1,0 +1,62 @@
+//! Commands that build one of the workspace's programs and pass their arguments to it.
+
+use crate::cargo::{self, Profile};
+use crate::process::run;
+use crate::{paths, tools};
+use anyhow::Result;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// `cargo xtask build`. Scripts read the path from the last line.
+pub fn build(_: &[String]) -> Result<()> {
+    println!("{}", cargo::build(Profile::Release, "commons")?.display());
+    Ok(())
+}
+
+pub fn simulate(args: &[String]) -> Result<()> {
+    let (profile, args) = Profile::from_args(args);
+    run(Command::new(cargo::build(profile, "simulations")?).args(args).current_dir(paths::root()))
+}
+
+pub fn chaos(args: &[String]) -> Result<()> {
+    run(&mut against_node("chaos", args)?)
+}
+
+pub fn conformance(args: &[String]) -> Result<()> {
+    run(&mut against_node("conformance", args)?)
+}
+
+pub fn schemathesis(args: &[String]) -> Result<()> {
+    run(&mut schemathesis_command(args)?)
+}
+
+pub fn schemathesis_command(args: &[String]) -> Result<Command> {
+    let installed = tools::pip("schemathesis", "tests/clients/schemathesis/requirements.txt")?;
+    let mut command = against_node("schemathesis", args)?;
+    command.env("SCHEMATHESIS_IN", installed);
+    Ok(command)
+}
+
+/// Regenerates the checked-in files that are derived from the services' types. The test that compares them writes them.
+pub fn openapi(_: &[String]) -> Result<()> {
+    let args = ["test", "--quiet", "--package", "services", "--test", "catalogue", "derived"];
+    run(cargo::command(&args).env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
+    eprintln!("services/openapi.json, the client's examples and docs/services.md are up to date; see `git diff`");
+    Ok(())
+}
+
+/// A black-box program of `tests`, run against the development node, or against the release node with `--release`.
+pub fn against_node(program: &str, args: &[String]) -> Result<Command> {
+    let (profile, args) = Profile::from_args(args);
+    let node = cargo::build(profile, "commons")?;
+    let mut command = with_node(&cargo::build(Profile::Dev, program)?, &node);
+    command.args(args);
+    Ok(command)
+}
+
+/// A command for a program that starts nodes from the binary `node`.
+pub fn with_node(program: &Path, node: &Path) -> Command {
+    let mut command = Command::new(program);
+    command.current_dir(paths::root()).env("COMMONS_BIN", node);
+    command
+}

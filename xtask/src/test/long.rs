@@ -1,0 +1,54 @@
+//! The steps that `cargo xtask test --full` adds. They take minutes, use fresh seeds or need the release build.
+
+use super::run_within;
+use super::steps::{LIGHT, api_features, run_chaos, run_tests};
+use crate::cargo::{self, Profile};
+use crate::drill;
+use anyhow::Result;
+use std::process::Command;
+use std::time::{SystemTime, UNIX_EPOCH};
+
+/// Compiles packages one at a time, because a workspace build unifies features and so hides missing ones.
+pub fn light_builds() -> Result<()> {
+    let check = |selection: &[&str]| run_within(15, cargo::command(&["check", "--quiet"]).args(selection));
+    LIGHT.iter().try_for_each(|package| check(&["-p", package]))?;
+    check(&["-p", "services", "--no-default-features", "--features", &api_features()?])?;
+    check(&["-p", "services", "--no-default-features", "--features", "wallet,implementation"])?;
+    // The fuzz targets are outside the workspace, so nothing else compiles them.
+    check(&["--manifest-path", "fuzz/Cargo.toml"])
+}
+
+/// Follows docs/writing-a-service.md in a copy of the checkout.
+pub fn first_service() -> Result<()> {
+    run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--test", "first_service"])?)
+}
+
+/// A mutant switches off one safety rule. The simulations must detect every one of them.
+pub fn mutants() -> Result<()> {
+    // Selecting `node` too gives the dependencies the features that they were already compiled with.
+    let packages = ["test", "-p", "simulations", "-p", "node", "--lib", "--features", "simulations/mutants"];
+    // The directed schedules of `consensus` also check their mutants when the feature is on.
+    run_within(45, cargo::with_rocksdb(Profile::Dev, &packages)?.args(["--", "mutants::", "consensus::tests::"]))
+}
+
+pub fn fresh_seeds() -> Result<()> {
+    let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
+    // This is printed first, so that a run which hangs can be repeated too.
+    eprintln!("to repeat this run: cargo xtask simulate --slice --from {from}");
+    run_within(45, Command::new(cargo::build(Profile::Dev, "simulations")?).args(["--slice", "--from", &from]))
+}
+
+pub fn upgrade() -> Result<()> {
+    run_within(15, &mut drill::command(&["upgrade".into()])?)
+}
+
+/// Runs the black-box tests against the release binary, with those that only it can pass.
+pub fn release_tests() -> Result<()> {
+    let targets = ["node", "cluster", "docs", "full"].map(|target| ["--test", target]);
+    run_tests(&cargo::build(Profile::Release, "commons")?, targets.as_flattened())
+}
+
+pub fn chaos() -> Result<()> {
+    run_chaos(30, "--release --nodes 3 --rounds 20")?;
+    run_chaos(30, "--release --nodes 5 --rounds 20 --moves")
+}

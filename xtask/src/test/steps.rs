@@ -1,0 +1,110 @@
+//! The steps of the standard test run. They all use the development build and fixed seeds.
+
+use super::run_within;
+use crate::cargo::{self, Profile};
+use crate::{apt, paths, process, programs};
+use anyhow::{Result, ensure};
+use std::path::Path;
+use std::process::Command;
+
+/// Packages that build without RocksDB and libclang.
+pub const LIGHT: &[&str] = &["wire", "sdk", "services", "storage", "cluster", "client", "simulations"];
+
+/// Dependencies that a client which only wants the API types must not get.
+const IMPLEMENTATION_ONLY: &[&str] = &["image", "argon2", "bcrypt", "places", "tzf-rs", "emojis", "zstd"];
+
+pub fn fmt() -> Result<()> {
+    process::run(&mut cargo::command(&["fmt", "--all", "--check"]))
+}
+
+pub fn clippy() -> Result<()> {
+    // `--all-targets` leaves out test targets with `test = false`, and `--test *` adds them.
+    let args = ["clippy", "--workspace", "--all-targets", "--test", "*", "--keep-going", "--", "-D", "warnings"];
+    run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
+}
+
+/// Checks what users depend on, as far as that shows without compiling.
+pub fn packages() -> Result<()> {
+    for package in LIGHT {
+        let heavy = cargo::dependencies(&["-p", package])?.contains(&"librocksdb-sys".into());
+        ensure!(!heavy, "{package} depends on RocksDB: see `cargo tree -p {package} -i librocksdb-sys`");
+    }
+    let features = api_features()?;
+    let types_only = ["-p", "services", "--edges", "normal", "--no-default-features", "--features", &features];
+    for dependency in cargo::dependencies(&types_only)? {
+        ensure!(!IMPLEMENTATION_ONLY.contains(&dependency.as_str()), "the services' API types depend on {dependency}");
+    }
+    let shipped = ["tree", "--quiet", "-p", "node", "--edges", "normal", "--prefix", "none", "--format", "{p} {f}"];
+    for line in process::output(&mut cargo::command(&shipped))?.lines() {
+        ensure!(!line.contains("test-util") && !line.contains("mutants"), "the release has a test feature: {line}");
+    }
+    // The public crates can be packaged, together with the crates of ours that they depend on.
+    let mut package = cargo::command(&["package", "--quiet", "--no-verify", "--allow-dirty", "--exclude-lockfile"]);
+    for name in ["wire", "sdk", "places", "services", "service-*", "client"] {
+        package.args(["-p", name]);
+    }
+    run_within(5, &mut package)?;
+    // The example's own manifest resolves.
+    std::fs::copy(paths::root().join("Cargo.lock"), paths::root().join("examples/poll/Cargo.lock"))?;
+    let args = ["tree", "--offline", "--depth", "0", "--manifest-path", "examples/poll/Cargo.toml"];
+    run_within(1, &mut cargo::command(&args))
+}
+
+/// The features of `services` that each add one service's API types, separated by commas.
+pub fn api_features() -> Result<String> {
+    let manifest: toml::Table = std::fs::read_to_string(paths::root().join("services/Cargo.toml"))?.parse()?;
+    let names = manifest.get("features").and_then(toml::Value::as_table).into_iter().flat_map(toml::Table::keys);
+    let services = names.filter(|name| paths::root().join("services").join(name).join("Cargo.toml").is_file());
+    Ok(services.cloned().collect::<Vec<_>>().join(","))
+}
+
+/// Builds the programs that tests start, and the tests.
+pub fn build() -> Result<()> {
+    run_within(45, &mut cargo::with_rocksdb(Profile::Dev, &["build", "--workspace", "--bins", "--examples"])?)?;
+    run_within(45, &mut cargo::with_rocksdb(Profile::Dev, &["test", "--quiet", "--workspace", "--no-run"])?)
+}
+
+pub fn tests() -> Result<()> {
+    run_tests(&cargo::build(Profile::Dev, "commons")?, &[])
+}
+
+/// Runs the selected test targets, or all of them. Black-box tests start the binary `node`.
+pub fn run_tests(node: &Path, selection: &[&str]) -> Result<()> {
+    apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
+    let mut command = cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--no-fail-fast"])?;
+    command.args(selection).env("COMMONS_BIN", node);
+    // Under plain `cargo test`, property tests and tests of real nodes draw new seeds.
+    for variable in ["PROPTEST_RNG_SEED", "COMMONS_TEST_SEED"] {
+        command.env(variable, std::env::var(variable).unwrap_or_else(|_| "1".into()));
+    }
+    run_within(40, &mut command)
+}
+
+/// Checks the binary against the recorded API, flags, data directories and export of every release.
+pub fn released() -> Result<()> {
+    apt::install(&[apt::PIP])?;
+    let node = cargo::build(Profile::Dev, "commons")?;
+    run_within(10, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
+}
+
+pub fn simulate() -> Result<()> {
+    for (world, seeds) in [("consensus", "100"), ("node", "10"), ("cluster", "10"), ("services", "2")] {
+        let mut command = Command::new(cargo::build(Profile::Dev, "simulations")?);
+        run_within(10, command.args(["--world", world, "--from", "1000", "--seeds", seeds]))?;
+    }
+    Ok(())
+}
+
+pub fn schemathesis() -> Result<()> {
+    run_within(15, &mut programs::schemathesis_command(&[])?)
+}
+
+pub fn chaos() -> Result<()> {
+    run_chaos(15, "--seed 1 --nodes 1 --rounds 15")?;
+    run_chaos(15, "--seed 1 --nodes 3 --rounds 5 --moves")
+}
+
+pub fn run_chaos(minutes: u32, args: &str) -> Result<()> {
+    let args: Vec<String> = args.split(' ').map(String::from).collect();
+    run_within(minutes, &mut programs::against_node("chaos", &args)?)
+}

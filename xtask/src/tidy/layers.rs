@@ -1,0 +1,125 @@
+//! Rules for dependencies between layers. A layer is a top-level directory with the packages in it.
+
+use super::Finding;
+use super::workspace::Workspace;
+use super::manifest::{Kind, dependencies};
+
+/// A layer, the layers that it may depend on, and those that only its tests and examples may depend on.
+const LAYERS: &[(&str, &[&str], &[&str])] = &[
+    ("wire", &[], &[]),
+    ("sdk", &["wire"], &[]),
+    ("places", &[], &[]),
+    ("services", &["places", "sdk", "wire"], &[]),
+    ("storage", &["wire"], &[]),
+    ("cluster", &["storage", "wire"], &[]),
+    ("actors", &["cluster", "storage", "sdk", "wire"], &["services"]),
+    ("client", &["wire", "services"], &[]),
+    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "client"], &[]),
+    ("simulations", &["wire", "sdk", "services", "storage", "cluster", "actors", "client"], &[]),
+    ("tests", &["client", "services", "wire"], &[]),
+    ("benchmarks", &["client", "services", "wire"], &[]),
+    ("fuzz", &["services", "wire"], &[]),
+    ("examples", &["node", "sdk", "wire", "client", "services"], &["simulations"]),
+    ("xtask", &[], &[]),
+];
+
+/// Each of these crates is used by one layer, so that it can be replaced in one place.
+const OWNED: &[(&str, &[&str])] = &[
+    ("bincode", &["wire"]),
+    ("rocksdb", &["storage"]),
+    ("raft", &["cluster"]),
+    ("chitchat", &["cluster", "simulations"]),
+    ("ractor", &["actors"]),
+    ("axum", &["node"]),
+];
+
+pub fn direction(workspace: &Workspace) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for manifest in workspace.manifests() {
+        let layer = manifest.layer();
+        let Some((_, may, tests_may)) = LAYERS.iter().find(|(name, ..)| *name == layer) else {
+            findings.push(Finding::new(
+                &manifest.path,
+                1,
+                "add this directory to xtask/src/tidy/layers.rs, with the layers that it may use",
+            ));
+            continue;
+        };
+        for dependency in dependencies(manifest) {
+            let Some(used) = layer_of(&dependency.name) else { continue };
+            let for_tests = dependency.kind == Kind::Dev;
+            let allowed = used == layer || may.contains(&used) || for_tests && tests_may.contains(&used);
+            // The server would be recompiled after every edit to a service.
+            let links_catalogue = dependency.name == "services" && layer == "node" && manifest.path != "node/Cargo.toml";
+            if !allowed || links_catalogue && !for_tests {
+                let what = format!("this package may not use {}: see xtask/src/tidy/layers.rs", dependency.name);
+                findings.push(Finding::new(&manifest.path, dependency.line, what));
+            }
+        }
+    }
+    findings
+}
+
+/// The layer of one of our packages, or `None` for an outside crate.
+fn layer_of(package: &str) -> Option<&'static str> {
+    let name = match package.split_once('-') {
+        Some(("service", _)) => "services",
+        Some(("node", _)) => "node",
+        _ => package,
+    };
+    LAYERS.iter().map(|(layer, ..)| *layer).find(|layer| *layer == name)
+}
+
+pub fn owners(workspace: &Workspace) -> Vec<Finding> {
+    let mut findings = Vec::new();
+    for manifest in workspace.manifests() {
+        for dependency in dependencies(manifest) {
+            if let Some((name, layers)) = OWNED.iter().find(|(name, _)| *name == dependency.name)
+                && !layers.contains(&manifest.layer())
+            {
+                let what = format!("only {} may depend on {name}: use its wrapper instead", layers.join(", "));
+                findings.push(Finding::new(&manifest.path, dependency.line, what));
+            }
+        }
+    }
+    findings
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::{clean, found};
+    use super::*;
+
+    #[test]
+    fn dependencies_go_one_way() {
+        let bad = "[dependencies]\nwire.workspace = true\nactors.workspace = true\n";
+        assert_eq!(found(direction, "storage/Cargo.toml", bad), [3]);
+        clean(direction, "node/Cargo.toml", bad);
+    }
+
+    #[test]
+    fn tests_of_a_layer_may_use_more() {
+        let text = "[dependencies]\n[dev-dependencies]\nservices = { workspace = true }\n";
+        clean(direction, "actors/Cargo.toml", text);
+        assert_eq!(found(direction, "actors/Cargo.toml", &text.replace("dev-", "")), [3]);
+    }
+
+    #[test]
+    fn only_the_binary_links_the_catalogue() {
+        let text = "[dependencies]\nservice-file.workspace = true\nservices.workspace = true\n";
+        assert_eq!(found(direction, "node/server/Cargo.toml", text), [3]);
+        clean(direction, "node/Cargo.toml", text);
+    }
+
+    #[test]
+    fn an_unknown_layer_must_be_placed() {
+        assert_eq!(found(direction, "helpers/Cargo.toml", ""), [1]);
+    }
+
+    #[test]
+    fn an_owned_crate_stays_in_its_layer() {
+        let text = "[dev-dependencies]\nbincode.workspace = true\n";
+        assert_eq!(found(owners, "storage/Cargo.toml", text), [2]);
+        clean(owners, "wire/Cargo.toml", text);
+    }
+}
