@@ -26,10 +26,6 @@ fn the_first_service_works_as_written() {
     let root = Path::new(&xtask).parent().unwrap();
     let steps = steps(&fs::read_to_string(root.join("docs/writing-a-service.md")).unwrap());
     assert_eq!(steps.len(), 11, "{steps:#?}");
-    // The rest compiles for minutes, so it is a separate step of `cargo xtask test --full`.
-    if std::env::var_os("FIRST_SERVICE").is_none() {
-        return;
-    }
     let copy = Copy::of(root);
     for step in steps {
         match step {

@@ -1,8 +1,9 @@
 //! Which entity an id, a name or a token belongs to, and what names may look like.
 
 use super::api::{BAD_EMAIL, BAD_USERNAME, MISSING_FIELD};
-use sdk::{Read, Result, Tx};
-
+use sdk::Result;
+#[cfg(feature = "implementation")]
+use sdk::{Read, Tx};
 use sha2::{Digest, Sha256};
 
 pub const ALPHANUMERIC: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";

@@ -1,6 +1,6 @@
 //! `cargo xtask new service NAME` writes a working, tested service crate and registers it. See `docs/writing-a-service.md`.
 
-use crate::house;
+use crate::paths;
 use anyhow::{Context, Result, bail, ensure};
 use std::fs;
 use std::path::Path;
@@ -33,7 +33,7 @@ const REGISTRATION: &[(&str, &[&str])] = &[
 pub fn run(args: &[String]) -> Result<()> {
     let args: Vec<&str> = args.iter().map(String::as_str).collect();
     let ["service", name] = args[..] else { bail!("usage: cargo xtask new service NAME") };
-    create(house::root(), name)?;
+    create(paths::root(), name)?;
     eprintln!("Wrote services/{name} and registered it in Cargo.toml, services/Cargo.toml and services/src/lib.rs.\n");
     eprintln!("    cargo test -p service-{name}");
     eprintln!("    cargo xtask openapi");
@@ -127,7 +127,7 @@ mod tests {
     #[test]
     fn the_real_lists_take_one_more() {
         for (file, patterns) in REGISTRATION {
-            let text = fs::read_to_string(house::root().join(file)).unwrap();
+            let text = fs::read_to_string(paths::root().join(file)).unwrap();
             for pattern in *patterns {
                 let pattern = pattern.replace("VERSION", env!("CARGO_PKG_VERSION"));
                 let listed = insert(&text, &pattern, "wallet2").unwrap();
