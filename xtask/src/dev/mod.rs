@@ -54,7 +54,6 @@ impl Options {
 pub fn run(args: &[String]) -> Result<()> {
     let options = Options::parse(args)?;
     apt::install(&[apt::CURL])?;
-    let node = options.profile.dir().join("commons");
     if options.calls {
         nodes::wait_until_ready(options.http, options.nodes, None)?;
         return calls::make(options.profile, options.http, options.listen, Folder::Used);

@@ -1,0 +1,95 @@
+#!/usr/bin/env python3
+"""Prints a Rust file that compiles only while the public items of a release still exist.
+
+    RUSTC_BOOTSTRAP=1 RUSTDOCFLAGS='-Zunstable-options --output-format json' cargo doc --no-deps --lib --workspace
+    record_rust_api.py TARGET/doc > tests/released/COMMIT/rust_api.rs
+
+The file imports every public path. For items without type parameters it also names every method, and matches every
+struct and enum exhaustively, so that a new field or variant fails too. It does not check signatures.
+"""
+
+import json
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+CRATES = ["wire", "sdk", "client", "services", "node", "simulations"]
+HEADER = """//! The released Rust API, as `record_rust_api.py` recorded it. Clippy compiles this file. Do not edit it.
+// tidy: long because it is generated
+#![allow(deprecated, unused_imports, clippy::all)]
+"""
+Item = dict[str, Any]
+
+
+class Crate:
+    def __init__(self, file: Path) -> None:
+        self.json = json.loads(file.read_text())
+        self.described: set[int] = set()
+
+    def item(self, number: int | None) -> Item | None:
+        return self.json["index"].get(str(number))
+
+    def items(self, numbers: list[int | None]) -> list[Item]:
+        return [item for item in map(self.item, numbers) if item]
+
+    def module(self, module: Item, path: str) -> Iterator[str]:
+        for item in self.items(module["inner"]["module"]["items"]):
+            name, target = item["name"], item
+            if use := item["inner"].get("use"):
+                name, target = use["name"], self.item(use["id"])
+                if use["is_glob"]:
+                    if target and "module" in target["inner"]:
+                        yield from self.module(target, path)
+                    continue
+            yield f"use ::{path}::{name} as _;"
+            if target and "module" in target["inner"]:
+                yield from self.module(target, f"{path}::{name}")
+            elif target and target["id"] not in self.described:
+                self.described.add(target["id"])
+                yield from self.members(target, f"::{path}::{name}")
+
+    def members(self, item: Item, path: str) -> Iterator[str]:
+        ((kind, inner),) = item["inner"].items()
+        if kind not in ("struct", "enum") or is_generic(inner):
+            return
+        is_open = "non_exhaustive" in item["attrs"]
+        if kind == "struct":
+            yield f"const _: fn(&{path}) = |{path} {self.fields(inner['kind'], is_open)}| ();"
+        elif inner["variants"]:
+            arms = [
+                f"T::{variant['name']} {self.fields(variant['inner']['variant']['kind'], False)} => ()"
+                for variant in self.items(inner["variants"])
+            ]
+            arms += ["_ => ()"] if is_open or inner["has_stripped_variants"] else []
+            yield f"const _: fn(&{path}) = |it| {{ use {path} as T; match it {{ {', '.join(arms)} }} }};"
+        blocks = [block["inner"]["impl"] for block in self.items(inner["impls"])]
+        members = [member for block in blocks if not block["trait"] for member in self.items(block["items"])]
+        names = [it["name"] for it in members if not is_generic(it["inner"].get("function", {}))]
+        if names:
+            yield f"const _: fn() = || {{ use {path} as T; let _ = ({', '.join(f'T::{name}' for name in names)},); }};"
+
+    def fields(self, kind: Item | str, is_open: bool) -> str:
+        if isinstance(kind, str):
+            return "{}"
+        ((form, fields),) = kind.items()
+        numbers = fields if form == "tuple" else fields["fields"]
+        is_open |= None in numbers if form == "tuple" else fields["has_stripped_fields"]
+        return "{ " + ", ".join([f"{field['name']}: _" for field in self.items(numbers)] + [".."] * is_open) + " }"
+
+
+def is_generic(inner: Item) -> bool:
+    return any("lifetime" not in parameter["kind"] for parameter in inner.get("generics", {}).get("params", []))
+
+
+def main() -> None:
+    print(HEADER)
+    print("#[rustfmt::skip]\nmod released {")
+    for name in CRATES:
+        crate = Crate(Path(sys.argv[1]) / f"{name}.json")
+        print(*crate.module(crate.json["index"][str(crate.json["root"])], name), sep="\n")
+    print("}")
+
+
+if __name__ == "__main__":
+    main()
