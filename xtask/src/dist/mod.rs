@@ -33,7 +33,10 @@ pub fn run(args: &[String]) -> Result<()> {
     let made = dist.tarball(&stage).and_then(|tarball| Ok([tarball, dist.deb(&stage)?]));
     let (removed, made) = (fs::remove_dir_all(&stage), made?);
     removed?;
-    fs::write(dist.out.join("SHA256SUMS"), output(Command::new("sha256sum").args(&made).current_dir(&dist.out))? + "\n")?;
+    fs::write(
+        dist.out.join("SHA256SUMS"),
+        output(Command::new("sha256sum").args(&made).current_dir(&dist.out))? + "\n",
+    )?;
     for name in made.iter().map(String::as_str).chain(["SHA256SUMS"]) {
         println!("{}", dist.out.join(name).display());
     }
@@ -123,7 +126,8 @@ impl Dist {
 fn libraries(stage: &Path) -> Result<String> {
     // dpkg-shlibdeps only runs inside a source package.
     fs::write(stage.join("debian/control"), "Source: commons\n\nPackage: commons\nArchitecture: any\n")?;
-    let found = output(Command::new("dpkg-shlibdeps").args(["-O", "debian/commons/usr/bin/commons"]).current_dir(stage))?;
+    let found =
+        output(Command::new("dpkg-shlibdeps").args(["-O", "debian/commons/usr/bin/commons"]).current_dir(stage))?;
     Ok(found.strip_prefix("shlibs:Depends=").with_context(|| format!("dpkg-shlibdeps said {found:?}"))?.into())
 }
 

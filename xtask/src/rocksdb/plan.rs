@@ -116,7 +116,8 @@ mod tests {
         fs::write(dir.join("rocksdb_lib_sources.txt"), names.join("\n") + "\nutil/build_version.cc\n").unwrap();
         let manifest = dir.join("Cargo.toml");
         let package = |name: &str| json!({ "name": name, "version": "1", "manifest_path": manifest });
-        let plan = Plan::new(&json!({ "packages": [package("librocksdb-sys"), package("lz4-sys")] }), Profile::Dev).unwrap();
+        let plan =
+            Plan::new(&json!({ "packages": [package("librocksdb-sys"), package("lz4-sys")] }), Profile::Dev).unwrap();
         let all = plan.units().unwrap().concat();
         assert!(names.iter().all(|name| all.matches(&format!("\"rocksdb/{name}\"")).count() == 1));
         assert_eq!(all.matches("build_version.cc").count(), 1);

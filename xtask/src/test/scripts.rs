@@ -33,7 +33,10 @@ fn javascript(files: &[&str]) -> Result<()> {
         command.env("NODE_PATH", &modules);
         command
     };
-    run_within(5, tool("eslint").args(["--config", "xtask/lint/eslint.config.cjs", "--max-warnings", "0"]).args(files))?;
+    run_within(
+        5,
+        tool("eslint").args(["--config", "xtask/lint/eslint.config.cjs", "--max-warnings", "0"]).args(files),
+    )?;
     let project = serde_json::json!({
         "extends": paths::root().join("xtask/lint/tsconfig.json"),
         "compilerOptions": { "paths": { "*": [modules.join("*")] }, "typeRoots": [modules.join("@types")] },

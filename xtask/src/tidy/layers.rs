@@ -1,8 +1,8 @@
 //! Rules for dependencies between layers. A layer is a top-level directory with the packages in it.
 
 use super::Finding;
-use super::workspace::Workspace;
 use super::manifest::{Kind, dependencies};
+use super::workspace::Workspace;
 
 /// A layer, the layers that it may depend on, and those that only its tests and examples may depend on.
 const LAYERS: &[(&str, &[&str], &[&str])] = &[
@@ -50,7 +50,8 @@ pub fn direction(workspace: &Workspace) -> Vec<Finding> {
             let for_tests = dependency.kind == Kind::Dev;
             let allowed = used == layer || may.contains(&used) || for_tests && tests_may.contains(&used);
             // The server would be recompiled after every edit to a service.
-            let links_catalogue = dependency.name == "services" && layer == "node" && manifest.path != "node/Cargo.toml";
+            let links_catalogue =
+                dependency.name == "services" && layer == "node" && manifest.path != "node/Cargo.toml";
             if !allowed || links_catalogue && !for_tests {
                 let what = format!("this package may not use {}: see xtask/src/tidy/layers.rs", dependency.name);
                 findings.push(Finding::new(&manifest.path, dependency.line, what));

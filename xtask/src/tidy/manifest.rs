@@ -106,7 +106,10 @@ mod tests {
                     [target.'cfg(unix)'.build-dependencies]\nc = \"1\"\n[features]\nd = []\n[dependencies.e]\nversion = \"1\"\n";
         let found = dependencies(&File { path: "x/Cargo.toml".into(), text: text.into() });
         let found: Vec<_> = found.iter().map(|found| (found.name.as_str(), found.line, found.kind)).collect();
-        assert_eq!(found, [("a", 4, Kind::Normal), ("b", 7, Kind::Dev), ("c", 9, Kind::Build), ("e", 12, Kind::Normal)]);
+        assert_eq!(
+            found,
+            [("a", 4, Kind::Normal), ("b", 7, Kind::Dev), ("c", 9, Kind::Build), ("e", 12, Kind::Normal)]
+        );
     }
 
     #[test]

@@ -12,8 +12,8 @@ mod text;
 mod workspace;
 
 use anyhow::{Result, bail};
-use workspace::Workspace;
 use std::fmt;
+use workspace::Workspace;
 
 pub struct Finding {
     path: String,

@@ -1,8 +1,8 @@
 //! Rules for the text of Rust files.
 
 use super::Finding;
-use super::workspace::{File, Workspace};
 use super::scan::{Line, excuse};
+use super::workspace::{File, Workspace};
 
 const LINES_MAX: usize = 500;
 
@@ -10,14 +10,8 @@ const LINES_MAX: usize = 500;
 const ORDERED: &[&str] = &["cluster", "actors", "storage", "places", "services", "sdk"];
 
 /// Code that gets its clock, disk, network and randomness as arguments, so that simulations can replay it.
-const PURE: &[&str] = &[
-    "places/src/",
-    "services/",
-    "sdk/src/",
-    "cluster/src/consensus",
-    "cluster/src/placement",
-    "cluster/src/topology",
-];
+const PURE: &[&str] =
+    &["places/src/", "services/", "sdk/src/", "cluster/src/consensus", "cluster/src/placement", "cluster/src/topology"];
 
 const OUTSIDE: &[&str] = &[
     "SystemTime::now",
