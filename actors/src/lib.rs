@@ -19,6 +19,7 @@ pub mod call;
 pub mod clock;
 pub mod driver;
 pub mod env;
+mod format;
 mod groups;
 mod in_flight;
 pub mod invariants;

@@ -3,6 +3,7 @@
 
 use crate::clock::{Clock, monotonic_now};
 use crate::env::Env;
+use crate::format::ActiveFormat;
 use crate::groups::lease::WorkerLeases;
 use cluster::meta;
 use futures::future::BoxFuture;
@@ -10,7 +11,7 @@ use rand::rngs::StdRng;
 use rand::{Rng, RngCore};
 use sdk::fetch::{Fetch, Fetched, Url};
 use sdk::runtime::{Machine, Outbound, Stamps};
-use sdk::{Result, Stamp, Time};
+use sdk::{Format, Result, Stamp, Time};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -34,6 +35,7 @@ const STARTUP_GRACE: Duration = Duration::from_secs(30);
 pub(crate) struct LocalNodeServices {
     config: NodeConfig,
     clock: Arc<Clock>,
+    format: ActiveFormat,
     random: Mutex<StdRng>,
     stamps: Stamps,
     lease: Mutex<Option<WorkerLease>>,
@@ -48,11 +50,12 @@ struct WorkerLease {
 }
 
 impl LocalNodeServices {
-    pub(crate) fn new(config: NodeConfig, clock: Arc<Clock>) -> LocalNodeServices {
+    pub(crate) fn new(config: NodeConfig, clock: Arc<Clock>, format: ActiveFormat) -> LocalNodeServices {
         let random = Mutex::new(config.surroundings.random());
         LocalNodeServices {
             config,
             clock,
+            format,
             random,
             stamps: Stamps::default(),
             lease: Mutex::default(),
@@ -115,6 +118,10 @@ impl Machine for LocalNodeServices {
 
     fn public_url(&self) -> &str {
         &self.config.public_url
+    }
+
+    fn active_format(&self) -> Format {
+        self.format.get()
     }
 
     fn worker(&self) -> Result<u16> {

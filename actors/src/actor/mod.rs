@@ -9,6 +9,7 @@ pub(crate) mod supervisor;
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::{ShardConfig, ShardDriver};
 use crate::env::Env;
+use crate::format::ActiveFormat;
 use crate::shard::{Now, QuarantineEntry};
 use events::EventQueue;
 use mailbox::Mailbox;
@@ -40,6 +41,7 @@ pub struct ActorConfig {
     pub mailbox: Arc<Mailbox>,
     pub clock: Arc<Clock>,
     pub env: Arc<dyn Env>,
+    pub(crate) format: ActiveFormat,
     /// An actor with nothing to do stops after this long. The next call starts another.
     pub idle_timeout: Duration,
 }
@@ -53,6 +55,7 @@ pub struct State {
     driver: ShardDriver,
     mailbox: Arc<Mailbox>,
     clock: Arc<Clock>,
+    format: ActiveFormat,
     idle_timeout: Duration,
     events: Arc<EventQueue>,
     last_used: Instant,
@@ -70,7 +73,7 @@ impl Actor for ShardActor {
         myself: ActorRef<ActorMessage>,
         config: ActorConfig,
     ) -> Result<State, ActorProcessingErr> {
-        let ActorConfig { shard, mailbox, clock, env, idle_timeout } = config;
+        let ActorConfig { shard, mailbox, clock, env, format, idle_timeout } = config;
         // A previous actor needs no clean-up: this one's opening entry fences its speculative state.
         let events = Arc::new(EventQueue::default());
         let on_event = Arc::new({
@@ -86,6 +89,7 @@ impl Actor for ShardActor {
             driver: ShardDriver::new(shard, on_event, random).with_mutants(mutants),
             mailbox,
             clock,
+            format,
             idle_timeout,
             events,
             last_used: monotonic_now(),
@@ -110,6 +114,7 @@ impl Actor for ShardActor {
             state.mailbox.wake_received();
             state.last_used = now.instant;
         }
+        state.driver.set_format(state.format.get());
         state.driver.handle_events(state.events.take(), now);
         match message {
             ActorMessage::Wake | ActorMessage::Events => {}

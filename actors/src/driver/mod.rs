@@ -21,6 +21,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Instant;
 use storage::replica::ReplicaStore;
+use wire::Format;
 use wire::error::reasons;
 
 /// With this many proposals in flight, commands accumulate for the next one. The slower commits are, the larger batches
@@ -111,6 +112,11 @@ impl ShardDriver {
     pub fn with_mutants(mut self, mutants: Mutants) -> ShardDriver {
         self.shard.set_mutants(mutants);
         self
+    }
+
+    /// Sets the cluster's active format for all commands that run from now on. Until then they see format 3.
+    pub fn set_format(&mut self, format: Format) {
+        self.shard.set_format(format);
     }
 
     /// Runs the waiting work, or opens the speculative state that it needs.

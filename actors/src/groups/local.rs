@@ -7,6 +7,7 @@ use super::view::{ClusterView, no_leader};
 use crate::actor::mailbox::Pushed;
 use crate::call::{Call, catch_panic};
 use crate::clock::Clock;
+use crate::format::ActiveFormat;
 use crate::in_flight::InFlight;
 use crate::registry::ServiceEntry;
 use crate::rows::{Committed, engine_error, group_time};
@@ -37,6 +38,7 @@ pub(crate) struct LocalGroups {
     pub key: [u8; 32],
     cluster: Arc<ClusterView>,
     public_url: Arc<str>,
+    format: ActiveFormat,
     /// The applied index at which a read last timed out on each replica. Reads go to other nodes until it advances.
     stalled_at: BTreeMap<GroupId, AtomicU64>,
 }
@@ -48,9 +50,10 @@ impl LocalGroups {
         tracer: Arc<Tracer>,
         key: [u8; 32],
         public_url: Arc<str>,
+        format: ActiveFormat,
     ) -> LocalGroups {
         let stalled_at = cluster.groups().keys().map(|group| (*group, AtomicU64::new(0))).collect();
-        LocalGroups { clock, tracer, in_flight: Arc::default(), key, cluster, public_url, stalled_at }
+        LocalGroups { clock, tracer, in_flight: Arc::default(), key, cluster, public_url, format, stalled_at }
     }
 
     /// Runs a command on the shard of `service` in `group`, which this node must lead.
@@ -125,7 +128,7 @@ impl LocalGroups {
                 key: self.key,
                 tables: service.tables.clone(),
             };
-            run(&View::new(scope, rows), &call.body)
+            run(&View::new(scope, rows).with_format(self.format.get()), &call.body)
         };
         let result = self.read(group, call, until, run_query).await;
         span.end(result.as_ref().err());

@@ -11,6 +11,7 @@ use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::{NodeSupervisor, StartService};
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::ShardConfig;
+use crate::format::ActiveFormat;
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
@@ -91,6 +92,7 @@ impl Router {
     ) -> Result<Router, StartError> {
         let (env, initial) = (node.surroundings.clone(), meta.borrow().clone());
         let clock = Arc::new(Clock::new(env.clone(), peers.clone()));
+        let format = ActiveFormat::new(meta.clone());
         let relay = Arc::new(RouterRelay::new());
         let (supervisor, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(StartError::actors)?;
         let mut entries = Vec::new();
@@ -110,7 +112,7 @@ impl Router {
                     public_url: node.public_url.clone(),
                 };
                 let (clock, env, idle_timeout) = (clock.clone(), env.clone(), idle_config.idle);
-                actors.insert(*id, ActorConfig { shard, mailbox, clock, env, idle_timeout });
+                actors.insert(*id, ActorConfig { shard, mailbox, clock, env, format: format.clone(), idle_timeout });
             }
             entries.push(start_service(&supervisor, service, actors).await?);
         }
@@ -119,9 +121,10 @@ impl Router {
         let site = Site::new(key, node.public_url.clone());
         let tracer = Arc::new(Tracer::new(node.node, node.incarnation));
         let hot = Arc::new(HotEntities::new(monotonic_now()));
-        let node_services = Arc::new(LocalNodeServices::new(node.clone(), clock.clone()));
+        let node_services = Arc::new(LocalNodeServices::new(node.clone(), clock.clone(), format.clone()));
         let cluster = Arc::new(ClusterView::new(node.node, groups, meta, peers, env.clone()));
-        let local = Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, site.url().clone()));
+        let local =
+            Arc::new(LocalGroups::new(cluster.clone(), clock.clone(), tracer.clone(), key, site.url().clone(), format));
         let scatter = Arc::new(Scatter { cluster: cluster.clone(), tracer });
         let parts = Arc::new(Parts {
             admission: Arc::default(),

@@ -157,7 +157,7 @@ impl Shard {
             tables: self.tables.clone(),
         };
         let staged = Layered { base: rows, delta: &self.staged };
-        let mut tx = Tx::new(scope, &staged, seed);
+        let mut tx = Tx::new(scope, &staged, seed).with_format(self.format);
         if let Some(due) = command.fired {
             never_early(due.due, self.due_by(now.time)).map_err(|violation| command.violation_error(&violation))?;
             tx.fire(due);

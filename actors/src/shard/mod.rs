@@ -56,9 +56,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
 use timers::Timers;
-use wire::Outcome;
 use wire::error::reasons;
 use wire::ids::{GroupId, Term};
+use wire::{Format, Outcome};
 
 pub type Lanes = Channels; // TEMPORARY-ALIAS
 pub type Mended = Reconciled; // TEMPORARY-ALIAS
@@ -103,6 +103,8 @@ pub struct Shard {
     timers: Timers,
     /// The latest time seen. It never goes back within this shard (P13).
     latest: Time,
+    /// The cluster's active format, which commands can ask for.
+    format: Format,
     mutants: Mutants,
     /// Used only by [`Mutant::DeferRequestRow`].
     deferred: Vec<Op>,
@@ -145,9 +147,14 @@ impl Shard {
             quarantine: Quarantine::default(),
             timers: Timers::default(),
             latest: wire::Rfc3339(0),
+            format: Format::V3,
             mutants: Mutants::default(),
             deferred: Vec::new(),
         }
+    }
+
+    pub(crate) fn set_format(&mut self, format: Format) {
+        self.format = format;
     }
 
     pub(crate) fn set_mutants(&mut self, mutants: Mutants) {

@@ -107,7 +107,10 @@ async fn is_in_flight(system: &System, call: &Call, id: &str) -> bool {
 }
 
 fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) -> Result<CallOutcome, Error> {
-    let (reply, error) = match (result, system.services.endpoint(&service, &endpoint)) {
+    let known = system.services.endpoint(&service, &endpoint);
+    // An extension has its own records, and is reported under the name by which clients call it.
+    let endpoint = known.map_or(endpoint, |known| known.public_name().into());
+    let (reply, error) = match (result, known) {
         (Ok(bytes), Some(known)) if !(known.internal && known.sensitive) => {
             let strict = (known.response_to_json)(&bytes)?;
             (Fit::of(&(known.response)()).show(strict), Value::Null)

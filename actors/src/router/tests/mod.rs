@@ -4,6 +4,7 @@ mod batching;
 mod cluster;
 mod failing;
 mod fixture;
+mod formats;
 mod forwarding;
 mod gathering;
 mod kinds;

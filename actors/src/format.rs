@@ -1,0 +1,23 @@
+//! The cluster's active format, which decides whether services may write rows and messages of a newer format.
+
+use cluster::meta::Meta;
+use std::sync::Arc;
+use tokio::sync::watch;
+use wire::Format;
+
+/// Reads the active format from this node's copy of the cluster's metadata.
+///
+/// The value only rises, and nodes see a rise a moment apart. A leader may therefore lag behind the node that admitted a
+/// call, and so never rejects a call because of its format.
+#[derive(Clone)]
+pub(crate) struct ActiveFormat(watch::Receiver<Arc<Meta>>);
+
+impl ActiveFormat {
+    pub(crate) fn new(meta: watch::Receiver<Arc<Meta>>) -> ActiveFormat {
+        ActiveFormat(meta)
+    }
+
+    pub(crate) fn get(&self) -> Format {
+        self.0.borrow().active
+    }
+}
