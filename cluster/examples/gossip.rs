@@ -5,7 +5,7 @@
 //! cargo run --release -p cluster --example gossip -- 3 20 10      nodes, kills, seconds
 //! ```
 
-use cluster::gossip::{Gossip, Health, Member, Options};
+use cluster::gossip::{Gossip, Liveness, Member, Options};
 use cluster::trust::{Keyring, Secret};
 use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, ChildStdin, Command, Stdio};
@@ -21,7 +21,7 @@ const WITHIN: Duration = Duration::from_secs(30);
 fn main() {
     let args: Vec<String> = std::env::args().skip(1).collect();
     match args.iter().map(String::as_str).collect::<Vec<_>>()[..] {
-        ["node", node, life, secret, seeds] => node_main(number(node), number(life), secret, seeds),
+        ["node", node, incarnation, secret, seeds] => node_main(number(node), number(incarnation), secret, seeds),
         [nodes, kills, seconds] => measure(number(nodes), number(kills), Duration::from_secs(number(seconds))),
         _ => eprintln!("usage: gossip NODES KILLS SECONDS"),
     }
@@ -32,13 +32,13 @@ fn number(text: &str) -> u64 {
 }
 
 /// Says what it sees at each change, and its counters when asked.
-fn node_main(node: u64, life: u64, secret: &str, seeds: &str) {
+fn node_main(node: u64, incarnation: u64, secret: &str, seeds: &str) {
     let seeds: Vec<String> = seeds.split(',').filter(|seed| !seed.is_empty()).map(str::to_string).collect();
     let gossip = Gossip::start(Options {
         cluster: ClusterId([1; 16]),
         member: Member {
             node: NodeId(node),
-            incarnation: Incarnation(life),
+            incarnation: Incarnation(incarnation),
             listen: format!("127.0.0.1:{node}"),
             http: format!("127.0.0.1:{node}"),
             version: "0.1.0".into(),
@@ -57,8 +57,8 @@ fn node_main(node: u64, life: u64, secret: &str, seeds: &str) {
             while watch.changed().await.is_ok() {
                 let seen = watch.borrow_and_update().clone();
                 let seen = seen.iter().map(|seen| match seen.health {
-                    Health::Alive => format!("+{}.{}", seen.member.node.0, seen.member.incarnation.0),
-                    Health::Dead => format!("-{}.{}", seen.member.node.0, seen.member.incarnation.0),
+                    Liveness::Alive => format!("+{}.{}", seen.member.node.0, seen.member.incarnation.0),
+                    Liveness::Dead => format!("-{}.{}", seen.member.node.0, seen.member.incarnation.0),
                 });
                 println!("seen {}", seen.collect::<Vec<_>>().join(" "));
             }
@@ -90,10 +90,10 @@ struct Node {
 }
 
 impl Node {
-    fn start(node: u64, life: u64, secret: &str, seeds: &str) -> Node {
+    fn start(node: u64, incarnation: u64, secret: &str, seeds: &str) -> Node {
         let program = std::env::current_exe().expect("this program");
         let mut child = Command::new(program)
-            .args(["node", &node.to_string(), &life.to_string(), secret, seeds])
+            .args(["node", &node.to_string(), &incarnation.to_string(), secret, seeds])
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .spawn()
@@ -101,7 +101,7 @@ impl Node {
         let mut lines = BufReader::new(child.stdout.take().expect("its output")).lines().map_while(Result::ok);
         let address = lines.next().expect("its address").replace("address ", "");
         let seen = Arc::new(Mutex::new((String::new(), 0)));
-        let (told, counters) = channel();
+        let (counters_sender, counters) = channel();
         let shared = seen.clone();
         thread::spawn(move || {
             for line in lines {
@@ -111,7 +111,7 @@ impl Node {
                         seen.1 += u64::from(now.contains('-'));
                         seen.0 = now.to_string();
                     }
-                    Some(("counters", counters)) => drop(told.send(counters.to_string())),
+                    Some(("counters", counters)) => drop(counters_sender.send(counters.to_string())),
                     _ => {}
                 }
             }
@@ -177,12 +177,12 @@ fn measure(count: u64, kills: u64, time: Duration) {
 
     counters(&mut nodes);
     let (mut dead, mut alive) = (Vec::new(), Vec::new());
-    let mut life = 1;
-    let mut lives = vec![1; count as usize];
+    let mut incarnation = 1;
+    let mut incarnations = vec![1; count as usize];
     for kill in 0..kills {
         let at = (kill % count) as usize;
         let node = at as u64 + 1;
-        let was = lives[at];
+        let was = incarnations[at];
         drop(nodes.remove(at));
         let begun = Instant::now();
         while nodes.iter().any(|other| !other.sees(&format!("-{node}.{was}"))) {
@@ -191,18 +191,18 @@ fn measure(count: u64, kills: u64, time: Duration) {
             thread::sleep(Duration::from_millis(1));
         }
         dead.push(begun.elapsed());
-        life += 1;
+        incarnation += 1;
         let seed = nodes[0].address.clone();
-        nodes.insert(at, Node::start(node, life, &secret, &seed));
-        alive.push(wait(&nodes, at, &format!("+{node}.{life}")));
-        lives[at] = life;
+        nodes.insert(at, Node::start(node, incarnation, &secret, &seed));
+        alive.push(wait(&nodes, at, &format!("+{node}.{incarnation}")));
+        incarnations[at] = incarnation;
         // So that the next death is one of a node that everybody knew.
-        for (other, life) in (1..).zip(&lives) {
-            wait(&nodes, usize::MAX, &format!("+{other}.{life}"));
+        for (other, incarnation) in (1..).zip(&incarnations) {
+            wait(&nodes, usize::MAX, &format!("+{other}.{incarnation}"));
         }
     }
-    tell("killed, seen dead by all", dead);
-    tell("started, seen alive by all", alive);
+    print_times("killed, seen dead by all", dead);
+    print_times("started, seen alive by all", alive);
 
     counters(&mut nodes);
     nodes.iter().for_each(|node| node.seen.lock().expect("whole").1 = 0);
@@ -226,7 +226,7 @@ fn counters(nodes: &mut [Node]) {
     }
 }
 
-fn tell(what: &str, mut times: Vec<Duration>) {
+fn print_times(what: &str, mut times: Vec<Duration>) {
     times.sort();
     if let (Some(median), Some(most)) = (times.get(times.len() / 2), times.last()) {
         println!("{what}: p50 {} ms, most {} ms of {}", median.as_millis(), most.as_millis(), times.len());

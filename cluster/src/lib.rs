@@ -7,9 +7,11 @@ pub mod group;
 pub mod invariants;
 pub mod member;
 pub mod meta;
-pub mod node;
 pub mod placement;
+pub mod runtime;
 pub mod skew;
 pub mod topology;
 pub mod transport;
 pub mod trust;
+
+pub use self::runtime as node; // TEMPORARY-ALIAS

@@ -15,9 +15,9 @@ const BACK_MS: i64 = 250;
 /// So far from half of the nodes, ahead or behind, a start does not serve: half of the time for which a session is remembered.
 const FAR_MS: i64 = 300_000;
 /// Samples kept of a peer: the one with the shortest way counts.
-const KEPT: usize = 8;
+const SAMPLES_MAX: usize = 8;
 /// Clocks drift, and are set: what was measured before is of no use.
-const OLD: Duration = Duration::from_secs(8);
+const SAMPLE_MAX_AGE: Duration = Duration::from_secs(8);
 
 /// Four readings: of our clock when asking and hearing, of the peer's when asked and answering. Nanoseconds of wall time, but
 /// for `away`, which is measured by a clock that nobody sets.
@@ -40,7 +40,7 @@ struct Sample {
 
 /// How a node's clock stands among the others.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Standing {
+pub enum SkewStatus {
     /// It has just started, and has heard of no other clock yet.
     Unknown,
     Fine,
@@ -60,16 +60,16 @@ pub struct Skew {
 
 impl Skew {
     /// A peer answered; `now` is monotonic.
-    pub fn heard(&mut self, peer: NodeId, told: Exchange, now: Duration) {
-        let Exchange { asked, received, answered, away } = told;
-        let there = answered.saturating_sub(received).max(0);
-        let way = i64::try_from(away.as_nanos()).unwrap_or(i64::MAX).saturating_sub(there).max(0);
+    pub fn heard(&mut self, peer: NodeId, exchange: Exchange, now: Duration) {
+        let Exchange { asked, received, answered, away } = exchange;
+        let processing = answered.saturating_sub(received).max(0);
+        let round_trip = i64::try_from(away.as_nanos()).unwrap_or(i64::MAX).saturating_sub(processing).max(0);
         // Ours in the middle of the way, less theirs in the middle of their work.
         let ours = asked.saturating_add(i64::try_from(away.as_nanos()).unwrap_or(i64::MAX) / 2);
         let offset = (received / 2 + answered / 2).saturating_sub(ours);
         let samples = self.peers.entry(peer).or_default();
-        samples.push_back(Sample { at: now, offset, within: way / 2 });
-        if samples.len() > KEPT {
+        samples.push_back(Sample { at: now, offset, within: round_trip / 2 });
+        if samples.len() > SAMPLES_MAX {
             samples.pop_front();
         }
     }
@@ -92,15 +92,15 @@ impl Skew {
     /// How ours stands among the clocks of `others`. A start has to be agreed with first: a running node follows a leap slowly, while one that began a
     /// day ahead would end request ids and ring timers at once, and one a day behind would write ends that are over for all others.
     /// `alone`: it is a group's only voter, which waits for nobody, but heeds what it hears.
-    pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> Standing {
+    pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
         let is_new = !self.agreed;
         let waits = is_new && !alone && heard < others.len();
-        match self.judge(others, now) {
-            Standing::Off(ms) => Standing::Off(ms),
-            _ if waits && heard == 0 => Standing::Unknown,
+        match self.compare_with_median(others, now) {
+            SkewStatus::Off(ms) => SkewStatus::Off(ms),
+            _ if waits && heard == 0 => SkewStatus::Unknown,
             // Those a little behind it go on.
-            Standing::Unclear(ms) if (waits && ms > 0) || (is_new && ms.abs() > FAR_MS) => Standing::Off(ms),
+            SkewStatus::Unclear(ms) if (waits && ms > 0) || (is_new && ms.abs() > FAR_MS) => SkewStatus::Off(ms),
             standing => {
                 self.agreed = true;
                 standing
@@ -110,11 +110,11 @@ impl Skew {
 
     /// What the clocks of `others` make of ours. With as many on either side nobody yields: two that both stop are worse
     /// than one that is wrong.
-    fn judge(&mut self, others: &[NodeId], now: Duration) -> Standing {
+    fn compare_with_median(&mut self, others: &[NodeId], now: Duration) -> SkewStatus {
         self.peers.retain(|peer, _| others.contains(peer));
         if others.is_empty() {
             self.off = false;
-            return Standing::Fine;
+            return SkewStatus::Fine;
         }
         // Only what is certain: the part of each offset beyond what its way may have added.
         let certain =
@@ -122,7 +122,7 @@ impl Skew {
         let mut apart: Vec<i64> = others.iter().filter_map(|peer| self.best(*peer, now)).map(certain).collect();
         if apart.is_empty() {
             // Nobody is heard: nothing new is known.
-            return if self.off { Standing::Off(0) } else { Standing::Fine };
+            return if self.off { SkewStatus::Off(0) } else { SkewStatus::Fine };
         }
         apart.push(0);
         apart.sort_unstable();
@@ -131,43 +131,45 @@ impl Skew {
         // Who was off needs to be back for certain.
         self.off = if self.off { far.abs() > BACK_MS } else { near.abs() > OFF_MS };
         if self.off {
-            return Standing::Off(-far);
+            return SkewStatus::Off(-far);
         }
         match far.abs() > OFF_MS {
-            true => Standing::Unclear(-far),
-            false => Standing::Fine,
+            true => SkewStatus::Unclear(-far),
+            false => SkewStatus::Fine,
         }
     }
 
     fn best(&self, peer: NodeId, now: Duration) -> Option<Sample> {
-        let fresh = self.peers.get(&peer)?.iter().filter(|sample| now.saturating_sub(sample.at) <= OLD);
+        let fresh = self.peers.get(&peer)?.iter().filter(|sample| now.saturating_sub(sample.at) <= SAMPLE_MAX_AGE);
         fresh.min_by_key(|sample| sample.within).copied()
     }
 }
 
-impl Standing {
+impl SkewStatus {
     /// Whether the node may answer from its own rows.
     pub fn serves(self) -> bool {
-        matches!(self, Standing::Fine | Standing::Unclear(_))
+        matches!(self, SkewStatus::Fine | SkewStatus::Unclear(_))
     }
 
     /// What an operator reads; `None`: nothing to say.
     pub fn says(self) -> Option<String> {
-        let words =
+        let describe =
             |ms: i64| format!("{:.1} s {}", ms.abs() as f64 / 1000.0, if ms < 0 { "behind" } else { "ahead of" });
         match self {
-            Standing::Unknown | Standing::Fine => None,
-            Standing::Off(0) => Some("this node's clock was off its peers' median, and none of them is heard".into()),
-            Standing::Off(ms) => {
-                Some(format!("this node's clock is {} its peers' median: set it (chrony, ntpd)", words(ms)))
+            SkewStatus::Unknown | SkewStatus::Fine => None,
+            SkewStatus::Off(0) => Some("this node's clock was off its peers' median, and none of them is heard".into()),
+            SkewStatus::Off(ms) => {
+                Some(format!("this node's clock is {} its peers' median: set it (chrony, ntpd)", describe(ms)))
             }
-            Standing::Unclear(ms) => Some(format!(
+            SkewStatus::Unclear(ms) => Some(format!(
                 "this node's clock is {} that of half of the nodes, and nobody can tell which is wrong: set them (chrony, ntpd)",
-                words(ms)
+                describe(ms)
             )),
         }
     }
 }
+
+pub use self::SkewStatus as Standing; // TEMPORARY-ALIAS
 
 #[cfg(test)]
 mod tests {
@@ -180,42 +182,42 @@ mod tests {
     }
 
     /// A peer whose clock is `ahead` ms ahead of ours; `there` and `back` ms on the way.
-    fn exchange(ahead: i64, there: i64, back: i64) -> Exchange {
-        let at = (1_000_000 + there + ahead) * MS;
+    fn exchange(ahead: i64, processing: i64, back: i64) -> Exchange {
+        let at = (1_000_000 + processing + ahead) * MS;
         Exchange {
             asked: 1_000_000 * MS,
             received: at,
             answered: at + MS,
-            away: Duration::from_millis((there + back + 1) as u64),
+            away: Duration::from_millis((processing + back + 1) as u64),
         }
     }
 
     /// Of this node, when its peers are so far ahead of it.
-    fn standing(peers: &[i64]) -> Standing {
+    fn standing(peers: &[i64]) -> SkewStatus {
         let (mut skew, mut others) = (Skew::default(), vec![]);
         for (n, ahead) in peers.iter().enumerate() {
             others.push(NodeId(n as u64));
             skew.heard(NodeId(n as u64), exchange(*ahead, 2, 2), s(1));
         }
-        skew.judge(&others, s(1))
+        skew.compare_with_median(&others, s(1))
     }
 
     #[test]
     fn the_one_that_is_off_is_named_and_no_other() {
-        assert_eq!(standing(&[]), Standing::Fine);
-        assert_eq!(standing(&[1, -1]), Standing::Fine);
-        assert_eq!(standing(&[490, 490]), Standing::Fine);
-        assert!(matches!(standing(&[-10_000, -10_000]), Standing::Off(9_990..=10_000)));
-        assert!(matches!(standing(&[10_000, 10_003]), Standing::Off(-10_003..=-9_990)));
-        assert_eq!(standing(&[0, 10_000]), Standing::Fine, "another one is");
-        assert_eq!(standing(&[0, 0, 9_000, -9_000]), Standing::Fine);
-        assert!(matches!(standing(&[700, 800, 0, 900]), Standing::Off(_)), "and 700 is the median of five");
+        assert_eq!(standing(&[]), SkewStatus::Fine);
+        assert_eq!(standing(&[1, -1]), SkewStatus::Fine);
+        assert_eq!(standing(&[490, 490]), SkewStatus::Fine);
+        assert!(matches!(standing(&[-10_000, -10_000]), SkewStatus::Off(9_990..=10_000)));
+        assert!(matches!(standing(&[10_000, 10_003]), SkewStatus::Off(-10_003..=-9_990)));
+        assert_eq!(standing(&[0, 10_000]), SkewStatus::Fine, "another one is");
+        assert_eq!(standing(&[0, 0, 9_000, -9_000]), SkewStatus::Fine);
+        assert!(matches!(standing(&[700, 800, 0, 900]), SkewStatus::Off(_)), "and 700 is the median of five");
     }
 
     #[test]
     fn with_as_many_on_either_side_nobody_yields_and_all_say_so() {
         for peers in [&[10_000][..], &[-10_000], &[10_000, 10_000, 0]] {
-            assert!(matches!(standing(peers), Standing::Unclear(_)), "{peers:?}: {:?}", standing(peers));
+            assert!(matches!(standing(peers), SkewStatus::Unclear(_)), "{peers:?}: {:?}", standing(peers));
         }
         assert!(standing(&[10_000]).says().unwrap().contains("nobody can tell"));
     }
@@ -226,13 +228,13 @@ mod tests {
         for peer in others {
             skew.heard(peer, exchange(0, 3_000, 0), s(1));
         }
-        assert_eq!(skew.judge(&others, s(1)), Standing::Fine);
+        assert_eq!(skew.compare_with_median(&others, s(1)), SkewStatus::Fine);
         // The shortest way counts, whatever comes later.
         for peer in others {
             skew.heard(peer, exchange(-2_000, 1, 1), s(2));
             skew.heard(peer, exchange(-2_000, 0, 3_000), s(3));
         }
-        assert!(matches!(skew.judge(&others, s(3)), Standing::Off(1_900..=2_000)));
+        assert!(matches!(skew.compare_with_median(&others, s(3)), SkewStatus::Off(1_900..=2_000)));
     }
 
     #[test]
@@ -243,14 +245,14 @@ mod tests {
             for (peer, ahead) in others.iter().zip(ahead) {
                 skew.heard(*peer, exchange(*ahead, 1, 1), s(at));
             }
-            skew.judge(&others, s(at))
+            skew.compare_with_median(&others, s(at))
         };
-        assert!(matches!(hear(&mut skew, &[-600, -600], 1), Standing::Off(_)));
-        assert!(matches!(hear(&mut skew, &[-400, -400], 2), Standing::Off(_)), "not yet");
-        assert!(matches!(hear(&mut skew, &[-400], 3), Standing::Off(_)), "one left: it is still the same clock");
-        assert!(matches!(hear(&mut skew, &[], 4), Standing::Off(0)), "and with nobody there");
-        assert_eq!(hear(&mut skew, &[-100, -100], 5), Standing::Fine);
-        assert_eq!(hear(&mut skew, &[-400, -400], 6), Standing::Fine, "and stays so");
+        assert!(matches!(hear(&mut skew, &[-600, -600], 1), SkewStatus::Off(_)));
+        assert!(matches!(hear(&mut skew, &[-400, -400], 2), SkewStatus::Off(_)), "not yet");
+        assert!(matches!(hear(&mut skew, &[-400], 3), SkewStatus::Off(_)), "one left: it is still the same clock");
+        assert!(matches!(hear(&mut skew, &[], 4), SkewStatus::Off(0)), "and with nobody there");
+        assert_eq!(hear(&mut skew, &[-100, -100], 5), SkewStatus::Fine);
+        assert_eq!(hear(&mut skew, &[-400, -400], 6), SkewStatus::Fine, "and stays so");
     }
 
     #[test]
@@ -264,7 +266,7 @@ mod tests {
                     skew.heard(peer, exchange(-(second as i64) * 10, 1, 1), s(second));
                 }
             }
-            if matches!(skew.judge(&others, s(second)), Standing::Off(_)) {
+            if matches!(skew.compare_with_median(&others, s(second)), SkewStatus::Off(_)) {
                 first.get_or_insert(second);
             }
         }
@@ -275,16 +277,20 @@ mod tests {
     #[test]
     fn p13_a_start_serves_only_once_it_is_ahead_of_nobody_or_has_nobody_to_wait_for() {
         let (others, now) = ([NodeId(2), NodeId(3)], Duration::ZERO);
-        assert_eq!(Skew::default().standing(&others, false, now), Standing::Unknown);
-        assert_eq!(Skew::default().standing(&others, true, now), Standing::Fine);
-        assert_eq!(Skew::default().standing(&[], false, now), Standing::Fine);
+        assert_eq!(Skew::default().standing(&others, false, now), SkewStatus::Unknown);
+        assert_eq!(Skew::default().standing(&others, true, now), SkewStatus::Fine);
+        assert_eq!(Skew::default().standing(&[], false, now), SkewStatus::Fine);
         for (ahead_ms, standing) in
-            [(0, Standing::Fine), (9000, Standing::Off(9000)), (-9000, Standing::Unclear(-9000))]
+            [(0, SkewStatus::Fine), (9000, SkewStatus::Off(9000)), (-9000, SkewStatus::Unclear(-9000))]
         {
             let mut skew = Skew::default();
             skew.heard(others[0], Exchange { asked: ahead_ms * 1_000_000, received: 0, answered: 0, away: now }, now);
             assert_eq!(skew.standing(&others, false, now), standing);
-            assert_eq!(skew.standing(&others, false, 2 * OLD).serves(), standing.serves(), "silence changes nothing");
+            assert_eq!(
+                skew.standing(&others, false, 2 * SAMPLE_MAX_AGE).serves(),
+                standing.serves(),
+                "silence changes nothing"
+            );
         }
     }
 
@@ -294,13 +300,13 @@ mod tests {
         let (peer, now) = (NodeId(2), Duration::ZERO);
         for (ahead_ms, alone) in [(86_400_000, false), (-86_400_000, false), (86_400_000, true), (-86_400_000, true)] {
             let (mut starting, mut running) = (Skew::default(), Skew::default());
-            assert_eq!(running.standing(&[], true, now), Standing::Fine);
+            assert_eq!(running.standing(&[], true, now), SkewStatus::Fine);
             for skew in [&mut starting, &mut running] {
                 skew.heard(peer, Exchange { asked: ahead_ms * MS, received: 0, answered: 0, away: now }, now);
             }
             for others in [&[peer][..], &[peer, NodeId(3)]] {
-                assert_eq!(starting.standing(others, alone, now), Standing::Off(ahead_ms));
-                assert_eq!(running.standing(others, alone, now), Standing::Unclear(ahead_ms));
+                assert_eq!(starting.standing(others, alone, now), SkewStatus::Off(ahead_ms));
+                assert_eq!(running.standing(others, alone, now), SkewStatus::Unclear(ahead_ms));
             }
         }
     }

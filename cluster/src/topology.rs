@@ -16,7 +16,7 @@ pub struct Topology {
     /// Groups that own slots: ids 1 to this. Fixed when the cluster is made.
     pub groups: u16,
     /// Where every group's replicas are, meta's too; always in order of group and replica.
-    pub placed: Vec<Placed>,
+    pub placed: Vec<Placement>,
     /// The next replica id; none is ever used twice (RAFT §4).
     pub next_replica: ReplicaId,
     /// The next node id; none is ever used twice either.
@@ -30,31 +30,32 @@ pub const REPLICATION_DEFAULT: u8 = 3;
 
 /// What a replica is there for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub enum Stage {
+pub enum ReplicaStage {
     /// It belongs to its group, or is about to.
     #[default]
-    Here,
+    #[serde(rename = "Here")]
+    Active,
     /// It is about to leave its group, and goes once it has.
     Leaving,
 }
 
 /// One replica's place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Placed {
+pub struct Placement {
     pub group: GroupId,
     pub replica: ReplicaId,
     pub node: NodeId,
-    pub stage: Stage,
+    pub stage: ReplicaStage,
 }
 
 impl Topology {
     /// A cluster of one: replica `n + 1` of group `n` on its only node.
     pub fn founded(node: NodeId, groups: u16) -> Topology {
-        let placed = (0..=u64::from(groups)).map(|n| Placed {
+        let placed = (0..=u64::from(groups)).map(|n| Placement {
             group: GroupId(n),
             replica: ReplicaId(n + 1),
             node,
-            stage: Stage::Here,
+            stage: ReplicaStage::Active,
         });
         Topology {
             version: 1,
@@ -72,7 +73,7 @@ impl Topology {
     }
 
     /// A group's replicas.
-    pub fn of(&self, group: GroupId) -> impl Iterator<Item = &Placed> + Clone {
+    pub fn of(&self, group: GroupId) -> impl Iterator<Item = &Placement> + Clone {
         let from = self.placed.partition_point(|placed| placed.group < group);
         self.placed[from..].iter().take_while(move |placed| placed.group == group)
     }
@@ -86,7 +87,7 @@ impl Topology {
     pub fn place(&mut self, group: GroupId, node: NodeId) -> ReplicaId {
         let replica = self.next_replica;
         self.next_replica = ReplicaId(replica.0 + 1);
-        self.placed.push(Placed { group, replica, node, stage: Stage::Here });
+        self.placed.push(Placement { group, replica, node, stage: ReplicaStage::Active });
         self.placed.sort_unstable();
         replica
     }
@@ -101,6 +102,11 @@ impl Topology {
         (1..=u64::from(self.groups)).map(GroupId)
     }
 }
+
+pub use self::Placement as Placed; // TEMPORARY-ALIAS
+pub use self::ReplicaStage as Stage; // TEMPORARY-ALIAS
+
+#[rustfmt::skip] impl Stage { #[allow(non_upper_case_globals)] pub const Here: Self = Self::Active; } // TEMPORARY-ALIAS
 
 #[cfg(test)]
 mod tests {

@@ -17,7 +17,7 @@ const WAIT: Duration = Duration::from_millis(10);
 #[derive(Default)]
 pub(super) struct Commits {
     /// Since when the followers' commit index is behind.
-    untold: BTreeMap<GroupId, Duration>,
+    unannounced: BTreeMap<GroupId, Duration>,
     proposing: BTreeSet<GroupId>,
     /// Until then the node is not quiet: it has just told of commits.
     quiet_from: Duration,
@@ -30,10 +30,10 @@ impl Commits {
         if raft.state != StateRole::Leader || raft.prs().iter().len() == 1 {
             return self.forget(group);
         }
-        if raft.raft_log.committed > replica.told_commit {
-            self.untold.entry(group).or_insert(now);
+        if raft.raft_log.committed > replica.announced_commit {
+            self.unannounced.entry(group).or_insert(now);
         } else {
-            self.untold.remove(&group);
+            self.unannounced.remove(&group);
         }
         if raft.raft_log.last_index() > raft.raft_log.committed {
             self.proposing.insert(group);
@@ -43,13 +43,13 @@ impl Commits {
     }
 
     pub(super) fn forget(&mut self, group: GroupId) {
-        self.untold.remove(&group);
+        self.unannounced.remove(&group);
         self.proposing.remove(&group);
     }
 
     /// When followers are told, unless entries do it first.
     pub(super) fn due(&self) -> Option<Duration> {
-        let latest = *self.untold.values().min()? + WAIT;
+        let latest = *self.unannounced.values().min()? + WAIT;
         Some(if self.proposing.is_empty() { latest.min(self.quiet_from) } else { latest })
     }
 
@@ -59,13 +59,13 @@ impl Commits {
             return Vec::new();
         }
         self.quiet_from = now + WAIT;
-        std::mem::take(&mut self.untold).into_keys().collect()
+        std::mem::take(&mut self.unannounced).into_keys().collect()
     }
 }
 
 impl Replica {
-    pub(super) fn tell_commit(&mut self) {
-        self.told_commit = self.node.raft.raft_log.committed;
+    pub(super) fn announce_commit(&mut self) {
+        self.announced_commit = self.node.raft.raft_log.committed;
         self.node.raft.bcast_append();
     }
 }

@@ -5,7 +5,7 @@ use super::effect::{BatchId, Effect, Outcome, Sync};
 use super::input::{Input, Ticket};
 use super::mutants::Mutant;
 use super::replica::Replica;
-use super::seed::{Damage, Health, ReplicaSeed};
+use super::seed::{Damage, LogHealth, ReplicaSeed};
 use super::settings::Settings;
 use super::view::{GroupView, Role};
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,14 +15,14 @@ use storage::log::LogBatch;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// A group's place on this node.
-enum Seat {
+enum ReplicaEntry {
     Live(Box<Replica>),
     /// Takes no part until it is destroyed (P17).
     Damaged(ReplicaId),
 }
 
 /// What a batch on its way carries of one replica.
-struct Carried {
+struct BatchMember {
     group: GroupId,
     replica: ReplicaId,
     /// The term of the hard state in it.
@@ -32,12 +32,12 @@ struct Carried {
 /// The consensus of one node. Pure: time is a [`Duration`] since any fixed moment, handed in, never going back.
 pub struct Core {
     settings: Arc<Settings>,
-    groups: BTreeMap<GroupId, Seat>,
+    groups: BTreeMap<GroupId, ReplicaEntry>,
     touched: BTreeSet<GroupId>,
     commits: Commits,
     /// Batches on their way to the disk, in order.
-    batches: BTreeMap<BatchId, Vec<Carried>>,
-    forming: BatchId,
+    batches: BTreeMap<BatchId, Vec<BatchMember>>,
+    next_batch: BatchId,
     /// Farewells of destroyed replicas, to go with this turn's batch.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
@@ -46,7 +46,7 @@ pub struct Core {
 
 impl Core {
     /// Opens all replicas of the node. A seed that contradicts itself is an error that names it: open that one as
-    /// [`Health::Damaged`], or refuse to start (P17).
+    /// [`LogHealth::Damaged`], or refuse to start (P17).
     pub fn open(settings: Settings, seeds: Vec<ReplicaSeed>, now: Duration) -> Result<Core, Damage> {
         let mut core = Core {
             next_tick: now + settings.tick,
@@ -55,12 +55,12 @@ impl Core {
             touched: BTreeSet::new(),
             commits: Commits::default(),
             batches: BTreeMap::new(),
-            forming: BatchId(1),
+            next_batch: BatchId(1),
             destroyed: Vec::new(),
             rolled_back: None,
         };
         for seed in seeds {
-            core.seat(&seed, now)?;
+            core.insert_replica(&seed, now)?;
         }
         Ok(core)
     }
@@ -73,20 +73,20 @@ impl Core {
     /// One turn of the loop. `now` was read after `inputs` were drained (§1.1).
     pub fn turn(&mut self, inputs: Vec<Input>, now: Duration, out: &mut Vec<Effect>) {
         for input in inputs {
-            self.take(input, now, out);
+            self.handle_input(input, now, out);
         }
         let mut touched = std::mem::take(&mut self.touched);
         for group in &touched {
-            if let Some(Seat::Live(replica)) = self.groups.get_mut(group) {
-                replica.settle(now, self.forming, &self.settings, out);
+            if let Some(ReplicaEntry::Live(replica)) = self.groups.get_mut(group) {
+                replica.process_ready(now, self.next_batch, &self.settings, out);
                 replica.assert_indexes();
                 self.commits.note(replica, now);
             }
         }
         for group in self.commits.take_due(now) {
-            if let Some(Seat::Live(replica)) = self.groups.get_mut(&group) {
-                replica.tell_commit();
-                replica.settle(now, self.forming, &self.settings, out);
+            if let Some(ReplicaEntry::Live(replica)) = self.groups.get_mut(&group) {
+                replica.announce_commit();
+                replica.process_ready(now, self.next_batch, &self.settings, out);
                 touched.insert(group);
             }
         }
@@ -118,8 +118,8 @@ impl Core {
     /// What this node's replica of the group looks like.
     pub fn view(&self, group: GroupId) -> Option<GroupView> {
         match self.groups.get(&group)? {
-            Seat::Live(replica) => Some(replica.view(&self.settings)),
-            Seat::Damaged(replica) => Some(GroupView {
+            ReplicaEntry::Live(replica) => Some(replica.view(&self.settings)),
+            ReplicaEntry::Damaged(replica) => Some(GroupView {
                 group,
                 replica: *replica,
                 role: Role::Damaged,
@@ -146,34 +146,34 @@ impl Core {
 
     fn live(&self, group: GroupId) -> Option<&Replica> {
         match self.groups.get(&group)? {
-            Seat::Live(replica) => Some(replica),
-            Seat::Damaged(_) => None,
+            ReplicaEntry::Live(replica) => Some(replica),
+            ReplicaEntry::Damaged(_) => None,
         }
     }
 
     /// The group's replica, which this turn will run the ready loop for.
     fn touch(&mut self, group: GroupId) -> Option<&mut Replica> {
         match self.groups.get_mut(&group)? {
-            Seat::Live(replica) => {
+            ReplicaEntry::Live(replica) => {
                 self.touched.insert(group);
                 Some(replica)
             }
-            Seat::Damaged(_) => None,
+            ReplicaEntry::Damaged(_) => None,
         }
     }
 
-    fn seat(&mut self, seed: &ReplicaSeed, now: Duration) -> Result<(), Damage> {
-        let seat = match seed.health {
-            Health::Damaged => Seat::Damaged(seed.replica),
-            Health::Whole => Seat::Live(Box::new(Replica::open(seed, now, &self.settings)?)),
+    fn insert_replica(&mut self, seed: &ReplicaSeed, now: Duration) -> Result<(), Damage> {
+        let slot = match seed.health {
+            LogHealth::Damaged => ReplicaEntry::Damaged(seed.replica),
+            LogHealth::Whole => ReplicaEntry::Live(Box::new(Replica::open(seed, now, &self.settings)?)),
         };
-        self.groups.insert(seed.group, seat);
+        self.groups.insert(seed.group, slot);
         self.touched.insert(seed.group);
         Ok(())
     }
 
-    fn take(&mut self, input: Input, now: Duration, out: &mut Vec<Effect>) {
-        let forming = self.forming;
+    fn handle_input(&mut self, input: Input, now: Duration, out: &mut Vec<Effect>) {
+        let next_batch = self.next_batch;
         let settings = Arc::clone(&self.settings);
         match input {
             Input::Tick => self.tick(now, out),
@@ -182,24 +182,24 @@ impl Core {
                     && let Err(damage) = replica.step(to, &bytes, now, &settings)
                 {
                     replica.abandon(out);
-                    self.groups.insert(group, Seat::Damaged(damage.replica));
+                    self.groups.insert(group, ReplicaEntry::Damaged(damage.replica));
                     self.rolled_back = Some(damage);
                 }
             }
             Input::Propose { group, ticket, entry, term } => match self.touch(group) {
-                Some(replica) => replica.asked.push((ticket, term, entry)),
-                None => refuse(ticket, out),
+                Some(replica) => replica.queued_proposals.push((ticket, term, entry)),
+                None => answer_not_leader(ticket, out),
             },
             Input::Read { group, ticket } => match self.touch(group) {
                 Some(replica) => replica.reads.add(ticket, now),
-                None => refuse(ticket, out),
+                None => answer_not_leader(ticket, out),
             },
             Input::Change { group, ticket, change } => match self.touch(group) {
                 Some(replica) => {
                     let refused = replica.change(ticket, change, now, &settings).err();
                     out.extend(refused.map(|outcome| Effect::Answer { ticket, outcome }));
                 }
-                None => refuse(ticket, out),
+                None => answer_not_leader(ticket, out),
             },
             Input::Synced(id) => self.synced(id, now, out),
             Input::Applied { group, index } => {
@@ -218,7 +218,7 @@ impl Core {
             },
             Input::Flipped { group, generation } => {
                 if let Some(replica) = self.touch(group) {
-                    replica.flipped(generation, forming);
+                    replica.flipped(generation, next_batch);
                 }
             }
             Input::SnapshotSent { group, to, ok } => {
@@ -245,7 +245,7 @@ impl Core {
                     replica.step_down();
                 }
             }
-            Input::Open(seed) => self.place(&seed, now),
+            Input::Open(seed) => self.open_replica(&seed, now),
             Input::Destroy { group, replica } => self.destroy(group, replica, out),
         }
     }
@@ -257,8 +257,8 @@ impl Core {
         }
         let from = if self.settings.mutants.has(Mutant::TickDebt) { self.next_tick } else { now };
         self.next_tick = from + self.settings.tick;
-        for (group, seat) in &mut self.groups {
-            if let Seat::Live(replica) = seat {
+        for (group, slot) in &mut self.groups {
+            if let ReplicaEntry::Live(replica) = slot {
                 replica.tick(now, &self.settings, out);
                 self.touched.insert(*group);
             }
@@ -268,9 +268,9 @@ impl Core {
     /// §1.6: in queue order, hard state first, then the readies and only then their messages.
     fn synced(&mut self, id: BatchId, now: Duration, out: &mut Vec<Effect>) {
         let later = self.batches.split_off(&BatchId(id.0 + 1));
-        for (batch, carried) in std::mem::replace(&mut self.batches, later) {
-            for Carried { group, replica, term } in carried {
-                let Some(Seat::Live(live)) = self.groups.get_mut(&group) else { continue };
+        for (batch, members) in std::mem::replace(&mut self.batches, later) {
+            for BatchMember { group, replica, term } in members {
+                let Some(ReplicaEntry::Live(live)) = self.groups.get_mut(&group) else { continue };
                 if live.id == replica {
                     live.term_synced(term);
                     live.synced(batch, now, &self.settings, out);
@@ -283,14 +283,14 @@ impl Core {
     /// One batch for all that this turn has to write.
     fn append(&mut self, touched: &BTreeSet<GroupId>, out: &mut Vec<Effect>) {
         let mut batch = LogBatch::default();
-        let mut carried = Vec::new();
+        let mut members = Vec::new();
         let mut must_sync = !self.destroyed.is_empty();
         batch.appends.extend(self.destroyed.drain(..).map(Replica::last_append));
         for group in touched {
-            let Some(Seat::Live(replica)) = self.groups.get_mut(group) else { continue };
+            let Some(ReplicaEntry::Live(replica)) = self.groups.get_mut(group) else { continue };
             if let Some((append, sync)) = replica.take_append() {
                 let term = append.hard_state.map(|hard_state| hard_state.term);
-                carried.push(Carried { group: *group, replica: replica.id, term });
+                members.push(BatchMember { group: *group, replica: replica.id, term });
                 batch.appends.push(append);
                 must_sync |= sync;
             }
@@ -298,34 +298,34 @@ impl Core {
         if batch.appends.is_empty() {
             return;
         }
-        let id = self.forming;
-        self.batches.insert(id, carried);
-        self.forming = BatchId(id.0 + 1);
+        let id = self.next_batch;
+        self.batches.insert(id, members);
+        self.next_batch = BatchId(id.0 + 1);
         out.push(Effect::Append { id, batch, sync: if must_sync { Sync::Disk } else { Sync::Order } });
     }
 
     /// A replica comes to this node. Said twice it changes nothing; a damaged seed takes its seat and no part.
-    fn place(&mut self, seed: &ReplicaSeed, now: Duration) {
+    fn open_replica(&mut self, seed: &ReplicaSeed, now: Duration) {
         if self.groups.contains_key(&seed.group) {
             tracing::debug!(group = %seed.group, replica = %seed.replica, "already has a replica here");
             return;
         }
-        if let Err(damage) = self.seat(seed, now) {
+        if let Err(damage) = self.insert_replica(seed, now) {
             tracing::error!(%damage, "replica takes no part");
-            self.groups.insert(seed.group, Seat::Damaged(seed.replica));
+            self.groups.insert(seed.group, ReplicaEntry::Damaged(seed.replica));
         }
     }
 
     fn destroy(&mut self, group: GroupId, replica: ReplicaId, out: &mut Vec<Effect>) {
-        let here = match self.groups.get_mut(&group) {
-            Some(Seat::Live(live)) if live.id == replica => {
+        let is_local = match self.groups.get_mut(&group) {
+            Some(ReplicaEntry::Live(live)) if live.id == replica => {
                 live.abandon(out);
                 true
             }
-            Some(Seat::Damaged(id)) => *id == replica,
+            Some(ReplicaEntry::Damaged(id)) => *id == replica,
             _ => false,
         };
-        if here {
+        if is_local {
             self.groups.remove(&group);
             self.commits.forget(group);
             self.destroyed.push(replica);
@@ -333,6 +333,6 @@ impl Core {
     }
 }
 
-fn refuse(ticket: Ticket, out: &mut Vec<Effect>) {
+fn answer_not_leader(ticket: Ticket, out: &mut Vec<Effect>) {
     out.push(Effect::Answer { ticket, outcome: Outcome::NotLeader(None) });
 }

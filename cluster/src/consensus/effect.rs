@@ -52,14 +52,14 @@ pub enum Effect {
 pub struct Committed {
     pub index: Index,
     pub term: Term,
-    pub what: Happening,
+    pub what: EntryPayload,
     /// The ticket under which it was proposed here, in this life, in this term. Answered when `Applied` covers it.
     pub ticket: Option<Ticket>,
 }
 
 /// What a committed entry means.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Happening {
+pub enum EntryPayload {
     /// A leader's first entry: only the index moves.
     Nothing,
     /// The bytes that were proposed.
@@ -82,12 +82,12 @@ pub enum Outcome {
     /// Not this replica (in this term); definitely not run.
     NotLeader(Option<ReplicaId>),
     /// A change of membership that may not be made (now); definitely not run.
-    Refused(Refusal),
+    Refused(ChangeRejection),
 }
 
 /// Why a change of membership was refused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refusal {
+pub enum ChangeRejection {
     /// Another change is not applied yet, or a new leader has not applied its first entry.
     ChangePending,
     /// It would remove or demote the leader.

@@ -5,7 +5,7 @@ use super::effect::{BatchId, Effect};
 use super::input::{Generation, StagedSnapshot};
 use super::mutants::Mutant;
 use super::replica::Replica;
-use super::restart::nothing_for;
+use super::restart::empty_append;
 use super::settings::Settings;
 use protobuf::Message as _;
 use raft::eraftpb as pb;
@@ -16,11 +16,11 @@ use wire::ids::{Index, Term};
 pub(super) struct Install {
     pub(super) start: Start,
     generation: Generation,
-    phase: Phase,
+    phase: InstallPhase,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Phase {
+enum InstallPhase {
     /// The driver makes the generation live; every write of this group is held.
     Flipping,
     /// The log's reset is under way in this batch.
@@ -29,7 +29,7 @@ enum Phase {
 
 impl Install {
     pub(super) fn holds_writes(&self) -> bool {
-        self.phase == Phase::Flipping
+        self.phase == InstallPhase::Flipping
     }
 }
 
@@ -55,34 +55,39 @@ impl Replica {
     }
 
     /// The ready that carries the snapshot: memory is the new log, the disks follow one after the other.
-    pub(super) fn begin_install(&mut self, metadata: &pb::SnapshotMetadata, forming: BatchId, out: &mut Vec<Effect>) {
+    pub(super) fn begin_install(
+        &mut self,
+        metadata: &pb::SnapshotMetadata,
+        next_batch: BatchId,
+        out: &mut Vec<Effect>,
+    ) {
         let start = Start { index: Index(metadata.index), term: Term(metadata.term) };
         let generation = self.staged_generation.take().expect("a snapshot is stepped only when staged");
         self.node.mut_store().reset(start);
         // What this turn had to write before it goes after the reset or with it: never ahead of the flip.
-        self.unsynced.hold(forming);
-        let append = self.append.get_or_insert_with(|| nothing_for(self.id));
+        self.unsynced.hold(next_batch);
+        let append = self.append.get_or_insert_with(|| empty_append(self.id));
         append.entries.clear();
         append.reset = Some(start);
         self.proposals.skipped(metadata.index, out);
         let conf = conf_from_raft(metadata.get_conf_state());
         self.conf = conf.clone();
-        self.install = Some(Install { start, generation, phase: Phase::Flipping });
+        self.install = Some(Install { start, generation, phase: InstallPhase::Flipping });
         out.push(Effect::Flip { group: self.group, replica: self.id, generation, applied: start, conf });
     }
 
     /// The state engine has the new generation on disk: the held writes may go, the reset first.
-    pub(super) fn flipped(&mut self, generation: Generation, forming: BatchId) {
+    pub(super) fn flipped(&mut self, generation: Generation, next_batch: BatchId) {
         let Some(install) = self.install.as_mut().filter(|install| install.generation == generation) else { return };
-        if install.phase == Phase::Flipping {
-            install.phase = Phase::Resetting(forming);
-            self.unsynced.release(forming);
+        if install.phase == InstallPhase::Flipping {
+            install.phase = InstallPhase::Resetting(next_batch);
+            self.unsynced.release(next_batch);
         }
     }
 
     /// The log's reset is on disk too: the replica stands at the snapshot and may tick again.
     pub(super) fn finish_install(&mut self, synced: BatchId, out: &mut Vec<Effect>) {
-        let done = |install: &mut Install| matches!(install.phase, Phase::Resetting(batch) if batch <= synced);
+        let done = |install: &mut Install| matches!(install.phase, InstallPhase::Resetting(batch) if batch <= synced);
         let Some(install) = self.install.take_if(done) else { return };
         let index = install.start.index.0;
         self.emitted = index;

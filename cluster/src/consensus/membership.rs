@@ -1,7 +1,7 @@
 //! Changes of membership: what may be proposed, and what follows when one is committed (§4).
 
 use super::convert::conf_from_raft;
-use super::effect::{Outcome, Refusal};
+use super::effect::{ChangeRejection, Outcome};
 use super::input::{Change, Ticket};
 use super::mutants::Mutant;
 use super::replica::Replica;
@@ -72,7 +72,7 @@ impl Replica {
         let conf = &self.conf;
         let changing = raft.has_pending_conf() || self.shrink.is_some();
         if changing || !raft.apply_to_current_term() || !conf.voters_outgoing.is_empty() {
-            return Err(Outcome::Refused(Refusal::ChangePending));
+            return Err(Outcome::Refused(ChangeRejection::ChangePending));
         }
         let sensible = match *change {
             Change::AddLearner(replica) => !conf.contains(replica),
@@ -88,7 +88,7 @@ impl Replica {
             None => changer.simple(&change_v2.changes).is_ok(),
         };
         if !sensible || !possible {
-            return Err(Outcome::Refused(Refusal::Impossible));
+            return Err(Outcome::Refused(ChangeRejection::Impossible));
         }
         // §4: never remove or demote the leader (but survive it).
         let leaver = match *change {
@@ -97,7 +97,7 @@ impl Replica {
             Change::AddLearner(_) | Change::Promote(_) => None,
         };
         if leaver == Some(self.id) && !settings.leader_may_leave {
-            return Err(Outcome::Refused(Refusal::Leader));
+            return Err(Outcome::Refused(ChangeRejection::Leader));
         }
         // §4: promote only when near the end of the log.
         let (Change::Promote(newcomer) | Change::Swap { into: newcomer, .. }) = *change else { return Ok(()) };
@@ -107,7 +107,7 @@ impl Replica {
             let follows = peer.state != ProgressState::Snapshot && peer.matched + 1 >= raft.raft_log.first_index();
             follows && lag <= settings.promote_lag_max
         });
-        if near { Ok(()) } else { Err(Outcome::Refused(Refusal::Behind)) }
+        if near { Ok(()) } else { Err(Outcome::Refused(ChangeRejection::Behind)) }
     }
 
     /// A change is committed and on our disk: it is in force from here on, before anything behind it is handed out and
@@ -117,7 +117,7 @@ impl Replica {
         // §2: an error here means that membership and log disagree; going on would be luck.
         let conf = self.changed(entry).expect("a committed change fits the membership before it");
         if (&conf.voters, &conf.voters_outgoing) != (&self.conf.voters, &self.conf.voters_outgoing) {
-            self.unkept_voters = Some(entry.index);
+            self.unflushed_voter_change = Some(entry.index);
         }
         self.conf = conf.clone();
         self.step_down_unless_voter(settings);

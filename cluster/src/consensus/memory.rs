@@ -2,7 +2,7 @@
 
 use super::convert::{conf_to_raft, entry_to_log};
 use super::seed::Conf;
-use super::snapshot::Shelf;
+use super::snapshot::SnapshotCache;
 use raft::eraftpb as pb;
 use raft::{Error, GetEntriesContext, RaftState, Storage, StorageError};
 use std::cell::RefCell;
@@ -22,7 +22,7 @@ pub(super) struct Memory {
     /// Asked for once, when the replica opens.
     initial: RaftState,
     /// What a snapshot may be answered with; the library asks through `&self`.
-    pub(super) shelf: RefCell<Shelf>,
+    pub(super) snapshot_cache: RefCell<SnapshotCache>,
 }
 
 fn cost(entry: &pb::Entry) -> usize {
@@ -33,7 +33,7 @@ impl Memory {
     pub(super) fn new(cut: Start, entries: Vec<pb::Entry>, hard_state: pb::HardState, conf: &Conf) -> Memory {
         let bytes = entries.iter().map(cost).sum();
         let initial = RaftState::new(hard_state, conf_to_raft(conf));
-        Memory { cut, entries: entries.into(), bytes, initial, shelf: RefCell::default() }
+        Memory { cut, entries: entries.into(), bytes, initial, snapshot_cache: RefCell::default() }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -155,7 +155,7 @@ impl Storage for Memory {
     /// Answers with the snapshot on the shelf if it fits, else notes the wish (§3). The library asks again.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<pb::Snapshot> {
         let needed = request_index.max(self.cut.index.0);
-        let found = self.shelf.borrow_mut().take_for(ReplicaId(to), needed);
+        let found = self.snapshot_cache.borrow_mut().take_for(ReplicaId(to), needed);
         found.ok_or(Error::Store(StorageError::SnapshotTemporarilyUnavailable))
     }
 }

@@ -14,13 +14,13 @@
 //! - `Flip` waits for the group's applies before it, makes the generation the live one, syncs, then `Flipped`.
 //! - [`Core::rolled_back`] after a turn ends the node.
 
-mod beyond;
 mod commits;
 mod convert;
 mod core;
 mod effect;
 mod input;
 mod install;
+mod log_tail;
 mod logger;
 mod membership;
 mod memory;
@@ -42,11 +42,14 @@ mod unsynced;
 mod view;
 
 pub use self::core::Core;
-pub use beyond::{Beyond, beyond_rows};
-pub use effect::{BatchId, Committed, Effect, Happening, Outcome, Refusal, Sync};
+pub use effect::{BatchId, ChangeRejection, Committed, Effect, EntryPayload, Outcome, Sync};
 pub use input::{Change, Generation, Input, SnapshotHandle, SnapshotId, StagedSnapshot, Ticket};
+pub use log_tail::{LogTail, unapplied_tail};
 pub use mutants::{Mutant, Mutants};
-pub use seed::{Conf, Damage, Health, LogSeed, ReplicaSeed, StateSeed};
+pub use seed::{Conf, Damage, LogHealth, LogSeed, ReplicaSeed, StateSeed};
 pub use settings::Settings;
 pub use step::brings_entries;
 pub use view::{GroupView, PeerState, PeerView, Role};
+
+pub use self::EntryPayload as Happening; // TEMPORARY-ALIAS
+pub use self::LogHealth as Health; // TEMPORARY-ALIAS

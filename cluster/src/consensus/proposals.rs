@@ -35,11 +35,11 @@ impl Proposals {
         if term > self.seen_term {
             self.seen_term = term;
             self.open.retain(|(_, other), ticket| {
-                let lives = *other >= term;
-                if !lives {
+                let keep = *other >= term;
+                if !keep {
                     out.push(answer(*ticket, Outcome::NotRun));
                 }
-                lives
+                keep
             });
         }
         mine
@@ -57,11 +57,11 @@ impl Proposals {
     /// A snapshot covers everything up to `index`: what was undecided there stays unknown (§5).
     pub(super) fn skipped(&mut self, index: u64, out: &mut Vec<Effect>) {
         self.open.retain(|(at, _), ticket| {
-            let lives = *at > index;
-            if !lives {
+            let keep = *at > index;
+            if !keep {
                 out.push(answer(*ticket, Outcome::Unknown));
             }
-            lives
+            keep
         });
     }
 

@@ -10,14 +10,14 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::{Index, ReplicaId};
 
-struct Waiting {
+struct PendingRead {
     ticket: Ticket,
     since: Duration,
 }
 
-struct Round {
+struct ReadRound {
     context: Vec<u8>,
-    reads: Vec<Waiting>,
+    reads: Vec<PendingRead>,
     started: Duration,
     /// Role and term it began under: any change of them may have dropped it silently (§5).
     term: u64,
@@ -27,8 +27,8 @@ struct Round {
 /// A replica's reads.
 #[derive(Default)]
 pub(super) struct Reads {
-    waiting: Vec<Waiting>,
-    round: Option<Round>,
+    waiting: Vec<PendingRead>,
+    round: Option<ReadRound>,
     /// Their index is known and not applied yet.
     confirmed: BTreeMap<u64, Vec<Ticket>>,
     rounds: u64,
@@ -45,7 +45,7 @@ pub(super) struct Lease {
 
 impl Reads {
     pub(super) fn add(&mut self, ticket: Ticket, now: Duration) {
-        self.waiting.push(Waiting { ticket, since: now });
+        self.waiting.push(PendingRead { ticket, since: now });
     }
 
     /// The state shows everything up to `index`.
@@ -65,9 +65,9 @@ impl Reads {
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
         let round = self.round.take().map(|round| round.reads).unwrap_or_default();
         let waiting = std::mem::take(&mut self.waiting);
-        let unasked = round.into_iter().chain(waiting).map(|read| read.ticket);
+        let unconfirmed = round.into_iter().chain(waiting).map(|read| read.ticket);
         let confirmed = std::mem::take(&mut self.confirmed).into_values().flatten();
-        out.extend(unasked.chain(confirmed).map(|ticket| Effect::Answer { ticket, outcome: Outcome::NotRun }));
+        out.extend(unconfirmed.chain(confirmed).map(|ticket| Effect::Answer { ticket, outcome: Outcome::NotRun }));
     }
 
     /// Puts a round's reads back, before the newer ones.
@@ -84,11 +84,11 @@ impl Reads {
             self.return_round();
         }
         self.waiting.retain(|read| {
-            let lives = now < read.since + settings.read_max;
-            if !lives {
+            let keep = now < read.since + settings.read_max;
+            if !keep {
                 out.push(Effect::Answer { ticket: read.ticket, outcome: Outcome::NotRun });
             }
-            lives
+            keep
         });
     }
 }
@@ -110,7 +110,7 @@ impl Replica {
         if self.reads.round.is_some() || self.reads.waiting.is_empty() {
             return;
         }
-        let heard = match role {
+        let can_read = match role {
             // P26: nothing is read from a leader that is not a voter (it steps down by itself, `membership`).
             StateRole::Leader => self.may_lead(settings),
             StateRole::Follower => raft.leader_id != raft::INVALID_ID,
@@ -118,14 +118,14 @@ impl Replica {
         };
         // A leader that has committed nothing of its term drops the question silently: whoever follows waits until it
         // hears of a commit of that term, else it would wait for the round's deadline after every change of leaders.
-        if !heard || !raft.commit_to_current_term() {
+        if !can_read || !raft.commit_to_current_term() {
             return;
         }
         self.reads.rounds += 1;
         let context = context(self.id, settings.boot, self.reads.rounds, settings);
         self.node.read_index(context.clone());
         let reads = std::mem::take(&mut self.reads.waiting);
-        self.reads.round = Some(Round { context, reads, started: now, term, role });
+        self.reads.round = Some(ReadRound { context, reads, started: now, term, role });
     }
 
     /// An answer of the library; only the round under way is asked for, by its context.

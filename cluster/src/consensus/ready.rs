@@ -1,11 +1,11 @@
 //! The ready loop of one replica, in exactly the order of RAFT §1.4.
 
 use super::convert::hard_state_to_log;
-use super::effect::{BatchId, Committed, Effect, Happening};
+use super::effect::{BatchId, Committed, Effect, EntryPayload};
 use super::memory::Memory;
 use super::mutants::Mutant;
 use super::replica::Replica;
-use super::restart::nothing_for;
+use super::restart::empty_append;
 use super::settings::Settings;
 use super::unsynced::Pending;
 use bytes::Bytes;
@@ -16,7 +16,13 @@ use wire::ids::{Index, ReplicaId, Term};
 
 impl Replica {
     /// Runs until nothing is ready (§1.8). What it has to write gathers in `append`, to go with batch `forming`.
-    pub(super) fn settle(&mut self, now: Duration, forming: BatchId, settings: &Settings, out: &mut Vec<Effect>) {
+    pub(super) fn process_ready(
+        &mut self,
+        now: Duration,
+        next_batch: BatchId,
+        settings: &Settings,
+        out: &mut Vec<Effect>,
+    ) {
         self.propose_all(out);
         self.finish_shrink(now, settings, out);
         loop {
@@ -24,18 +30,18 @@ impl Replica {
             if !self.node.has_ready() {
                 break;
             }
-            self.one_ready(now, forming, settings, out);
+            self.process_one_ready(now, next_batch, settings, out);
         }
-        self.show_role(out);
-        self.ask_for_snapshot(now, settings, out);
+        self.emit_role(out);
+        self.request_snapshot_build(now, settings, out);
         self.trim(settings, out);
     }
 
-    fn one_ready(&mut self, now: Duration, forming: BatchId, settings: &Settings, out: &mut Vec<Effect>) {
+    fn process_one_ready(&mut self, now: Duration, next_batch: BatchId, settings: &Settings, out: &mut Vec<Effect>) {
         let mut ready = self.node.ready();
         let number = ready.number();
         // a. Note role and term.
-        self.show_role(out);
+        self.emit_role(out);
         // b. A leader's messages leave at once, unless the hard state of this term is not durable here: a sole voter
         //    wins and speaks in the same ready, and after a crash it would lead the same term again (§4, P27).
         let mut held = Vec::new();
@@ -52,7 +58,7 @@ impl Replica {
         // d. to f. One atomic write: entries, cut and hard state, the hard state also when only `commit` moved (§2).
         if !ready.snapshot().is_empty() {
             let metadata = ready.snapshot().get_metadata().clone();
-            self.begin_install(&metadata, forming, out);
+            self.begin_install(&metadata, next_batch, out);
         }
         let committed = ready.take_committed_entries();
         let entries = ready.take_entries();
@@ -62,15 +68,15 @@ impl Replica {
         // h. Memory answers for all of it; only now the library may go on.
         self.node.mut_store().append(&entries);
         self.node.advance_append_async(ready);
-        self.wait_for_sync(Pending { batch: None, number, messages: held }, now, forming, settings, out);
-        self.hand_out(committed, settings, out);
+        self.wait_for_sync(Pending { batch: None, number, messages: held }, now, next_batch, settings, out);
+        self.emit_committed(committed, settings, out);
     }
 
     fn write(&mut self, entries: &[pb::Entry], hard_state: Option<&pb::HardState>, must_sync: bool) {
         if entries.is_empty() && hard_state.is_none() {
             return;
         }
-        let append = self.append.get_or_insert_with(|| nothing_for(self.id));
+        let append = self.append.get_or_insert_with(|| empty_append(self.id));
         if let Some(first) = entries.first() {
             // A later ready of the same turn may cut what an earlier one wrote.
             let keep = append.entries.partition_point(|entry| entry.index.0 < first.index);
@@ -89,7 +95,7 @@ impl Replica {
         &mut self,
         mut pending: Pending,
         now: Duration,
-        forming: BatchId,
+        next_batch: BatchId,
         settings: &Settings,
         out: &mut Vec<Effect>,
     ) {
@@ -105,7 +111,7 @@ impl Replica {
         if installing {
             self.unsynced.push(pending);
         } else if self.append.is_some() {
-            pending.batch = Some(forming);
+            pending.batch = Some(next_batch);
             self.unsynced.push(pending);
         } else if let Some(last) = self.unsynced.last().filter(|_| !mutants.has(Mutant::EmptyShortcut)) {
             pending.batch = last.batch;
@@ -145,7 +151,7 @@ impl Replica {
     }
 
     /// e. Committed *and* persisted here (the library takes the minimum): to the state, in order.
-    fn hand_out(&mut self, committed: Vec<pb::Entry>, settings: &Settings, out: &mut Vec<Effect>) {
+    fn emit_committed(&mut self, committed: Vec<pb::Entry>, settings: &Settings, out: &mut Vec<Effect>) {
         let Some(last) = committed.last() else { return };
         assert!(
             committed[0].index == self.emitted + 1,
@@ -157,16 +163,16 @@ impl Replica {
         let mut entries = Vec::with_capacity(committed.len());
         for entry in committed {
             let what = if entry.get_entry_type() != pb::EntryType::EntryNormal {
-                Happening::Members(self.apply_change(&entry, settings))
+                EntryPayload::Members(self.apply_change(&entry, settings))
             } else if entry.data.is_empty() {
-                Happening::Nothing
+                EntryPayload::Nothing
             } else {
-                Happening::Entry(entry.data.clone())
+                EntryPayload::Entry(entry.data.clone())
             };
             let ticket = self.proposals.committed(entry.index, entry.term, out);
             entries.push(Committed { index: Index(entry.index), term: Term(entry.term), what, ticket });
         }
-        self.show_role(out);
+        self.emit_role(out);
         out.push(Effect::Apply { group: self.group, entries });
     }
 }

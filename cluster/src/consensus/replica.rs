@@ -8,7 +8,7 @@ use super::memory::Memory;
 use super::mutants::Mutant;
 use super::proposals::Proposals;
 use super::reads::{Lease, Reads};
-use super::restart::{nothing_for, recover};
+use super::restart::{empty_append, recover};
 use super::seed::{Conf, Damage, ReplicaSeed};
 use super::settings::Settings;
 use super::shrink::Shrink;
@@ -30,7 +30,7 @@ pub(super) struct Replica {
     pub(super) unsynced: Unsynced,
     pub(super) proposals: Proposals,
     /// Asked for in this turn; they go into the log together when it settles.
-    pub(super) asked: Vec<(Ticket, Term, Bytes)>,
+    pub(super) queued_proposals: Vec<(Ticket, Term, Bytes)>,
     pub(super) reads: Reads,
     pub(super) lease: Lease,
     /// The membership in force.
@@ -46,17 +46,17 @@ pub(super) struct Replica {
     pub(super) append_must_sync: bool,
     /// The newest term whose hard state is on disk (P27).
     pub(super) durable_term: u64,
-    /// The commit index that its last entries, or `tell_commit`, took to the followers.
-    pub(super) told_commit: u64,
+    /// The commit index that its last entries, or `announce_commit`, took to the followers.
+    pub(super) announced_commit: u64,
     /// Handed to the driver.
     pub(super) emitted: u64,
     /// Shown by the state.
     pub(super) applied: u64,
     /// On the state's disk.
     pub(super) flushed: u64,
-    flush_asked: bool,
+    flush_requested: bool,
     /// Where the newest change of voters stands that the state has not been asked to keep.
-    pub(super) unkept_voters: Option<u64>,
+    pub(super) unflushed_voter_change: Option<u64>,
     /// Until then votes are refused (P25).
     pub(super) refuse_votes_until: Duration,
     /// Elections this replica's time-outs began: they vary its next time-out (§7).
@@ -65,7 +65,7 @@ pub(super) struct Replica {
     pub(super) fresh: bool,
     /// Whom it had heard of, as leader, when the library last forgot that.
     pub(super) active_before: BTreeSet<u64>,
-    shown: Option<(Role, Term, Option<ReplicaId>, Conf)>,
+    emitted_role: Option<(Role, Term, Option<ReplicaId>, Conf)>,
 }
 
 impl Replica {
@@ -104,7 +104,7 @@ impl Replica {
             node,
             unsynced: Unsynced::default(),
             proposals: Proposals::default(),
-            asked: Vec::new(),
+            queued_proposals: Vec::new(),
             reads: Reads::default(),
             lease: Lease::default(),
             conf: seed.state.conf.clone(),
@@ -115,17 +115,17 @@ impl Replica {
             append_must_sync: recovered.repair.is_some(),
             append: recovered.repair,
             durable_term: recovered.durable_term,
-            told_commit: 0,
+            announced_commit: 0,
             emitted: applied,
             applied,
             flushed: applied,
-            flush_asked: false,
-            unkept_voters: None,
+            flush_requested: false,
+            unflushed_voter_change: None,
             refuse_votes_until: now + settings.election_max(),
             campaigns: 0,
             fresh: true,
             active_before: BTreeSet::new(),
-            shown: None,
+            emitted_role: None,
         })
     }
 
@@ -157,20 +157,20 @@ impl Replica {
         self.node.advance_apply_to(index);
         self.proposals.applied(index, out);
         self.reads.applied(index, out);
-        self.keep_voters(out);
+        self.flush_voter_change(out);
     }
 
     /// Who votes is kept as soon as the state shows it. A follower's log has the entry, but learns with its *next* write that
     /// it is committed: killed in a quiet group, all would come back under the voters before, whose quorum may be gone for good.
-    fn keep_voters(&mut self, out: &mut Vec<Effect>) {
-        if self.unkept_voters.take_if(|index| *index <= self.applied).is_some() {
+    fn flush_voter_change(&mut self, out: &mut Vec<Effect>) {
+        if self.unflushed_voter_change.take_if(|index| *index <= self.applied).is_some() {
             out.push(Effect::Flush { group: self.group });
         }
     }
 
     pub(super) fn flushed(&mut self, index: Index) {
         self.flushed = self.flushed.max(index.0.min(self.applied));
-        self.flush_asked = false;
+        self.flush_requested = false;
     }
 
     /// Takes this turn's write, unless a flip holds it back (§3).
@@ -190,37 +190,45 @@ impl Replica {
         }
         let safe = if settings.mutants.has(Mutant::PurgeToApplied) { self.applied } else { self.flushed };
         if self.node.store().bytes() > settings.held_bytes_max {
-            self.outgoing.let_go();
+            self.outgoing.release_holds();
         }
         let limit = safe.min(self.outgoing.hold().unwrap_or(u64::MAX));
         if let Some(point) = self.node.store().purge_point(settings.window_bytes_max / 2, limit) {
             self.node.mut_store().purge(point);
-            self.append.get_or_insert_with(|| nothing_for(self.id)).purge = Some(point);
+            self.append.get_or_insert_with(|| empty_append(self.id)).purge = Some(point);
         }
         let still_full = self.node.store().bytes() > settings.window_bytes_max;
-        if still_full && self.flushed < self.applied && !self.flush_asked {
-            self.flush_asked = true;
+        if still_full && self.flushed < self.applied && !self.flush_requested {
+            self.flush_requested = true;
             out.push(Effect::Flush { group: self.group });
         }
     }
 
     /// Tells the driver when role, term, leader or membership are not what it heard last.
-    pub(super) fn show_role(&mut self, out: &mut Vec<Effect>) {
+    pub(super) fn emit_role(&mut self, out: &mut Vec<Effect>) {
         let raft = &self.node.raft;
         let now = (role_of(raft.state), Term(raft.term), self.leader());
-        let same = self.shown.as_ref().is_some_and(|shown| (shown.0, shown.1, shown.2) == now);
-        if same && self.shown.as_ref().is_some_and(|shown| shown.3 == self.conf) {
+        let same = self
+            .emitted_role
+            .as_ref()
+            .is_some_and(|emitted_role| (emitted_role.0, emitted_role.1, emitted_role.2) == now);
+        if same && self.emitted_role.as_ref().is_some_and(|emitted_role| emitted_role.3 == self.conf) {
             return;
         }
         let (role, term, leader) = now;
         let conf = self.conf.clone();
-        self.shown = Some((role, term, leader, conf.clone()));
+        self.emitted_role = Some((role, term, leader, conf.clone()));
         out.push(Effect::Role { group: self.group, role, term, leader, conf });
     }
 
     /// Everything anyone waits for here is answered: the replica is gone.
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
-        for ticket in self.asked.drain(..).map(|asked| asked.0).chain(self.shrink.take().map(|shrink| shrink.ticket)) {
+        for ticket in self
+            .queued_proposals
+            .drain(..)
+            .map(|(ticket, ..)| ticket)
+            .chain(self.shrink.take().map(|shrink| shrink.ticket))
+        {
             out.push(Effect::Answer { ticket, outcome: Outcome::NotRun });
         }
         self.proposals.abandon(out);
@@ -230,7 +238,7 @@ impl Replica {
 
     /// The write that forgets the replica's log.
     pub(super) fn last_append(id: ReplicaId) -> ReplicaAppend {
-        ReplicaAppend { destroy: true, ..nothing_for(id) }
+        ReplicaAppend { destroy: true, ..empty_append(id) }
     }
 
     /// Notes that the hard state of `term` is on disk.

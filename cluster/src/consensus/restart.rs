@@ -43,8 +43,8 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
         return Err(damaged(format!("the log starts behind {}, the state ends at {}", log.start.index, applied.index)));
     }
     let mut hard_state = hard_state_from_log(&log.hard_state);
-    let here = term_at(seed, applied.index);
-    if here == Some(applied.term) {
+    let log_term = term_at(seed, applied.index);
+    if log_term == Some(applied.term) {
         // §2: `applied` may be ahead of the kept commit; never clamp downwards.
         hard_state.commit = hard_state.commit.max(applied.index.0);
         let entries = log.entries.iter().cloned().map(entry_from_log).collect();
@@ -53,15 +53,15 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     }
     if applied.index <= log.hard_state.commit {
         return Err(damaged(format!(
-            "the state has {} at {}, the committed log {here:?}",
+            "the state has {} at {}, the committed log {log_term:?}",
             applied.term, applied.index
         )));
     }
-    Ok(reset_behind(seed, applied, hard_state))
+    Ok(reset_to_state(seed, applied, hard_state))
 }
 
 /// The flip is on disk and the log's reset is not (§2): the log begins again at the state; term and vote stay.
-fn reset_behind(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
+fn reset_to_state(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
     // The snapshot's message may have brought a newer term, held back with the reset: no vote was given in it.
     if hard_state.term < applied.term.0 {
         hard_state.term = applied.term.0;
@@ -85,11 +85,11 @@ fn term_at(seed: &ReplicaSeed, index: Index) -> Option<Term> {
     if index == start.index {
         return Some(start.term);
     }
-    let place = index.0.checked_sub(start.index.0 + 1)?;
-    seed.log.entries.get(place as usize).map(|entry| entry.term)
+    let offset = index.0.checked_sub(start.index.0 + 1)?;
+    seed.log.entries.get(offset as usize).map(|entry| entry.term)
 }
 
 /// A write of nothing, to be filled.
-pub(super) fn nothing_for(replica: ReplicaId) -> ReplicaAppend {
+pub(super) fn empty_append(replica: ReplicaId) -> ReplicaAppend {
     ReplicaAppend { replica, reset: None, entries: Vec::new(), hard_state: None, purge: None, destroy: false }
 }

@@ -38,7 +38,7 @@ impl Conf {
 
 /// Whether a replica's log can be trusted (P17).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Health {
+pub enum LogHealth {
     Whole,
     /// Something it had promised may be gone: it never votes, acknowledges or leads again; meta replaces it.
     Damaged,
@@ -51,7 +51,7 @@ pub struct ReplicaSeed {
     pub replica: ReplicaId,
     pub log: LogSeed,
     pub state: StateSeed,
-    pub health: Health,
+    pub health: LogHealth,
 }
 
 /// What the log engine recovered.
@@ -77,16 +77,16 @@ impl ReplicaSeed {
     /// The driver writes the same `state` durably before it opens the replica.
     pub fn founder(group: GroupId, replica: ReplicaId, voters: impl IntoIterator<Item = ReplicaId>) -> ReplicaSeed {
         let state = StateSeed { applied: Index(1), applied_term: Term(1), conf: Conf::of_voters(voters) };
-        ReplicaSeed { group, replica, log: LogSeed::default(), state, health: Health::Whole }
+        ReplicaSeed { group, replica, log: LogSeed::default(), state, health: LogHealth::Whole }
     }
 
     /// A replica that joins a group: it knows nothing, not even the members, until a snapshot comes.
     pub fn joiner(group: GroupId, replica: ReplicaId) -> ReplicaSeed {
-        ReplicaSeed { group, replica, log: LogSeed::default(), state: StateSeed::default(), health: Health::Whole }
+        ReplicaSeed { group, replica, log: LogSeed::default(), state: StateSeed::default(), health: LogHealth::Whole }
     }
 }
 
-/// A replica whose log and state cannot both be true. It must not vote: open it as [`Health::Damaged`].
+/// A replica whose log and state cannot both be true. It must not vote: open it as [`LogHealth::Damaged`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("group {group}, replica {replica}: {what}")]
 pub struct Damage {

@@ -4,7 +4,7 @@
 //! And a replica that has just died counts as heard for an election time-out. So an empty entry goes ahead of the change, and a
 //! quorum of those who stay has to acknowledge it.
 
-use super::effect::{Effect, Outcome, Refusal};
+use super::effect::{ChangeRejection, Effect, Outcome};
 use super::input::{Change, Ticket};
 use super::replica::Replica;
 use super::settings::Settings;
@@ -45,7 +45,7 @@ impl Replica {
         let Some(shrink) = self.shrink.take() else { return };
         let done = match self.check(&shrink.change, settings) {
             Err(outcome) => Err(outcome),
-            Ok(()) if now >= shrink.until => Err(Outcome::Refused(Refusal::NoQuorum)),
+            Ok(()) if now >= shrink.until => Err(Outcome::Refused(ChangeRejection::NoQuorum)),
             Ok(()) if self.is_answered(&shrink) => self.propose_change(shrink.ticket, &shrink.change),
             Ok(()) => {
                 self.shrink = Some(shrink);

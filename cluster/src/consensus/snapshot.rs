@@ -16,14 +16,14 @@ use wire::ids::ReplicaId;
 
 /// The one snapshot kept for whoever needs it.
 #[derive(Default)]
-pub(super) struct Shelf {
+pub(super) struct SnapshotCache {
     built: Option<SnapshotHandle>,
     /// Who asked last, when nothing on the shelf fitted.
     wanted: Option<ReplicaId>,
     retired: Vec<SnapshotId>,
 }
 
-impl Shelf {
+impl SnapshotCache {
     /// A snapshot for `to` that reaches `needed`; it must contain `to`, else the receiver would ignore it (§3).
     pub(super) fn take_for(&mut self, to: ReplicaId, needed: u64) -> Option<pb::Snapshot> {
         let fits = |handle: &&SnapshotHandle| handle.index.0 >= needed && handle.conf.contains(to);
@@ -47,14 +47,14 @@ impl Shelf {
 }
 
 /// A peer that catches up by a snapshot: until it lacks next to nothing.
-struct Stream {
+struct PeerTransfer {
     /// The log behind this is kept for it: where its snapshot ends, later how far it has come. `None`: no longer.
     hold: Option<u64>,
     index: u64,
     /// Something has to be heard of it by then.
     deadline: Duration,
     /// It was delivered: the peer has to stand on it by then.
-    stands_by: Option<Duration>,
+    install_deadline: Option<Duration>,
 }
 
 /// A replica's snapshots on their way out.
@@ -64,7 +64,7 @@ pub(super) struct Outgoing {
     building: Option<(ReplicaId, Duration)>,
     /// When the snapshot on the shelf came.
     built_at: Duration,
-    streams: BTreeMap<ReplicaId, Stream>,
+    streams: BTreeMap<ReplicaId, PeerTransfer>,
     /// The log outgrew what may be kept before those it was kept for had caught up.
     outrun: bool,
 }
@@ -76,7 +76,7 @@ impl Outgoing {
     }
 
     /// The log is too long to be kept any longer.
-    pub(super) fn let_go(&mut self) {
+    pub(super) fn release_holds(&mut self) {
         for stream in self.streams.values_mut() {
             self.outrun |= stream.hold.take().is_some();
         }
@@ -116,39 +116,40 @@ impl Replica {
         let index = snapshot.get_metadata().index;
         let name = std::mem::take(&mut snapshot.data);
         let Ok(name) = <[u8; 8]>::try_from(name.as_ref()) else { return };
-        let stream = Stream { hold: Some(index), index, deadline: now + settings.snapshot_max, stands_by: None };
+        let stream =
+            PeerTransfer { hold: Some(index), index, deadline: now + settings.snapshot_max, install_deadline: None };
         self.outgoing.streams.insert(to, stream);
         let message = Bytes::from(message.write_to_bytes().expect("a message encodes"));
         out.push(Effect::Stream { group: self.group, to, snapshot: SnapshotId(u64::from_be_bytes(name)), message });
     }
 
     /// Asks for a build if the library wished for one.
-    pub(super) fn ask_for_snapshot(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
-        let mut shelf = self.node.store().shelf.borrow_mut();
-        if let Some(to) = shelf.wanted.take()
+    pub(super) fn request_snapshot_build(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
+        let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
+        if let Some(to) = snapshot_cache.wanted.take()
             && self.outgoing.building.is_none()
         {
             self.outgoing.building = Some((to, now + settings.snapshot_max));
             out.push(Effect::Build { group: self.group, to });
         }
         let group = self.group;
-        out.extend(shelf.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
+        out.extend(snapshot_cache.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
     }
 
     pub(super) fn snapshot_built(&mut self, handle: SnapshotHandle, now: Duration, settings: &Settings) {
         if let Some((to, _)) = self.outgoing.building.take() {
             // The log waits already while the library makes up its mind to send it.
             let (index, deadline) = (handle.index.0, now + settings.snapshot_max);
-            let stream = Stream { hold: Some(index), index, deadline, stands_by: None };
+            let stream = PeerTransfer { hold: Some(index), index, deadline, install_deadline: None };
             self.outgoing.streams.entry(to).or_insert(stream);
         }
         self.outgoing.built_at = now;
-        let mut shelf = self.node.store().shelf.borrow_mut();
-        shelf.retire();
-        shelf.built = Some(handle);
+        let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
+        snapshot_cache.retire();
+        snapshot_cache.built = Some(handle);
         // A wish of this very turn was for this one. Asked for again, its place in line would be taken up by the stream, nothing
         // would be built, and everybody else's wishes would wait for the deadline.
-        shelf.wanted = None;
+        snapshot_cache.wanted = None;
     }
 
     /// The stream ended. Delivered is not installed: the peer's own acknowledgement ends it, or a shorter deadline. Broken off
@@ -157,7 +158,7 @@ impl Replica {
         self.outgoing.building.take_if(|(of, _)| *of == to);
         self.outgoing.moved(to, now + settings.snapshot_max);
         if let Some(stream) = self.outgoing.streams.get_mut(&to) {
-            stream.stands_by = ok.then_some(now + settings.install_max);
+            stream.install_deadline = ok.then_some(now + settings.install_max);
         }
         if !ok {
             self.node.report_snapshot(to.0, SnapshotStatus::Failure);
@@ -168,7 +169,7 @@ impl Replica {
     pub(super) fn expire_snapshots(&mut self, now: Duration, settings: &Settings) {
         self.outgoing.building.take_if(|(_, deadline)| now >= *deadline);
         let leads = self.node.raft.state == StateRole::Leader;
-        let (mut late, mut stands) = (Vec::new(), Vec::new());
+        let (mut late, mut installed) = (Vec::new(), Vec::new());
         let (progress, last) = (self.node.raft.prs(), self.node.raft.raft_log.last_index());
         self.outgoing.streams.retain(|to, stream| {
             let Some(peer) = progress.get(to.0).filter(|_| leads) else { return false };
@@ -181,18 +182,18 @@ impl Replica {
             }
             let over = now >= stream.deadline;
             if !waits {
-                stream.stands_by = None;
+                stream.install_deadline = None;
             } else if peer.committed_index >= peer.pending_snapshot {
                 // Its acknowledgement was lost; its answers to heartbeats tell as much.
-                stands.push(*to);
-            } else if over || stream.stands_by.take_if(|by| now >= *by).is_some() {
+                installed.push(*to);
+            } else if over || stream.install_deadline.take_if(|by| now >= *by).is_some() {
                 late.push(*to);
             }
             let near = !waits && peer.matched >= stream.index && peer.matched + settings.promote_lag_max >= last;
             !over && !near
         });
         self.outgoing.outrun &= !self.outgoing.streams.is_empty();
-        for to in stands {
+        for to in installed {
             self.node.report_snapshot(to.0, SnapshotStatus::Finish);
         }
         for to in late {
@@ -202,15 +203,15 @@ impl Replica {
         }
         let idle = self.outgoing.streams.is_empty() && now >= self.outgoing.built_at + settings.snapshot_max;
         if !leads || idle {
-            self.node.store().shelf.borrow_mut().retire();
+            self.node.store().snapshot_cache.borrow_mut().retire();
         }
     }
 
     /// The replica is gone: so are its snapshots.
     pub(super) fn release_snapshots(&mut self, out: &mut Vec<Effect>) {
         let group = self.group;
-        let mut shelf = self.node.store().shelf.borrow_mut();
-        shelf.retire();
-        out.extend(shelf.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
+        let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
+        snapshot_cache.retire();
+        out.extend(snapshot_cache.retired.drain(..).map(|snapshot| Effect::Release { group, snapshot }));
     }
 }

@@ -126,10 +126,10 @@ impl Replica {
     /// This turn's proposals, as one message to each peer. Refused unless leader in exactly their term (§5).
     pub(super) fn propose_all(&mut self, out: &mut Vec<Effect>) {
         let (leads, term) = (self.node.raft.state == StateRole::Leader, Term(self.node.raft.term));
-        let mut entries = Vec::with_capacity(self.asked.len());
-        let mut tickets = Vec::with_capacity(self.asked.len());
-        for (ticket, asked_in, data) in std::mem::take(&mut self.asked) {
-            if !leads || asked_in != term {
+        let mut entries = Vec::with_capacity(self.queued_proposals.len());
+        let mut tickets = Vec::with_capacity(self.queued_proposals.len());
+        for (ticket, proposed_in, data) in std::mem::take(&mut self.queued_proposals) {
+            if !leads || proposed_in != term {
                 out.push(Effect::Answer { ticket, outcome: Outcome::NotLeader(self.leader()) });
                 continue;
             }
@@ -147,11 +147,11 @@ impl Replica {
         // §4, §5: dropped during a transfer or beyond the uncommitted bytes; then none of it is in any log.
         let taken = self.node.raft.step(message).is_ok();
         if taken {
-            self.told_commit = self.node.raft.raft_log.committed;
+            self.announced_commit = self.node.raft.raft_log.committed;
         }
-        for (place, ticket) in tickets.into_iter().enumerate() {
+        for (offset, ticket) in tickets.into_iter().enumerate() {
             if taken {
-                self.proposals.remember(first + place as u64, term.0, ticket);
+                self.proposals.remember(first + offset as u64, term.0, ticket);
             } else {
                 out.push(Effect::Answer { ticket, outcome: Outcome::NotRun });
             }

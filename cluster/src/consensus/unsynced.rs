@@ -36,16 +36,16 @@ impl Unsynced {
     }
 
     /// Whatever was to go with `forming` (or is held already) is held for the flip now.
-    pub(super) fn hold(&mut self, forming: BatchId) {
-        for pending in self.queue.iter_mut().filter(|pending| pending.batch == Some(forming)) {
+    pub(super) fn hold(&mut self, next_batch: BatchId) {
+        for pending in self.queue.iter_mut().filter(|pending| pending.batch == Some(next_batch)) {
             pending.batch = None;
         }
     }
 
     /// What was held goes with `forming`.
-    pub(super) fn release(&mut self, forming: BatchId) {
+    pub(super) fn release(&mut self, next_batch: BatchId) {
         for pending in self.queue.iter_mut().filter(|pending| pending.batch.is_none()) {
-            pending.batch = Some(forming);
+            pending.batch = Some(next_batch);
         }
     }
 }

@@ -121,11 +121,11 @@ impl Replica {
 
 impl GroupView {
     /// Entries that are on their way to anybody under load: who lacks no more keeps up.
-    pub const UNDER_WAY: u64 = 256;
+    pub const IN_FLIGHT: u64 = 256;
 
     /// Of a leader: voters that answer and have nearly all of its log, itself among them.
     pub fn copies(&self) -> usize {
         let voters = self.peers.iter().filter(|peer| peer.replica != self.replica && self.conf.votes(peer.replica));
-        1 + voters.filter(|peer| peer.active && peer.matched.0 + GroupView::UNDER_WAY >= self.commit.0).count()
+        1 + voters.filter(|peer| peer.active && peer.matched.0 + GroupView::IN_FLIGHT >= self.commit.0).count()
     }
 }

@@ -11,7 +11,7 @@ const SOURCES: usize = 256;
 
 /// Why a datagram is not taken. Nobody is told but our own log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
-pub enum Refusal {
+pub enum DropReason {
     #[error("no gossip of ours: something else sends to this port")]
     Malformed,
     #[error("another version of the gossip's frame: its binary is older or newer than this one")]
@@ -27,7 +27,7 @@ pub enum Refusal {
     )]
     Superseded,
     #[error("too many senders in the same life of one node: copies of one data folder")]
-    Twins,
+    TooManyDuplicates,
     #[error("it was taken before, or is far older than what was")]
     Replayed,
     #[error("sealed by a member, but no message that chitchat can read")]
@@ -57,7 +57,7 @@ pub struct Counters {
     pub wrong_key: u64,
     pub bad_seal: u64,
     pub superseded: u64,
-    pub twins: u64,
+    pub duplicates: u64,
     pub replayed: u64,
     pub bad_message: u64,
     pub bad_state: u64,
@@ -80,31 +80,31 @@ pub struct Counters {
 }
 
 impl Counters {
-    fn of(&mut self, refusal: Refusal) -> &mut u64 {
+    fn of(&mut self, refusal: DropReason) -> &mut u64 {
         match refusal {
-            Refusal::Malformed => &mut self.malformed,
-            Refusal::WrongVersion => &mut self.wrong_version,
-            Refusal::WrongCluster => &mut self.wrong_cluster,
-            Refusal::WrongKey => &mut self.wrong_key,
-            Refusal::BadSeal => &mut self.bad_seal,
-            Refusal::Superseded => &mut self.superseded,
-            Refusal::Twins => &mut self.twins,
-            Refusal::Replayed => &mut self.replayed,
-            Refusal::BadMessage => &mut self.bad_message,
-            Refusal::BadState => &mut self.bad_state,
-            Refusal::TooLarge => &mut self.too_large,
+            DropReason::Malformed => &mut self.malformed,
+            DropReason::WrongVersion => &mut self.wrong_version,
+            DropReason::WrongCluster => &mut self.wrong_cluster,
+            DropReason::WrongKey => &mut self.wrong_key,
+            DropReason::BadSeal => &mut self.bad_seal,
+            DropReason::Superseded => &mut self.superseded,
+            DropReason::TooManyDuplicates => &mut self.duplicates,
+            DropReason::Replayed => &mut self.replayed,
+            DropReason::BadMessage => &mut self.bad_message,
+            DropReason::BadState => &mut self.bad_state,
+            DropReason::TooLarge => &mut self.too_large,
         }
     }
 }
 
 /// Counts, and knows what was told already.
 #[derive(Debug, Default)]
-pub struct Tally {
+pub struct Stats {
     counters: Mutex<Counters>,
-    told: Mutex<BTreeSet<(String, IpAddr)>>,
+    logged: Mutex<BTreeSet<(String, IpAddr)>>,
 }
 
-impl Tally {
+impl Stats {
     pub fn counters(&self) -> Counters {
         self.count().clone()
     }
@@ -114,10 +114,10 @@ impl Tally {
     }
 
     /// Counts a refusal; whether this is the first of its kind from there, which was logged.
-    pub fn refuse(&self, refusal: Refusal, source: IpAddr) -> bool {
+    pub fn refuse(&self, refusal: DropReason, source: IpAddr) -> bool {
         *self.count().of(refusal) += 1;
         let first = self.first(refusal, source);
-        if first && refusal == Refusal::TooLarge {
+        if first && refusal == DropReason::TooLarge {
             tracing::error!(to = %source, "gossip not sent: {refusal} (counted from now on)");
         } else if first {
             tracing::warn!(from = %source, "gossip refused: {refusal} (counted from now on)");
@@ -127,8 +127,8 @@ impl Tally {
 
     /// Whether this was never asked before of the two.
     pub fn first(&self, kind: impl Display, source: IpAddr) -> bool {
-        let mut told = self.told.lock().expect("nothing panics while it remembers");
-        told.len() < SOURCES && told.insert((kind.to_string(), source))
+        let mut logged = self.logged.lock().expect("nothing panics while it remembers");
+        logged.len() < SOURCES && logged.insert((kind.to_string(), source))
     }
 }
 
@@ -138,20 +138,21 @@ mod tests {
 
     #[test]
     fn each_kind_and_source_is_told_once_and_always_counted() {
-        let (tally, here, there) = (Tally::default(), IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
-        assert!(tally.refuse(Refusal::WrongKey, here));
-        assert!(!tally.refuse(Refusal::WrongKey, here));
-        assert!(tally.refuse(Refusal::WrongKey, there));
-        assert!(tally.refuse(Refusal::Replayed, here));
-        let counted = tally.counters();
+        let (stats, here, there) = (Stats::default(), IpAddr::from([10, 0, 0, 1]), IpAddr::from([10, 0, 0, 2]));
+        assert!(stats.refuse(DropReason::WrongKey, here));
+        assert!(!stats.refuse(DropReason::WrongKey, here));
+        assert!(stats.refuse(DropReason::WrongKey, there));
+        assert!(stats.refuse(DropReason::Replayed, here));
+        let counted = stats.counters();
         assert_eq!((counted.wrong_key, counted.replayed), (3, 1));
     }
 
     #[test]
     fn made_up_sources_do_not_fill_the_log() {
-        let tally = Tally::default();
-        let told = (0..10_000u32).filter(|n| tally.refuse(Refusal::BadSeal, IpAddr::from(n.to_be_bytes()))).count();
-        assert_eq!(told, SOURCES);
-        assert_eq!(tally.counters().bad_seal, 10_000);
+        let stats = Stats::default();
+        let logged =
+            (0..10_000u32).filter(|n| stats.refuse(DropReason::BadSeal, IpAddr::from(n.to_be_bytes()))).count();
+        assert_eq!(logged, SOURCES);
+        assert_eq!(stats.counters().bad_seal, 10_000);
     }
 }

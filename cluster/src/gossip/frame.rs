@@ -17,7 +17,7 @@
 //! Numbers are big-endian. The head is in the clear so that a stranger's datagram is told apart (another version, cluster or
 //! secret) before anything is computed for it.
 
-use super::counters::Refusal;
+use super::counters::DropReason;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
 const MAGIC: [u8; 2] = *b"CG";
@@ -26,7 +26,7 @@ const MAGIC: [u8; 2] = *b"CG";
 pub const VERSION: u8 = 1;
 
 /// Bytes in front of what is sealed.
-pub const HEAD: usize = 64;
+pub const HEADER_BYTES: usize = 64;
 
 /// Bytes of ChaCha20-Poly1305's tag.
 pub const TAG: usize = 16;
@@ -35,7 +35,7 @@ pub const TAG: usize = 16;
 pub const DATAGRAM: usize = 65_507;
 
 /// The most that fits in a datagram once it is sealed.
-pub const ROOM: usize = DATAGRAM - HEAD - TAG;
+pub const PAYLOAD_BYTES_MAX: usize = DATAGRAM - HEADER_BYTES - TAG;
 
 /// What a datagram is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ pub enum Kind {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Head {
+pub struct Header {
     pub kind: Kind,
     pub key: u32,
     pub cluster: ClusterId,
@@ -60,9 +60,9 @@ pub struct Head {
     pub to: u64,
 }
 
-impl Head {
-    pub fn bytes(&self) -> [u8; HEAD] {
-        let mut bytes = [0; HEAD];
+impl Header {
+    pub fn bytes(&self) -> [u8; HEADER_BYTES] {
+        let mut bytes = [0; HEADER_BYTES];
         bytes[..2].copy_from_slice(&MAGIC);
         bytes[2] = VERSION;
         bytes[3] = self.kind as u8;
@@ -76,18 +76,18 @@ impl Head {
     }
 
     /// Reads what came in front of the sealed part. Nothing of it is proven yet.
-    pub fn read(datagram: &[u8]) -> Result<Head, Refusal> {
-        let (head, sealed) = datagram.split_first_chunk::<HEAD>().ok_or(Refusal::Malformed)?;
+    pub fn read(datagram: &[u8]) -> Result<Header, DropReason> {
+        let (head, sealed) = datagram.split_first_chunk::<HEADER_BYTES>().ok_or(DropReason::Malformed)?;
         if head[..2] != MAGIC || sealed.len() < TAG {
-            return Err(Refusal::Malformed);
+            return Err(DropReason::Malformed);
         }
         if head[2] != VERSION {
-            return Err(Refusal::WrongVersion);
+            return Err(DropReason::WrongVersion);
         }
         let kind = [Kind::Gossip, Kind::Hello, Kind::Bye].into_iter().find(|kind| *kind as u8 == head[3]);
         let number = |at: usize| u64::from_be_bytes(std::array::from_fn(|i| head[at + i]));
-        Ok(Head {
-            kind: kind.ok_or(Refusal::Malformed)?,
+        Ok(Header {
+            kind: kind.ok_or(DropReason::Malformed)?,
             key: u32::from_be_bytes(std::array::from_fn(|i| head[4 + i])),
             cluster: ClusterId(std::array::from_fn(|i| head[8 + i])),
             node: NodeId(number(24)),
@@ -103,8 +103,8 @@ impl Head {
 mod tests {
     use super::*;
 
-    fn head() -> Head {
-        Head {
+    fn head() -> Header {
+        Header {
             kind: Kind::Hello,
             key: 0xA1B2_C3D4,
             cluster: ClusterId([7; 16]),
@@ -116,13 +116,13 @@ mod tests {
         }
     }
 
-    fn datagram(head: &Head) -> Vec<u8> {
+    fn datagram(head: &Header) -> Vec<u8> {
         [&head.bytes()[..], &[0; TAG]].concat()
     }
 
     #[test]
     fn a_head_reads_back() {
-        assert_eq!(Head::read(&datagram(&head())), Ok(head()));
+        assert_eq!(Header::read(&datagram(&head())), Ok(head()));
     }
 
     #[test]
@@ -131,13 +131,13 @@ mod tests {
         let with = |at: usize, byte: u8| {
             let mut changed = sound.clone();
             changed[at] = byte;
-            Head::read(&changed)
+            Header::read(&changed)
         };
-        assert_eq!(with(0, b'X'), Err(Refusal::Malformed));
-        assert_eq!(with(2, VERSION + 1), Err(Refusal::WrongVersion));
-        assert_eq!(with(3, 9), Err(Refusal::Malformed));
+        assert_eq!(with(0, b'X'), Err(DropReason::Malformed));
+        assert_eq!(with(2, VERSION + 1), Err(DropReason::WrongVersion));
+        assert_eq!(with(3, 9), Err(DropReason::Malformed));
         for length in 0..sound.len() {
-            assert_eq!(Head::read(&sound[..length]), Err(Refusal::Malformed), "{length} bytes");
+            assert_eq!(Header::read(&sound[..length]), Err(DropReason::Malformed), "{length} bytes");
         }
     }
 }

@@ -22,25 +22,25 @@ pub struct Member {
 
 /// Whether a node seems to live. A hint, never a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Health {
+pub enum Liveness {
     Alive,
     Dead,
 }
 
 /// A node as this one sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Seen {
+pub struct MemberStatus {
     pub member: Member,
-    pub health: Health,
+    pub health: Liveness,
     /// How long it has been so, in this node's own waking time.
     pub since: Duration,
     /// The version of the topology that it knew when it was last heard.
     pub topology_version: u64,
 }
 
-impl Seen {
+impl MemberStatus {
     /// The same but for the time that went by.
-    pub(super) fn same(&self, other: &Seen) -> bool {
+    pub(super) fn same(&self, other: &MemberStatus) -> bool {
         (&self.member, self.health, self.topology_version) == (&other.member, other.health, other.topology_version)
     }
 }

@@ -1,6 +1,6 @@
 //! What the rest of a node asks of gossip; and a stand-in that says what a script tells it to.
 
-use super::member::{Health, Member, Seen};
+use super::member::{Liveness, Member, MemberStatus};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
@@ -10,9 +10,9 @@ use wire::ids::NodeId;
 /// Who seems alive. Hints: they may cause a proposal and never change an owner (LESSONS §2).
 pub trait Membership: Send + Sync {
     /// This node, and everybody it has heard from in this life, by node id.
-    fn seen(&self) -> Vec<Seen>;
+    fn seen(&self) -> Vec<MemberStatus>;
     /// The same, whenever somebody comes, goes or changes. `since` is of that moment.
-    fn watch(&self) -> watch::Receiver<Vec<Seen>>;
+    fn watch(&self) -> watch::Receiver<Vec<MemberStatus>>;
     /// Tells the others which topology this node knows.
     fn set_topology_version(&self, version: u64);
 }
@@ -24,14 +24,14 @@ pub struct Scripted(Arc<Mutex<Script>>);
 #[derive(Debug)]
 struct Script {
     me: NodeId,
-    seen: BTreeMap<NodeId, Seen>,
-    told: watch::Sender<Vec<Seen>>,
+    seen: BTreeMap<NodeId, MemberStatus>,
+    published: watch::Sender<Vec<MemberStatus>>,
 }
 
 impl Scripted {
     /// Sees nobody but itself.
     pub fn new(me: Member) -> Scripted {
-        let script = Script { me: me.node, seen: BTreeMap::new(), told: watch::Sender::new(Vec::new()) };
+        let script = Script { me: me.node, seen: BTreeMap::new(), published: watch::Sender::new(Vec::new()) };
         let scripted = Scripted(Arc::new(Mutex::new(script)));
         scripted.alive(me);
         scripted
@@ -44,18 +44,18 @@ impl Scripted {
             if before.is_some_and(|before| before.member.incarnation > member.incarnation) {
                 return;
             }
-            let lives_on = before.filter(|before| before.health == Health::Alive && before.member == member);
+            let lives_on = before.filter(|before| before.health == Liveness::Alive && before.member == member);
             let (since, topology_version) =
                 lives_on.map_or((Duration::ZERO, 0), |before| (before.since, before.topology_version));
-            seen.insert(member.node, Seen { member, health: Health::Alive, since, topology_version });
+            seen.insert(member.node, MemberStatus { member, health: Liveness::Alive, since, topology_version });
         });
     }
 
     /// The node is seen dead from now on, if it was seen at all.
     pub fn dead(&self, node: NodeId) {
         self.change(|seen| {
-            if let Some(seen) = seen.get_mut(&node).filter(|seen| seen.health == Health::Alive) {
-                (seen.health, seen.since) = (Health::Dead, Duration::ZERO);
+            if let Some(seen) = seen.get_mut(&node).filter(|seen| seen.health == Liveness::Alive) {
+                (seen.health, seen.since) = (Liveness::Dead, Duration::ZERO);
             }
         });
     }
@@ -81,14 +81,15 @@ impl Scripted {
         self.script().seen.values_mut().for_each(|seen| seen.since += time);
     }
 
-    fn change(&self, change: impl FnOnce(&mut BTreeMap<NodeId, Seen>)) {
+    fn change(&self, change: impl FnOnce(&mut BTreeMap<NodeId, MemberStatus>)) {
         let mut script = self.script();
         change(&mut script.seen);
-        let seen: Vec<Seen> = script.seen.values().cloned().collect();
-        script.told.send_if_modified(|told| {
-            let changed = told.len() != seen.len() || !told.iter().zip(&seen).all(|(told, seen)| told.same(seen));
+        let seen: Vec<MemberStatus> = script.seen.values().cloned().collect();
+        script.published.send_if_modified(|published| {
+            let changed = published.len() != seen.len()
+                || !published.iter().zip(&seen).all(|(published, seen)| published.same(seen));
             if changed {
-                *told = seen;
+                *published = seen;
             }
             changed
         });
@@ -100,12 +101,12 @@ impl Scripted {
 }
 
 impl Membership for Scripted {
-    fn seen(&self) -> Vec<Seen> {
+    fn seen(&self) -> Vec<MemberStatus> {
         self.script().seen.values().cloned().collect()
     }
 
-    fn watch(&self) -> watch::Receiver<Vec<Seen>> {
-        self.script().told.subscribe()
+    fn watch(&self) -> watch::Receiver<Vec<MemberStatus>> {
+        self.script().published.subscribe()
     }
 
     fn set_topology_version(&self, version: u64) {
@@ -142,11 +143,11 @@ mod tests {
         assert_eq!(scripted.seen()[1].since, Duration::from_secs(4));
 
         scripted.dead(NodeId(2));
-        assert_eq!((scripted.seen()[1].health, scripted.seen()[1].since), (Health::Dead, Duration::ZERO));
+        assert_eq!((scripted.seen()[1].health, scripted.seen()[1].since), (Liveness::Dead, Duration::ZERO));
         scripted.alive(member(2, 2));
-        assert_eq!(scripted.seen()[1].health, Health::Dead, "an older life came back");
+        assert_eq!(scripted.seen()[1].health, Liveness::Dead, "an older life came back");
         scripted.alive(member(2, 4));
-        assert_eq!(scripted.seen()[1].health, Health::Alive);
+        assert_eq!(scripted.seen()[1].health, Liveness::Alive);
         scripted.forget(NodeId(2));
         assert_eq!(scripted.seen().len(), 1);
     }

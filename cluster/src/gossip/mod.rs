@@ -21,8 +21,8 @@
 //! Beyond, messages are refused and counted as `too_large`. One node's clock is never compared with another's.
 
 mod counters;
+mod failure_detector;
 mod frame;
-mod judge;
 mod member;
 mod membership;
 mod run;
@@ -35,14 +35,14 @@ mod tests;
 mod window;
 
 pub use counters::Counters;
-pub use judge::Twin;
-pub use member::{Health, Member, Seen};
+pub use failure_detector::DuplicateNode;
+pub use member::{Liveness, Member, MemberStatus};
 pub use membership::{Membership, Scripted};
 pub use seeds::Seeds;
 
 use crate::trust::Keyring;
-use counters::Tally;
-use run::{Leave, Outlets, Start, Told, run};
+use counters::Stats;
+use run::{Channels, Leave, ThreadConfig, View, run};
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -123,10 +123,10 @@ pub enum GossipError {
 /// Gossip under way. Dropping it stops it without a word, as a kill would.
 pub struct Gossip {
     address: SocketAddr,
-    tally: Arc<Tally>,
+    stats: Arc<Stats>,
     topology: watch::Sender<u64>,
-    told: watch::Receiver<Told>,
-    seen: watch::Receiver<Vec<Seen>>,
+    view: watch::Receiver<View>,
+    seen: watch::Receiver<Vec<MemberStatus>>,
     failed: Arc<Mutex<Option<String>>>,
     leave: Option<oneshot::Sender<Leave>>,
     thread: Option<JoinHandle<()>>,
@@ -143,11 +143,12 @@ impl Gossip {
         let (socket, address) = bind(&options)?;
         let (leave, left) = oneshot::channel();
         let (topology, topology_seen) = watch::channel(0);
-        let (tell, told) = watch::channel(Told { at: Instant::now(), seen: Vec::new(), twin: None });
-        let (show, seen) = watch::channel(Vec::new());
-        let tally = Arc::new(Tally::default());
-        let outlets = Outlets { tuning, tally: tally.clone(), topology: topology_seen, told: tell, seen: show };
-        let start = Start::new(options, socket, address, outlets);
+        let (view_sender, view) = watch::channel(View { at: Instant::now(), seen: Vec::new(), duplicate: None });
+        let (seen_sender, seen) = watch::channel(Vec::new());
+        let stats = Arc::new(Stats::default());
+        let channels =
+            Channels { tuning, stats: stats.clone(), topology: topology_seen, view: view_sender, seen: seen_sender };
+        let start = ThreadConfig::new(options, socket, address, channels);
         let runtime = runtime::Builder::new_current_thread().enable_all().build().map_err(GossipError::Thread)?;
         let failed = Arc::new(Mutex::new(None));
         let why = failed.clone();
@@ -160,7 +161,7 @@ impl Gossip {
             runtime.shutdown_background();
         };
         let thread = thread::Builder::new().name("gossip".into()).spawn(work).map_err(GossipError::Thread)?;
-        Ok(Gossip { address, tally, topology, told, seen, failed, leave: Some(leave), thread: Some(thread) })
+        Ok(Gossip { address, stats, topology, view, seen, failed, leave: Some(leave), thread: Some(thread) })
     }
 
     /// Where others send to.
@@ -170,20 +171,20 @@ impl Gossip {
 
     /// This node, and everybody heard from in this life of it, by node id; the dead for 15 minutes. Of two lives the later, of
     /// copies of one a living one. Who was only heard of through others is not in it.
-    pub fn seen(&self) -> Vec<Seen> {
-        let told = self.told.borrow().clone();
-        let age = told.at.elapsed();
-        told.seen.into_iter().map(|seen| Seen { since: seen.since + age, ..seen }).collect()
+    pub fn seen(&self) -> Vec<MemberStatus> {
+        let view = self.view.borrow().clone();
+        let age = view.at.elapsed();
+        view.seen.into_iter().map(|seen| MemberStatus { since: seen.since + age, ..seen }).collect()
     }
 
     /// The same at each change, but with `since` as it was then. Its sender is gone once gossip has ended.
-    pub fn watch(&self) -> watch::Receiver<Vec<Seen>> {
+    pub fn watch(&self) -> watch::Receiver<Vec<MemberStatus>> {
         self.seen.clone()
     }
 
     /// Another process that is at work under this node's id: a copied data folder. One of the two must stop.
-    pub fn twin(&self) -> Option<Twin> {
-        self.told.borrow().twin.clone()
+    pub fn duplicate(&self) -> Option<DuplicateNode> {
+        self.view.borrow().duplicate.clone()
     }
 
     /// Tells the others which topology this node knows.
@@ -192,7 +193,7 @@ impl Gossip {
     }
 
     pub fn counters(&self) -> Counters {
-        self.tally.counters()
+        self.stats.counters()
     }
 
     /// Why gossip ended although nobody stopped it: a fault in it or in chitchat. It cannot go on in the same life of the node, since
@@ -217,11 +218,11 @@ impl Gossip {
 }
 
 impl Membership for Gossip {
-    fn seen(&self) -> Vec<Seen> {
+    fn seen(&self) -> Vec<MemberStatus> {
         Gossip::seen(self)
     }
 
-    fn watch(&self) -> watch::Receiver<Vec<Seen>> {
+    fn watch(&self) -> watch::Receiver<Vec<MemberStatus>> {
         Gossip::watch(self)
     }
 
@@ -251,3 +252,5 @@ fn bind(options: &Options) -> Result<(UdpSocket, SocketAddr), GossipError> {
     }
     Ok((socket, address))
 }
+
+pub use self::Liveness as Health; // TEMPORARY-ALIAS

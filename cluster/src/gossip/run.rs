@@ -1,11 +1,11 @@
 //! The gossip thread: chitchat, and a look at what it knows every tick.
 
-use super::counters::{Refusal, Tally};
-use super::judge::{Heard, Judge, LifeId, Twin};
-use super::member::{Health, Member, Seen, TOPOLOGY};
-use super::seeds::{Seeds, Turns, keep_resolving};
+use super::counters::{DropReason, Stats};
+use super::failure_detector::{DuplicateNode, FailureDetector, InstanceId, Observation};
+use super::member::{Liveness, Member, MemberStatus, TOPOLOGY};
+use super::seeds::{ContactRotation, Seeds, keep_resolving};
 use super::session::{Identity, Keys, Session};
-use super::socket::{Bound, Sealed};
+use super::socket::{BoundTransport, EncryptedSocket};
 use super::{Options, Tuning};
 use chitchat::{Chitchat, ChitchatConfig, ChitchatHandle, ChitchatId, FailureDetectorConfig, spawn_chitchat};
 use rand::{TryRngCore, rngs::OsRng};
@@ -17,10 +17,10 @@ use tokio::time::{Instant, MissedTickBehavior, interval};
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
 /// The living that are greeted in one round.
-const GREETED: usize = 3;
+const NEW_CONTACTS_MAX: usize = 3;
 
 /// All that a thread starts with.
-pub struct Start {
+pub struct ThreadConfig {
     pub cluster: ClusterId,
     pub member: Member,
     pub advertise: SocketAddr,
@@ -28,61 +28,62 @@ pub struct Start {
     pub keys: Keys,
     pub seeds: Seeds,
     pub tuning: Tuning,
-    pub tally: Arc<Tally>,
+    pub stats: Arc<Stats>,
     pub topology: watch::Receiver<u64>,
-    pub told: watch::Sender<Told>,
-    pub seen: watch::Sender<Vec<Seen>>,
+    pub view: watch::Sender<View>,
+    pub seen: watch::Sender<Vec<MemberStatus>>,
 }
 
-impl Start {
-    pub fn new(options: Options, socket: UdpSocket, advertise: SocketAddr, outlets: Outlets) -> Start {
+impl ThreadConfig {
+    pub fn new(options: Options, socket: UdpSocket, advertise: SocketAddr, channels: Channels) -> ThreadConfig {
         let keyring = options.keyring;
         let keys: Keys = Arc::new(move || keyring.gossip_keys().into_iter().map(|(id, key)| (id.0, key)).collect());
-        let Outlets { tuning, tally, topology, told, seen } = outlets;
+        let Channels { tuning, stats, topology, view, seen } = channels;
         let Options { cluster, member, seeds, .. } = options;
-        Start { cluster, member, advertise, socket, keys, seeds, tuning, tally, topology, told, seen }
+        ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, topology, view, seen }
     }
 }
 
 /// What connects the thread with its owner.
-pub struct Outlets {
+pub struct Channels {
     pub tuning: Tuning,
-    pub tally: Arc<Tally>,
+    pub stats: Arc<Stats>,
     pub topology: watch::Receiver<u64>,
-    pub told: watch::Sender<Told>,
-    pub seen: watch::Sender<Vec<Seen>>,
+    pub view: watch::Sender<View>,
+    pub seen: watch::Sender<Vec<MemberStatus>>,
 }
 
 /// What the thread last knew, with the moment, so that ages can be told at any time.
 #[derive(Clone, Debug)]
-pub struct Told {
+pub struct View {
     pub at: Instant,
-    pub seen: Vec<Seen>,
-    pub twin: Option<Twin>,
+    pub seen: Vec<MemberStatus>,
+    pub duplicate: Option<DuplicateNode>,
 }
 
 /// How a thread ends. To be dropped without a word is to be killed.
 pub struct Leave;
 
 /// Runs until it is told to leave, or chitchat fails: then why.
-pub async fn run(start: Start, leave: oneshot::Receiver<Leave>) -> Result<(), String> {
-    let Start { cluster, member, advertise, socket, keys, seeds, tuning, tally, topology, told, seen } = start;
+pub async fn run(start: ThreadConfig, leave: oneshot::Receiver<Leave>) -> Result<(), String> {
+    let ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, topology, view, seen } = start;
     let token = OsRng.try_next_u64().map_err(|error| error.to_string())?.max(1);
     let identity = Identity { cluster, node: member.node, incarnation: member.incarnation, token };
     let socket = tokio::net::UdpSocket::from_std(socket).map_err(|error| error.to_string())?;
-    let sealed = Sealed::new(socket, Session::new(identity, keys), tally.clone()).map_err(|error| error.to_string())?;
-    let (config, bound) = (config(cluster, &member, advertise, &tuning), Bound(sealed.clone()));
+    let encrypted =
+        EncryptedSocket::new(socket, Session::new(identity, keys), stats.clone()).map_err(|error| error.to_string())?;
+    let (config, bound) = (config(cluster, &member, advertise, &tuning), BoundTransport(encrypted.clone()));
     let chitchat = spawn_chitchat(config, member.state(), &bound).await.map_err(|error| error.to_string())?;
     let (found, contacts) = watch::channel(BTreeSet::new());
-    tokio::spawn(keep_resolving(seeds, tuning.resolve, tally.clone(), found));
-    let me = LifeId { node: member.node, incarnation: member.incarnation, address: advertise };
-    let judge = Judge::new(me, tuning);
-    let rounds = Turns::default();
+    tokio::spawn(keep_resolving(seeds, tuning.resolve, stats.clone(), found));
+    let me = InstanceId { node: member.node, incarnation: member.incarnation, address: advertise };
+    let detector = FailureDetector::new(me, tuning);
+    let rounds = ContactRotation::default();
     let live = Vec::new();
-    let looking = Looking {
+    let gossip_loop = GossipLoop {
         chitchat,
-        sealed,
-        judge,
+        encrypted,
+        detector,
         rounds,
         contacts,
         topology,
@@ -90,11 +91,11 @@ pub async fn run(start: Start, leave: oneshot::Receiver<Leave>) -> Result<(), St
         advertise,
         live,
         tuning,
-        tally,
-        told,
+        stats,
+        view,
         seen,
     };
-    looking.run(leave).await
+    gossip_loop.run(leave).await
 }
 
 fn config(cluster: ClusterId, member: &Member, advertise: SocketAddr, tuning: &Tuning) -> ChitchatConfig {
@@ -118,11 +119,11 @@ fn config(cluster: ClusterId, member: &Member, advertise: SocketAddr, tuning: &T
     }
 }
 
-struct Looking {
+struct GossipLoop {
     chitchat: ChitchatHandle,
-    sealed: Arc<Sealed>,
-    judge: Judge,
-    rounds: Turns,
+    encrypted: Arc<EncryptedSocket>,
+    detector: FailureDetector,
+    rounds: ContactRotation,
     contacts: watch::Receiver<BTreeSet<SocketAddr>>,
     topology: watch::Receiver<u64>,
     member: Member,
@@ -130,12 +131,12 @@ struct Looking {
     /// Whom chitchat talks to by itself. It needs a heartbeat more than the judge to count somebody in: until then we greet.
     live: Vec<SocketAddr>,
     tuning: Tuning,
-    tally: Arc<Tally>,
-    told: watch::Sender<Told>,
-    seen: watch::Sender<Vec<Seen>>,
+    stats: Arc<Stats>,
+    view: watch::Sender<View>,
+    seen: watch::Sender<Vec<MemberStatus>>,
 }
 
-impl Looking {
+impl GossipLoop {
     async fn run(mut self, mut leave: oneshot::Receiver<Leave>) -> Result<(), String> {
         let ended = self.chitchat.termination_watcher();
         tokio::pin!(ended);
@@ -146,7 +147,7 @@ impl Looking {
             tokio::select! { biased;
                 left = &mut leave => {
                     if left.is_ok() {
-                        self.sealed.bye();
+                        self.encrypted.bye();
                     }
                     self.chitchat.abort();
                     return Ok(());
@@ -158,57 +159,61 @@ impl Looking {
                     // `now` is when the tick was due, not when it came.
                     let _ = now;
                     let now = Instant::now();
-                    self.look(now.saturating_duration_since(last)).await;
+                    self.poll(now.saturating_duration_since(last)).await;
                     last = now;
                     ticks = ticks.wrapping_add(1);
                     if ticks.is_multiple_of(2) {
-                        self.greet()?;
+                        self.contact_others()?;
                     }
                 }
             }
         }
     }
 
-    async fn look(&mut self, after: std::time::Duration) {
+    async fn poll(&mut self, after: std::time::Duration) {
         let version = *self.topology.borrow_and_update();
-        for (node, incarnation) in self.sealed.farewells() {
-            self.judge.left(node, incarnation);
+        for (node, incarnation) in self.encrypted.departures() {
+            self.detector.left(node, incarnation);
         }
-        let tally = self.tally.clone();
-        let (heard, live, entries) = self
+        let stats = self.stats.clone();
+        let (observations, live, entries) = self
             .chitchat
             .with_chitchat(|chitchat| {
                 chitchat.self_node_state().set(TOPOLOGY, version);
                 let live = chitchat.live_nodes().map(|id| id.gossip_advertise_addr);
-                (heard(chitchat, &tally), live.collect(), chitchat.node_states().len() as u64)
+                (observations(chitchat, &stats), live.collect(), chitchat.node_states().len() as u64)
             })
             .await;
         self.live = live;
         self.live.retain(|address| *address != self.advertise);
-        let late = self.judge.look(after, heard);
+        let late = self.detector.poll(after, observations);
         {
-            let mut counters = self.tally.count();
+            let mut counters = self.stats.count();
             counters.entries = entries;
             counters.late += u64::from(late);
             counters.longest_gap = counters.longest_gap.max(after);
-            counters.longest_silence = self.judge.longest_silence();
+            counters.longest_silence = self.detector.longest_silence();
         }
-        self.tell(version);
+        self.publish(version);
     }
 
-    fn tell(&self, topology_version: u64) {
-        let me =
-            Seen { member: self.member.clone(), health: Health::Alive, since: self.judge.awake(), topology_version };
-        let mut seen = self.judge.others();
+    fn publish(&self, topology_version: u64) {
+        let me = MemberStatus {
+            member: self.member.clone(),
+            health: Liveness::Alive,
+            since: self.detector.awake(),
+            topology_version,
+        };
+        let mut seen = self.detector.others();
         let at = seen.partition_point(|other| other.member.node < me.member.node);
         seen.insert(at, me);
-        let twin = self.judge.twin();
-        let had_twin = self.told.borrow().twin.is_some();
-        if let (Some(twin), false) = (&twin, had_twin) {
+        let duplicate = self.detector.duplicate();
+        let had_duplicate = self.view.borrow().duplicate.is_some();
+        if let (Some(duplicate), false) = (&duplicate, had_duplicate) {
             let (node, mine) = (self.member.node, self.member.incarnation);
             tracing::error!(
-                %node, at = %twin.address, listen = twin.listen,
-                "another process is {node} too, in its life {} (this one is {mine}): a copied data folder; stop one of them", twin.incarnation
+                %node, at = %duplicate.address, listen = duplicate.listen,
+                "another process is {node} too, in its life {} (this one is {mine}): a copied data folder; stop one of them", duplicate.incarnation
             );
         }
         self.seen.send_if_modified(|before| {
@@ -219,16 +224,16 @@ impl Looking {
             }
             changed
         });
-        self.told.send_replace(Told { at: Instant::now(), seen, twin });
+        self.view.send_replace(View { at: Instant::now(), seen, duplicate });
     }
 
     /// Seeds and the dead are talked to by us: chitchat knows neither. So are the living until chitchat counts them in.
-    fn greet(&mut self) -> Result<(), String> {
+    fn contact_others(&mut self) -> Result<(), String> {
         let mut contacts = self.contacts.borrow_and_update().clone();
-        contacts.extend(self.judge.addresses(Health::Dead));
+        contacts.extend(self.detector.addresses(Liveness::Dead));
         contacts.remove(&self.advertise);
-        let fresh = self.judge.addresses(Health::Alive).into_iter().filter(|address| !self.live.contains(address));
-        let fresh: BTreeSet<_> = fresh.take(GREETED).collect();
+        let fresh = self.detector.addresses(Liveness::Alive).into_iter().filter(|address| !self.live.contains(address));
+        let fresh: BTreeSet<_> = fresh.take(NEW_CONTACTS_MAX).collect();
         let rounds_a_second = 1000 / self.tuning.round.as_millis().max(1) as u64;
         let chosen = self.rounds.round(&contacts, &self.live, rounds_a_second);
         for address in fresh.into_iter().chain(chosen) {
@@ -238,9 +243,10 @@ impl Looking {
     }
 }
 
-fn log_changes(before: &[Seen], now: &[Seen]) {
-    for Seen { member, health, .. } in now {
-        let is = |seen: &&Seen| (seen.member.node, seen.member.incarnation) == (member.node, member.incarnation);
+fn log_changes(before: &[MemberStatus], now: &[MemberStatus]) {
+    for MemberStatus { member, health, .. } in now {
+        let is =
+            |seen: &&MemberStatus| (seen.member.node, seen.member.incarnation) == (member.node, member.incarnation);
         if before.iter().find(is).map(|seen| seen.health) != Some(*health) {
             tracing::info!(node = %member.node, life = %member.incarnation, listen = member.listen, "seems {health:?}");
         }
@@ -248,7 +254,7 @@ fn log_changes(before: &[Seen], now: &[Seen]) {
 }
 
 /// Everybody but ourselves, whose state has come in whole.
-fn heard(chitchat: &Chitchat, tally: &Tally) -> Vec<Heard> {
+fn observations(chitchat: &Chitchat, stats: &Stats) -> Vec<Observation> {
     let me = chitchat.self_chitchat_id();
     let others = chitchat.node_states().iter().filter(|(id, _)| *id != me);
     others
@@ -257,12 +263,12 @@ fn heard(chitchat: &Chitchat, tally: &Tally) -> Vec<Heard> {
             let incarnation = Incarnation(id.generation_id);
             let read = id.node_id.parse().ok().map(|node| Member::read(NodeId(node), incarnation, state.key_values()));
             let Some(Ok(read)) = read else {
-                tally.refuse(Refusal::BadState, address.ip());
+                stats.refuse(DropReason::BadState, address.ip());
                 return None;
             };
             let (member, topology_version) = read?;
-            let id = LifeId { node: member.node, incarnation, address };
-            Some(Heard { id, heartbeat: state.heartbeat().into(), member, topology_version })
+            let id = InstanceId { node: member.node, incarnation, address };
+            Some(Observation { id, heartbeat: state.heartbeat().into(), member, topology_version })
         })
         .collect()
 }

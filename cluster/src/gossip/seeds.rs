@@ -4,7 +4,7 @@
 //! so a registry can stand behind it, and a name that moved is found at its new address. What a name had before is kept
 //! until it resolves to something else: a name server that is down must not cut anybody off.
 
-use super::counters::Tally;
+use super::counters::Stats;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -20,13 +20,13 @@ pub type Seeds = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 const LOOKUP: Duration = Duration::from_secs(4);
 
 /// Contacts a round as long as nobody is alive.
-const LONELY: usize = 3;
+const CONTACTS_WHEN_ALONE: usize = 3;
 
 /// The addresses of each seed, as they were last found.
 #[derive(Debug, Default)]
-pub struct Book(BTreeMap<String, BTreeSet<SocketAddr>>);
+pub struct SeedAddresses(BTreeMap<String, BTreeSet<SocketAddr>>);
 
-impl Book {
+impl SeedAddresses {
     /// Only these are seeds from now on.
     pub fn keep(&mut self, seeds: &[String]) {
         self.0.retain(|name, _| seeds.contains(name));
@@ -50,24 +50,24 @@ impl Book {
 pub async fn keep_resolving(
     seeds: Seeds,
     every: Duration,
-    tally: Arc<Tally>,
+    stats: Arc<Stats>,
     found: watch::Sender<BTreeSet<SocketAddr>>,
 ) {
-    let mut book = Book::default();
+    let mut resolved = SeedAddresses::default();
     let mut again = interval(every);
     again.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         again.tick().await;
         let names = seeds();
-        book.keep(&names);
+        resolved.keep(&names);
         for name in names {
-            let Err(why) = lookup(&name).await.and_then(|addresses| book.found(&name, addresses)) else { continue };
-            tally.count().unresolved += 1;
-            if tally.first(format!("seed {name}"), IpAddr::V4(Ipv4Addr::UNSPECIFIED)) {
+            let Err(why) = lookup(&name).await.and_then(|addresses| resolved.found(&name, addresses)) else { continue };
+            stats.count().unresolved += 1;
+            if stats.first(format!("seed {name}"), IpAddr::V4(Ipv4Addr::UNSPECIFIED)) {
                 tracing::warn!(seed = name, "cannot resolve a seed: {why} (tried again, and counted from now on)");
             }
         }
-        let addresses = book.addresses();
+        let addresses = resolved.addresses();
         found.send_if_modified(|before| {
             let changed = *before != addresses;
             if changed {
@@ -88,12 +88,12 @@ async fn lookup(name: &str) -> Result<BTreeSet<SocketAddr>, String> {
 
 /// Takes its contacts in turn.
 #[derive(Debug, Default)]
-pub struct Turns {
+pub struct ContactRotation {
     next: usize,
     round: u64,
 }
 
-impl Turns {
+impl ContactRotation {
     /// Whom to greet in this round: a few while nobody is alive, else one a second that seems absent.
     pub fn round(
         &mut self,
@@ -104,7 +104,7 @@ impl Turns {
         self.round += 1;
         let absent: Vec<SocketAddr> = contacts.iter().filter(|address| !alive.contains(address)).copied().collect();
         let count = match alive.is_empty() {
-            true => LONELY.min(absent.len()),
+            true => CONTACTS_WHEN_ALONE.min(absent.len()),
             false if self.round.is_multiple_of(rounds_a_second.max(1)) => 1.min(absent.len()),
             false => 0,
         };
@@ -131,20 +131,20 @@ mod tests {
 
     #[test]
     fn a_name_that_moved_is_found_and_a_silent_name_server_forgets_nobody() {
-        let mut book = Book::default();
-        book.found("seed:1", [address(1)].into()).unwrap();
-        book.found("seed:1", [address(2)].into()).unwrap();
-        assert_eq!(book.addresses(), [address(2)].into());
-        assert!(book.found("seed:1", BTreeSet::new()).is_err());
-        assert_eq!(book.addresses(), [address(2)].into());
-        book.keep(&["other:1".into()]);
-        assert_eq!(book.addresses(), BTreeSet::new());
+        let mut resolved = SeedAddresses::default();
+        resolved.found("seed:1", [address(1)].into()).unwrap();
+        resolved.found("seed:1", [address(2)].into()).unwrap();
+        assert_eq!(resolved.addresses(), [address(2)].into());
+        assert!(resolved.found("seed:1", BTreeSet::new()).is_err());
+        assert_eq!(resolved.addresses(), [address(2)].into());
+        resolved.keep(&["other:1".into()]);
+        assert_eq!(resolved.addresses(), BTreeSet::new());
     }
 
     #[test]
     fn a_lonely_node_greets_everybody_in_turn() {
         let contacts: BTreeSet<_> = (1..=5).map(address).collect();
-        let mut turns = Turns::default();
+        let mut turns = ContactRotation::default();
         let greeted: BTreeSet<_> = (0..2).flat_map(|_| turns.round(&contacts, &[], 5)).collect();
         assert_eq!(greeted, contacts);
     }
@@ -152,7 +152,7 @@ mod tests {
     #[test]
     fn among_others_only_who_is_absent_is_greeted_once_a_second() {
         let contacts: BTreeSet<_> = (1..=3).map(address).collect();
-        let mut turns = Turns::default();
+        let mut turns = ContactRotation::default();
         let greeted: Vec<_> = (0..20).flat_map(|_| turns.round(&contacts, &[address(1)], 5)).collect();
         assert_eq!(greeted.len(), 4);
         assert!(!greeted.contains(&address(1)) && greeted.contains(&address(2)) && greeted.contains(&address(3)));
@@ -160,6 +160,6 @@ mod tests {
 
     #[test]
     fn nobody_to_greet() {
-        assert!(Turns::default().round(&BTreeSet::new(), &[], 5).is_empty());
+        assert!(ContactRotation::default().round(&BTreeSet::new(), &[], 5).is_empty());
     }
 }

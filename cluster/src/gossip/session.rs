@@ -13,8 +13,8 @@
 //!   receiver and sender's record live. It makes a dead node look alive for as long as there are numbers left over. Gossip is hints.
 //! - A played back datagram to a later life costs one hello, which tells no more than its head: that we run.
 
-use super::counters::Refusal;
-use super::frame::{HEAD, Head, Kind, ROOM};
+use super::counters::DropReason;
+use super::frame::{HEADER_BYTES, Header, Kind, PAYLOAD_BYTES_MAX};
 use super::window::Window;
 use ring::aead::{Aad, CHACHA20_POLY1305, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Salt};
@@ -27,7 +27,7 @@ use wire::ids::{ClusterId, Incarnation, NodeId};
 pub type Keys = Arc<dyn Fn() -> Vec<(u32, [u8; 32])> + Send + Sync>;
 
 /// Senders in one life of a node that are listened to. More than one is a copied folder, which meta ends.
-const TWINS: usize = 4;
+const DUPLICATES_MAX: usize = 4;
 /// Messages kept for being said again after a hello.
 const REMEMBERED: usize = 32;
 /// Addresses whose tokens are known. Beyond, they are asked anew.
@@ -43,7 +43,7 @@ pub enum Incoming {
     /// Well sealed, but not said to this life of ours: a hello, to be sent now.
     Introduce(SocketAddr, Vec<u8>),
     /// What a hello asked to hear again, to be sent now.
-    Again(SocketAddr, Vec<u8>),
+    Resend(SocketAddr, Vec<u8>),
     /// Well sealed, but nothing follows: said to a former life of ours, or a hello to what is forgotten.
     Stale,
     /// Our own, come back.
@@ -64,25 +64,25 @@ pub struct Session {
     keys: Keys,
     number: u64,
     sealing: Option<(u32, LessSafeKey)>,
-    speakers: BTreeMap<NodeId, Speaker>,
+    peers: BTreeMap<NodeId, PeerSessions>,
     tokens: BTreeMap<SocketAddr, u64>,
-    said: VecDeque<Said>,
+    sent: VecDeque<SentMessage>,
 }
 
 /// The latest life of a node that was heard.
 #[derive(Default)]
-struct Speaker {
+struct PeerSessions {
     incarnation: Incarnation,
-    lives: Vec<Life>,
+    senders: Vec<SenderState>,
 }
 
-struct Life {
+struct SenderState {
     token: u64,
     window: Window,
     opening: (u32, LessSafeKey),
 }
 
-struct Said {
+struct SentMessage {
     number: u64,
     to: SocketAddr,
     message: Vec<u8>,
@@ -95,19 +95,19 @@ impl Session {
             keys,
             number: 0,
             sealing: None,
-            speakers: BTreeMap::new(),
+            peers: BTreeMap::new(),
             tokens: BTreeMap::new(),
-            said: VecDeque::new(),
+            sent: VecDeque::new(),
         }
     }
 
     /// Seals a message of chitchat's, and keeps it for a hello.
-    pub fn gossip(&mut self, to: SocketAddr, message: Vec<u8>) -> Result<Vec<u8>, Refusal> {
+    pub fn gossip(&mut self, to: SocketAddr, message: Vec<u8>) -> Result<Vec<u8>, DropReason> {
         let sealed = self.seal(Kind::Gossip, self.token_of(to), &message)?;
-        if self.said.len() == REMEMBERED {
-            self.said.pop_front();
+        if self.sent.len() == REMEMBERED {
+            self.sent.pop_front();
         }
-        self.said.push_back(Said { number: self.number, to, message });
+        self.sent.push_back(SentMessage { number: self.number, to, message });
         Ok(sealed)
     }
 
@@ -118,23 +118,23 @@ impl Session {
     }
 
     /// Opens what came from there.
-    pub fn open(&mut self, from: SocketAddr, datagram: &mut [u8]) -> Result<Incoming, Refusal> {
-        let head = Head::read(datagram)?;
+    pub fn open(&mut self, from: SocketAddr, datagram: &mut [u8]) -> Result<Incoming, DropReason> {
+        let head = Header::read(datagram)?;
         if head.cluster != self.me.cluster {
-            return Err(Refusal::WrongCluster);
+            return Err(DropReason::WrongCluster);
         }
         if head.node == self.me.node && head.token == self.me.token {
             return Ok(Incoming::Own);
         }
         let keys = (self.keys)();
-        let (_, key) = keys.iter().find(|(id, _)| *id == head.key).ok_or(Refusal::WrongKey)?;
-        let message = match self.life(&head) {
-            Some(life) if life.opening.0 == head.key => unseal(&life.opening.1, &head, datagram)?,
+        let (_, key) = keys.iter().find(|(id, _)| *id == head.key).ok_or(DropReason::WrongKey)?;
+        let message = match self.sender(&head) {
+            Some(sender) if sender.opening.0 == head.key => unseal(&sender.opening.1, &head, datagram)?,
             _ => unseal(&derive(key, head.node, head.incarnation, head.token), &head, datagram)?,
         };
         // From here on a member of the cluster speaks, though perhaps long ago and to somebody else.
-        if self.speakers.get(&head.node).is_some_and(|speaker| head.incarnation < speaker.incarnation) {
-            return Err(Refusal::Superseded);
+        if self.peers.get(&head.node).is_some_and(|peer| head.incarnation < peer.incarnation) {
+            return Err(DropReason::Superseded);
         }
         if head.to != self.me.token {
             return Ok(self.introduce(&head, from));
@@ -144,40 +144,40 @@ impl Session {
         Ok(match head.kind {
             Kind::Gossip => Incoming::Gossip(message.to_vec()),
             Kind::Bye => Incoming::Bye(head.node, head.incarnation),
-            Kind::Hello => self.again(message, head.token),
+            Kind::Hello => self.resend(message, head.token),
         })
     }
 
-    fn life(&self, head: &Head) -> Option<&Life> {
-        let speaker = self.speakers.get(&head.node).filter(|speaker| speaker.incarnation == head.incarnation)?;
-        speaker.lives.iter().find(|life| life.token == head.token)
+    fn sender(&self, head: &Header) -> Option<&SenderState> {
+        let peer = self.peers.get(&head.node).filter(|peer| peer.incarnation == head.incarnation)?;
+        peer.senders.iter().find(|sender| sender.token == head.token)
     }
 
     /// Only for what names our token: anything else could be a record of former days.
-    fn take(&mut self, head: &Head, key: &[u8; 32]) -> Result<(), Refusal> {
-        let speaker = self.speakers.entry(head.node).or_default();
-        if head.incarnation > speaker.incarnation {
-            *speaker = Speaker { incarnation: head.incarnation, lives: Vec::new() };
+    fn take(&mut self, head: &Header, key: &[u8; 32]) -> Result<(), DropReason> {
+        let peer = self.peers.entry(head.node).or_default();
+        if head.incarnation > peer.incarnation {
+            *peer = PeerSessions { incarnation: head.incarnation, senders: Vec::new() };
         }
-        let at = match speaker.lives.iter().position(|life| life.token == head.token) {
+        let at = match peer.senders.iter().position(|sender| sender.token == head.token) {
             Some(at) => at,
             // None of the others may be forgotten for it: what they said could be played back.
-            None if speaker.lives.len() == TWINS => return Err(Refusal::Twins),
+            None if peer.senders.len() == DUPLICATES_MAX => return Err(DropReason::TooManyDuplicates),
             None => {
                 let opening = (head.key, derive(key, head.node, head.incarnation, head.token));
-                speaker.lives.push(Life { token: head.token, window: Window::default(), opening });
-                speaker.lives.len() - 1
+                peer.senders.push(SenderState { token: head.token, window: Window::default(), opening });
+                peer.senders.len() - 1
             }
         };
-        let life = &mut speaker.lives[at];
-        if life.opening.0 != head.key {
-            life.opening = (head.key, derive(key, head.node, head.incarnation, head.token));
+        let sender = &mut peer.senders[at];
+        if sender.opening.0 != head.key {
+            sender.opening = (head.key, derive(key, head.node, head.incarnation, head.token));
         }
-        if life.window.take(head.number) { Ok(()) } else { Err(Refusal::Replayed) }
+        if sender.window.take(head.number) { Ok(()) } else { Err(DropReason::Replayed) }
     }
 
     /// Nothing is learnt from what may be a record; its sender, if it lives, says it again.
-    fn introduce(&mut self, head: &Head, from: SocketAddr) -> Incoming {
+    fn introduce(&mut self, head: &Header, from: SocketAddr) -> Incoming {
         if head.kind != Kind::Gossip {
             return Incoming::Stale;
         }
@@ -188,13 +188,13 @@ impl Session {
     }
 
     /// What the hello answers went to an address that may not be the one it came from.
-    fn again(&mut self, hello: &[u8], token: u64) -> Incoming {
+    fn resend(&mut self, hello: &[u8], token: u64) -> Incoming {
         let number = hello.try_into().map(u64::from_be_bytes).unwrap_or_default();
-        let Some(at) = self.said.iter().position(|said| said.number == number) else { return Incoming::Stale };
-        let Some(said) = self.said.remove(at) else { return Incoming::Stale };
-        self.learn(said.to, token);
-        match self.seal(Kind::Gossip, token, &said.message) {
-            Ok(sealed) => Incoming::Again(said.to, sealed),
+        let Some(at) = self.sent.iter().position(|sent| sent.number == number) else { return Incoming::Stale };
+        let Some(sent) = self.sent.remove(at) else { return Incoming::Stale };
+        self.learn(sent.to, token);
+        match self.seal(Kind::Gossip, token, &sent.message) {
+            Ok(sealed) => Incoming::Resend(sent.to, sealed),
             Err(_) => Incoming::Stale,
         }
     }
@@ -210,17 +210,17 @@ impl Session {
         self.tokens.get(&address).copied().unwrap_or_default()
     }
 
-    fn seal(&mut self, kind: Kind, to: u64, message: &[u8]) -> Result<Vec<u8>, Refusal> {
-        if message.len() > ROOM {
-            return Err(Refusal::TooLarge);
+    fn seal(&mut self, kind: Kind, to: u64, message: &[u8]) -> Result<Vec<u8>, DropReason> {
+        if message.len() > PAYLOAD_BYTES_MAX {
+            return Err(DropReason::TooLarge);
         }
-        let (id, key) = (self.keys)().first().copied().ok_or(Refusal::WrongKey)?;
+        let (id, key) = (self.keys)().first().copied().ok_or(DropReason::WrongKey)?;
         if self.sealing.as_ref().is_none_or(|(current, _)| *current != id) {
             self.sealing = Some((id, derive(&key, self.me.node, self.me.incarnation, self.me.token)));
         }
-        let Some((_, sealing)) = &self.sealing else { return Err(Refusal::WrongKey) };
+        let Some((_, sealing)) = &self.sealing else { return Err(DropReason::WrongKey) };
         self.number += 1;
-        let head = Head {
+        let head = Header {
             kind,
             key: id,
             cluster: self.me.cluster,
@@ -234,15 +234,15 @@ impl Session {
         let mut sealed = message.to_vec();
         sealing
             .seal_in_place_append_tag(nonce(self.number), Aad::from(head), &mut sealed)
-            .map_err(|_| Refusal::TooLarge)?;
+            .map_err(|_| DropReason::TooLarge)?;
         Ok([&head[..], &sealed].concat())
     }
 }
 
-fn unseal<'a>(key: &LessSafeKey, head: &Head, datagram: &'a mut [u8]) -> Result<&'a [u8], Refusal> {
-    let (clear, sealed) = datagram.split_at_mut(HEAD);
+fn unseal<'a>(key: &LessSafeKey, head: &Header, datagram: &'a mut [u8]) -> Result<&'a [u8], DropReason> {
+    let (clear, sealed) = datagram.split_at_mut(HEADER_BYTES);
     let opened = key.open_in_place(nonce(head.number), Aad::from(&*clear), sealed);
-    opened.map(|message| &*message).map_err(|_| Refusal::BadSeal)
+    opened.map(|message| &*message).map_err(|_| DropReason::BadSeal)
 }
 
 /// The number is used once in a life, and each life has a key of its own.
@@ -253,9 +253,9 @@ fn nonce(number: u64) -> Nonce {
 }
 
 fn derive(key: &[u8; 32], node: NodeId, incarnation: Incarnation, token: u64) -> LessSafeKey {
-    let life: Vec<u8> = [node.0, incarnation.0, token].iter().flat_map(|number| number.to_be_bytes()).collect();
+    let identity: Vec<u8> = [node.0, incarnation.0, token].iter().flat_map(|number| number.to_be_bytes()).collect();
     let derived = Salt::new(HKDF_SHA256, b"commons gossip, a life's key").extract(key);
-    let info = [&life[..]];
+    let info = [&identity[..]];
     let derived = derived.expand(&info, &CHACHA20_POLY1305).expect("32 bytes are few for HKDF");
     LessSafeKey::new(UnboundKey::from(derived))
 }

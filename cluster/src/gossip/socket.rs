@@ -2,7 +2,7 @@
 //!
 //! No error of the network ends the loop: chitchat takes an error of `recv` as the end. What cannot be received or sent is counted.
 
-use super::counters::{Refusal, Tally};
+use super::counters::{DropReason, Stats};
 use super::session::{Incoming, Session};
 use async_trait::async_trait;
 use chitchat::transport::{Socket, Transport};
@@ -17,22 +17,28 @@ use wire::ids::{Incarnation, NodeId};
 /// More than any datagram of UDP.
 const BUFFER: usize = 1 << 16;
 /// After so many errors without a datagram in between, each is followed by a pause.
-const PATIENCE: u32 = 8;
+const ERRORS_BEFORE_PAUSE: u32 = 8;
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The socket and all that is known of its peers; chitchat's loop and ours share it, both on the gossip thread.
-pub struct Sealed {
+pub struct EncryptedSocket {
     socket: UdpSocket,
     session: Mutex<Session>,
-    tally: Arc<Tally>,
-    farewells: Mutex<Vec<(NodeId, Incarnation)>>,
-    here: SocketAddr,
+    stats: Arc<Stats>,
+    departures: Mutex<Vec<(NodeId, Incarnation)>>,
+    local_address: SocketAddr,
 }
 
-impl Sealed {
-    pub fn new(socket: UdpSocket, session: Session, tally: Arc<Tally>) -> io::Result<Arc<Sealed>> {
-        let here = socket.local_addr()?;
-        Ok(Arc::new(Sealed { socket, session: Mutex::new(session), tally, farewells: Mutex::default(), here }))
+impl EncryptedSocket {
+    pub fn new(socket: UdpSocket, session: Session, stats: Arc<Stats>) -> io::Result<Arc<EncryptedSocket>> {
+        let local_address = socket.local_addr()?;
+        Ok(Arc::new(EncryptedSocket {
+            socket,
+            session: Mutex::new(session),
+            stats,
+            departures: Mutex::default(),
+            local_address,
+        }))
     }
 
     /// Says good-bye to everybody who ever answered. Not waited for.
@@ -42,8 +48,8 @@ impl Sealed {
     }
 
     /// Who said good-bye since this was asked last.
-    pub fn farewells(&self) -> Vec<(NodeId, Incarnation)> {
-        std::mem::take(&mut *self.farewells.lock().expect("nothing panics while it takes these"))
+    pub fn departures(&self) -> Vec<(NodeId, Incarnation)> {
+        std::mem::take(&mut *self.departures.lock().expect("nothing panics while it takes these"))
     }
 
     fn session(&self) -> MutexGuard<'_, Session> {
@@ -53,7 +59,7 @@ impl Sealed {
     /// What a socket of this family calls that address.
     fn reach(&self, to: SocketAddr) -> SocketAddr {
         match to.ip() {
-            IpAddr::V4(ip) if self.here.is_ipv6() => (ip.to_ipv6_mapped(), to.port()).into(),
+            IpAddr::V4(ip) if self.local_address.is_ipv6() => (ip.to_ipv6_mapped(), to.port()).into(),
             _ => to,
         }
     }
@@ -66,13 +72,13 @@ impl Sealed {
     fn sent(&self, to: SocketAddr, result: io::Result<usize>) {
         match result {
             Ok(length) => {
-                let mut counters = self.tally.count();
+                let mut counters = self.stats.count();
                 counters.sent += 1;
                 counters.largest = counters.largest.max(length as u64);
             }
             Err(error) => {
-                self.tally.count().send_errors += 1;
-                if self.tally.first(format!("sending: {}", error.kind()), to.ip()) {
+                self.stats.count().send_errors += 1;
+                if self.stats.first(format!("sending: {}", error.kind()), to.ip()) {
                     tracing::warn!(%to, "gossip cannot be sent: {error} (tried again, and counted from now on)");
                 }
             }
@@ -84,41 +90,41 @@ impl Sealed {
         let opened = self.session().open(from, datagram);
         let message = match opened {
             Err(refusal) => {
-                self.tally.refuse(refusal, from.ip());
+                self.stats.refuse(refusal, from.ip());
                 return None;
             }
             Ok(Incoming::Own) => {
-                self.tally.count().own += 1;
+                self.stats.count().own += 1;
                 return None;
             }
             Ok(Incoming::Introduce(to, hello)) => {
-                self.tally.count().introduced += 1;
+                self.stats.count().introduced += 1;
                 self.send_now(to, &hello);
                 return None;
             }
-            Ok(Incoming::Again(to, said)) => {
-                self.tally.count().received += 1;
-                self.send_now(to, &said);
+            Ok(Incoming::Resend(to, datagram_again)) => {
+                self.stats.count().received += 1;
+                self.send_now(to, &datagram_again);
                 return None;
             }
             Ok(Incoming::Bye(node, incarnation)) => {
-                self.tally.count().received += 1;
-                self.farewells.lock().expect("nothing panics while it adds one").push((node, incarnation));
+                self.stats.count().received += 1;
+                self.departures.lock().expect("nothing panics while it adds one").push((node, incarnation));
                 return None;
             }
             Ok(Incoming::Stale) => {
-                self.tally.count().stale += 1;
+                self.stats.count().stale += 1;
                 return None;
             }
             Ok(Incoming::Gossip(message)) => message,
         };
         match ChitchatMessage::deserialize(&mut &message[..]) {
             Ok(message) => {
-                self.tally.count().received += 1;
+                self.stats.count().received += 1;
                 Some(message)
             }
             Err(_) => {
-                self.tally.refuse(Refusal::BadMessage, from.ip());
+                self.stats.refuse(DropReason::BadMessage, from.ip());
                 None
             }
         }
@@ -132,12 +138,12 @@ impl Sealed {
                 self.take(from, &mut buffer[..length]).map(|message| (from, message))
             }
             Err(error) => {
-                self.tally.count().receive_errors += 1;
-                if self.tally.first(format!("receiving: {}", error.kind()), self.here.ip()) {
+                self.stats.count().receive_errors += 1;
+                if self.stats.first(format!("receiving: {}", error.kind()), self.local_address.ip()) {
                     tracing::warn!("gossip cannot be received: {error} (tried again, and counted from now on)");
                 }
                 *errors = errors.saturating_add(1);
-                if *errors > PATIENCE {
+                if *errors > ERRORS_BEFORE_PAUSE {
                     // tidy: sleep because an error that stays must not take the whole processor; nothing is waited for
                     tokio::time::sleep(PAUSE).await;
                 }
@@ -148,35 +154,35 @@ impl Sealed {
 }
 
 /// Hands the socket, which is bound before chitchat starts, to chitchat.
-pub struct Bound(pub Arc<Sealed>);
+pub struct BoundTransport(pub Arc<EncryptedSocket>);
 
 #[async_trait]
-impl Transport for Bound {
+impl Transport for BoundTransport {
     async fn open(&self, _: SocketAddr) -> anyhow::Result<Box<dyn Socket>> {
-        Ok(Box::new(Open { sealed: self.0.clone(), buffer: vec![0; BUFFER], errors: 0 }))
+        Ok(Box::new(ChitchatSocket { encrypted: self.0.clone(), buffer: vec![0; BUFFER], errors: 0 }))
     }
 }
 
-struct Open {
-    sealed: Arc<Sealed>,
+struct ChitchatSocket {
+    encrypted: Arc<EncryptedSocket>,
     buffer: Vec<u8>,
     errors: u32,
 }
 
 #[async_trait]
-impl Socket for Open {
+impl Socket for ChitchatSocket {
     async fn send(&mut self, to: SocketAddr, message: ChitchatMessage) -> anyhow::Result<()> {
         let mut bytes = Vec::with_capacity(message.serialized_len());
         message.serialize(&mut bytes);
-        let sealed = self.sealed.session().gossip(to, bytes);
-        match sealed {
+        let encrypted = self.encrypted.session().gossip(to, bytes);
+        match encrypted {
             Ok(datagram) => {
-                let result = self.sealed.socket.send_to(&datagram, self.sealed.reach(to)).await;
-                self.sealed.sent(to, result);
+                let result = self.encrypted.socket.send_to(&datagram, self.encrypted.reach(to)).await;
+                self.encrypted.sent(to, result);
             }
             // Not an error to chitchat, which would log it at each round.
             Err(refusal) => {
-                self.sealed.tally.refuse(refusal, to.ip());
+                self.encrypted.stats.refuse(refusal, to.ip());
             }
         }
         Ok(())
@@ -184,7 +190,7 @@ impl Socket for Open {
 
     async fn recv(&mut self) -> anyhow::Result<(SocketAddr, ChitchatMessage)> {
         loop {
-            if let Some(received) = self.sealed.receive(&mut self.buffer, &mut self.errors).await {
+            if let Some(received) = self.encrypted.receive(&mut self.buffer, &mut self.errors).await {
                 return Ok(received);
             }
         }

@@ -21,7 +21,7 @@ pub const FILE: &str = "starts";
 const FIRST: &str = "commons starts 1";
 
 /// Starts that are remembered.
-const KEPT: usize = 8;
+const STARTS_MAX: usize = 8;
 /// A life shorter than this, after it began to gossip, is a crash.
 const SHORT: Duration = Duration::from_secs(10);
 /// So many short lives in a row are let pass: somebody restarts it by hand.
@@ -41,12 +41,12 @@ pub struct Started {
 /// How long to wait before gossiping: the starts before this one, oldest first, and now.
 pub fn backoff(before: &[Started], now: SystemTime) -> Duration {
     let next = before.iter().skip(1).map(|started| started.at).chain([now]);
-    let lives = before.iter().zip(next).map(|(started, next)| {
+    let uptimes = before.iter().zip(next).map(|(started, next)| {
         // A clock that was set back says nothing about the life.
         next.duration_since(started.at).ok().map(|time| time.saturating_sub(started.waited))
     });
-    let lives: Vec<Option<Duration>> = lives.collect();
-    let short = lives.iter().rev().take_while(|life| life.is_some_and(|life| life < SHORT)).count() as u32;
+    let uptimes: Vec<Option<Duration>> = uptimes.collect();
+    let short = uptimes.iter().rev().take_while(|uptime| uptime.is_some_and(|uptime| uptime < SHORT)).count() as u32;
     match short.checked_sub(FREE + 1) {
         None => Duration::ZERO,
         Some(doublings) => LONGEST_WAIT.min(FIRST_WAIT * 2u32.pow(doublings.min(16))),
@@ -60,7 +60,7 @@ pub fn record(dir: &Path, now: SystemTime) -> io::Result<Duration> {
     let mut starts = read(&path);
     let waited = backoff(&starts, now);
     starts.push(Started { at: now, waited });
-    let first = starts.len().saturating_sub(KEPT);
+    let first = starts.len().saturating_sub(STARTS_MAX);
     write(&path, &starts[first..])?;
     Ok(waited)
 }
@@ -101,13 +101,13 @@ mod tests {
     }
 
     /// Starts a node that lives so long each time, and says what it waited.
-    fn waits(life: u64, starts: usize) -> Vec<u64> {
+    fn waits(uptime: u64, starts: usize) -> Vec<u64> {
         let (mut before, mut now) = (Vec::new(), 0);
         for _ in 0..starts {
-            let first = before.len().saturating_sub(KEPT);
+            let first = before.len().saturating_sub(STARTS_MAX);
             let waited = backoff(&before[first..], at(now));
             before.push(Started { at: at(now), waited });
-            now += waited.as_secs() + life;
+            now += waited.as_secs() + uptime;
         }
         before.iter().map(|started| started.waited.as_secs()).collect()
     }
@@ -144,7 +144,7 @@ mod tests {
         }
         let kept = read(&dir.0.join(FILE));
         assert_eq!(kept.first().map(|started| started.at), Some(at(1200)));
-        assert_eq!(kept.len(), KEPT);
+        assert_eq!(kept.len(), STARTS_MAX);
         for start in 0..4 {
             record(&dir.0, at(2000 + start)).unwrap();
         }

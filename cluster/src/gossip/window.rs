@@ -21,7 +21,7 @@ impl Window {
         } else if self.highest - number >= WINDOW {
             return false;
         }
-        let (word, bit) = place(number);
+        let (word, bit) = bit_position(number);
         let new = self.taken[word] & bit == 0;
         self.taken[word] |= bit;
         new
@@ -34,13 +34,13 @@ impl Window {
             return;
         }
         for skipped in self.highest + 1..=number {
-            let (word, bit) = place(skipped);
+            let (word, bit) = bit_position(skipped);
             self.taken[word] &= !bit;
         }
     }
 }
 
-fn place(number: u64) -> (usize, u64) {
+fn bit_position(number: u64) -> (usize, u64) {
     let at = number % WINDOW;
     ((at / 64) as usize, 1 << (at % 64))
 }

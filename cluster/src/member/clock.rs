@@ -1,9 +1,9 @@
 //! This node's clock against its peers' (P13): asked for over and over, and a node that is off leads nothing.
 
-use super::{Inner, Member, now_ns};
-use crate::meta::request::{Answer, Ask};
-use crate::node::Yield;
-use crate::skew::{Exchange, Skew, Standing};
+use super::{Member, MemberState, now_ns};
+use crate::meta::request::{MetaRequest, MetaResponse};
+use crate::runtime::Exclusion;
+use crate::skew::{Exchange, Skew, SkewStatus};
 use bytes::Bytes;
 use futures::stream::{FuturesUnordered, StreamExt};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,39 +12,39 @@ use tokio::time::{MissedTickBehavior, timeout};
 use wire::ids::NodeId;
 
 /// How often peers are asked.
-const ASK: Duration = Duration::from_secs(1);
+const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// And until the first has answered.
-const ASK_FIRST: Duration = Duration::from_millis(25);
+const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
 /// An answer that takes longer says too little.
 const WITHIN: Duration = Duration::from_millis(900);
 /// The wall clock and the one nobody sets may go apart so far between two looks.
 const JUMP_MS: i64 = 100;
 
 /// What is known of it. Clones of a member share it.
-pub(super) struct Clock(Mutex<Known>);
+pub(super) struct ClockMonitor(Mutex<ClockState>);
 
-struct Known {
+struct ClockState {
     skew: Skew,
-    standing: Standing,
+    standing: SkewStatus,
     /// When this node started, by the first wall clock that served.
     started_ms: Option<i64>,
 }
 
-impl Default for Clock {
-    fn default() -> Clock {
-        Clock(Mutex::new(Known { skew: Skew::default(), standing: Standing::Unknown, started_ms: None }))
+impl Default for ClockMonitor {
+    fn default() -> ClockMonitor {
+        ClockMonitor(Mutex::new(ClockState { skew: Skew::default(), standing: SkewStatus::Unknown, started_ms: None }))
     }
 }
 
-impl Clock {
-    fn lock(&self) -> MutexGuard<'_, Known> {
+impl ClockMonitor {
+    fn lock(&self) -> MutexGuard<'_, ClockState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Member {
     /// How this node's clock stands among its peers'.
-    pub fn clock(&self) -> Standing {
+    pub fn clock(&self) -> SkewStatus {
         self.inner.clock.lock().standing
     }
 
@@ -64,13 +64,13 @@ impl Member {
 }
 
 /// Compares clocks for as long as it lives.
-pub(super) async fn keep(inner: Arc<Inner>) {
-    let mut beat = tokio::time::interval(ASK);
-    beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let Ok(body) = wire::codec::encode(&Ask::Clock).map(Bytes::from) else { return };
+pub(super) async fn keep(inner: Arc<MemberState>) {
+    let mut ticker = tokio::time::interval(POLL_INTERVAL);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let Ok(body) = wire::codec::encode(&MetaRequest::Clock).map(Bytes::from) else { return };
     let mut apart = None;
     loop {
-        beat.tick().await;
+        ticker.tick().await;
         let steady = i64::try_from(inner.started.elapsed().as_nanos()).unwrap_or(i64::MAX);
         let now = now_ns().saturating_sub(steady) / 1_000_000;
         let moved = now - apart.replace(now).unwrap_or(now);
@@ -78,46 +78,46 @@ pub(super) async fn keep(inner: Arc<Inner>) {
             tracing::warn!(by_ms = moved, "this machine's clock was set while the node runs");
             inner.clock.lock().skew.jumped();
         }
-        let others = inner.others(&inner.known());
+        let others = inner.others(&inner.current_meta());
         let is_new = || inner.clock.lock().started_ms.is_none();
-        let alone = is_new() && inner.look().await.iter().any(|view| view.conf.voters == [view.replica]);
+        let alone = is_new() && inner.group_views().await.iter().any(|view| view.conf.voters == [view.replica]);
         let mut answers: FuturesUnordered<_> = others.iter().map(|node| inner.compare(*node, &body)).collect();
         while answers.next().await.is_some() {
             // Callers wait meanwhile: not for a node that is down.
             let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
             if has_match && is_new() {
-                inner.judge(&others, false, now);
+                inner.update_skew_status(&others, false, now);
             }
         }
-        if inner.judge(&others, alone, now) == Standing::Unknown {
-            beat.reset_after(ASK_FIRST);
+        if inner.update_skew_status(&others, alone, now) == SkewStatus::Unknown {
+            ticker.reset_after(FIRST_POLL_INTERVAL);
         }
     }
 }
 
-impl Inner {
+impl MemberState {
     async fn compare(&self, node: NodeId, body: &Bytes) {
         let (asked, since) = (now_ns(), Instant::now());
         let answer = timeout(WITHIN, self.call(node, body)).await;
         let away = since.elapsed();
-        if let Ok(Ok(Answer::Clock { received, answered })) = answer {
-            let told = Exchange { asked, received, answered, away };
-            self.clock.lock().skew.heard(node, told, self.started.elapsed());
+        if let Ok(Ok(MetaResponse::Clock { received, answered })) = answer {
+            let exchange = Exchange { asked, received, answered, away };
+            self.clock.lock().skew.heard(node, exchange, self.started.elapsed());
         }
     }
 
-    fn judge(&self, others: &[NodeId], alone: bool, started_ms: i64) -> Standing {
+    fn update_skew_status(&self, others: &[NodeId], alone: bool, started_ms: i64) -> SkewStatus {
         let mut known = self.clock.lock();
         let before = known.standing;
         let standing = known.skew.standing(others, alone, self.started.elapsed());
         known.standing = standing;
         known.started_ms = known.started_ms.or(standing.serves().then_some(started_ms));
         drop(known);
-        self.yields.set(Yield::Clock, matches!(standing, Standing::Off(_)));
+        self.exclusions.set(Exclusion::Clock, matches!(standing, SkewStatus::Off(_)));
         if std::mem::discriminant(&before) != std::mem::discriminant(&standing) {
             match standing.says() {
                 Some(why) => tracing::warn!("{why}"),
-                None if [before, standing].contains(&Standing::Unknown) => {}
+                None if [before, standing].contains(&SkewStatus::Unknown) => {}
                 None => tracing::info!("this node's clock is as its peers' again"),
             }
         }

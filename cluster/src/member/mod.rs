@@ -4,23 +4,23 @@
 //! One loop, [`Member::run`], a few times a second; everything it does is done again until it is done, and nothing it knows
 //! is needed after a restart.
 
-mod asking;
-mod beat;
 mod clock;
+mod controller_task;
+mod disk;
+mod meta_client;
+mod meta_server;
+mod reconcile;
 mod replicas;
-mod room;
 mod secrets;
-mod serving;
-mod stewarding;
-mod stopping;
+mod shutdown;
 
 use crate::consensus::GroupView;
 use crate::group::Group;
-use crate::meta::request::{Answer, Ask};
-use crate::meta::steward::Steward;
+use crate::meta::controller::PlacementController;
+use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{self, Meta, NodeRow};
-use crate::node::threads::Running;
-use crate::node::{self, Handle, Room, SendAsk, Slot, Yields};
+use crate::runtime::threads::Running;
+use crate::runtime::{self, DiskPressure, Exclusions, GroupHandle, ReplicaCell, SendRequest};
 use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +36,7 @@ use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 pub mod kind {
     /// A call of a service, from router to router.
     pub const ROUTER: u8 = 1;
-    /// [`crate::meta::request::Ask`].
+    /// [`crate::meta::request::MetaRequest`].
     pub const META: u8 = 2;
     /// Between nodes that have no cluster yet, which is to be formed.
     pub const FORM: u8 = 3;
@@ -48,7 +48,7 @@ pub mod kind {
 pub type Save = Box<dyn Fn(&Meta) -> io::Result<()> + Send + Sync>;
 
 /// What a member is made from.
-pub struct Parts {
+pub struct MemberParts {
     pub cluster: ClusterId,
     pub me: NodeRow,
     /// Replicas below it were never this folder's, or are lost.
@@ -65,35 +65,35 @@ pub struct Parts {
 /// Clones are the same member.
 #[derive(Clone)]
 pub struct Member {
-    inner: Arc<Inner>,
+    inner: Arc<MemberState>,
 }
 
-struct Inner {
-    parts: Parts,
-    handles: BTreeMap<GroupId, Handle>,
-    slots: Arc<BTreeMap<GroupId, Arc<Slot>>>,
-    ask: SendAsk,
-    yields: Yields,
-    room: Room,
-    clock: clock::Clock,
+struct MemberState {
+    parts: MemberParts,
+    handles: BTreeMap<GroupId, GroupHandle>,
+    slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+    send_request: SendRequest,
+    exclusions: Exclusions,
+    disk: DiskPressure,
+    clock: clock::ClockMonitor,
     /// Nodes whose disks are full, as the steward last said.
     full: Mutex<BTreeSet<NodeId>>,
-    receiver: node::Receiver,
+    receiver: runtime::Receiver,
     network: Network,
     meta: watch::Sender<Arc<Meta>>,
     /// Held while a newer meta goes to the disk: an older one must not come behind it.
-    learning: Mutex<()>,
+    adopting: Mutex<()>,
     started: Instant,
-    steward: Mutex<Steward>,
+    controller: Mutex<PlacementController>,
     /// Who should lead, as the steward last said.
-    orders: Mutex<BTreeMap<GroupId, ReplicaId>>,
+    transfers: Mutex<BTreeMap<GroupId, ReplicaId>>,
     /// Registered in this life, or why not yet.
-    registered: watch::Sender<Result<(), Waits>>,
+    registered: watch::Sender<Result<(), RegistrationBlocker>>,
 }
 
 /// What a node waits for before it belongs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Waits {
+pub enum RegistrationBlocker {
     /// Try again: this is in the way just now.
     For(String),
     /// It will never be let in like this.
@@ -102,25 +102,26 @@ pub enum Waits {
 
 impl Member {
     /// A member over running consensus and a network; [`Member::run`] brings it to life.
-    pub fn new(parts: Parts, running: &Running, network: Network) -> Member {
-        network.speak(parts.meta.active);
+    pub fn new(parts: MemberParts, running: &Running, network: Network) -> Member {
+        network.set_active_format(parts.meta.active);
         let (meta, _) = watch::channel(parts.meta.clone());
-        let (registered, _) = watch::channel(Err(Waits::For("the first answer of whoever leads meta".into())));
-        let inner = Inner {
+        let (registered, _) =
+            watch::channel(Err(RegistrationBlocker::For("the first answer of whoever leads meta".into())));
+        let inner = MemberState {
             handles: running.handles.clone(),
             slots: running.slots.clone(),
-            ask: running.ask.clone(),
-            yields: running.yields.clone(),
-            room: running.room.clone(),
+            send_request: running.ask.clone(),
+            exclusions: running.yields.clone(),
+            disk: running.room.clone(),
             clock: Default::default(),
             full: Mutex::default(),
             receiver: running.receiver.clone(),
             network,
             meta,
-            learning: Mutex::default(),
+            adopting: Mutex::default(),
             started: Instant::now(),
-            steward: Mutex::default(),
-            orders: Mutex::default(),
+            controller: Mutex::default(),
+            transfers: Mutex::default(),
             registered,
             parts,
         };
@@ -133,23 +134,23 @@ impl Member {
     }
 
     /// Whether meta knows this life of the node.
-    pub fn registered(&self) -> watch::Receiver<Result<(), Waits>> {
+    pub fn registered(&self) -> watch::Receiver<Result<(), RegistrationBlocker>> {
         self.inner.registered.subscribe()
     }
 
     /// Why this node should lead nothing just now: add a reason, or take it back.
-    pub fn yields(&self) -> Yields {
-        self.inner.yields.clone()
+    pub fn yields(&self) -> Exclusions {
+        self.inner.exclusions.clone()
     }
 
     /// The answer of whoever leads meta; an error says what was in the way.
-    pub async fn ask_leader(&self, ask: &Ask) -> Result<Answer, String> {
-        self.inner.ask_leader(ask).await
+    pub async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
+        self.inner.ask_leader(request).await
     }
 
     /// Cut off: heard from fewer than a majority of those who hold meta, itself counted, for longer than that.
     pub fn cut_off(&self, longer_than: Duration) -> bool {
-        let meta = self.inner.known();
+        let meta = self.inner.current_meta();
         let me = self.inner.parts.me.node;
         let holders: Vec<NodeId> = meta.topology.of(GroupId::META).map(|placed| placed.node).collect();
         let heard = |node: &&NodeId| {
@@ -162,8 +163,8 @@ impl Member {
     }
 }
 
-impl Inner {
-    fn known(&self) -> Arc<Meta> {
+impl MemberState {
+    fn current_meta(&self) -> Arc<Meta> {
         self.meta.borrow().clone()
     }
 
@@ -172,7 +173,7 @@ impl Inner {
     }
 
     /// The meta group's handle and rows, if it has a replica here.
-    fn seat(&self) -> Option<(&Handle, ReplicaStore)> {
+    fn meta_replica(&self) -> Option<(&GroupHandle, ReplicaStore)> {
         let store = self.slots.get(&GroupId::META)?.get()?;
         Some((self.handles.get(&GroupId::META)?, store))
     }
@@ -182,30 +183,30 @@ impl Inner {
     }
 
     /// Whether reports are for this node.
-    fn hears_meta(&self) -> bool {
-        self.seat().is_some_and(|(handle, store)| meta::hears(handle, &store))
+    fn accepts_reports(&self) -> bool {
+        self.meta_replica().is_some_and(|(handle, store)| meta::accepts_reports(handle, &store))
     }
 
-    async fn look(&self) -> Vec<GroupView> {
-        let (done, looked) = oneshot::channel();
+    async fn group_views(&self) -> Vec<GroupView> {
+        let (done, response) = oneshot::channel();
         // The node is stopping, or whoever asked is gone: then there is nothing to see.
         let done = Box::new(move |views| drop(done.send(views)));
-        if (self.ask)(node::Ask::Look { done }).is_some() {
+        if (self.send_request)(runtime::LoopRequest::Look { done }).is_some() {
             return Vec::new();
         }
-        looked.await.unwrap_or_default()
+        response.await.unwrap_or_default()
     }
 
-    fn lock_steward(&self) -> MutexGuard<'_, Steward> {
-        self.steward.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_controller(&self) -> MutexGuard<'_, PlacementController> {
+        self.controller.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock_full(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
+    fn lock_full_nodes(&self) -> MutexGuard<'_, BTreeSet<NodeId>> {
         self.full.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn lock_orders(&self) -> MutexGuard<'_, BTreeMap<GroupId, ReplicaId>> {
-        self.orders.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock_transfers(&self) -> MutexGuard<'_, BTreeMap<GroupId, ReplicaId>> {
+        self.transfers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -220,10 +221,13 @@ fn epoch() -> u64 {
     rand::random()
 }
 
-fn encode(answer: &Answer) -> Bytes {
+fn encode(answer: &MetaResponse) -> Bytes {
     wire::codec::encode(answer).map(Bytes::from).unwrap_or_default()
 }
 
-fn decode(body: &[u8]) -> Result<Ask, wire::codec::CodecError> {
+fn decode(body: &[u8]) -> Result<MetaRequest, wire::codec::CodecError> {
     wire::codec::decode(body)
 }
+
+pub use self::MemberParts as Parts;
+pub use self::RegistrationBlocker as Waits; // TEMPORARY-ALIAS // TEMPORARY-ALIAS

@@ -1,9 +1,9 @@
 //! Following a change of the cluster's secret, and, where meta is led, taking it from step to step (P19).
 
-use super::{Inner, now_ns};
-use crate::meta::request::{Answer, Ask};
+use super::{MemberState, now_ns};
+use crate::meta::request::{MetaRequest, MetaResponse};
 use crate::meta::{Meta, rewrap};
-use crate::transport::Refused;
+use crate::transport::RejectionRecord;
 use crate::trust::Keyring;
 use crate::trust::rotation::{self, Begin, FollowError, Phase, Rotation};
 use std::collections::BTreeSet;
@@ -13,37 +13,37 @@ use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 use wire::ids::NodeId;
 
-const BEAT: Duration = Duration::from_millis(500);
+const TICK: Duration = Duration::from_millis(500);
 /// A refusal older than this may be over.
-const LATELY: Duration = Duration::from_secs(10);
+const REJECTION_MAX_AGE: Duration = Duration::from_secs(10);
 
 /// Why a node stays where it is.
 #[derive(Debug, thiserror::Error)]
-enum Behind {
+enum RotationError {
     #[error("{0}")]
     Follow(#[from] FollowError),
     #[error("keeping what is known of the cluster, sealed anew: {0}")]
-    Kept(#[from] io::Error),
+    SaveMeta(#[from] io::Error),
 }
 
 /// Lives as long as the member. Without a keyring (simulations) there is nothing to follow.
-pub(super) async fn follow(inner: Arc<Inner>) {
+pub(super) async fn follow(inner: Arc<MemberState>) {
     let Some(keyring) = inner.network.keyring().cloned() else { return };
-    let mut beat = tokio::time::interval(BEAT);
-    beat.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut told, mut outside) = (None, false);
+    let mut ticker = tokio::time::interval(TICK);
+    ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut logged_at, mut was_locked_out) = (None, false);
     loop {
-        beat.tick().await;
-        let meta = inner.known();
-        let apart = is_apart(inner.others(&meta).len(), &inner.network.refusals());
-        if apart && !outside {
+        ticker.tick().await;
+        let meta = inner.current_meta();
+        let locked_out = is_locked_out(inner.others(&meta).len(), &inner.network.rejections());
+        if locked_out && !was_locked_out {
             let current = keyring.current().key_id();
             tracing::error!(
                 %current,
                 "no other node holds this node's secret: the cluster changed it while this node was down. Stop it, give it the secret of a node that works (`commons secret show` there, piped into `commons secret set --data DIR` here), and start it"
             );
         }
-        outside = apart;
+        was_locked_out = locked_out;
         let Some(rotation) = &meta.rotation else {
             inner.advance(&keyring, &meta).await;
             continue;
@@ -56,21 +56,21 @@ pub(super) async fn follow(inner: Arc<Inner>) {
             }
             Ok(false) => {}
             Err(why) => {
-                if told != at {
+                if logged_at != at {
                     tracing::error!(%why, "this node does not follow the change of the cluster's secret");
                 }
-                told = at;
+                logged_at = at;
                 continue;
             }
         }
-        inner.tell(rotation).await;
+        inner.report_phase(rotation).await;
         inner.advance(&keyring, &meta).await;
     }
 }
 
-impl Inner {
+impl MemberState {
     /// True: something changed.
-    fn step(&self, keyring: &Keyring, rotation: &Rotation, meta: &Meta) -> Result<bool, Behind> {
+    fn step(&self, keyring: &Keyring, rotation: &Rotation, meta: &Meta) -> Result<bool, RotationError> {
         let mut changed = false;
         while keyring.is_behind(rotation)? {
             // Before and after: what is sealed under a secret is never left behind with it.
@@ -82,53 +82,53 @@ impl Inner {
     }
 
     /// Tells meta that this node holds what is asked for, until it knows.
-    async fn tell(&self, rotation: &Rotation) {
+    async fn report_phase(&self, rotation: &Rotation) {
         let (node, number, phase) = (self.me(), rotation.number, rotation.phase);
         if phase == Phase::Closed || rotation.done.contains(&node) || self.registered.borrow().is_err() {
             return;
         }
         // Said again at the next beat, for as long as meta does not show it.
-        let answer = self.ask_leader(&Ask::Followed { node, number, phase }).await;
-        if let Ok(Answer::Refused(why)) | Err(why) = answer {
+        let answer = self.ask_leader(&MetaRequest::Followed { node, number, phase }).await;
+        if let Ok(MetaResponse::Refused(why)) | Err(why) = answer {
             tracing::debug!(why, "meta does not hear yet that this node follows the change of the secret");
         }
     }
 
     /// The next step, if this node leads meta and it is time.
     async fn advance(&self, keyring: &Keyring, meta: &Meta) {
-        let (now_s, mut looked) = (now_s(), meta.clone());
+        let (now_s, mut trial) = (now_s(), meta.clone());
         // Looked at a copy first: most of the time there is nothing to write. (Wrapping anew is never twice the same.)
-        if !self.leads_meta() || turn(&mut looked, keyring, now_s).is_err() || looked == *meta {
+        if !self.leads_meta() || advance_rotation(&mut trial, keyring, now_s).is_err() || trial == *meta {
             return;
         }
-        let done = self.amend(|meta| turn(meta, keyring, now_s));
+        let done = self.update(|meta| advance_rotation(meta, keyring, now_s));
         if let Err(answer) = done.await {
             tracing::debug!(?answer, "the change of the secret could not go on just now");
         }
     }
 
-    pub(super) async fn begin_rotation(&self, asked: Begin) -> Answer {
+    pub(super) async fn begin_rotation(&self, asked: Begin) -> MetaResponse {
         let Some(keyring) = self.network.keyring() else {
-            return Answer::Refused("this node works without a secret".into());
+            return MetaResponse::Refused("this node works without a secret".into());
         };
-        let begun = self.amend(move |meta| rotation::begin(&mut meta.rotation, asked, keyring, now_s()));
-        begun.await.map_or_else(|answer| answer, |((), meta)| Answer::Meta(Some(meta)))
+        let begun = self.update(move |meta| rotation::begin(&mut meta.rotation, asked, keyring, now_s()));
+        begun.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
     }
 
-    pub(super) async fn confirm_rotation(&self, node: NodeId, number: u64, phase: Phase) -> Answer {
-        let confirmed = self.amend(move |meta| {
+    pub(super) async fn confirm_rotation(&self, node: NodeId, number: u64, phase: Phase) -> MetaResponse {
+        let confirmed = self.update(move |meta| {
             rotation::confirm(&mut meta.rotation, node, number, phase);
             Ok(())
         });
-        confirmed.await.map_or_else(|answer| answer, |((), _)| Answer::Meta(None))
+        confirmed.await.map_or_else(|answer| answer, |((), _)| MetaResponse::Meta(None))
     }
 }
 
 /// The key goes under the secret in use; the old secret is given up only behind that.
-fn turn(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<(), String> {
-    let is_kept = rewrap(meta, keyring).map_err(|why| format!("the cluster's key does not open: {why}"))?;
+fn advance_rotation(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<(), String> {
+    let is_rewrapped = rewrap(meta, keyring).map_err(|why| format!("the cluster's key does not open: {why}"))?;
     let gives_up = meta.rotation.as_ref().is_some_and(|rotation| rotation.phase == Phase::Use);
-    if is_kept || !gives_up {
+    if is_rewrapped || !gives_up {
         let nodes = nodes(meta);
         rotation::advance(&mut meta.rotation, &nodes, now_s);
     }
@@ -136,11 +136,11 @@ fn turn(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<(), String> {
 }
 
 /// All others are reached, and none is trusted: it is this node that was left behind.
-fn is_apart(others: usize, refusals: &[Refused]) -> bool {
-    let lately = |refused: &&Refused| refused.ago < LATELY && refused.times > 1;
-    let dialled: Vec<&Refused> =
-        refusals.iter().filter(lately).filter(|refused| refused.address.contains(':')).collect();
-    others > 0 && dialled.len() >= others && dialled.iter().all(|refused| refused.refusal.word() == "trust")
+fn is_locked_out(others: usize, rejections: &[RejectionRecord]) -> bool {
+    let lately = |refused: &&RejectionRecord| refused.ago < REJECTION_MAX_AGE && refused.times > 1;
+    let dialled: Vec<&RejectionRecord> =
+        rejections.iter().filter(lately).filter(|refused| refused.address.contains(':')).collect();
+    others > 0 && dialled.len() >= others && dialled.iter().all(|refused| refused.rejection.label() == "trust")
 }
 
 fn nodes(meta: &Meta) -> BTreeSet<NodeId> {
@@ -154,25 +154,25 @@ fn now_s() -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::transport::Refusal;
+    use crate::transport::Rejection;
 
     #[test]
     fn a_node_is_apart_when_all_others_are_strangers_to_it() {
-        let refused = |address: &str, refusal, ago| Refused {
+        let refused = |address: &str, rejection, ago| RejectionRecord {
             address: address.into(),
-            refusal,
+            rejection,
             ago: Duration::from_secs(ago),
             times: 2,
         };
-        let stranger = |at| refused(at, Refusal::Trust("UnknownIssuer".into()), 1);
+        let stranger = |at| refused(at, Rejection::Trust("UnknownIssuer".into()), 1);
         let (one, two) = (stranger("n1:7070"), stranger("n2:7070"));
-        assert!(is_apart(2, &[one.clone(), two.clone()]));
-        assert!(!is_apart(0, &[]));
+        assert!(is_locked_out(2, &[one.clone(), two.clone()]));
+        assert!(!is_locked_out(0, &[]));
         // One of them still trusts this node, or is only down; or it is a stranger that dials.
-        assert!(!is_apart(2, std::slice::from_ref(&one)));
-        assert!(!is_apart(2, &[one.clone(), stranger("10.0.0.1")]));
-        assert!(!is_apart(2, &[one.clone(), refused("n2:7070", Refusal::Joining, 1)]));
-        assert!(!is_apart(2, &[one.clone(), refused("n2:7070", Refusal::Trust(String::new()), 60)]));
-        assert!(!is_apart(2, &[one, Refused { times: 1, ..two }]));
+        assert!(!is_locked_out(2, std::slice::from_ref(&one)));
+        assert!(!is_locked_out(2, &[one.clone(), stranger("10.0.0.1")]));
+        assert!(!is_locked_out(2, &[one.clone(), refused("n2:7070", Rejection::Joining, 1)]));
+        assert!(!is_locked_out(2, &[one.clone(), refused("n2:7070", Rejection::Trust(String::new()), 60)]));
+        assert!(!is_locked_out(2, &[one, RejectionRecord { times: 1, ..two }]));
     }
 }

@@ -53,12 +53,12 @@ pub fn rewrap(meta: &mut Meta, keyring: &Keyring) -> Result<bool, TrustError> {
         Some(rotation) => rotation.to,
         None => keyring.current().key_id(),
     };
-    let is_under = match &meta.data_key {
+    let wrapped_under = match &meta.data_key {
         DataKey::Plain(_) if meta.active < WRAPS => return Ok(true),
         DataKey::Plain(_) => None,
         DataKey::Wrapped(sealed) => Some(Keyring::named_in(sealed)?),
     };
-    if is_under == Some(in_use) {
+    if wrapped_under == Some(in_use) {
         return Ok(true);
     }
     if keyring.current().key_id() != in_use {
@@ -80,7 +80,7 @@ mod tests {
 
     const KEY: [u8; 32] = [9; 32];
 
-    fn is_under(meta: &Meta, secret: &Secret) -> bool {
+    fn wrapped_under(meta: &Meta, secret: &Secret) -> bool {
         matches!(&meta.data_key, DataKey::Wrapped(sealed) if Keyring::named_in(sealed).unwrap() == secret.key_id())
     }
 
@@ -92,7 +92,7 @@ mod tests {
         assert_eq!(meta.data_key, DataKey::Plain(KEY));
         meta.active = Format(3);
         assert!(rewrap(&mut meta, &keyring).unwrap());
-        assert!(is_under(&meta, &keyring.current()));
+        assert!(wrapped_under(&meta, &keyring.current()));
         let wrapped = meta.clone();
         assert!(rewrap(&mut meta, &keyring).unwrap());
         assert_eq!(meta, wrapped, "once is enough");
@@ -110,13 +110,13 @@ mod tests {
         // This node is ahead of the others.
         let ahead = Keyring::new(new.clone()).unwrap().with_accepted(vec![old.clone()]).unwrap();
         assert!(rewrap(&mut meta, &ahead).unwrap());
-        assert!(is_under(&meta, &old), "others know only the old one");
+        assert!(wrapped_under(&meta, &old), "others know only the old one");
         advance(&mut meta.rotation, &BTreeSet::new(), 1);
         assert_eq!(meta.rotation.as_ref().unwrap().phase, Phase::Use);
         // A leader that has not followed yet can do nothing.
         assert!(!rewrap(&mut meta, &keyring).unwrap());
         assert!(rewrap(&mut meta, &ahead).unwrap());
-        assert!(is_under(&meta, &new));
+        assert!(wrapped_under(&meta, &new));
         assert_eq!(meta.data_key.open(&Keyring::new(new).unwrap()).unwrap(), KEY);
     }
 }

@@ -1,7 +1,7 @@
 //! Small numbers for nodes (worker numbers of ids): each leased by one life of a node, never given out again too early.
 
-use super::amend::Writing;
 use super::rows::{row, value};
+use super::update::FencedWriter;
 use super::{MetaError, caught_up, key, put};
 use crate::group::Group;
 use serde::{Deserialize, Serialize};
@@ -38,11 +38,11 @@ pub async fn lease(
     now_ns: i64,
 ) -> Result<u16, MetaError> {
     caught_up(group).await?;
-    let writing = Writing::open(group, epoch, now_ns).await?;
+    let writer = FencedWriter::open(group, epoch, now_ns).await?;
     let rows = rows(store)?;
     let number = choose(&rows, node, incarnation, now_ns).ok_or(MetaError::Missing("free worker number"))?;
     let lease = WorkerRow { node, incarnation, ends_ns: now_ns.saturating_add(LEASE.as_nanos() as i64) };
-    writing.write(1, vec![put(&name(number), row(&lease)?)]).await?;
+    writer.write(1, vec![put(&name(number), row(&lease)?)]).await?;
     Ok(number)
 }
 
@@ -52,11 +52,11 @@ pub async fn lease(
 /// holds, and so renews, it would give out last.
 fn choose(rows: &BTreeMap<u16, WorkerRow>, node: NodeId, incarnation: Incarnation, now_ns: i64) -> Option<u16> {
     let ours = |row: &WorkerRow| (row.node, row.incarnation) == (node, incarnation) && row.ends_ns > now_ns;
-    let rested = |row: &WorkerRow| row.ends_ns.saturating_add(SKEW.as_nanos() as i64) <= now_ns;
+    let reusable = |row: &WorkerRow| row.ends_ns.saturating_add(SKEW.as_nanos() as i64) <= now_ns;
     let own = rows.iter().find(|(_, row)| ours(row)).map(|(number, _)| *number);
     let unused = || (0..WORKERS).find(|number| !rows.contains_key(number));
     let ended = || {
-        let ended = rows.iter().filter(|(_, row)| rested(row));
+        let ended = rows.iter().filter(|(_, row)| reusable(row));
         ended.min_by_key(|(number, row)| (row.ends_ns, **number)).map(|(number, _)| *number)
     };
     own.or_else(unused).or_else(ended)

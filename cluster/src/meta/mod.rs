@@ -1,20 +1,20 @@
 //! What the meta group holds: the node registry, the topology, the cluster's keys. Written like any other rows.
 
-mod amend;
-pub mod duty;
+pub mod controller;
+pub mod desired_state;
 mod key;
 mod lease;
+pub mod reconciler;
 pub mod recover;
 pub mod request;
 mod rows;
-pub mod steward;
 #[cfg(test)]
 pub(crate) mod tests;
-pub mod warden;
+mod update;
 
-pub use amend::{amend, found};
 pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
+pub use update::{bootstrap, update};
 
 use crate::group::{Group, Settled};
 use crate::topology::Topology;
@@ -72,7 +72,7 @@ impl Services {
 
 /// What its operator wants of a node, over its restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Duty {
+pub enum DesiredState {
     /// It is to hold nothing, and stays a node.
     Drain,
     /// It is to hold nothing, and then to be a node no more.
@@ -90,7 +90,7 @@ pub struct Meta {
     /// The change of the cluster's secret that is under way, or was the last.
     pub rotation: Option<Rotation>,
     /// What is wanted of nodes that are not to work like others.
-    pub duties: BTreeMap<NodeId, Duty>,
+    pub duties: BTreeMap<NodeId, DesiredState>,
     /// Nodes that were removed: none comes back.
     pub removed: BTreeSet<NodeId>,
 }
@@ -152,7 +152,7 @@ pub enum MetaError {
 /// Returns once everything committed before the call is applied here; waits for a leader for a while.
 pub async fn caught_up(group: &dyn Group) -> Result<(), MetaError> {
     let (done, read) = oneshot::channel();
-    group.read(Box::new(move |answer| tell(done, answer)));
+    group.read(Box::new(move |answer| send_reply(done, answer)));
     match read.await {
         Ok(Ok(())) => Ok(()),
         _ => Err(MetaError::NotLeading),
@@ -163,7 +163,7 @@ pub async fn caught_up(group: &dyn Group) -> Result<(), MetaError> {
 ///
 /// Not only once the leader serves. Two of three whose disks fill up at once take no entries until they hear of each other;
 /// they hear it from here, and without them no new leader commits what it needs to serve.
-pub fn hears(group: &dyn Group, store: &ReplicaStore) -> bool {
+pub fn accepts_reports(group: &dyn Group, store: &ReplicaStore) -> bool {
     group.leading().is_some() || group.leader() == Some(store.replica())
 }
 
@@ -184,6 +184,14 @@ fn put(name: &[u8], row: Vec<u8>) -> Op {
 }
 
 /// Whoever waited may be gone: the node is being dropped.
-fn tell<T>(to: oneshot::Sender<T>, what: T) {
+fn send_reply<T>(to: oneshot::Sender<T>, what: T) {
     let _ = to.send(what);
 }
+
+pub use self::DesiredState as Duty; // TEMPORARY-ALIAS
+pub use self::accepts_reports as hears;
+pub use self::bootstrap as found; // TEMPORARY-ALIAS
+pub use self::controller as steward; // TEMPORARY-ALIAS
+pub use self::desired_state as duty; // TEMPORARY-ALIAS
+pub use self::reconciler as warden; // TEMPORARY-ALIAS
+pub use self::update as amend; // TEMPORARY-ALIAS // TEMPORARY-ALIAS

@@ -9,7 +9,7 @@ use wire::ids::{Incarnation, NodeId};
 /// Makes it that of a cluster of one: of what `me` was, under a number and with replicas that were never used before. All
 /// nodes there were are removed. Its keys and its groups stay. Returns the new node.
 pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
-    let nobody = NodeRow {
+    let placeholder = NodeRow {
         node: me,
         incarnation: Incarnation(0),
         listen: String::new(),
@@ -21,7 +21,7 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
         formats: Formats::only(meta.active),
     };
     // Where it is and what it runs it says itself, when it starts.
-    let row = meta.node(me).cloned().unwrap_or(nobody);
+    let row = meta.node(me).cloned().unwrap_or(placeholder);
     let node = meta.topology.next_node;
     meta.removed.extend(meta.nodes.drain(..).map(|row| row.node).chain([me]));
     meta.nodes.push(NodeRow { node, incarnation: Incarnation(0), ..row });
@@ -39,15 +39,15 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
 
 /// All of meta as what is written to its rows, whatever they held of it before.
 pub fn rows(meta: &Meta) -> Result<Vec<Op>, MetaError> {
-    Ok(meta.over_anything()?)
+    Ok(meta.overwrite_ops()?)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::meta::Duty;
-    use crate::meta::duty;
-    use crate::meta::steward::{join, plan, register};
+    use crate::meta::DesiredState;
+    use crate::meta::controller::{join, plan, register};
+    use crate::meta::desired_state;
     use crate::meta::tests::{meta, row};
     use std::collections::BTreeSet;
     use wire::ids::ReplicaId;
@@ -55,7 +55,7 @@ mod tests {
     #[test]
     fn one_node_is_left_with_a_replica_of_each_group_and_nothing_of_before() {
         let mut meta = meta(3);
-        duty::set(&mut meta, NodeId(3), Some(Duty::Drain), true).unwrap();
+        desired_state::set(&mut meta, NodeId(3), Some(DesiredState::Drain), true).unwrap();
         let before = meta.clone();
         let node = alone(&mut meta, NodeId(2));
         assert_eq!((node, meta.nodes.len(), meta.nodes[0].node), (NodeId(4), 1, NodeId(4)));

@@ -3,9 +3,9 @@
 //! Both are told apart by their place in the list: new ones go to its end, and are said once the cluster's format has them
 //! ([`wire::format`]). What is there keeps its fields.
 
-use super::{Duty, Meta, NodeRow};
+use super::{DesiredState, Meta, NodeRow};
 use crate::consensus::{Conf, GroupView, PeerState, Role};
-use crate::node::Yield;
+use crate::runtime::Exclusion;
 use crate::trust::rotation::{Begin, Phase};
 use serde::{Deserialize, Serialize};
 use wire::Formats;
@@ -13,7 +13,7 @@ use wire::ids::{ClusterId, GroupId, Index, NodeId, ReplicaId, Term};
 
 /// Asked of any node; one that does not lead meta says who might.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ask {
+pub enum MetaRequest {
     /// Of a node that belongs to no cluster yet, and whose program knows these: who it will be.
     Join(Formats),
     /// A node is there, in a new life.
@@ -33,7 +33,7 @@ pub enum Ask {
     /// What its operator wants of a node; `None`: that it works like others. Answered with meta; said again, nothing changes.
     Duty {
         node: NodeId,
-        duty: Option<Duty>,
+        duty: Option<DesiredState>,
         /// Though fewer nodes are left than a group has replicas.
         force: bool,
     },
@@ -44,7 +44,7 @@ pub enum Ask {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Answer {
+pub enum MetaResponse {
     Joined {
         cluster: ClusterId,
         node: NodeId,
@@ -53,7 +53,7 @@ pub enum Answer {
         token: String,
     },
     Registered(Meta),
-    Reported(Orders),
+    Reported(Directives),
     /// `None`: nothing newer.
     Meta(Option<Meta>),
     /// Only replicas from `floor` on are the asker's: what came before is gone.
@@ -84,12 +84,12 @@ pub struct Overview {
     /// Who leads meta.
     pub leader: NodeId,
     /// The newest report of each node that sent one to this leader.
-    pub heard: Vec<Heard>,
+    pub heard: Vec<AgedReport>,
 }
 
 /// A report, and how old it is.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Heard {
+pub struct AgedReport {
     pub age_ms: u64,
     pub report: Report,
 }
@@ -101,7 +101,7 @@ pub struct Report {
     /// Meta's version by which it goes.
     pub version: u64,
     /// Why it should lead nothing.
-    pub yields: Vec<Yield>,
+    pub yields: Vec<Exclusion>,
     pub groups: Vec<GroupReport>,
     /// Snapshots that are coming in.
     pub incoming: Vec<Incoming>,
@@ -164,7 +164,7 @@ impl GroupReport {
 
 /// What the steward wants of a node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Orders {
+pub struct Directives {
     /// Meta's version: whoever has an older one fetches it.
     pub version: u64,
     /// Who should lead groups that the node leads.
@@ -172,3 +172,8 @@ pub struct Orders {
     /// Nodes whose disks are full.
     pub full: Vec<NodeId>,
 }
+
+pub use self::AgedReport as Heard;
+pub use self::Directives as Orders; // TEMPORARY-ALIAS
+pub use self::MetaRequest as Ask; // TEMPORARY-ALIAS
+pub use self::MetaResponse as Answer; // TEMPORARY-ALIAS // TEMPORARY-ALIAS

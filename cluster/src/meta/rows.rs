@@ -53,7 +53,7 @@ impl Meta {
     }
 
     /// Makes rows say this, whatever they said before.
-    pub(super) fn over_anything(&self) -> Result<Vec<Op>, codec::CodecError> {
+    pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend([ROTATION, DUTIES, REMOVED].map(|name| Op::Delete { key: key(name.as_bytes()).into() }));
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
@@ -132,13 +132,13 @@ impl<'de> Deserialize<'de> for Meta {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Duty;
+    use super::super::DesiredState;
     use super::super::tests::meta;
     use super::*;
 
     fn full() -> Meta {
         let mut meta = meta(3);
-        meta.duties.insert(NodeId(2), Duty::Drain);
+        meta.duties.insert(NodeId(2), DesiredState::Drain);
         meta.removed.insert(NodeId(9));
         meta
     }

@@ -1,6 +1,6 @@
 //! A registry to try decisions on.
 
-use super::steward::{join, plan, register};
+use super::controller::{join, plan, register};
 use super::{DataKey, Meta, NodeRow, Services};
 use crate::topology::Topology;
 use wire::Formats;

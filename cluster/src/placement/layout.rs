@@ -87,7 +87,7 @@ impl Layout {
         self.holds[node].len() > self.quota[node]
     }
 
-    fn has_room(&self, node: usize) -> bool {
+    fn has_capacity(&self, node: usize) -> bool {
         self.holds[node].len() < self.quota[node]
     }
 
@@ -156,8 +156,9 @@ impl Layout {
         if !self.lacks(group) {
             return;
         }
-        let roomy = (0..self.zone.len()).filter(|node| self.has_room(*node));
-        let mut ranked: Vec<_> = roomy.map(|node| (self.was_on(group, node), rank(group, node), node)).collect();
+        let with_capacity = (0..self.zone.len()).filter(|node| self.has_capacity(*node));
+        let mut ranked: Vec<_> =
+            with_capacity.map(|node| (self.was_on(group, node), rank(group, node), node)).collect();
         while self.lacks(group) {
             ranked.retain(|(.., node)| self.fits(group, None, *node));
             match ranked.iter().max() {
@@ -169,14 +170,14 @@ impl Layout {
 
     /// Gives a node with room, from those with too much, the groups it ranks highest for.
     fn pull(&mut self, to: usize, rank: Rank) {
-        if !self.has_room(to) {
+        if !self.has_capacity(to) {
             return;
         }
         let over = |group: &usize| self.on[*group].iter().any(|node| self.is_over(*node));
         let mut groups: Vec<usize> = (0..self.on.len()).filter(over).collect();
         groups.sort_by_cached_key(|group| Reverse((self.was_on(*group, to), rank(*group, to))));
         for group in groups {
-            if !self.has_room(to) {
+            if !self.has_capacity(to) {
                 return;
             }
             let givers = self.on[group].iter().copied();
@@ -213,7 +214,7 @@ impl Layout {
             }
         }
         while let Some(node) = queue.pop_front() {
-            if self.has_room(node) {
+            if self.has_capacity(node) {
                 self.walk_back(&steps, node);
                 return true;
             }

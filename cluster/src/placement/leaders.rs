@@ -12,40 +12,41 @@ use wire::ids::{GroupId, NodeId};
 pub fn leaders(
     placed: &Plan,
     current: &BTreeMap<GroupId, NodeId>,
-    muted: &BTreeSet<NodeId>,
+    excluded: &BTreeSet<NodeId>,
 ) -> BTreeMap<GroupId, NodeId> {
     let nodes: BTreeSet<NodeId> = placed.values().flatten().copied().collect();
     let nodes: Vec<NodeId> = nodes.into_iter().collect();
     // A group without a replica has no leader.
     let groups: Vec<GroupId> = placed.iter().filter(|(_, on)| !on.is_empty()).map(|(group, _)| *group).collect();
     let able = |group: &GroupId| {
-        let (loud, silent): (Vec<_>, _) = placed[group].iter().copied().partition(|node| !muted.contains(node));
-        let able = if loud.is_empty() { silent } else { loud };
+        let (preferred, fallback): (Vec<_>, _) =
+            placed[group].iter().copied().partition(|node| !excluded.contains(node));
+        let able = if preferred.is_empty() { fallback } else { preferred };
         able.iter().filter_map(|node| nodes.binary_search(node).ok()).collect()
     };
     let able: Vec<Vec<usize>> = groups.iter().map(able).collect();
-    let mut chosen = Chosen { able, leads: vec![BTreeSet::new(); nodes.len()] };
+    let mut assignment = Assignment { able, leads: vec![BTreeSet::new(); nodes.len()] };
     let mut free = vec![];
     for (group, id) in groups.iter().enumerate() {
         let leader = current.get(id).and_then(|leader| nodes.binary_search(leader).ok());
-        match leader.filter(|leader| chosen.able[group].contains(leader)) {
-            Some(leader) => _ = chosen.leads[leader].insert(group),
+        match leader.filter(|leader| assignment.able[group].contains(leader)) {
+            Some(leader) => _ = assignment.leads[leader].insert(group),
             None => free.push(group),
         }
     }
     for group in free {
-        let order = |node: &usize| (chosen.leads[*node].len(), Reverse(rank(groups[group], nodes[*node])));
-        if let Some(node) = chosen.able[group].iter().copied().min_by_key(order) {
-            chosen.leads[node].insert(group);
+        let order = |node: &usize| (assignment.leads[*node].len(), Reverse(rank(groups[group], nodes[*node])));
+        if let Some(node) = assignment.able[group].iter().copied().min_by_key(order) {
+            assignment.leads[node].insert(group);
         }
     }
-    while chosen.even() {}
-    let leads = chosen.leads.iter().zip(&nodes);
+    while assignment.even() {}
+    let leads = assignment.leads.iter().zip(&nodes);
     leads.flat_map(|(led, node)| led.iter().map(|group| (groups[*group], *node))).collect()
 }
 
 /// Groups and nodes by their places in lists.
-struct Chosen {
+struct Assignment {
     /// Who may lead each group.
     able: Vec<Vec<usize>>,
     leads: Vec<BTreeSet<usize>>,
@@ -54,7 +55,7 @@ struct Chosen {
 /// A chain's step to a node: the group that it gets, and from whom.
 type Step = Option<(usize, usize)>;
 
-impl Chosen {
+impl Assignment {
     /// Takes one group from each node that has a way to one that leads two less, those that lead the most first. Was there any?
     fn even(&mut self) -> bool {
         let mut nodes: Vec<usize> = (0..self.leads.len()).collect();

@@ -32,7 +32,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// A node as placement sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Site {
+pub struct NodeSpec {
     pub node: NodeId,
     /// Replicas of a group go to different zones while there are any. Empty is a zone like others.
     pub zone: String,
@@ -52,19 +52,21 @@ pub type Plan = BTreeMap<GroupId, Vec<NodeId>>;
 /// - Each node holds its fair share, rounded down or up: by weight, as far as zones allow (whoever is alone in one of three zones
 ///   holds all groups, whatever it weighs).
 /// - When no site takes replicas there is nowhere to go: the plan is `current`.
-pub fn place(sites: &[Site], groups: &[GroupId], replication: usize, current: &Plan) -> Plan {
-    let sites: BTreeMap<NodeId, &Site> = sites.iter().filter(|s| s.takes).map(|site| (site.node, site)).collect();
+pub fn place(node_specs: &[NodeSpec], groups: &[GroupId], replication: usize, current: &Plan) -> Plan {
+    let node_specs: BTreeMap<NodeId, &NodeSpec> =
+        node_specs.iter().filter(|s| s.takes).map(|spec| (spec.node, spec)).collect();
     let groups: BTreeSet<GroupId> = groups.iter().copied().collect();
-    let nodes: Vec<NodeId> = sites.keys().copied().collect();
+    let nodes: Vec<NodeId> = node_specs.keys().copied().collect();
     if nodes.is_empty() {
         let stays = |group: &GroupId| Some((*group, current.get(group)?.clone()));
         return groups.iter().filter_map(stays).collect();
     }
-    let named: BTreeSet<&str> = sites.values().map(|site| site.zone.as_str()).collect();
+    let named: BTreeSet<&str> = node_specs.values().map(|spec| spec.zone.as_str()).collect();
     let named: Vec<&str> = named.into_iter().collect();
     // Every zone is in `named`, which is sorted.
-    let zone: Vec<usize> = sites.values().filter_map(|site| named.binary_search(&site.zone.as_str()).ok()).collect();
-    let weight: Vec<u32> = sites.values().map(|site| site.weight.max(1)).collect();
+    let zone: Vec<usize> =
+        node_specs.values().filter_map(|spec| named.binary_search(&spec.zone.as_str()).ok()).collect();
+    let weight: Vec<u32> = node_specs.values().map(|spec| spec.weight.max(1)).collect();
     let rule = Rule { replication: replication.clamp(1, nodes.len()), zones: named.len() };
     // Group 0 is meta: the first to choose, by its number.
     let groups: Vec<GroupId> = groups.into_iter().collect();

@@ -3,8 +3,8 @@
 use super::*;
 use proptest::prelude::*;
 
-fn site(node: u64, zone: u64, weight: u32) -> Site {
-    Site { node: NodeId(node), zone: format!("z{zone}"), weight, takes: true }
+fn spec(node: u64, zone: u64, weight: u32) -> NodeSpec {
+    NodeSpec { node: NodeId(node), zone: format!("z{zone}"), weight, takes: true }
 }
 
 fn groups(n: usize) -> Vec<GroupId> {
@@ -12,21 +12,21 @@ fn groups(n: usize) -> Vec<GroupId> {
 }
 
 /// Nodes 1 to 24 in up to 6 zones, of equal weight or not.
-fn cluster() -> impl Strategy<Value = Vec<Site>> {
+fn cluster() -> impl Strategy<Value = Vec<NodeSpec>> {
     let zones = proptest::collection::vec(0..6_u64, 1..24);
     (zones, 1..7_u64, proptest::collection::vec(1..5_u32, 24), any::<bool>()).prop_map(
         |(zones, most, weights, even)| {
-            let site = |(n, zone): (usize, &u64)| site(n as u64 + 1, zone % most, if even { 1 } else { weights[n] });
-            zones.iter().enumerate().map(site).collect()
+            let spec = |(n, zone): (usize, &u64)| spec(n as u64 + 1, zone % most, if even { 1 } else { weights[n] });
+            zones.iter().enumerate().map(spec).collect()
         },
     )
 }
 
 /// A cluster, some groups, a replication, and how it came there: planned from nothing, then with others, or drawn at random.
-fn planned() -> impl Strategy<Value = (Vec<Site>, Vec<GroupId>, usize, Plan)> {
+fn planned() -> impl Strategy<Value = (Vec<NodeSpec>, Vec<GroupId>, usize, Plan)> {
     let wild = proptest::collection::vec(proptest::collection::vec(1..28_u64, 0..6), 40);
     (cluster(), 1..40_usize, 1..6_usize, cluster(), wild, 0..3).prop_map(
-        |(sites, count, replication, others, wild, how)| {
+        |(node_specs, count, replication, others, wild, how)| {
             let current = match how {
                 0 => Plan::new(),
                 1 => place(&others, &groups(count), replication, &Plan::new()),
@@ -35,7 +35,7 @@ fn planned() -> impl Strategy<Value = (Vec<Site>, Vec<GroupId>, usize, Plan)> {
                     groups(count).iter().map(|group| (*group, on(group))).collect()
                 }
             };
-            (sites, groups(count), replication, current)
+            (node_specs, groups(count), replication, current)
         },
     )
 }
@@ -44,8 +44,8 @@ fn count(plan: &Plan, node: NodeId) -> usize {
     plan.values().flatten().filter(|on| **on == node).count()
 }
 
-fn zones<'a>(sites: &'a [Site], on: &[NodeId]) -> BTreeSet<&'a str> {
-    sites.iter().filter(|site| on.contains(&site.node)).map(|site| site.zone.as_str()).collect()
+fn zones<'a>(node_specs: &'a [NodeSpec], on: &[NodeId]) -> BTreeSet<&'a str> {
+    node_specs.iter().filter(|spec| on.contains(&spec.node)).map(|spec| spec.zone.as_str()).collect()
 }
 
 /// Replicas of `new` that were elsewhere, or nowhere, before.
@@ -62,23 +62,23 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_group_has_its_replicas_on_different_nodes_in_as_many_zones_as_can_be((sites, groups, n, current) in planned()) {
-        let plan = place(&sites, &groups, n, &current);
+    fn a_group_has_its_replicas_on_different_nodes_in_as_many_zones_as_can_be((node_specs, groups, n, current) in planned()) {
+        let plan = place(&node_specs, &groups, n, &current);
         prop_assert_eq!(plan.keys().copied().collect::<Vec<_>>(), groups);
-        let (nodes, all) = (n.min(sites.len()), zones(&sites, &sites.iter().map(|s| s.node).collect::<Vec<_>>()).len());
+        let (nodes, all) = (n.min(node_specs.len()), zones(&node_specs, &node_specs.iter().map(|s| s.node).collect::<Vec<_>>()).len());
         for (group, on) in &plan {
             prop_assert!(on.is_sorted_by(|a, b| a < b), "{group}: {on:?}");
             prop_assert_eq!(on.len(), nodes, "{}: {:?}", group, on);
-            prop_assert_eq!(zones(&sites, on).len(), all.min(nodes), "{}: {:?}", group, on);
+            prop_assert_eq!(zones(&node_specs, on).len(), all.min(nodes), "{}: {:?}", group, on);
         }
     }
 
     #[test]
-    fn each_node_holds_its_share_rounded_down_or_up((sites, groups, n, current) in planned()) {
-        let plan = place(&sites, &groups, n, &current);
-        let n = n.min(sites.len());
+    fn each_node_holds_its_share_rounded_down_or_up((node_specs, groups, n, current) in planned()) {
+        let plan = place(&node_specs, &groups, n, &current);
+        let n = n.min(node_specs.len());
         let mut zones: BTreeMap<&str, (f64, f64)> = BTreeMap::new();
-        sites.iter().for_each(|s| { let zone = zones.entry(&s.zone).or_default(); zone.0 += 1.0; zone.1 += f64::from(s.weight) });
+        node_specs.iter().for_each(|s| { let zone = zones.entry(&s.zone).or_default(); zone.0 += 1.0; zone.1 += f64::from(s.weight) });
         // The same rule told another way, in fractions: a level of water that a zone's, then a node's vessel is filled to.
         let level = |whole: f64, parts: &[(f64, f64, f64)]| {
             let (mut low, mut high) = (0.0, 1e9);
@@ -95,43 +95,43 @@ proptest! {
         let among_zones = level(all * n as f64, &parts);
         for (zone, (members, weight)) in &zones {
             let share = (weight * among_zones).clamp(bounds(*members).0, bounds(*members).1);
-            let own: Vec<&Site> = sites.iter().filter(|site| site.zone == *zone).collect();
-            let parts: Vec<_> = own.iter().map(|site| (f64::from(site.weight), 0.0, all)).collect();
+            let own: Vec<&NodeSpec> = node_specs.iter().filter(|spec| spec.zone == *zone).collect();
+            let parts: Vec<_> = own.iter().map(|spec| (f64::from(spec.weight), 0.0, all)).collect();
             let among_nodes = level(share, &parts);
-            for site in own {
-                let (share, held) = ((f64::from(site.weight) * among_nodes).min(all), count(&plan, site.node) as f64);
-                prop_assert!((held - share).abs() < 1.0 + 1e-6, "{} holds {held}, its share is {share}", site.node);
+            for spec in own {
+                let (share, held) = ((f64::from(spec.weight) * among_nodes).min(all), count(&plan, spec.node) as f64);
+                prop_assert!((held - share).abs() < 1.0 + 1e-6, "{} holds {held}, its share is {share}", spec.node);
             }
         }
     }
 
     #[test]
-    fn planning_a_plan_changes_nothing((sites, groups, n, current) in planned()) {
-        let plan = place(&sites, &groups, n, &current);
-        prop_assert_eq!(place(&sites, &groups, n, &plan), plan);
+    fn planning_a_plan_changes_nothing((node_specs, groups, n, current) in planned()) {
+        let plan = place(&node_specs, &groups, n, &current);
+        prop_assert_eq!(place(&node_specs, &groups, n, &plan), plan);
     }
 
     #[test]
-    fn the_order_of_what_is_given_does_not_show((sites, groups, n, current) in planned(), turn in 0..24_usize) {
-        let plan = place(&sites, &groups, n, &current);
-        let (mut sites, mut groups, mut current) = (sites, groups, current);
-        let (s, g) = (turn % sites.len(), turn % groups.len());
-        sites.rotate_left(s);
+    fn the_order_of_what_is_given_does_not_show((node_specs, groups, n, current) in planned(), turn in 0..24_usize) {
+        let plan = place(&node_specs, &groups, n, &current);
+        let (mut node_specs, mut groups, mut current) = (node_specs, groups, current);
+        let (s, g) = (turn % node_specs.len(), turn % groups.len());
+        node_specs.rotate_left(s);
         groups.rotate_left(g);
         groups.reverse();
         current.values_mut().for_each(|on| on.reverse());
-        prop_assert_eq!(place(&sites, &groups, n, &current), plan);
+        prop_assert_eq!(place(&node_specs, &groups, n, &current), plan);
     }
 
     #[test]
-    fn what_takes_none_keeps_none((sites, groups, n, current) in planned(), shut in 0..24_usize) {
-        let mut sites = sites;
-        let shut = shut % sites.len();
-        sites[shut].takes = false;
-        let plan = place(&sites, &groups, n, &current);
-        if sites.len() > 1 {
-            prop_assert_eq!(count(&plan, sites[shut].node), 0);
-            let others: Vec<Site> = sites.iter().filter(|site| site.takes).cloned().collect();
+    fn what_takes_none_keeps_none((node_specs, groups, n, current) in planned(), shut in 0..24_usize) {
+        let mut node_specs = node_specs;
+        let shut = shut % node_specs.len();
+        node_specs[shut].takes = false;
+        let plan = place(&node_specs, &groups, n, &current);
+        if node_specs.len() > 1 {
+            prop_assert_eq!(count(&plan, node_specs[shut].node), 0);
+            let others: Vec<NodeSpec> = node_specs.iter().filter(|spec| spec.takes).cloned().collect();
             prop_assert_eq!(place(&others, &groups, n, &current), plan);
         }
     }
@@ -139,12 +139,12 @@ proptest! {
     /// Nodes that weigh the same, up to 20, joining one by one, in zones or not; any number of groups.
     #[test]
     fn a_node_that_joins_takes_about_its_share_and_no_more(count in 16..257_usize, most in 1..7_u64, n in 1..4_usize) {
-        let (groups, mut sites) = (groups(count), vec![]);
+        let (groups, mut node_specs) = (groups(count), vec![]);
         let mut plan = Plan::new();
         for node in 1..=20 {
-            sites.push(site(node, node % most, 1));
-            let next = place(&sites, &groups, n, &plan);
-            if sites.len() > n {
+            node_specs.push(spec(node, node % most, 1));
+            let next = place(&node_specs, &groups, n, &plan);
+            if node_specs.len() > n {
                 let (moves, share) = (moved(&plan, &next), self::count(&next, NodeId(node)));
                 // Its even share rounded up, if rounding or zones give it less.
                 let share = share.max((count * n).div_ceil(node as usize));
@@ -157,42 +157,42 @@ proptest! {
     #[test]
     fn a_node_that_goes_moves_only_its_own(count in 16..257_usize, most in prop_oneof![Just(1_u64), Just(99)], n in 1..4_usize, gone in 0..20_usize, of in 2..20_usize) {
         let groups = groups(count);
-        let mut sites: Vec<Site> = (1..=of as u64).map(|node| site(node, node % most, 1)).collect();
-        let plan = place(&sites, &groups, n, &Plan::new());
-        let gone = sites.remove(gone % of).node;
-        let next = place(&sites, &groups, n, &plan);
+        let mut node_specs: Vec<NodeSpec> = (1..=of as u64).map(|node| spec(node, node % most, 1)).collect();
+        let plan = place(&node_specs, &groups, n, &Plan::new());
+        let gone = node_specs.remove(gone % of).node;
+        let next = place(&node_specs, &groups, n, &plan);
         let (its_own, moves) = (self::count(&plan, gone), moved(&plan, &next));
         prop_assert!(moves <= its_own, "{moves} moves for the {its_own} of {gone}");
     }
 
     #[test]
-    fn leaders_are_even_wherever_replicas_are((sites, groups, n, current) in planned(), muted in proptest::collection::btree_set(1..24_u64, 0..4)) {
-        let plan = place(&sites, &groups, n, &current);
-        let muted: BTreeSet<NodeId> = muted.into_iter().map(NodeId).collect();
-        let chosen = leaders(&plan, &BTreeMap::new(), &muted);
+    fn leaders_are_even_wherever_replicas_are((node_specs, groups, n, current) in planned(), excluded in proptest::collection::btree_set(1..24_u64, 0..4)) {
+        let plan = place(&node_specs, &groups, n, &current);
+        let excluded: BTreeSet<NodeId> = excluded.into_iter().map(NodeId).collect();
+        let chosen = leaders(&plan, &BTreeMap::new(), &excluded);
         prop_assert_eq!(chosen.keys().collect::<Vec<_>>(), plan.keys().collect::<Vec<_>>());
         for (group, leader) in &chosen {
             prop_assert!(plan[group].contains(leader));
-            prop_assert!(!muted.contains(leader) || plan[group].iter().all(|node| muted.contains(node)));
+            prop_assert!(!excluded.contains(leader) || plan[group].iter().all(|node| excluded.contains(node)));
         }
         // Hall: no set of nodes that could hand on to each other leads more than its groups, shared evenly, would give.
         let load = |node: &NodeId| chosen.values().filter(|leader| *leader == node).count();
         for (group, leader) in &chosen {
-            let able = |node: &&NodeId| !muted.contains(node) || muted.contains(leader);
+            let able = |node: &&NodeId| !excluded.contains(node) || excluded.contains(leader);
             for other in plan[group].iter().filter(able) {
                 prop_assert!(load(leader) <= load(other) + 1, "{group} is led by {leader}, {other} leads less by two");
             }
         }
-        prop_assert_eq!(leaders(&plan, &chosen, &muted), chosen);
+        prop_assert_eq!(leaders(&plan, &chosen, &excluded), chosen);
     }
 
     #[test]
     fn leaders_on_equal_nodes_are_their_share_rounded(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
-        let sites: Vec<Site> = (1..=nodes).map(|node| site(node, 0, 1)).collect();
-        let plan = place(&sites, &groups(count), n, &Plan::new());
+        let node_specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, 0, 1)).collect();
+        let plan = place(&node_specs, &groups(count), n, &Plan::new());
         let current: BTreeMap<GroupId, NodeId> = groups(count).into_iter().map(|g| (g, NodeId(current[g.0 as usize]))).collect();
         let chosen = leaders(&plan, &current, &BTreeSet::new());
-        let loads = sites.iter().map(|site| chosen.values().filter(|leader| **leader == site.node).count());
+        let loads = node_specs.iter().map(|spec| chosen.values().filter(|leader| **leader == spec.node).count());
         let (fewest, most) = fewest_and_most(loads);
         prop_assert!(most - fewest <= 1, "{fewest} to {most}");
     }
@@ -200,8 +200,8 @@ proptest! {
 
 #[test]
 fn a_node_that_comes_back_gets_its_share_of_leaders_and_no_other_leader_changes() {
-    let sites: Vec<Site> = (1..=3).map(|node| site(node, node, 1)).collect();
-    let plan = place(&sites, &groups(17), 3, &Plan::new());
+    let node_specs: Vec<NodeSpec> = (1..=3).map(|node| spec(node, node, 1)).collect();
+    let plan = place(&node_specs, &groups(17), 3, &Plan::new());
     let even = leaders(&plan, &BTreeMap::new(), &BTreeSet::new());
     let down = leaders(&plan, &even, &BTreeSet::from([NodeId(2)]));
     assert!(even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader), "only its own move");
@@ -221,7 +221,7 @@ fn a_group_that_only_muted_nodes_hold_is_led_all_the_same() {
 
 #[test]
 fn with_nowhere_to_go_everything_stays() {
-    let drained = [Site { takes: false, ..site(1, 1, 1) }];
+    let drained = [NodeSpec { takes: false, ..spec(1, 1, 1) }];
     let current = Plan::from([(GroupId(0), vec![NodeId(1)])]);
     assert_eq!(place(&drained, &groups(2), 3, &current), current);
     assert_eq!(place(&[], &groups(2), 3, &Plan::new()), Plan::new());
@@ -229,9 +229,9 @@ fn with_nowhere_to_go_everything_stays() {
 
 #[test]
 fn replication_that_shrinks_takes_away_and_moves_nothing() {
-    let sites: Vec<Site> = (1..=5).map(|node| site(node, node, 1)).collect();
-    let plan = place(&sites, &groups(16), 3, &Plan::new());
-    let next = place(&sites, &groups(16), 1, &plan);
+    let node_specs: Vec<NodeSpec> = (1..=5).map(|node| spec(node, node, 1)).collect();
+    let plan = place(&node_specs, &groups(16), 3, &Plan::new());
+    let next = place(&node_specs, &groups(16), 1, &plan);
     assert_eq!(moved(&plan, &next), 0);
     assert!(next.values().all(|on| on.len() == 1));
 }
@@ -241,25 +241,26 @@ fn replication_that_shrinks_takes_away_and_moves_nothing() {
 fn cost() {
     let size = |name: &str, usual: u64| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(usual);
     let (nodes, count) = (size("PLACEMENT_NODES", 100), size("PLACEMENT_GROUPS", 1_638));
-    let mut sites: Vec<Site> = (1..=nodes).map(|node| site(node, node % 7, 1)).collect();
+    let mut node_specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, node % 7, 1)).collect();
     let groups = groups(count as usize);
-    let timed = |what: &str, sites: &[Site], current: &Plan| {
+    let timed = |what: &str, node_specs: &[NodeSpec], current: &Plan| {
         let began = std::time::Instant::now();
-        let plan = place(sites, &groups, 3, current);
+        let plan = place(node_specs, &groups, 3, current);
         println!("{what}: {:?}", began.elapsed());
         plan
     };
-    let plan = timed("from nothing", &sites, &Plan::new());
-    timed("as it is", &sites, &plan);
-    sites.push(site(nodes + 1, 1, 1));
-    let joined = timed("one more", &sites, &plan);
-    sites.remove(3);
-    let gone = timed("one less", &sites, &joined);
-    sites.iter_mut().for_each(|site| site.weight = 1 + (site.node.0 % 3) as u32);
-    timed("all weights new", &sites, &gone);
+    let plan = timed("from nothing", &node_specs, &Plan::new());
+    timed("as it is", &node_specs, &plan);
+    node_specs.push(spec(nodes + 1, 1, 1));
+    let joined = timed("one more", &node_specs, &plan);
+    node_specs.remove(3);
+    let gone = timed("one less", &node_specs, &joined);
+    node_specs.iter_mut().for_each(|spec| spec.weight = 1 + (spec.node.0 % 3) as u32);
+    timed("all weights new", &node_specs, &gone);
     let began = std::time::Instant::now();
     let chosen = leaders(&gone, &BTreeMap::new(), &BTreeSet::new());
     println!("leaders: {:?}", began.elapsed());
-    let (fewest, most) = fewest_and_most(sites.iter().map(|s| chosen.values().filter(|node| **node == s.node).count()));
+    let (fewest, most) =
+        fewest_and_most(node_specs.iter().map(|s| chosen.values().filter(|node| **node == s.node).count()));
     assert!(most - fewest <= 1, "{fewest} to {most}");
 }

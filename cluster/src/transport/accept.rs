@@ -1,10 +1,10 @@
 //! A connection another node has dialled: who it is, then its lane.
 
-use super::hello::{self, Hello, Lane, NoLink};
-use super::hold::{Hold, Secrets, Side};
+use super::connection_guard::{ConnectionGuard, Secrets, Side};
+use super::hello::{self, ConnectError, ConnectionClass, Hello};
 use super::link::Link;
-use super::refusal::Refusal;
-use super::shared::Shared;
+use super::rejection::Rejection;
+use super::shared::NetworkState;
 use super::socket::{Socket, rehome, tune};
 use super::{calls, control, snapshots};
 use std::net::SocketAddr;
@@ -17,75 +17,80 @@ use tokio::time::timeout;
 const PART_WITHIN: Duration = Duration::from_secs(1);
 
 /// Serves it until it ends. An error is a connection that never was one.
-pub async fn serve(shared: &Arc<Shared>, mut stream: Box<dyn Socket>, address: SocketAddr) -> Result<(), String> {
+pub async fn serve(shared: &Arc<NetworkState>, mut stream: Box<dyn Socket>, address: SocketAddr) -> Result<(), String> {
     // Its port is new with every connection.
     let host = address.ip().to_string();
     if let Some(tcp) = stream.tcp() {
         tune(tcp).map_err(|error| error.to_string())?;
     }
     let (mut link, secrets) = (Link::new(stream), shared.secrets());
-    let said = hello::accepted(&mut link, |lane| shared.hello(lane), |theirs| judge(shared, theirs));
+    let handshake = hello::accepted(&mut link, |class| shared.hello(class), |theirs| check_hello(shared, theirs));
     let mut stopped = shared.stopped.subscribe();
-    let said = tokio::select! {
+    let handshake = tokio::select! {
         biased;
         _ = stopped.wait_for(|stopped| *stopped) => return Ok(()),
-        said = timeout(shared.limits.hello_within, said) => said,
+        handshake = timeout(shared.limits.hello_within, handshake) => handshake,
     };
     let within = shared.limits.hello_within;
-    let said = said.unwrap_or_else(|_| Err(NoLink::Failed(format!("no hello within {within:?}"))));
-    let theirs = match said {
+    let handshake = handshake.unwrap_or_else(|_| Err(ConnectError::Failed(format!("no hello within {within:?}"))));
+    let theirs = match handshake {
         Ok(theirs) => theirs,
         Err(why) => {
             shared.failed(&host, &why);
-            if matches!(why, NoLink::Refused(_)) {
+            if matches!(why, ConnectError::Refused(_)) {
                 let _ = timeout(PART_WITHIN, link.part()).await;
             }
             return Err(why.to_string());
         }
     };
     let ended = run(shared, link, &theirs, secrets).await?;
-    tracing::debug!(node = %theirs.node, lane = ?theirs.lane, "a connection ended: {ended}");
+    tracing::debug!(node = %theirs.node, class = ?theirs.class, "a connection ended: {ended}");
     Ok(())
 }
 
-fn judge(shared: &Arc<Shared>, theirs: &Hello) -> Result<(), Refusal> {
-    shared.judge(theirs)?;
-    match theirs.lane {
-        Lane::Ask if shared.asking.available_permits() == 0 => Err(Refusal::Busy),
-        Lane::Ask => Ok(()),
-        _ => shared.known(theirs.node).map_or(Ok(()), |peer| peer.lives.check(theirs)),
+fn check_hello(shared: &Arc<NetworkState>, theirs: &Hello) -> Result<(), Rejection> {
+    shared.check_hello(theirs)?;
+    match theirs.class {
+        ConnectionClass::OneShot if shared.asking.available_permits() == 0 => Err(Rejection::Busy),
+        ConnectionClass::OneShot => Ok(()),
+        _ => shared.known(theirs.node).map_or(Ok(()), |peer| peer.lifecycle.check(theirs)),
     }
 }
 
-async fn run(shared: &Arc<Shared>, mut link: Link, theirs: &Hello, secrets: Secrets) -> Result<String, String> {
-    if theirs.lane == Lane::Ask {
-        let Ok(_asking) = shared.asking.try_acquire() else { return Err(Refusal::Busy.to_string()) };
-        let (hold, idle) = (Hold::asking(shared.stopped.subscribe(), secrets), shared.limits.asking_idle);
-        return Ok(calls::serve(shared, theirs.node, link, hold, Some(idle)).await);
+async fn run(shared: &Arc<NetworkState>, mut link: Link, theirs: &Hello, secrets: Secrets) -> Result<String, String> {
+    if theirs.class == ConnectionClass::OneShot {
+        let Ok(_asking) = shared.asking.try_acquire() else { return Err(Rejection::Busy.to_string()) };
+        let (guard, idle) = (ConnectionGuard::asking(shared.stopped.subscribe(), secrets), shared.limits.one_shot_idle);
+        return Ok(calls::serve(shared, theirs.node, link, guard, Some(idle)).await);
     }
     let Some(peer) = shared.peer(theirs.node) else { return Ok("this node stops".into()) };
-    let hold = peer.lives.admit(theirs, theirs.lane, Side::Accepted, secrets).map_err(|refusal| refusal.to_string())?;
-    match theirs.lane {
-        Lane::Raft => {
+    let guard = peer
+        .lifecycle
+        .admit(theirs, theirs.class, Side::Accepted, secrets)
+        .map_err(|rejection| rejection.to_string())?;
+    match theirs.class {
+        ConnectionClass::Raft => {
             let shared = shared.clone();
-            let lane = shared.peers_runtime.clone().spawn(async move {
+            let class = shared.peers_runtime.clone().spawn(async move {
                 if let Err(error) = rehome(link.stream()) {
                     tracing::warn!(%error, "lane 1 stays among user work");
                 }
-                control::serve(&shared, &peer, link, hold).await
+                control::serve(&shared, &peer, link, guard).await
             });
-            let mut lane = Ending(lane);
-            Ok((&mut lane.0).await.unwrap_or_else(|_| "this node stops".into()))
+            let mut class = AbortOnDrop(class);
+            Ok((&mut class.0).await.unwrap_or_else(|_| "this node stops".into()))
         }
-        Lane::Calls => Ok(calls::serve(shared, theirs.node, link, hold, None).await),
-        Lane::Snapshot | Lane::Ask => Ok(snapshots::serve(shared, theirs.node, link, hold).await),
+        ConnectionClass::Calls => Ok(calls::serve(shared, theirs.node, link, guard, None).await),
+        ConnectionClass::Snapshot | ConnectionClass::OneShot => {
+            Ok(snapshots::serve(shared, theirs.node, link, guard).await)
+        }
     }
 }
 
 /// Whoever drops the serving of a connection ends it.
-struct Ending(JoinHandle<String>);
+struct AbortOnDrop(JoinHandle<String>);
 
-impl Drop for Ending {
+impl Drop for AbortOnDrop {
     fn drop(&mut self) {
         self.0.abort();
     }

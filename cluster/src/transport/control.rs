@@ -5,16 +5,16 @@
 //! connection takes them at once.
 
 use super::backoff::Backoff;
+use super::connection_guard::{ConnectionGuard, Side};
 use super::counters::count;
 use super::dial;
 use super::frame::{Frame, Kind};
-use super::hello::Lane;
-use super::hold::{Hold, Side};
-use super::link::{Broken, Link, Turn};
+use super::hello::ConnectionClass;
+use super::link::{Link, LinkError, LinkEvent};
 use super::locked;
 use super::peer::Peer;
 use super::queue::{Dropped, Queue};
-use super::shared::Shared;
+use super::shared::NetworkState;
 use bytes::Bytes;
 use std::future::poll_fn;
 use std::sync::atomic::Ordering::Relaxed;
@@ -26,56 +26,56 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 const STEADY: Duration = Duration::from_secs(2);
 
 /// Writes or queues a frame for a peer, or drops and counts it. Never blocks.
-pub fn send(shared: &Shared, peer: Option<&Peer>, frame: Bytes) {
-    let counting = &shared.counting;
+pub fn send(shared: &NetworkState, peer: Option<&Peer>, frame: Bytes) {
+    let counters = &shared.counters;
     if peer.is_some_and(|peer| peer.raft.write_now(&frame)) {
-        return count(&counting.raft_sent);
+        return count(&counters.raft_sent);
     }
     match peer.map_or(Err(Dropped::Unreachable), |peer| peer.raft.push(frame)) {
         Ok(()) => {}
-        Err(Dropped::Unreachable) => count(&counting.raft_dropped_unreachable),
-        Err(Dropped::Full) => count(&counting.raft_dropped_full),
+        Err(Dropped::Unreachable) => count(&counters.raft_dropped_unreachable),
+        Err(Dropped::Full) => count(&counters.raft_dropped_full),
         Err(Dropped::TooLong) => {
-            count(&counting.raft_dropped_too_long);
+            count(&counters.raft_dropped_too_long);
             tracing::error!("a consensus frame is longer than any frame may be, and was dropped");
         }
     }
 }
 
 /// Keeps a connection to the peer until it leaves.
-pub async fn keep(shared: Arc<Shared>, peer: Arc<Peer>) {
+pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>) {
     tokio::select! {
         biased;
-        () = peer.lives.left() => {}
+        () = peer.lifecycle.left() => {}
         () = dial_on(&shared, &peer) => {}
     }
     drop_waiting(&shared, &peer);
 }
 
-fn drop_waiting(shared: &Shared, peer: &Peer) {
+fn drop_waiting(shared: &NetworkState, peer: &Peer) {
     let dropped = peer.raft.closed();
-    shared.counting.raft_dropped_unreachable.fetch_add(dropped as u64, Relaxed);
+    shared.counters.raft_dropped_unreachable.fetch_add(dropped as u64, Relaxed);
 }
 
-async fn dial_on(shared: &Arc<Shared>, peer: &Peer) {
+async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
     let mut backoff = Backoff::default();
     loop {
         peer.raft.dialling();
         let dialled = tokio::select! {
             biased;
-            dialled = dial::to_peer(shared, peer, Lane::Raft) => dialled,
+            dialled = dial::to_peer(shared, peer, ConnectionClass::Raft) => dialled,
             // It dialled us just now: a try that began while packets were lost need not be waited for.
-            () = peer.poke.notified() => continue,
+            () = peer.dialled_in.notified() => continue,
         };
         let why = match dialled {
-            Ok((link, hold)) => {
-                count(&shared.counting.opened);
-                peer.set_trouble(None);
+            Ok((link, guard)) => {
+                count(&shared.counters.opened);
+                peer.set_last_error(None);
                 peer.opened.fetch_add(1, Relaxed);
-                peer.hears();
+                peer.record_activity();
                 tracing::info!(node = %peer.node, "connected");
                 let since = Instant::now();
-                let ended = run(shared, peer, link, hold, Side::Dialled).await;
+                let ended = run(shared, peer, link, guard, Side::Dialled).await;
                 if since.elapsed() >= STEADY {
                     backoff.reset();
                     if !ended.silent {
@@ -90,20 +90,20 @@ async fn dial_on(shared: &Arc<Shared>, peer: &Peer) {
             Err(why) => why,
         };
         drop_waiting(shared, peer);
-        if peer.set_trouble(Some(why.clone())).as_ref() != Some(&why) {
+        if peer.set_last_error(Some(why.clone())).as_ref() != Some(&why) {
             tracing::info!(node = %peer.node, "not connected: {why}");
         }
         let wait = backoff.next();
         // Or less, if it dials us: so it is there.
-        let _ = timeout(wait, peer.poke.notified()).await;
+        let _ = timeout(wait, peer.dialled_in.notified()).await;
     }
 }
 
 /// The other side of [`keep`].
-pub async fn serve(shared: &Shared, peer: &Peer, link: Link, hold: Hold) -> String {
-    peer.hears();
-    peer.poke.notify_one();
-    run(shared, peer, link, hold, Side::Accepted).await.why
+pub async fn serve(shared: &NetworkState, peer: &Peer, link: Link, guard: ConnectionGuard) -> String {
+    peer.record_activity();
+    peer.dialled_in.notify_one();
+    run(shared, peer, link, guard, Side::Accepted).await.why
 }
 
 /// How an open connection ended.
@@ -113,20 +113,21 @@ struct Ended {
 }
 
 /// Runs an open connection until it ends.
-async fn run(shared: &Shared, peer: &Peer, link: Link, hold: Hold, side: Side) -> Ended {
+async fn run(shared: &NetworkState, peer: &Peer, link: Link, guard: ConnectionGuard, side: Side) -> Ended {
     let queue = (side == Side::Dialled).then_some(&peer.raft);
     let link = Arc::new(Mutex::new(link));
     queue.inspect(|queue| queue.opened(Arc::downgrade(&link)));
-    let mut lane = Running { shared, peer, link, queue, side, quiet: 0, said: None, writing: 0 };
-    let why = match lane.run(hold).await {
+    let mut connection =
+        ControlConnection { shared, peer, link, queue, side, quiet: 0, handed_at_last_tick: None, writing: 0 };
+    let why = match connection.run(guard).await {
         Ok(why) => why.to_string(),
         Err(broken) => broken.to_string(),
     };
-    Ended { why, silent: lane.is_quiet() }
+    Ended { why, silent: connection.is_quiet() }
 }
 
-struct Running<'a> {
-    shared: &'a Shared,
+struct ControlConnection<'a> {
+    shared: &'a NetworkState,
     peer: &'a Peer,
     /// Others write to it too: [`Queue::write_now`].
     link: Arc<Mutex<Link>>,
@@ -135,13 +136,13 @@ struct Running<'a> {
     /// Ticks since something came.
     quiet: u32,
     /// Bytes that the link had been given at the last tick.
-    said: Option<u64>,
+    handed_at_last_tick: Option<u64>,
     /// Bytes taken from the queue and not yet on their way.
     writing: usize,
 }
 
-impl Running<'_> {
-    async fn run(&mut self, mut hold: Hold) -> Result<&'static str, Broken> {
+impl ControlConnection<'_> {
+    async fn run(&mut self, mut guard: ConnectionGuard) -> Result<&'static str, LinkError> {
         let mut tick = interval(self.shared.limits.keep_alive);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Frames may have come right behind the hello.
@@ -150,7 +151,7 @@ impl Running<'_> {
             let idle = locked(&self.link).unsent() == 0;
             tokio::select! {
                 biased;
-                why = hold.ended() => return Ok(why),
+                why = guard.ended() => return Ok(why),
                 _ = tick.tick() => {
                     if self.is_silent() {
                         return Ok("nothing was heard of it for too long");
@@ -158,8 +159,8 @@ impl Running<'_> {
                 }
                 () = filled(self.queue), if idle => self.put_all(),
                 turn = poll_fn(|cx| locked(&self.link).poll(cx, true)) => {
-                    if turn? == Turn::Read {
-                        self.heard()?;
+                    if turn? == LinkEvent::Read {
+                        self.on_read()?;
                     }
                     self.free();
                 }
@@ -171,7 +172,7 @@ impl Running<'_> {
     fn put_all(&mut self) {
         self.free();
         let frames = self.queue.map(Queue::take).unwrap_or_default();
-        self.shared.counting.raft_sent.fetch_add(frames.len() as u64, Relaxed);
+        self.shared.counters.raft_sent.fetch_add(frames.len() as u64, Relaxed);
         for frame in frames {
             self.writing += frame.len();
             locked(&self.link).put(&Frame::new(Kind::Raft, 0, frame));
@@ -185,18 +186,18 @@ impl Running<'_> {
         }
     }
 
-    fn heard(&mut self) -> Result<(), Broken> {
+    fn on_read(&mut self) -> Result<(), LinkError> {
         self.quiet = 0;
-        self.peer.hears();
+        self.peer.record_activity();
         self.take_frames()
     }
 
-    fn take_frames(&mut self) -> Result<(), Broken> {
+    fn take_frames(&mut self) -> Result<(), LinkError> {
         let next = || locked(&self.link).next();
         while let Some(frame) = next()? {
             // What else a later version may send here can be left unheard.
             if frame.kind == Kind::Raft {
-                count(&self.shared.counting.raft_received);
+                count(&self.shared.counters.raft_received);
                 self.shared.inbound.raft(self.peer.node, frame.body);
             }
         }
@@ -212,12 +213,12 @@ impl Running<'_> {
     fn is_silent(&mut self) -> bool {
         self.quiet += 1;
         if self.is_quiet() {
-            count(&self.shared.counting.silent);
-            self.peer.lives.silent(self.side);
+            count(&self.shared.counters.silent);
+            self.peer.lifecycle.silent(self.side);
             return true;
         }
         let mut link = locked(&self.link);
-        self.said = Some(match self.said == Some(link.handed()) && link.unsent() == 0 {
+        self.handed_at_last_tick = Some(match self.handed_at_last_tick == Some(link.handed()) && link.unsent() == 0 {
             true => link.put(&Frame::new(Kind::KeepAlive, 0, Bytes::new())),
             false => link.handed(),
         });

@@ -9,16 +9,16 @@ macro_rules! counters {
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Counters {
             $($(#[$doc])* pub $name: u64,)*
-            /// By [`Refusal::word`](super::Refusal::word).
+            /// By [`Rejection::word`](super::Refusal::word).
             pub refused: BTreeMap<&'static str, u64>,
         }
 
         #[derive(Default)]
-        pub(super) struct Counting {
+        pub(super) struct AtomicCounters {
             $(pub $name: AtomicU64,)*
         }
 
-        impl Counting {
+        impl AtomicCounters {
             pub fn now(&self, refused: BTreeMap<&'static str, u64>) -> Counters {
                 Counters { $($name: self.$name.load(Relaxed),)* refused }
             }

@@ -1,12 +1,12 @@
 //! From an address to a connection whose two ends have agreed on each other.
 
 use super::Me;
-use super::hello::{self, Hello, Lane, NoLink};
-use super::hold::{Hold, Side};
+use super::connection_guard::{ConnectionGuard, Side};
+use super::hello::{self, ConnectError, ConnectionClass, Hello};
 use super::link::Link;
 use super::peer::Peer;
-use super::refusal::Refusal;
-use super::shared::{Shared, judge_formats};
+use super::rejection::Rejection;
+use super::shared::{NetworkState, check_formats};
 use super::socket::{Socket, tune};
 use crate::trust::{Keyring, SERVER_NAME};
 use futures::future::BoxFuture;
@@ -19,7 +19,7 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 
 /// Opens a stream to `host:port`.
-pub type Dial = Arc<dyn Fn(String) -> BoxFuture<'static, Result<Box<dyn Socket>, NoLink>> + Send + Sync>;
+pub type Dial = Arc<dyn Fn(String) -> BoxFuture<'static, Result<Box<dyn Socket>, ConnectError>> + Send + Sync>;
 
 /// TLS with what the keyring holds now: secrets rotate.
 pub fn over_tls(keyring: Keyring) -> Dial {
@@ -27,20 +27,20 @@ pub fn over_tls(keyring: Keyring) -> Dial {
         let connector = TlsConnector::from(keyring.node_client());
         Box::pin(async move {
             let tcp = connect(&address).await?;
-            let name = ServerName::try_from(SERVER_NAME).map_err(|why| NoLink::Failed(why.to_string()))?;
+            let name = ServerName::try_from(SERVER_NAME).map_err(|why| ConnectError::Failed(why.to_string()))?;
             match connector.connect(name, tcp).await {
                 Ok(stream) => Ok(Box::new(stream) as Box<dyn Socket>),
-                Err(error) => Err(hello::trust(&error).map_or_else(|| failed(error), NoLink::Refused)),
+                Err(error) => Err(hello::trust(&error).map_or_else(|| failed(error), ConnectError::Refused)),
             }
         })
     })
 }
 
 /// Resolves the name anew, and goes through its addresses.
-pub async fn connect(address: &str) -> Result<TcpStream, NoLink> {
+pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
     let found: Vec<SocketAddr> = lookup_host(address).await.map_err(failed)?.collect();
     let share = DIAL_WITHIN / 2 / found.len().max(1) as u32;
-    let mut last = NoLink::Failed("the name has no address".into());
+    let mut last = ConnectError::Failed("the name has no address".into());
     for address in found {
         // So that one address that swallows packets leaves time for the next.
         match timeout(share.max(Duration::from_millis(200)), TcpStream::connect(address)).await {
@@ -49,7 +49,7 @@ pub async fn connect(address: &str) -> Result<TcpStream, NoLink> {
                 return Ok(tcp);
             }
             Ok(Err(error)) => last = failed(error),
-            Err(_) => last = NoLink::Failed("no answer to the connection".into()),
+            Err(_) => last = ConnectError::Failed("no answer to the connection".into()),
         }
     }
     Err(last)
@@ -58,35 +58,39 @@ pub async fn connect(address: &str) -> Result<TcpStream, NoLink> {
 /// For all of it: name, TCP, TLS, hello.
 pub const DIAL_WITHIN: Duration = Duration::from_secs(3);
 
-fn failed(error: std::io::Error) -> NoLink {
-    NoLink::Failed(error.to_string())
+fn failed(error: std::io::Error) -> ConnectError {
+    ConnectError::Failed(error.to_string())
 }
 
 /// A connection to a peer on a lane, taken by both sides.
-pub async fn to_peer(shared: &Shared, peer: &Peer, lane: Lane) -> Result<(Link, Hold), String> {
-    let Some(address) = (shared.book)(peer.node) else {
+pub async fn to_peer(
+    shared: &NetworkState,
+    peer: &Peer,
+    class: ConnectionClass,
+) -> Result<(Link, ConnectionGuard), String> {
+    let Some(address) = (shared.address_of)(peer.node) else {
         return Err(format!("nobody knows an address of {}", peer.node));
     };
-    let (mut hold, secrets) = (None, shared.secrets());
+    let (mut guard, secrets) = (None, shared.secrets());
     let opening = async {
         let mut link = Link::new((shared.dial)(address.clone()).await?);
-        let judge = |theirs: &Hello| {
-            shared.judge(theirs)?;
+        let check_hello = |theirs: &Hello| {
+            shared.check_hello(theirs)?;
             if theirs.node != peer.node {
-                return Err(Refusal::OtherNode { found: theirs.node, wanted: peer.node });
+                return Err(Rejection::OtherNode { found: theirs.node, wanted: peer.node });
             }
-            hold = Some(peer.lives.admit(theirs, lane, Side::Dialled, secrets)?);
+            guard = Some(peer.lifecycle.admit(theirs, class, Side::Dialled, secrets)?);
             Ok(())
         };
-        hello::dialled(&mut link, &shared.hello(lane), judge).await?;
+        hello::dialled(&mut link, &shared.hello(class), check_hello).await?;
         Ok(link)
     };
     let opened = timeout(DIAL_WITHIN, opening).await;
-    let opened = opened.unwrap_or_else(|_| Err(NoLink::Failed(format!("no connection within {DIAL_WITHIN:?}"))));
-    match (opened, hold) {
-        (Ok(link), Some(hold)) => {
-            shared.ledger.forget(&address);
-            Ok((link, hold))
+    let opened = opened.unwrap_or_else(|_| Err(ConnectError::Failed(format!("no connection within {DIAL_WITHIN:?}"))));
+    match (opened, guard) {
+        (Ok(link), Some(guard)) => {
+            shared.rejections.forget(&address);
+            Ok((link, guard))
         }
         (Ok(_), None) => Err("nobody judged the hello".into()),
         (Err(why), _) => {
@@ -97,24 +101,24 @@ pub async fn to_peer(shared: &Shared, peer: &Peer, lane: Lane) -> Result<(Link, 
 }
 
 /// A connection to whoever is at an address, for one question.
-pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, NoLink> {
+pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, ConnectError> {
     let opening = async {
         let mut link = Link::new(dial(address.to_string()).await?);
         let Me { cluster, node, incarnation, formats } = *me;
-        let ours = Hello { formats, cluster, node, incarnation, process: 0, lane: Lane::Ask };
-        let judge = |theirs: &Hello| {
-            judge_formats(formats, theirs)?;
+        let ours = Hello { formats, cluster, node, incarnation, process: 0, class: ConnectionClass::OneShot };
+        let check_hello = |theirs: &Hello| {
+            check_formats(formats, theirs)?;
             match (theirs.cluster, cluster) {
-                (Some(theirs), Some(ours)) if theirs != ours => Err(Refusal::OtherCluster { theirs, ours }),
-                (None, Some(_)) => Err(Refusal::Joining),
+                (Some(theirs), Some(ours)) if theirs != ours => Err(Rejection::OtherCluster { theirs, ours }),
+                (None, Some(_)) => Err(Rejection::Joining),
                 _ => Ok(()),
             }
         };
-        hello::dialled(&mut link, &ours, judge).await?;
+        hello::dialled(&mut link, &ours, check_hello).await?;
         Ok(link)
     };
     match timeout(DIAL_WITHIN, opening).await {
         Ok(opened) => opened,
-        Err(_) => Err(NoLink::Failed(format!("no connection within {DIAL_WITHIN:?}"))),
+        Err(_) => Err(ConnectError::Failed(format!("no connection within {DIAL_WITHIN:?}"))),
     }
 }

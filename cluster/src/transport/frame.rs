@@ -55,7 +55,7 @@ pub enum Kind {
     /// The snapshot is taken.
     Done = 14,
     /// A snapshot wants to come.
-    Knock = 15,
+    Offer = 15,
     /// The receiver has all chunks before the one with this id.
     Have = 16,
     /// This side stops: it answers what it has, and takes no more calls.
@@ -66,7 +66,7 @@ impl Kind {
     const ALL: [Kind; 17] = {
         use Kind::*;
         [
-            Hello, Welcome, Refused, KeepAlive, Raft, Call, Answer, Failed, Cancel, Head, Go, Chunk, End, Done, Knock,
+            Hello, Welcome, Refused, KeepAlive, Raft, Call, Answer, Failed, Cancel, Head, Go, Chunk, End, Done, Offer,
             Have, Away,
         ]
     };

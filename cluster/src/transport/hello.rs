@@ -4,17 +4,17 @@
 //! the dialler says welcome or why not, and the connection is open.
 
 use super::frame::{Frame, FrameError, Kind};
-use super::link::{Broken, Link};
-use super::refusal::Refusal;
+use super::link::{Link, LinkError};
+use super::rejection::Rejection;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use wire::ids::{ClusterId, Incarnation, NodeId};
 use wire::{Format, Formats};
 
 /// What a connection is for. Each has its own, so that none waits behind another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Lane {
+pub enum ConnectionClass {
     /// A call to an address: whoever asks need not be a member.
-    Ask = 0,
+    OneShot = 0,
     /// Consensus and keep-alives.
     Raft = 1,
     Calls = 2,
@@ -32,7 +32,7 @@ pub struct Hello {
     pub incarnation: Incarnation,
     /// Random: two processes that go by the same node and incarnation differ in it.
     pub process: u64,
-    pub lane: Lane,
+    pub class: ConnectionClass,
 }
 
 /// At least: what stands behind it is a newer program's, and no business of ours.
@@ -48,7 +48,7 @@ impl Hello {
         body.put_u64_le(self.node.0);
         body.put_u64_le(self.incarnation.0);
         body.put_u64_le(self.process);
-        body.put_u8(self.lane as u8);
+        body.put_u8(self.class as u8);
         Frame::new(Kind::Hello, 0, body)
     }
 
@@ -66,54 +66,54 @@ impl Hello {
             node: NodeId(body.get_u64_le()),
             incarnation: Incarnation(body.get_u64_le()),
             process: body.get_u64_le(),
-            lane: [Lane::Ask, Lane::Raft, Lane::Calls, Lane::Snapshot]
+            class: [ConnectionClass::OneShot, ConnectionClass::Raft, ConnectionClass::Calls, ConnectionClass::Snapshot]
                 .into_iter()
-                .find(|&lane| lane as u8 == body[0])?,
+                .find(|&class| class as u8 == body[0])?,
         })
     }
 }
 
 /// Why there is no connection.
 #[derive(Debug, thiserror::Error)]
-pub enum NoLink {
+pub enum ConnectError {
     /// Either side will not have it.
     #[error(transparent)]
-    Refused(#[from] Refusal),
+    Refused(#[from] Rejection),
     /// It may come about next time.
     #[error("{0}")]
     Failed(String),
 }
 
-impl From<Broken> for NoLink {
-    fn from(broken: Broken) -> NoLink {
+impl From<LinkError> for ConnectError {
+    fn from(broken: LinkError) -> ConnectError {
         match broken {
-            Broken::Frame(FrameError::Layout(theirs)) => {
+            LinkError::Frame(FrameError::Layout(theirs)) => {
                 // Whoever has another layout knows nothing of the formats of ours.
                 let theirs = Formats::only(Format(theirs.into()));
-                Refusal::Version { theirs, ours: Formats::KNOWN }.into()
+                Rejection::Version { theirs, ours: Formats::KNOWN }.into()
             }
-            Broken::Frame(other) => Refusal::Stranger(other.to_string()).into(),
-            Broken::Io(error) => match trust(&error) {
-                Some(refusal) => refusal.into(),
-                None => NoLink::Failed(error.to_string()),
+            LinkError::Frame(other) => Rejection::NotANode(other.to_string()).into(),
+            LinkError::Io(error) => match trust(&error) {
+                Some(rejection) => rejection.into(),
+                None => ConnectError::Failed(error.to_string()),
             },
-            Broken::Closed => NoLink::Failed(broken.to_string()),
+            LinkError::Closed => ConnectError::Failed(broken.to_string()),
         }
     }
 }
 
 /// The other side's certificate, or ours over there, is not of one secret. In TLS 1.3 a client may hear it only when it reads.
-pub fn trust(error: &std::io::Error) -> Option<Refusal> {
+pub fn trust(error: &std::io::Error) -> Option<Rejection> {
     let tls = error.get_ref()?.downcast_ref::<rustls::Error>()?;
-    Some(Refusal::Trust(tls.to_string()))
+    Some(Rejection::Trust(tls.to_string()))
 }
 
 /// The dialler's part. `judge` decides whether it talks to who is there.
 pub async fn dialled(
     link: &mut Link,
     ours: &Hello,
-    judge: impl FnOnce(&Hello) -> Result<(), Refusal>,
-) -> Result<Hello, NoLink> {
+    check_hello: impl FnOnce(&Hello) -> Result<(), Rejection>,
+) -> Result<Hello, ConnectError> {
     link.put(&ours.frame());
     link.flush().await?;
     let theirs = expect_hello(link.receive().await?)?;
@@ -121,10 +121,10 @@ pub async fn dialled(
         Frame { kind: Kind::Welcome, .. } => {}
         other => return Err(not_welcome(&other)),
     }
-    if let Err(refusal) = judge(&theirs) {
-        link.put(&refusal.frame());
+    if let Err(rejection) = check_hello(&theirs) {
+        link.put(&rejection.frame());
         link.flush().await?;
-        return Err(refusal.into());
+        return Err(rejection.into());
     }
     link.put(&Frame::new(Kind::Welcome, 0, Bytes::new()));
     link.flush().await?;
@@ -134,24 +134,24 @@ pub async fn dialled(
 /// The part of who was dialled.
 pub async fn accepted(
     link: &mut Link,
-    ours: impl FnOnce(Lane) -> Hello,
-    judge: impl FnOnce(&Hello) -> Result<(), Refusal>,
-) -> Result<Hello, NoLink> {
-    let heard = match link.receive().await {
+    ours: impl FnOnce(ConnectionClass) -> Hello,
+    check_hello: impl FnOnce(&Hello) -> Result<(), Rejection>,
+) -> Result<Hello, ConnectError> {
+    let received = match link.receive().await {
         Ok(frame) => expect_hello(frame),
         Err(broken) => Err(broken.into()),
     };
-    let heard = heard.and_then(|theirs| judge(&theirs).map(|()| theirs).map_err(NoLink::from));
-    let theirs = match heard {
+    let received = received.and_then(|theirs| check_hello(&theirs).map(|()| theirs).map_err(ConnectError::from));
+    let theirs = match received {
         Ok(theirs) => theirs,
         Err(why) => {
-            if let NoLink::Refused(refusal) = &why {
-                link.put(&refusal.frame());
+            if let ConnectError::Refused(rejection) = &why {
+                link.put(&rejection.frame());
             }
             return Err(why);
         }
     };
-    link.put(&ours(theirs.lane).frame());
+    link.put(&ours(theirs.class).frame());
     link.put(&Frame::new(Kind::Welcome, 0, Bytes::new()));
     link.flush().await?;
     match link.receive().await? {
@@ -160,17 +160,17 @@ pub async fn accepted(
     }
 }
 
-fn expect_hello(frame: Frame) -> Result<Hello, NoLink> {
+fn expect_hello(frame: Frame) -> Result<Hello, ConnectError> {
     match frame.kind {
-        Kind::Hello => Ok(Hello::read(frame.body).ok_or_else(|| Refusal::Stranger("its hello is malformed".into()))?),
+        Kind::Hello => Ok(Hello::read(frame.body).ok_or_else(|| Rejection::NotANode("its hello is malformed".into()))?),
         _ => Err(not_welcome(&frame)),
     }
 }
 
-fn not_welcome(frame: &Frame) -> NoLink {
+fn not_welcome(frame: &Frame) -> ConnectError {
     match frame.kind {
-        Kind::Refused => Refusal::told(frame).into(),
-        other => Refusal::Stranger(format!("it sent {other:?} before its hello was done")).into(),
+        Kind::Refused => Rejection::from_frame(frame).into(),
+        other => Rejection::NotANode(format!("it sent {other:?} before its hello was done")).into(),
     }
 }
 
@@ -188,7 +188,7 @@ mod tests {
                 node: NodeId(3),
                 incarnation: Incarnation(9),
                 process: 77,
-                lane: Lane::Snapshot,
+                class: ConnectionClass::Snapshot,
             };
             let said = hello.frame().body;
             assert_eq!(Hello::read(said.clone()), Some(hello));

@@ -16,7 +16,7 @@ const KEPT_BYTES_MAX: usize = 256 << 10;
 
 /// What a turn of a link brought.
 #[derive(Debug, PartialEq, Eq)]
-pub enum Turn {
+pub enum LinkEvent {
     /// Bytes came in: there may be frames.
     Read,
     /// All that waited is on its way.
@@ -25,7 +25,7 @@ pub enum Turn {
 
 /// Why a connection is over.
 #[derive(Debug, thiserror::Error)]
-pub enum Broken {
+pub enum LinkError {
     #[error("closed by the other side")]
     Closed,
     #[error(transparent)]
@@ -87,18 +87,18 @@ impl Link {
     }
 
     /// Writes what waits, reads what comes, and returns when there is news of either. May be dropped at any time.
-    pub async fn turn(&mut self, reading: bool) -> Result<Turn, Broken> {
+    pub async fn turn(&mut self, reading: bool) -> Result<LinkEvent, LinkError> {
         poll_fn(|cx| self.poll(cx, reading)).await
     }
 
     /// [`Link::turn`], for who shares the link.
-    pub fn poll(&mut self, cx: &mut Context<'_>, reading: bool) -> Poll<Result<Turn, Broken>> {
+    pub fn poll(&mut self, cx: &mut Context<'_>, reading: bool) -> Poll<Result<LinkEvent, LinkError>> {
         let written = self.poll_out(cx);
         // A connection that takes no more may still have something to say: why it refuses, for one.
         if reading && let Poll::Ready(read) = self.poll_in(cx) {
-            return Poll::Ready(read.map(|()| Turn::Read));
+            return Poll::Ready(read.map(|()| LinkEvent::Read));
         }
-        written.map(|written| Ok(written.map(|()| Turn::Written)?))
+        written.map(|written| Ok(written.map(|()| LinkEvent::Written)?))
     }
 
     /// Ready when something was waiting and now nothing is.
@@ -123,21 +123,21 @@ impl Link {
         Poll::Ready(Ok(()))
     }
 
-    fn poll_in(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), Broken>> {
+    fn poll_in(&mut self, cx: &mut Context<'_>) -> Poll<Result<(), LinkError>> {
         if self.input.capacity() - self.input.len() < READ_BYTES / 8 {
             self.input.reserve(READ_BYTES / 2);
         }
         Poll::Ready(match ready!(pin!(self.stream.read_buf(&mut self.input)).poll(cx)) {
-            Ok(0) => Err(Broken::Closed),
+            Ok(0) => Err(LinkError::Closed),
             Ok(_) => Ok(()),
             // TLS would like a goodbye first, which whoever crashes does not say.
-            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Err(Broken::Closed),
+            Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Err(LinkError::Closed),
             Err(error) => Err(error.into()),
         })
     }
 
     /// The next frame, waiting for it.
-    pub async fn receive(&mut self) -> Result<Frame, Broken> {
+    pub async fn receive(&mut self) -> Result<Frame, LinkError> {
         loop {
             if let Some(frame) = self.next()? {
                 return Ok(frame);
@@ -147,7 +147,7 @@ impl Link {
     }
 
     /// Brings out all that waits.
-    pub async fn flush(&mut self) -> Result<(), Broken> {
+    pub async fn flush(&mut self) -> Result<(), LinkError> {
         while !self.is_flushed() {
             self.turn(false).await?;
         }

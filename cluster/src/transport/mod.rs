@@ -8,27 +8,27 @@
 //!
 //! So an election waits for no user work, and a call for no snapshot (LESSONS §11). Whoever has something to say dials;
 //! a connection carries what its dialler says. It begins with a hello both ways ([`hello`]): another cluster, a
-//! format that is too old or too new, this node's own id or an older life of a node is refused by name ([`Refusal`]).
+//! format that is too old or too new, this node's own id or an older life of a node is refused by name ([`Rejection`]).
 //!
-//! Absent: names of groups, replicas and services. Addresses come from the [`Book`] at each dial, trust from the keyring.
+//! Absent: names of groups, replicas and services. Addresses come from the [`AddressLookup`] at each dial, trust from the keyring.
 
 mod accept;
-mod ask;
 mod backoff;
 mod calls;
+mod connection_guard;
 mod control;
 mod counters;
 mod dial;
 mod frame;
 mod hello;
-mod hold;
-mod line;
 mod link;
 mod network;
+mod one_shot;
 mod peer;
 mod queue;
+mod wait_queue;
 
-mod refusal;
+mod rejection;
 mod shared;
 mod snapshots;
 mod socket;
@@ -36,12 +36,12 @@ mod socket;
 mod tests;
 mod throttle;
 
-pub use ask::{ask, knock};
 pub use counters::Counters;
 pub use frame::BODY_BYTES_MAX;
-pub use network::{Network, State};
-pub use refusal::{OTHER_FORMAT, OTHER_SECRET, Refusal, Refused};
-pub use snapshots::{Cargo, Freight, NOT_TAKEN};
+pub use network::{Network, PeerStatus};
+pub use one_shot::{ask, knock};
+pub use rejection::{OTHER_FORMAT, OTHER_SECRET, Rejection, RejectionRecord};
+pub use snapshots::{NOT_TAKEN, OutgoingSnapshot, SnapshotData};
 pub use socket::Socket;
 
 use async_trait::async_trait;
@@ -71,7 +71,7 @@ impl Me {
 }
 
 /// `host:port` of a node, from the registry. Asked at each dial, and before anything is sent to a node not yet known.
-pub type Book = Arc<dyn Fn(NodeId) -> Option<String> + Send + Sync>;
+pub type AddressLookup = Arc<dyn Fn(NodeId) -> Option<String> + Send + Sync>;
 
 /// What other nodes' words come to.
 #[async_trait]

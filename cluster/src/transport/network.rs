@@ -1,14 +1,14 @@
 //! The whole of it, as a node holds it.
 
-use super::counters::{Counters, Counting, count};
+use super::connection_guard::Secrets;
+use super::counters::{AtomicCounters, Counters, count};
 use super::dial::{self, Dial};
-use super::hold::Secrets;
-use super::line::Line;
-use super::refusal::{Ledger, Refused};
-use super::shared::{Limits, Shared};
+use super::rejection::{RejectionLog, RejectionRecord};
+use super::shared::{Limits, NetworkState};
 use super::socket::Socket;
 use super::throttle::Throttle;
-use super::{Book, CallError, Freight, Inbound, Me, accept, control, snapshots};
+use super::wait_queue::WaitQueue;
+use super::{AddressLookup, CallError, Inbound, Me, OutgoingSnapshot, accept, control, snapshots};
 use crate::trust::Keyring;
 use bytes::Bytes;
 use rand::rngs::SmallRng;
@@ -28,13 +28,13 @@ use wire::ids::NodeId;
 /// All connections of this node with others. Clones are the same; when the last is dropped, everything ends.
 #[derive(Clone)]
 pub struct Network {
-    shared: Arc<Shared>,
+    shared: Arc<NetworkState>,
     /// What it dials by; none in tests without TLS.
     keyring: Option<Keyring>,
     _stop: Arc<StopOnDrop>,
 }
 
-struct StopOnDrop(Arc<Shared>);
+struct StopOnDrop(Arc<NetworkState>);
 
 impl Drop for StopOnDrop {
     fn drop(&mut self) {
@@ -44,12 +44,12 @@ impl Drop for StopOnDrop {
 
 /// A known node, as seen from here.
 #[derive(Clone, Debug)]
-pub struct State {
+pub struct PeerStatus {
     pub node: NodeId,
     /// Since something came from it.
     pub heard: Option<Duration>,
     /// Why it is not connected.
-    pub trouble: Option<String>,
+    pub last_error: Option<String>,
 }
 
 impl Network {
@@ -57,14 +57,14 @@ impl Network {
     pub fn start(
         me: Me,
         keyring: Keyring,
-        book: Book,
+        address_of: AddressLookup,
         inbound: Arc<dyn Inbound>,
         move_bytes_per_second: u64,
     ) -> io::Result<Network> {
         let secrets = keyring.watch();
         let dial = dial::over_tls(keyring.clone());
         let limits = Limits { move_bytes_per_second, ..Limits::default() };
-        let network = Network::start_with(me, dial, secrets, book, inbound, limits)?;
+        let network = Network::start_with(me, dial, secrets, address_of, inbound, limits)?;
         Ok(Network { keyring: Some(keyring), ..network })
     }
 
@@ -72,17 +72,17 @@ impl Network {
         me: Me,
         dial: Dial,
         secrets: Secrets,
-        book: Book,
+        address_of: AddressLookup,
         inbound: Arc<dyn Inbound>,
         limits: Limits,
     ) -> io::Result<Network> {
         let stopped = watch::Sender::new(false);
         let (peers_runtime, peers_thread) = spawn_peers_thread(stopped.subscribe())?;
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(NetworkState {
             me,
             active: AtomicU32::new(0),
             process: SmallRng::from_os_rng().random::<u64>().max(1),
-            book,
+            address_of,
             dial,
             secrets,
             inbound,
@@ -93,10 +93,10 @@ impl Network {
             stopped,
             leaving: watch::Sender::new(false),
             serving: watch::Sender::new(0),
-            ledger: Ledger::default(),
-            counting: Counting::default(),
+            rejections: RejectionLog::default(),
+            counters: AtomicCounters::default(),
             asking: Arc::new(Semaphore::new(limits.asking)),
-            incoming: Line::new(limits.snapshots),
+            incoming: WaitQueue::new(limits.snapshots),
             throttle: Throttle::new(limits.snapshot_bytes_per_second, limits.move_bytes_per_second),
             limits,
         });
@@ -114,12 +114,12 @@ impl Network {
     }
 
     /// These nodes are the cluster now: connections to all of them are opened and kept, those with others end.
-    pub fn know(&self, nodes: Vec<NodeId>) {
-        self.shared.know(&nodes);
+    pub fn set_peers(&self, nodes: Vec<NodeId>) {
+        self.shared.set_peers(&nodes);
     }
 
     /// The cluster writes this format: who does not know it is refused from now on.
-    pub fn speak(&self, active: Format) {
+    pub fn set_active_format(&self, active: Format) {
         self.shared.active.fetch_max(active.0, Relaxed);
     }
 
@@ -130,26 +130,26 @@ impl Network {
 
     /// Calls a node. Dropping this cancels the call.
     pub async fn call(&self, to: NodeId, kind: u8, body: Bytes, deadline: Instant) -> Result<Bytes, CallError> {
-        let peer = self.shared.reachable(to).ok_or_else(|| no_way(to))?;
+        let peer = self.shared.reachable(to).ok_or_else(|| no_address(to))?;
         let answer = peer.calls.call(kind, body, deadline).await;
         if let Err(CallError::Refused(error)) = &answer
             && error.is(&wire::error::reasons::OVERLOADED)
         {
-            count(&self.shared.counting.calls_overloaded);
+            count(&self.shared.counters.calls_overloaded);
         }
         answer
     }
 
     /// Sends a snapshot to a node as soon as it has room, and waits until it is taken. The urgent go first.
-    pub async fn snapshot(&self, to: NodeId, urgent: bool, freight: Freight) -> Result<(), CallError> {
-        let peer = self.shared.reachable(to).ok_or_else(|| no_way(to))?;
-        snapshots::send(&self.shared, &peer, freight, urgent).await
+    pub async fn snapshot(&self, to: NodeId, urgent: bool, snapshot: OutgoingSnapshot) -> Result<(), CallError> {
+        let peer = self.shared.reachable(to).ok_or_else(|| no_address(to))?;
+        snapshots::send(&self.shared, &peer, snapshot, urgent).await
     }
 
     /// How badly the snapshots sent from here have to hurry: see [`crate::consensus::GroupView::pressure`]. `calm`: no group
     /// led here lacks a copy.
-    pub fn hurry_snapshots(&self, pressure: u8, calm: bool) {
-        self.shared.throttle.hurry(pressure, calm);
+    pub fn set_snapshot_pressure(&self, pressure: u8, fully_replicated: bool) {
+        self.shared.throttle.set_pressure(pressure, fully_replicated);
     }
 
     /// Time since anything came from the node on lane 1, where a living node is heard every 250 ms.
@@ -158,24 +158,24 @@ impl Network {
     }
 
     /// All known nodes.
-    pub fn states(&self) -> Vec<State> {
+    pub fn states(&self) -> Vec<PeerStatus> {
         let peers = self.shared.peers.read().unwrap_or_else(PoisonError::into_inner);
-        let state = |(&node, peer): (&NodeId, &Arc<super::peer::Peer>)| State {
+        let state = |(&node, peer): (&NodeId, &Arc<super::peer::Peer>)| PeerStatus {
             node,
             heard: peer.heard(),
-            trouble: peer.trouble(),
+            last_error: peer.last_error(),
         };
         peers.iter().map(state).collect()
     }
 
     /// The last refusal between this node and each address, until a connection with it works.
-    pub fn refusals(&self) -> Vec<Refused> {
-        self.shared.ledger.last()
+    pub fn rejections(&self) -> Vec<RejectionRecord> {
+        self.shared.rejections.last()
     }
 
     pub fn counters(&self) -> Counters {
-        let refused: BTreeMap<_, _> = self.shared.ledger.counted();
-        self.shared.counting.now(refused)
+        let refused: BTreeMap<_, _> = self.shared.rejections.counted();
+        self.shared.counters.now(refused)
     }
 
     #[cfg(test)]
@@ -197,16 +197,16 @@ impl Network {
     }
 }
 
-fn no_way(to: NodeId) -> CallError {
+fn no_address(to: NodeId) -> CallError {
     CallError::NotSent(format!("nobody knows an address of {to}, or it is this node"))
 }
 
 /// A runtime for lane 1 alone: what else the node does can delay no election.
 fn spawn_peers_thread(mut stopped: watch::Receiver<bool>) -> io::Result<(Handle, JoinHandle<()>)> {
-    let (tell, told) = std::sync::mpsc::channel();
+    let (handle_sender, handle_receiver) = std::sync::mpsc::channel();
     let run = move || {
         let runtime = Builder::new_current_thread().enable_all().build();
-        let _ = tell.send(runtime.as_ref().map(|runtime| runtime.handle().clone()).map_err(|why| why.kind()));
+        let _ = handle_sender.send(runtime.as_ref().map(|runtime| runtime.handle().clone()).map_err(|why| why.kind()));
         if let Ok(runtime) = runtime {
             let _ = runtime.block_on(stopped.wait_for(|stopped| *stopped));
             // A name being looked up must not hold up the end.
@@ -214,5 +214,5 @@ fn spawn_peers_thread(mut stopped: watch::Receiver<bool>) -> io::Result<(Handle,
         }
     };
     let thread = thread::Builder::new().name("peers".into()).spawn(run)?;
-    Ok((told.recv().map_err(io::Error::other)??, thread))
+    Ok((handle_receiver.recv().map_err(io::Error::other)??, thread))
 }

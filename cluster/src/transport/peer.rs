@@ -1,10 +1,10 @@
 //! Another node, as this one knows it: what waits for it, when it was last heard.
 
 use super::calls::Calls;
-use super::hold::Lives;
-use super::line::Line;
+use super::connection_guard::PeerLifecycle;
 use super::locked;
 use super::queue::Queue;
+use super::wait_queue::WaitQueue;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::{Duration, Instant};
@@ -13,31 +13,31 @@ use wire::ids::NodeId;
 
 pub struct Peer {
     pub node: NodeId,
-    pub lives: Lives,
+    pub lifecycle: PeerLifecycle,
     born: Instant,
     /// Milliseconds from `born`, one more; 0 = never.
     heard: AtomicU64,
     /// How often lane 1 came up: whoever waits to try again need not wait longer.
     pub opened: AtomicU64,
     /// It dialled us: so it can be dialled.
-    pub poke: Notify,
-    trouble: Mutex<Option<String>>,
+    pub dialled_in: Notify,
+    last_error: Mutex<Option<String>>,
     pub raft: Queue,
     pub calls: Calls,
     /// Snapshots on their way to it.
-    pub snapshots: Line,
+    pub snapshots: WaitQueue,
 }
 
 impl Peer {
-    pub fn new(node: NodeId, raft: Queue, calls: Calls, snapshots: Line) -> Peer {
+    pub fn new(node: NodeId, raft: Queue, calls: Calls, snapshots: WaitQueue) -> Peer {
         Peer {
             node,
-            lives: Lives::default(),
+            lifecycle: PeerLifecycle::default(),
             born: Instant::now(),
             heard: AtomicU64::new(0),
             opened: AtomicU64::new(0),
-            poke: Notify::new(),
-            trouble: Mutex::new(None),
+            dialled_in: Notify::new(),
+            last_error: Mutex::new(None),
             raft,
             calls,
             snapshots,
@@ -45,7 +45,7 @@ impl Peer {
     }
 
     /// Something came from it on lane 1.
-    pub fn hears(&self) {
+    pub fn record_activity(&self) {
         self.heard.store(self.born.elapsed().as_millis() as u64 + 1, Relaxed);
     }
 
@@ -55,12 +55,12 @@ impl Peer {
     }
 
     /// Why lane 1 is not open, if it is known not to be.
-    pub fn trouble(&self) -> Option<String> {
-        locked(&self.trouble).clone()
+    pub fn last_error(&self) -> Option<String> {
+        locked(&self.last_error).clone()
     }
 
     /// Tells what it was before.
-    pub fn set_trouble(&self, trouble: Option<String>) -> Option<String> {
-        std::mem::replace(&mut *locked(&self.trouble), trouble)
+    pub fn set_last_error(&self, last_error: Option<String>) -> Option<String> {
+        std::mem::replace(&mut *locked(&self.last_error), last_error)
     }
 }

@@ -19,7 +19,7 @@ pub enum Dropped {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Way {
+enum LinkState {
     /// Being dialled: what comes now leaves as soon as there is a connection.
     Dialling,
     Open,
@@ -27,8 +27,8 @@ enum Way {
     Down,
 }
 
-struct Waiting {
-    way: Way,
+struct QueueState {
+    link_state: LinkState,
     /// While the way is open.
     link: Weak<Mutex<Link>>,
     frames: Vec<Bytes>,
@@ -37,14 +37,14 @@ struct Waiting {
 }
 
 pub struct Queue {
-    waiting: Mutex<Waiting>,
+    waiting: Mutex<QueueState>,
     filled: Notify,
     bytes_max: usize,
 }
 
 impl Queue {
     pub fn new(bytes_max: usize) -> Queue {
-        let waiting = Waiting { way: Way::Dialling, link: Weak::new(), frames: Vec::new(), bytes: 0 };
+        let waiting = QueueState { link_state: LinkState::Dialling, link: Weak::new(), frames: Vec::new(), bytes: 0 };
         Queue { waiting: Mutex::new(waiting), filled: Notify::new(), bytes_max }
     }
 
@@ -68,7 +68,7 @@ impl Queue {
             return Err(Dropped::TooLong);
         }
         let mut waiting = locked(&self.waiting);
-        if waiting.way == Way::Down {
+        if waiting.link_state == LinkState::Down {
             return Err(Dropped::Unreachable);
         }
         // One frame is always taken, or a long one could never leave.
@@ -77,7 +77,7 @@ impl Queue {
         }
         waiting.bytes += frame.len();
         waiting.frames.push(frame);
-        if waiting.way == Way::Open && waiting.frames.len() == 1 {
+        if waiting.link_state == LinkState::Open && waiting.frames.len() == 1 {
             drop(waiting);
             self.filled.notify_one();
         }
@@ -99,12 +99,12 @@ impl Queue {
     }
 
     pub fn dialling(&self) {
-        locked(&self.waiting).way = Way::Dialling;
+        locked(&self.waiting).link_state = LinkState::Dialling;
     }
 
     pub fn opened(&self, link: Weak<Mutex<Link>>) {
         let mut waiting = locked(&self.waiting);
-        (waiting.way, waiting.link) = (Way::Open, link);
+        (waiting.link_state, waiting.link) = (LinkState::Open, link);
         if !waiting.frames.is_empty() {
             self.filled.notify_one();
         }
@@ -113,7 +113,7 @@ impl Queue {
     /// Drops what waits; says how much that was.
     pub fn closed(&self) -> usize {
         let mut waiting = locked(&self.waiting);
-        (waiting.way, waiting.bytes) = (Way::Down, 0);
+        (waiting.link_state, waiting.bytes) = (LinkState::Down, 0);
         std::mem::take(&mut waiting.frames).len()
     }
 }

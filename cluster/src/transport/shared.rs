@@ -1,16 +1,16 @@
 //! What all connections of a node share: who it is, whom it knows, what it counts.
 
 use super::calls::{self, Calls};
-use super::counters::{Counting, count};
+use super::connection_guard::Secrets;
+use super::counters::{AtomicCounters, count};
 use super::dial::Dial;
-use super::hello::{Hello, Lane, NoLink};
-use super::hold::Secrets;
-use super::line::Line;
+use super::hello::{ConnectError, ConnectionClass, Hello};
 use super::peer::Peer;
 use super::queue::Queue;
-use super::refusal::{Ledger, Refusal};
+use super::rejection::{Rejection, RejectionLog};
 use super::throttle::Throttle;
-use super::{Book, Inbound, Me, control};
+use super::wait_queue::WaitQueue;
+use super::{AddressLookup, Inbound, Me, control};
 use futures::FutureExt;
 use std::collections::BTreeMap;
 use std::panic::AssertUnwindSafe;
@@ -40,7 +40,7 @@ pub struct Limits {
     /// Strangers with a question, at a time.
     pub asking: usize,
     /// An asking connection without a question is closed.
-    pub asking_idle: Duration,
+    pub one_shot_idle: Duration,
     /// Snapshots coming in, at a time.
     pub snapshots: usize,
     /// A snapshot's other side says something at least this often, or a third of it.
@@ -60,7 +60,7 @@ impl Default for Limits {
             calls: 4096,
             call_bytes: 64 << 20,
             asking: 64,
-            asking_idle: Duration::from_secs(30),
+            one_shot_idle: Duration::from_secs(30),
             snapshots: 2,
             snapshot_silence: Duration::from_secs(10),
             snapshot_bytes_per_second: 64 << 20,
@@ -72,13 +72,13 @@ impl Default for Limits {
 /// Snapshots to one peer at a time: as many as it takes at once, or its line would hold connections.
 const SNAPSHOTS_TO_A_PEER: usize = 2;
 
-pub struct Shared {
+pub struct NetworkState {
     pub me: Me,
     /// What is written in the cluster: formats before it are spoken no more.
     pub active: AtomicU32,
     /// Random: see [`Hello::process`].
     pub process: u64,
-    pub book: Book,
+    pub address_of: AddressLookup,
     pub dial: Dial,
     pub secrets: Secrets,
     pub inbound: Arc<dyn Inbound>,
@@ -94,26 +94,26 @@ pub struct Shared {
     pub leaving: watch::Sender<bool>,
     /// Lanes on which nodes call this one.
     pub serving: watch::Sender<usize>,
-    pub ledger: Ledger,
-    pub counting: Counting,
+    pub rejections: RejectionLog,
+    pub counters: AtomicCounters,
     pub asking: Arc<Semaphore>,
     /// Snapshots coming in.
-    pub incoming: Line,
+    pub incoming: WaitQueue,
     pub throttle: Throttle,
 }
 
 /// Programs that are too far apart say nothing else to each other.
-pub fn judge_formats(ours: Formats, theirs: &Hello) -> Result<(), Refusal> {
+pub fn check_formats(ours: Formats, theirs: &Hello) -> Result<(), Rejection> {
     match ours.common(theirs.formats) {
         Some(_) => Ok(()),
-        None => Err(Refusal::Version { theirs: theirs.formats, ours }),
+        None => Err(Rejection::Version { theirs: theirs.formats, ours }),
     }
 }
 
-impl Shared {
-    pub fn hello(&self, lane: Lane) -> Hello {
+impl NetworkState {
+    pub fn hello(&self, class: ConnectionClass) -> Hello {
         let Me { cluster, node, incarnation, .. } = self.me;
-        Hello { formats: self.formats(), cluster, node, incarnation, process: self.process, lane }
+        Hello { formats: self.formats(), cluster, node, incarnation, process: self.process, class }
     }
 
     /// What this node speaks with others.
@@ -129,20 +129,20 @@ impl Shared {
     }
 
     /// What is wrong with another, by its hello alone.
-    pub fn judge(&self, theirs: &Hello) -> Result<(), Refusal> {
-        judge_formats(self.formats(), theirs)?;
+    pub fn check_hello(&self, theirs: &Hello) -> Result<(), Rejection> {
+        check_formats(self.formats(), theirs)?;
         let Some(ours) = self.me.cluster else {
             // Two that wait for their cluster may ask each other how they wait; neither speaks for any.
-            return match (theirs.cluster, theirs.lane) {
-                (None, Lane::Ask) => Ok(()),
-                _ => Err(Refusal::Joining),
+            return match (theirs.cluster, theirs.class) {
+                (None, ConnectionClass::OneShot) => Ok(()),
+                _ => Err(Rejection::Joining),
             };
         };
         match theirs.cluster {
-            Some(theirs) if theirs != ours => Err(Refusal::OtherCluster { theirs, ours }),
-            None if theirs.lane == Lane::Ask => Ok(()),
-            None => Err(Refusal::NotJoined),
-            Some(_) if theirs.node == self.me.node => Err(Refusal::OwnNode(theirs.node)),
+            Some(theirs) if theirs != ours => Err(Rejection::OtherCluster { theirs, ours }),
+            None if theirs.class == ConnectionClass::OneShot => Ok(()),
+            None => Err(Rejection::NotJoined),
+            Some(_) if theirs.node == self.me.node => Err(Rejection::OwnNode(theirs.node)),
             Some(_) => Ok(()),
         }
     }
@@ -153,7 +153,7 @@ impl Shared {
 
     /// A peer to send to: known, or with an address.
     pub fn reachable(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
-        self.known(node).or_else(|| (self.book)(node).and_then(|_| self.peer(node)))
+        self.known(node).or_else(|| (self.address_of)(node).and_then(|_| self.peer(node)))
     }
 
     /// The peer, made known if it is not: from then on lane 1 to it is kept. `None`: this node itself, or it stops.
@@ -167,15 +167,20 @@ impl Shared {
         }
         let (calls, asked) = Calls::new(self.limits.calls, self.limits.call_bytes);
         let queue = Queue::new(self.limits.raft_queue_bytes);
-        let peer = Arc::new(Peer::new(node, queue, calls, Line::new(SNAPSHOTS_TO_A_PEER)));
+        let peer = Arc::new(Peer::new(node, queue, calls, WaitQueue::new(SNAPSHOTS_TO_A_PEER)));
         peers.insert(node, peer.clone());
-        self.guard(&self.peers_runtime, &peer, control::keep(self.clone(), peer.clone()));
-        self.guard(&self.runtime, &peer, calls::keep(self.clone(), peer.clone(), asked));
+        self.supervise(&self.peers_runtime, &peer, control::keep(self.clone(), peer.clone()));
+        self.supervise(&self.runtime, &peer, calls::keep(self.clone(), peer.clone(), asked));
         Some(peer)
     }
 
     /// A task of a peer that panics takes the peer along, and it is known anew: the node never goes on without a lane.
-    fn guard(self: &Arc<Self>, runtime: &Handle, peer: &Arc<Peer>, task: impl Future<Output = ()> + Send + 'static) {
+    fn supervise(
+        self: &Arc<Self>,
+        runtime: &Handle,
+        peer: &Arc<Peer>,
+        task: impl Future<Output = ()> + Send + 'static,
+    ) {
         let (shared, peer) = (self.clone(), peer.clone());
         runtime.spawn(async move {
             if AssertUnwindSafe(task).catch_unwind().await.is_err() {
@@ -186,7 +191,7 @@ impl Shared {
                     peers.remove(&peer.node);
                 }
                 drop(peers);
-                peer.lives.leave();
+                peer.lifecycle.leave();
                 if known {
                     shared.peer(peer.node);
                 }
@@ -195,7 +200,7 @@ impl Shared {
     }
 
     /// Exactly these are known from now on.
-    pub fn know(self: &Arc<Self>, nodes: &[NodeId]) {
+    pub fn set_peers(self: &Arc<Self>, nodes: &[NodeId]) {
         let mut left = Vec::new();
         self.peers.write().unwrap_or_else(PoisonError::into_inner).retain(|node, peer| {
             let stays = nodes.contains(node);
@@ -204,7 +209,7 @@ impl Shared {
             }
             stays
         });
-        left.iter().for_each(|peer| peer.lives.leave());
+        left.iter().for_each(|peer| peer.lifecycle.leave());
         for &node in nodes {
             self.peer(node);
         }
@@ -214,7 +219,7 @@ impl Shared {
     pub fn stop(&self) {
         self.stopped.send_replace(true);
         let peers = std::mem::take(&mut *self.peers.write().unwrap_or_else(PoisonError::into_inner));
-        peers.values().for_each(|peer| peer.lives.leave());
+        peers.values().for_each(|peer| peer.lifecycle.leave());
         let thread = self.peers_thread.lock().unwrap_or_else(PoisonError::into_inner).take();
         // What its tasks held is let go when it has ended; the last to hold all this may be one of them.
         if let Some(thread) = thread.filter(|thread| thread.thread().id() != thread::current().id()) {
@@ -223,10 +228,10 @@ impl Shared {
     }
 
     /// A try to connect came to nothing.
-    pub fn failed(&self, address: &str, why: &NoLink) {
-        count(&self.counting.failed);
-        if let NoLink::Refused(refusal) = why {
-            self.ledger.add(address.to_string(), refusal);
+    pub fn failed(&self, address: &str, why: &ConnectError) {
+        count(&self.counters.failed);
+        if let ConnectError::Refused(rejection) = why {
+            self.rejections.add(address.to_string(), rejection);
         }
     }
 }

@@ -55,8 +55,8 @@ pub fn tune(tcp: &TcpStream) -> io::Result<()> {
 pub fn rehome(stream: &mut dyn Socket) -> io::Result<()> {
     if let Some(tcp) = stream.tcp() {
         // A second descriptor of the same connection; the first is forgotten and closed with the old value.
-        let twin = std::net::TcpStream::from(tcp.as_fd().try_clone_to_owned()?);
-        *tcp = TcpStream::from_std(twin)?;
+        let duplicate = std::net::TcpStream::from(tcp.as_fd().try_clone_to_owned()?);
+        *tcp = TcpStream::from_std(duplicate)?;
     }
     Ok(())
 }

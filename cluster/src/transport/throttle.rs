@@ -23,27 +23,27 @@ const REST_MAX: Duration = Duration::from_secs(10);
 pub struct Throttle {
     bytes_per_second: u64,
     /// While no group lacks a copy: such a move is worth no slower calls, and each byte of it is compacted several times.
-    calm_bytes_per_second: u64,
+    rebalance_bytes_per_second: u64,
     /// 0 to 8.
     pressure: AtomicU8,
-    calm: AtomicBool,
+    fully_replicated: AtomicBool,
     /// Until when what was sent so far has to be rested from.
     rests_until: Mutex<Option<Instant>>,
 }
 
 impl Throttle {
-    pub fn new(bytes_per_second: u64, calm_bytes_per_second: u64) -> Throttle {
+    pub fn new(bytes_per_second: u64, rebalance_bytes_per_second: u64) -> Throttle {
         Throttle {
             bytes_per_second: bytes_per_second.max(1),
-            calm_bytes_per_second: calm_bytes_per_second.max(1),
+            rebalance_bytes_per_second: rebalance_bytes_per_second.max(1),
             pressure: AtomicU8::new(0),
-            calm: AtomicBool::new(false),
+            fully_replicated: AtomicBool::new(false),
             rests_until: Mutex::new(None),
         }
     }
 
-    pub fn hurry(&self, pressure: u8, calm: bool) {
-        self.calm.store(calm, Relaxed);
+    pub fn set_pressure(&self, pressure: u8, fully_replicated: bool) {
+        self.fully_replicated.store(fully_replicated, Relaxed);
         self.pressure.store(pressure, Relaxed);
     }
 
@@ -55,9 +55,12 @@ impl Throttle {
         }
         let times = f64::from(1u32 << pressure.saturating_sub(1));
         let share = (SHARE * times).min(1.0);
-        let calm = pressure <= 1 && self.calm.load(Relaxed);
-        let rate =
-            if calm { self.calm_bytes_per_second } else { self.bytes_per_second.max(self.calm_bytes_per_second) };
+        let fully_replicated = pressure <= 1 && self.fully_replicated.load(Relaxed);
+        let rate = if fully_replicated {
+            self.rebalance_bytes_per_second
+        } else {
+            self.bytes_per_second.max(self.rebalance_bytes_per_second)
+        };
         let for_others = took.mul_f64(1.0 / share - 1.0);
         let at_that_rate = Duration::from_secs_f64(bytes as f64 / (rate as f64 * times));
         let rest = for_others.max(at_that_rate.saturating_sub(took)).min(REST_MAX);
@@ -90,7 +93,7 @@ mod tests {
     fn a_move_for_balance_takes_its_time_until_the_log_presses() {
         for (pressure, rest_ms) in [(1, 790), (2, 5), (4, 0)] {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
-            throttle.hurry(pressure, true);
+            throttle.set_pressure(pressure, true);
             assert_eq!((throttle.rest(80, 10 * MS, start) - start).as_millis(), rest_ms);
         }
     }
@@ -111,13 +114,13 @@ mod tests {
     fn the_rate_rises_with_pressure_until_nothing_is_left_to_others() {
         let rest = |pressure| {
             let (throttle, start) = (Throttle::new(1000, 100), Instant::now());
-            throttle.hurry(pressure, false);
+            throttle.set_pressure(pressure, false);
             throttle.rest(80, Duration::ZERO, start) - start
         };
         assert_eq!([0, 1, 2, 3, 4, 8].map(rest), [80, 80, 40, 20, 0, 0].map(|ms| ms * MS));
         let share = |pressure| {
             let (throttle, start) = (Throttle::new(u64::MAX, 100), Instant::now());
-            throttle.hurry(pressure, false);
+            throttle.set_pressure(pressure, false);
             (throttle.rest(80, 100 * MS, start) - start).as_millis()
         };
         assert_eq!([0, 1, 2, 3, 4, 8].map(share), [200, 200, 50, 0, 0, 0]);

@@ -90,8 +90,8 @@ fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
         if line.is_empty() || line.starts_with('#') {
             continue;
         }
-        let told = |error| FileError::Line { path: path.into(), line: at + 1, error };
-        secrets.push(Secret::parse(line).map_err(told)?);
+        let line_error = |error| FileError::Line { path: path.into(), line: at + 1, error };
+        secrets.push(Secret::parse(line).map_err(line_error)?);
     }
     if secrets.len() > LINES_MAX {
         return Err(FileError::TooMuch(path.into()));
@@ -115,7 +115,7 @@ pub fn load_or_create(path: &Path) -> Result<Secrets, FileError> {
 
 /// The secrets of a data folder, at a node's start: its own file, which rotations rewrite. A folder without one takes
 /// over what `given` holds (`--secret-file`); without that either, one that may found a cluster (`fresh`) gets a new secret.
-pub fn settle(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets, FileError> {
+pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets, FileError> {
     let path = folder.join(FILE);
     match (load(&path), given) {
         (Err(FileError::Missing(_)), Some(given)) => {
@@ -164,6 +164,8 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
     fs::File::open(folder)?.sync_all()
 }
 
+pub use self::init as settle; // TEMPORARY-ALIAS
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -195,17 +197,17 @@ mod tests {
     fn a_folder_keeps_the_secret_it_has() {
         let folder = folder("settled");
         let given = folder.join("given");
-        assert!(matches!(settle(&folder, None, Fresh::MustExist), Err(FileError::Missing(_))));
+        assert!(matches!(init(&folder, None, Fresh::MustExist), Err(FileError::Missing(_))));
         assert!(
-            matches!(settle(&folder, Some(&given), Fresh::MayCreate), Err(FileError::Missing(path)) if path == given)
+            matches!(init(&folder, Some(&given), Fresh::MayCreate), Err(FileError::Missing(path)) if path == given)
         );
         let first = load_or_create(&given).unwrap();
-        assert_eq!(settle(&folder, Some(&given), Fresh::MustExist).unwrap(), first);
+        assert_eq!(init(&folder, Some(&given), Fresh::MustExist).unwrap(), first);
         // The cluster rotated since; whoever starts the node still names the old file.
         let rotated = Secrets::new(Secret::random(), Vec::new());
         save(&folder.join(FILE), &rotated).unwrap();
-        assert_eq!(settle(&folder, Some(&given), Fresh::MustExist).unwrap(), rotated);
-        assert_eq!(settle(&folder, None, Fresh::MayCreate).unwrap(), rotated);
+        assert_eq!(init(&folder, Some(&given), Fresh::MustExist).unwrap(), rotated);
+        assert_eq!(init(&folder, None, Fresh::MayCreate).unwrap(), rotated);
         fs::remove_dir_all(&folder).unwrap();
     }
 
@@ -214,7 +216,7 @@ mod tests {
         let folder = folder("spoiled");
         let path = folder.join(FILE);
         let good = Secret::random().text();
-        for (text, told) in [
+        for (text, line_error) in [
             (String::new(), "holds no secret"),
             ("# a remark\n\n".into(), "holds no secret"),
             (format!("{good}\n\ncms_12\n"), "line 3: a cluster secret has 72 digits"),
@@ -223,7 +225,7 @@ mod tests {
         ] {
             fs::write(&path, &text).unwrap();
             let error = load_or_create(&path).unwrap_err().to_string();
-            assert!(error.contains(told) && error.contains("/secret"), "{error}");
+            assert!(error.contains(line_error) && error.contains("/secret"), "{error}");
             assert_eq!(fs::read_to_string(&path).unwrap(), text);
         }
         fs::write(&path, format!("# new\n {good} \n")).unwrap();

@@ -17,18 +17,18 @@ use tokio::sync::watch;
 /// Clones share one: [`Keyring::replace`] changes it for all, and connections made from then on go by it.
 #[derive(Clone)]
 pub struct Keyring {
-    held: Arc<RwLock<Arc<Held>>>,
+    held: Arc<RwLock<Arc<KeyringState>>>,
     drops: Arc<watch::Sender<u64>>,
 }
 
-struct Held {
+struct KeyringState {
     secrets: Secrets,
     ca_pem: String,
     configs: Configs,
 }
 
-impl Held {
-    fn new(mut secrets: Secrets) -> Result<Held, TrustError> {
+impl KeyringState {
+    fn new(mut secrets: Secrets) -> Result<KeyringState, TrustError> {
         let Secrets { current, accepted, .. } = &mut secrets;
         accepted.retain(|secret| secret != current);
         let (mut certificates, mut ca_pem) = (Vec::new(), String::new());
@@ -38,7 +38,7 @@ impl Held {
             certificates.push((authority.certificate(), authority.mint()?));
         }
         let configs = Configs::new(&certificates)?;
-        Ok(Held { ca_pem, configs, secrets })
+        Ok(KeyringState { ca_pem, configs, secrets })
     }
 
     fn all(&self) -> impl Iterator<Item = &Secret> {
@@ -54,7 +54,7 @@ impl Keyring {
 
     /// Under what a file holds; a change of secrets goes there too.
     pub fn holding(secrets: Secrets) -> Result<Keyring, TrustError> {
-        let held = Arc::new(Held::new(secrets)?);
+        let held = Arc::new(KeyringState::new(secrets)?);
         Ok(Keyring { held: Arc::new(RwLock::new(held)), drops: Arc::new(watch::Sender::new(0)) })
     }
 
@@ -67,7 +67,7 @@ impl Keyring {
 
     /// From now on these; no file is written. When it fails, nothing has changed.
     pub fn replace(&self, current: Secret, accepted: Vec<Secret>) -> Result<(), TrustError> {
-        self.hold(Held::new(self.secrets().with(current, accepted))?);
+        self.hold(KeyringState::new(self.secrets().with(current, accepted))?);
         Ok(())
     }
 
@@ -80,7 +80,7 @@ impl Keyring {
     /// under the current secret is to be sealed anew.
     pub fn follow(&self, rotation: &Rotation) -> Result<bool, FollowError> {
         let Some(wanted) = rotation.wants(&self.secrets())? else { return Ok(false) };
-        let held = Held::new(wanted)?;
+        let held = KeyringState::new(wanted)?;
         if let Some(path) = &held.secrets.file {
             file::save(path, &held.secrets)?;
         }
@@ -88,7 +88,7 @@ impl Keyring {
         Ok(true)
     }
 
-    fn hold(&self, held: Held) {
+    fn hold(&self, held: KeyringState) {
         let held = Arc::new(held);
         let before = std::mem::replace(&mut *self.held.write().unwrap_or_else(PoisonError::into_inner), held.clone());
         if before.all().any(|old| held.all().all(|kept| kept != old)) {
@@ -134,10 +134,10 @@ impl Keyring {
     /// The configuration for what a caller asks to speak, by the protocols (ALPN) it names; `None`: nothing of ours.
     ///
     /// Asked before the handshake: rustls itself lets a caller in who names no protocol at all.
-    pub fn server_for<'a>(&self, mut offered: impl Iterator<Item = &'a [u8]>) -> Option<(Spoken, Arc<ServerConfig>)> {
+    pub fn server_for<'a>(&self, mut offered: impl Iterator<Item = &'a [u8]>) -> Option<(Protocol, Arc<ServerConfig>)> {
         offered.find_map(|protocol| match protocol {
-            alpn::NODE => Some((Spoken::Node, self.node_server())),
-            alpn::RPC => Some((Spoken::Rpc, self.rpc_server())),
+            alpn::NODE => Some((Protocol::Node, self.node_server())),
+            alpn::RPC => Some((Protocol::Rpc, self.rpc_server())),
             _ => None,
         })
     }
@@ -163,14 +163,14 @@ impl Keyring {
         sealed::named_in(sealed)
     }
 
-    fn held(&self) -> Arc<Held> {
+    fn held(&self) -> Arc<KeyringState> {
         self.held.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
 /// What a TLS connection is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Spoken {
+pub enum Protocol {
     Node,
     Rpc,
 }

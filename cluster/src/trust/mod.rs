@@ -14,7 +14,7 @@ mod sealed;
 mod secret;
 mod tls;
 
-pub use keyring::{Keyring, Spoken};
+pub use keyring::{Keyring, Protocol};
 pub use secret::{KeyId, Secret, SecretError};
 
 /// The name in every node's certificate.
@@ -49,3 +49,5 @@ pub enum TrustError {
 
 #[cfg(test)]
 mod tests;
+
+pub use self::Protocol as Spoken; // TEMPORARY-ALIAS

@@ -78,9 +78,11 @@ impl Begin {
 /// Begins a change; `keyring` is the leader's. One at a time; the same one may be begun twice.
 pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s: u64) -> Result<(), String> {
     match row {
-        Some(under_way) if under_way.phase != Phase::Closed && under_way.to == begin.to => return Ok(()),
-        Some(under_way) if under_way.phase != Phase::Closed => {
-            let (from, to) = (under_way.from, under_way.to);
+        Some(current_rotation) if current_rotation.phase != Phase::Closed && current_rotation.to == begin.to => {
+            return Ok(());
+        }
+        Some(current_rotation) if current_rotation.phase != Phase::Closed => {
+            let (from, to) = (current_rotation.from, current_rotation.to);
             return Err(format!("the cluster is still changing its secret from {from} to {to}: one change at a time"));
         }
         _ => {}

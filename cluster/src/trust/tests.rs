@@ -94,8 +94,8 @@ async fn who_speaks_another_protocol_is_not_heard() {
         assert!(refused.contains("NoApplicationProtocol"), "{refused}");
     }
     let spoken = |offered: &[&[u8]]| ours.server_for(offered.iter().copied()).map(|(spoken, _)| spoken);
-    assert_eq!(spoken(&[b"h2", alpn::RPC]), Some(Spoken::Rpc));
-    assert_eq!(spoken(&[alpn::NODE]), Some(Spoken::Node));
+    assert_eq!(spoken(&[b"h2", alpn::RPC]), Some(Protocol::Rpc));
+    assert_eq!(spoken(&[alpn::NODE]), Some(Protocol::Node));
     assert_eq!((spoken(&[]), spoken(&[b"commons-node/2"])), (None, None));
 }
 

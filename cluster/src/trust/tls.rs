@@ -34,12 +34,12 @@ impl Configs {
             let key = minted.key.clone_key();
             own.push(Arc::new(CertifiedKey::from_der(vec![minted.certificate.clone()], key, &provider)?));
         }
-        let shown = Shown(roots.subjects().into_iter().zip(own).collect());
-        let (roots, shown) = (Arc::new(roots), Arc::new(shown));
+        let resolver = CertificateResolver(roots.subjects().into_iter().zip(own).collect());
+        let (roots, resolver) = (Arc::new(roots), Arc::new(resolver));
         Ok(Configs {
-            node_client: Arc::new(node_client(&provider, roots.clone(), shown.clone())?),
-            node_server: Arc::new(node_server(&provider, roots, shown.clone())?),
-            rpc_server: Arc::new(rpc_server(&provider, shown)?),
+            node_client: Arc::new(node_client(&provider, roots.clone(), resolver.clone())?),
+            node_server: Arc::new(node_server(&provider, roots, resolver.clone())?),
+            rpc_server: Arc::new(rpc_server(&provider, resolver)?),
         })
     }
 }
@@ -47,15 +47,15 @@ impl Configs {
 fn node_client(
     provider: &Arc<CryptoProvider>,
     roots: Arc<RootCertStore>,
-    shown: Arc<Shown>,
+    resolver: Arc<CertificateResolver>,
 ) -> Result<ClientConfig, TrustError> {
     let trusted = roots.subjects();
     let verifier = WebPkiServerVerifier::builder_with_provider(roots, provider.clone()).build()?;
     let mut config = ClientConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(Hinting { verifier, trusted }))
-        .with_client_cert_resolver(shown);
+        .with_custom_certificate_verifier(Arc::new(HintingVerifier { verifier, trusted }))
+        .with_client_cert_resolver(resolver);
     config.alpn_protocols = vec![alpn::NODE.to_vec()];
     // A resumed session would outlive the secret it was trusted under.
     config.resumption = Resumption::disabled();
@@ -65,21 +65,21 @@ fn node_client(
 fn node_server(
     provider: &Arc<CryptoProvider>,
     roots: Arc<RootCertStore>,
-    shown: Arc<Shown>,
+    resolver: Arc<CertificateResolver>,
 ) -> Result<ServerConfig, TrustError> {
     let verifier = WebPkiClientVerifier::builder_with_provider(roots, provider.clone()).build()?;
     let config = ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&TLS13])?
         .with_client_cert_verifier(verifier)
-        .with_cert_resolver(shown);
+        .with_cert_resolver(resolver);
     Ok(serving(config, alpn::NODE))
 }
 
-fn rpc_server(provider: &Arc<CryptoProvider>, shown: Arc<Shown>) -> Result<ServerConfig, TrustError> {
+fn rpc_server(provider: &Arc<CryptoProvider>, resolver: Arc<CertificateResolver>) -> Result<ServerConfig, TrustError> {
     let config = ServerConfig::builder_with_provider(provider.clone())
         .with_protocol_versions(&[&TLS13])?
         .with_no_client_auth()
-        .with_cert_resolver(shown);
+        .with_cert_resolver(resolver);
     Ok(serving(config, alpn::RPC))
 }
 
@@ -92,9 +92,9 @@ fn serving(mut config: ServerConfig, protocol: &[u8]) -> ServerConfig {
 
 /// Our certificates, each with the name of its authority.
 #[derive(Debug)]
-struct Shown(Vec<(DistinguishedName, Arc<CertifiedKey>)>);
+struct CertificateResolver(Vec<(DistinguishedName, Arc<CertifiedKey>)>);
 
-impl Shown {
+impl CertificateResolver {
     /// The first one the other side trusts. Without any it gets the current one, and refuses it by name.
     fn choose(&self, trusts: impl Fn(&[u8]) -> bool) -> Option<Arc<CertifiedKey>> {
         let trusted = self.0.iter().find(|(authority, _)| trusts(authority.as_ref()));
@@ -102,7 +102,7 @@ impl Shown {
     }
 }
 
-impl ResolvesClientCert for Shown {
+impl ResolvesClientCert for CertificateResolver {
     fn resolve(&self, trusted: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
         self.choose(|authority| trusted.contains(&authority))
     }
@@ -112,7 +112,7 @@ impl ResolvesClientCert for Shown {
     }
 }
 
-impl ResolvesServerCert for Shown {
+impl ResolvesServerCert for CertificateResolver {
     fn resolve(&self, hello: ClientHello<'_>) -> Option<Arc<CertifiedKey>> {
         let trusted = hello.certificate_authorities().unwrap_or_default();
         self.choose(|authority| trusted.iter().any(|name| name.as_ref() == authority))
@@ -121,12 +121,12 @@ impl ResolvesServerCert for Shown {
 
 /// The usual verifier; it also tells the server whom we trust, which the usual one does not.
 #[derive(Debug)]
-struct Hinting {
+struct HintingVerifier {
     verifier: Arc<WebPkiServerVerifier>,
     trusted: Vec<DistinguishedName>,
 }
 
-impl ServerCertVerifier for Hinting {
+impl ServerCertVerifier for HintingVerifier {
     fn verify_server_cert(
         &self,
         certificate: &CertificateDer<'_>,

@@ -1,7 +1,6 @@
 //! Rules that need no world: a few cores on a bench, every message and every fsync by hand.
 
-mod bench;
-mod handing_over;
+mod harness;
 mod incoming;
 mod members;
 mod order;
@@ -10,4 +9,5 @@ mod reading;
 mod restarting;
 mod rollback;
 mod snapshots;
-mod sole;
+mod sole_voter;
+mod transfer;

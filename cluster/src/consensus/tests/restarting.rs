@@ -1,6 +1,6 @@
 //! RAFT §2: what the two disks may say, and what they may not.
 
-use super::bench::{Bench, GROUP, at};
+use super::harness::{GROUP, Harness, at};
 use crate::consensus::*;
 use bytes::Bytes;
 use storage::log::{Entry, EntryKind, HardState, Start};
@@ -28,7 +28,7 @@ fn seed(log: LogSeed, applied: u64, term: u64) -> ReplicaSeed {
         replica: ReplicaId(1),
         log,
         state: StateSeed { applied, applied_term, conf },
-        health: Health::Whole,
+        health: LogHealth::Whole,
     }
 }
 
@@ -104,9 +104,9 @@ fn a_repaired_log_is_never_in_an_older_term_than_its_state() {
 /// Founders begin at (1, 1) with the log cut there; an empty joiner can never replay its way to a membership.
 #[test]
 fn founders_begin_behind_one_and_joiners_know_nobody() {
-    let bench = Bench::of(3);
-    assert_eq!(bench.view(1).last, Index(1));
-    let mut joiner = Bench::of(0);
+    let harness = Harness::of(3);
+    assert_eq!(harness.view(1).last, Index(1));
+    let mut joiner = Harness::of(0);
     joiner.open(ReplicaSeed::joiner(GROUP, ReplicaId(9)));
     joiner.wait_out_refusals();
     joiner.ticks(100);
@@ -118,39 +118,39 @@ fn founders_begin_behind_one_and_joiners_know_nobody() {
 /// A kept commit covers a change of membership that is not applied yet: no campaign under the old membership.
 #[test]
 fn nobody_campaigns_over_a_committed_change_it_has_not_applied() {
-    let mut bench = Bench::of(1);
-    bench.elect(1);
-    bench.at(1).holds_applies = true;
-    bench.change(1, Change::AddLearner(ReplicaId(2)));
-    bench.run();
-    bench.tick();
-    assert_eq!(bench.view(1).commit, bench.view(1).last);
-    bench.restart(1);
-    bench.at(1).holds_applies = true;
-    bench.ticks(60);
-    assert_eq!(bench.view(1).role, Role::Follower, "the change is handed out again, and not applied");
-    bench.at(1).holds_applies = false;
-    bench.ticks(30);
-    assert_eq!(bench.view(1).role, Role::Leader);
-    assert_eq!(bench.view(1).conf.learners, [ReplicaId(2)]);
+    let mut harness = Harness::of(1);
+    harness.elect(1);
+    harness.at(1).holds_applies = true;
+    harness.change(1, Change::AddLearner(ReplicaId(2)));
+    harness.run();
+    harness.tick();
+    assert_eq!(harness.view(1).commit, harness.view(1).last);
+    harness.restart(1);
+    harness.at(1).holds_applies = true;
+    harness.ticks(60);
+    assert_eq!(harness.view(1).role, Role::Follower, "the change is handed out again, and not applied");
+    harness.at(1).holds_applies = false;
+    harness.ticks(30);
+    assert_eq!(harness.view(1).role, Role::Leader);
+    assert_eq!(harness.view(1).conf.learners, [ReplicaId(2)]);
 }
 
 /// §2: rows and membership roll back together, and entries apply again.
 #[test]
 fn what_was_not_flushed_is_applied_again() {
-    let mut bench = Bench::of(1);
-    bench.elect(1);
-    let before = bench.at(1).state.clone();
+    let mut harness = Harness::of(1);
+    harness.elect(1);
+    let before = harness.at(1).state.clone();
     for text in ["a", "b"] {
-        bench.propose(1, text);
-        bench.run();
+        harness.propose(1, text);
+        harness.run();
     }
-    let after = bench.view(1).applied;
-    bench.at(1).state = before.clone();
-    bench.applied.clear();
-    bench.restart(1);
-    bench.run();
-    let again: Vec<_> = bench.applied.iter().map(|(_, entry)| entry.index.0).collect();
+    let after = harness.view(1).applied;
+    harness.at(1).state = before.clone();
+    harness.applied.clear();
+    harness.restart(1);
+    harness.run();
+    let again: Vec<_> = harness.applied.iter().map(|(_, entry)| entry.index.0).collect();
     assert_eq!(again.first(), Some(&(before.applied.0 + 1)));
-    assert!(bench.view(1).applied >= after || bench.view(1).commit >= after);
+    assert!(harness.view(1).applied >= after || harness.view(1).commit >= after);
 }

@@ -1,6 +1,6 @@
 //! RAFT §3, P16: snapshots, purge, and the one crash between two disks.
 
-use super::bench::{Bench, GROUP, encode, message};
+use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;
 use raft::eraftpb::MessageType::MsgTimeoutNow;
 use wire::ids::{Index, ReplicaId};
@@ -10,30 +10,30 @@ fn small() -> Settings {
 }
 
 /// A group of three whose third misses so much that only a snapshot helps; stops when the leader streams it.
-fn third_behind() -> (Bench, StagedSnapshot) {
-    let mut bench = Bench::with(3, small());
-    bench.elect(1);
-    bench.cut.insert(3);
+fn third_behind() -> (Harness, StagedSnapshot) {
+    let mut harness = Harness::with(3, small());
+    harness.elect(1);
+    harness.cut.insert(3);
     for _ in 0..40 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
+        harness.propose(1, "some text that fills the log");
+        harness.run();
     }
-    bench.cut.clear();
+    harness.cut.clear();
     for at in 0..40 {
-        bench.tick();
-        for effect in std::mem::take(&mut bench.at(1).effects) {
+        harness.tick();
+        for effect in std::mem::take(&mut harness.at(1).effects) {
             match effect {
                 Effect::Build { group, .. } => {
-                    let StateSeed { applied, applied_term, conf } = bench.at(1).state.clone();
+                    let StateSeed { applied, applied_term, conf } = harness.at(1).state.clone();
                     let id = SnapshotId(7);
-                    bench.give(
+                    harness.give(
                         1,
                         Input::SnapshotBuilt(SnapshotHandle { group, id, index: applied, term: applied_term, conf }),
                     );
                 }
                 Effect::Stream { group, to, snapshot, message } => {
                     assert_eq!((to, snapshot), (ReplicaId(3), SnapshotId(7)));
-                    return (bench, StagedSnapshot { group, replica: to, generation: Generation(at), message });
+                    return (harness, StagedSnapshot { group, replica: to, generation: Generation(at), message });
                 }
                 _ => {}
             }
@@ -42,221 +42,225 @@ fn third_behind() -> (Bench, StagedSnapshot) {
     panic!("no snapshot is streamed");
 }
 
-fn flips(bench: &Bench, id: u64) -> usize {
-    bench.stands[&id].effects.iter().filter(|effect| matches!(effect, Effect::Flip { .. })).count()
+fn flips(harness: &Harness, id: u64) -> usize {
+    harness.stands[&id].effects.iter().filter(|effect| matches!(effect, Effect::Flip { .. })).count()
 }
 
 /// What a peer says and the snapshot built for it come in one turn: what it wished for is there. Asked for once more, nothing
 /// would be built, and nobody else would get one before the deadline.
 #[test]
 fn a_wish_beside_its_snapshot_asks_for_no_other() {
-    let mut bench = Bench::with(3, small());
-    bench.elect(1);
-    bench.cut.insert(3);
+    let mut harness = Harness::with(3, small());
+    harness.elect(1);
+    harness.cut.insert(3);
     for _ in 0..40 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
+        harness.propose(1, "some text that fills the log");
+        harness.run();
     }
-    bench.cut.clear();
-    let builds = |bench: &mut Bench| {
-        let effects = std::mem::take(&mut bench.at(1).effects);
+    harness.cut.clear();
+    let builds = |harness: &mut Harness| {
+        let effects = std::mem::take(&mut harness.at(1).effects);
         effects.iter().filter(|effect| matches!(effect, Effect::Build { .. })).count()
     };
     let asked = (0..40).any(|_| {
-        bench.tick();
-        builds(&mut bench) > 0
+        harness.tick();
+        builds(&mut harness) > 0
     });
     assert!(asked);
     // Its next heartbeat, answered.
-    while bench.at(3).outbox.is_empty() {
-        bench.tick_alone(1);
-        for (to, bytes) in std::mem::take(&mut bench.at(1).outbox) {
+    while harness.at(3).outbox.is_empty() {
+        harness.tick_alone(1);
+        for (to, bytes) in std::mem::take(&mut harness.at(1).outbox) {
             if to == ReplicaId(3) {
-                bench.give(3, Input::Message { group: GROUP, to, bytes });
+                harness.give(3, Input::Message { group: GROUP, to, bytes });
             }
         }
     }
-    let said = std::mem::take(&mut bench.at(3).outbox);
+    let said = std::mem::take(&mut harness.at(3).outbox);
     let mut inputs: Vec<Input> =
         said.into_iter().map(|(to, bytes)| Input::Message { group: GROUP, to, bytes }).collect();
-    let StateSeed { applied, applied_term, conf } = bench.at(1).state.clone();
+    let StateSeed { applied, applied_term, conf } = harness.at(1).state.clone();
     let handle = SnapshotHandle { group: GROUP, id: SnapshotId(7), index: applied, term: applied_term, conf };
     inputs.push(Input::SnapshotBuilt(handle));
-    bench.turn(1, inputs);
-    assert_eq!(builds(&mut bench), 0);
+    harness.turn(1, inputs);
+    assert_eq!(builds(&mut harness), 0);
 }
 
 /// §3: purged by bytes, only below what is flushed; if the state is not flushed, a flush is asked for, once.
 #[test]
 fn the_log_is_purged_only_below_what_is_flushed() {
-    let mut bench = Bench::with(1, small());
-    bench.elect(1);
-    bench.at(1).holds_applies = true;
-    let flushed = bench.view(1).flushed;
+    let mut harness = Harness::with(1, small());
+    harness.elect(1);
+    harness.at(1).holds_applies = true;
+    let flushed = harness.view(1).flushed;
     for _ in 0..40 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
-        let applied = bench.at(1).to_apply.last().map(|entry| entry.index);
+        harness.propose(1, "some text that fills the log");
+        harness.run();
+        let applied = harness.at(1).to_apply.last().map(|entry| entry.index);
         if let Some(index) = applied {
-            bench.give(1, Input::Applied { group: GROUP, index });
+            harness.give(1, Input::Applied { group: GROUP, index });
         }
     }
-    bench.sync(1);
-    assert!(bench.view(1).log_bytes > 2_000);
-    assert!(bench.at(1).disk.start.index <= flushed);
-    let asked = bench.at(1).effects.iter().filter(|effect| matches!(effect, Effect::Flush { .. })).count();
+    harness.sync(1);
+    assert!(harness.view(1).log_bytes > 2_000);
+    assert!(harness.at(1).disk.start.index <= flushed);
+    let asked = harness.at(1).effects.iter().filter(|effect| matches!(effect, Effect::Flush { .. })).count();
     assert_eq!(asked, 1);
-    let index = bench.view(1).applied;
-    bench.give(1, Input::Flushed { group: GROUP, index });
-    bench.run();
-    assert!(bench.view(1).log_bytes <= 2_000);
-    let start = bench.at(1).disk.start.index;
+    let index = harness.view(1).applied;
+    harness.give(1, Input::Flushed { group: GROUP, index });
+    harness.run();
+    assert!(harness.view(1).log_bytes <= 2_000);
+    let start = harness.at(1).disk.start.index;
     assert!(start > flushed && start <= index, "{start}");
-    assert!(bench.at(1).disk.entries.first().is_none_or(|first| first.index.0 == start.0 + 1));
+    assert!(harness.at(1).disk.entries.first().is_none_or(|first| first.index.0 == start.0 + 1));
 }
 
 /// §3: state first, log second: no write of the group leaves before the flip, and the reset is the first that does.
 #[test]
 fn the_flip_comes_before_the_reset_and_holds_every_write() {
-    let (mut bench, staged) = third_behind();
-    bench.at(3).holds_syncs = true;
+    let (mut harness, staged) = third_behind();
+    harness.at(3).holds_syncs = true;
     let generation = staged.generation;
-    bench.sync(3);
-    bench.give(3, Input::Staged(staged));
-    assert_eq!(flips(&bench, 3), 1);
-    assert!(bench.at(3).written.is_empty() && bench.at(3).outbox.is_empty());
-    assert!(bench.view(3).installing);
+    harness.sync(3);
+    harness.give(3, Input::Staged(staged));
+    assert_eq!(flips(&harness, 3), 1);
+    assert!(harness.at(3).written.is_empty() && harness.at(3).outbox.is_empty());
+    assert!(harness.view(3).installing);
     // A heartbeat of a new term would be written at once; now it waits.
-    let beat = message(raft::eraftpb::MessageType::MsgHeartbeat, 1, 3, bench.view(1).term.0 + 1);
-    bench.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&beat) });
-    assert!(bench.at(3).written.is_empty() && bench.at(3).outbox.is_empty());
-    bench.give(3, Input::Flipped { group: GROUP, generation: Generation(99_999) });
-    assert!(bench.at(3).written.is_empty(), "another generation is not meant");
-    bench.give(3, Input::Flipped { group: GROUP, generation });
-    let first = &bench.at(3).written[0].1.appends[0];
+    let beat = message(raft::eraftpb::MessageType::MsgHeartbeat, 1, 3, harness.view(1).term.0 + 1);
+    harness.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&beat) });
+    assert!(harness.at(3).written.is_empty() && harness.at(3).outbox.is_empty());
+    harness.give(3, Input::Flipped { group: GROUP, generation: Generation(99_999) });
+    assert!(harness.at(3).written.is_empty(), "another generation is not meant");
+    harness.give(3, Input::Flipped { group: GROUP, generation });
+    let first = &harness.at(3).written[0].1.appends[0];
     assert!(first.reset.is_some() && first.hard_state.is_some());
-    assert!(bench.at(3).outbox.is_empty(), "and its messages wait for the fsync");
-    assert!(bench.view(3).installing);
-    bench.sync(3);
-    assert!(!bench.view(3).installing);
-    assert!(!bench.at(3).outbox.is_empty());
-    assert_eq!(bench.view(3).applied, bench.view(3).commit);
+    assert!(harness.at(3).outbox.is_empty(), "and its messages wait for the fsync");
+    assert!(harness.view(3).installing);
+    harness.sync(3);
+    assert!(!harness.view(3).installing);
+    assert!(!harness.at(3).outbox.is_empty());
+    assert_eq!(harness.view(3).applied, harness.view(3).commit);
 }
 
 /// §3: between accepting a snapshot and standing on it any campaign panics: no tick, no time-out-now, no second one.
 #[test]
 fn nothing_campaigns_while_a_snapshot_installs() {
-    let (mut bench, staged) = third_behind();
+    let (mut harness, staged) = third_behind();
     let (second, generation) = (StagedSnapshot { generation: Generation(5_000), ..staged.clone() }, staged.generation);
-    bench.turn(3, vec![Input::Staged(staged), Input::Staged(second)]);
+    harness.turn(3, vec![Input::Staged(staged), Input::Staged(second)]);
     let discarded = |effect: &Effect| matches!(effect, Effect::Discard { generation: Generation(5_000), .. });
-    assert!(bench.at(3).effects.iter().any(discarded));
-    bench.cut.insert(3);
-    (0..60).for_each(|_| bench.tick_alone(3));
-    let now = message(MsgTimeoutNow, 1, 3, bench.view(1).term.0);
-    bench.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&now) });
-    assert_eq!(bench.view(3).role, Role::Follower);
-    bench.give(3, Input::Flipped { group: GROUP, generation });
-    (0..60).for_each(|_| bench.tick_alone(3));
-    assert_eq!(bench.view(3).role, Role::Follower, "the reset is not on disk yet");
-    bench.cut.clear();
-    bench.ticks(20);
-    assert_eq!(bench.view(3).applied, bench.view(1).applied);
+    assert!(harness.at(3).effects.iter().any(discarded));
+    harness.cut.insert(3);
+    (0..60).for_each(|_| harness.tick_alone(3));
+    let now = message(MsgTimeoutNow, 1, 3, harness.view(1).term.0);
+    harness.give(3, Input::Message { group: GROUP, to: ReplicaId(3), bytes: encode(&now) });
+    assert_eq!(harness.view(3).role, Role::Follower);
+    harness.give(3, Input::Flipped { group: GROUP, generation });
+    (0..60).for_each(|_| harness.tick_alone(3));
+    assert_eq!(harness.view(3).role, Role::Follower, "the reset is not on disk yet");
+    harness.cut.clear();
+    harness.ticks(20);
+    assert_eq!(harness.view(3).applied, harness.view(1).applied);
 }
 
 /// A staged snapshot that the library does not want, or that is for another replica, is thrown away.
 #[test]
 fn an_unwanted_snapshot_is_discarded() {
-    let (mut bench, staged) = third_behind();
+    let (mut harness, staged) = third_behind();
     let stranger = StagedSnapshot { replica: ReplicaId(8), generation: Generation(800), ..staged.clone() };
     let nonsense =
         StagedSnapshot { message: bytes::Bytes::from_static(b"\xff"), generation: Generation(801), ..staged.clone() };
-    bench.turn(3, vec![Input::Staged(stranger), Input::Staged(nonsense)]);
+    harness.turn(3, vec![Input::Staged(stranger), Input::Staged(nonsense)]);
     let nobody = StagedSnapshot { group: wire::ids::GroupId(77), generation: Generation(802), ..staged.clone() };
-    bench.give(3, Input::Staged(nobody));
-    assert_eq!(discarded(&bench), [800, 801, 802]);
-    bench.give(3, Input::Staged(staged.clone()));
-    bench.carry_snapshots();
+    harness.give(3, Input::Staged(nobody));
+    assert_eq!(discarded(&harness), [800, 801, 802]);
+    harness.give(3, Input::Staged(staged.clone()));
+    harness.carry_snapshots();
     let again = StagedSnapshot { generation: Generation(803), ..staged };
-    bench.give(3, Input::Staged(again));
-    assert_eq!(discarded(&bench), [803], "it stands there already");
+    harness.give(3, Input::Staged(again));
+    assert_eq!(discarded(&harness), [803], "it stands there already");
 }
 
-fn discarded(bench: &Bench) -> Vec<u64> {
+fn discarded(harness: &Harness) -> Vec<u64> {
     let generation = |effect: &Effect| match effect {
         Effect::Discard { generation, .. } => Some(generation.0),
         _ => None,
     };
-    bench.stands[&3].effects.iter().filter_map(generation).collect()
+    harness.stands[&3].effects.iter().filter_map(generation).collect()
 }
 
 /// §3: the library never leaves `Snapshot` by itself; our deadline does.
 #[test]
 fn a_lost_snapshot_is_given_up_by_deadline() {
-    let (mut bench, _) = third_behind();
-    let state = |bench: &Bench| bench.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
-    assert_eq!(state(&bench), Some(PeerState::Snapshot));
-    bench.ticks(20);
-    assert_eq!(state(&bench), Some(PeerState::Snapshot));
-    bench.now += bench.settings.snapshot_max;
-    bench.ticks(40);
-    let again = bench.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
+    let (mut harness, _) = third_behind();
+    let state =
+        |harness: &Harness| harness.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
+    assert_eq!(state(&harness), Some(PeerState::Snapshot));
+    harness.ticks(20);
+    assert_eq!(state(&harness), Some(PeerState::Snapshot));
+    harness.now += harness.settings.snapshot_max;
+    harness.ticks(40);
+    let again =
+        harness.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
     assert!(again, "it is tried again");
 }
 
 /// An acknowledgement that is lost costs a heartbeat, not the deadline: what the peer has committed tells as much.
 #[test]
 fn a_lost_acknowledgement_of_a_snapshot_is_made_up_for_by_a_heartbeat() {
-    let (mut bench, staged) = third_behind();
-    let state = |bench: &Bench| bench.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
-    bench.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: true });
-    bench.cut.insert(3);
-    bench.give(3, Input::Staged(staged));
-    bench.carry_snapshots();
-    assert!(!bench.view(3).installing && bench.view(3).applied.0 > 0);
-    bench.cut.clear();
-    assert_eq!(state(&bench), Some(PeerState::Snapshot), "nobody heard it");
-    bench.ticks(10);
-    assert_eq!((state(&bench), bench.view(3).applied), (Some(PeerState::Replicate), bench.view(1).applied));
+    let (mut harness, staged) = third_behind();
+    let state =
+        |harness: &Harness| harness.view(1).peers.iter().find(|peer| peer.replica.0 == 3).map(|peer| peer.state);
+    harness.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: true });
+    harness.cut.insert(3);
+    harness.give(3, Input::Staged(staged));
+    harness.carry_snapshots();
+    assert!(!harness.view(3).installing && harness.view(3).applied.0 > 0);
+    harness.cut.clear();
+    assert_eq!(state(&harness), Some(PeerState::Snapshot), "nobody heard it");
+    harness.ticks(10);
+    assert_eq!((state(&harness), harness.view(3).applied), (Some(PeerState::Replicate), harness.view(1).applied));
 }
 
 /// One that is delivered and never stood on (its node was killed between the two) is sent again soon.
 #[test]
 fn a_delivered_snapshot_that_is_not_stood_on_is_sent_again_soon() {
-    let (mut bench, staged) = third_behind();
-    bench.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: true });
-    bench.restart(3);
-    bench.now += bench.settings.install_max;
-    bench.ticks(40);
-    let again = bench.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
+    let (mut harness, staged) = third_behind();
+    harness.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: true });
+    harness.restart(3);
+    harness.now += harness.settings.install_max;
+    harness.ticks(40);
+    let again =
+        harness.at(1).effects.iter().any(|effect| matches!(effect, Effect::Stream { .. } | Effect::Build { .. }));
     assert!(again, "it is tried again");
 }
 
 /// The log from the snapshot on is held while it streams, however much is written.
 #[test]
 fn a_stream_holds_the_log_behind_it() {
-    let (mut bench, _) = third_behind();
-    let held = bench.at(1).disk.start.index;
+    let (mut harness, _) = third_behind();
+    let held = harness.at(1).disk.start.index;
     for _ in 0..60 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
+        harness.propose(1, "some text that fills the log");
+        harness.run();
     }
-    let start = bench.at(1).disk.start.index;
-    let built = bench.at(1).disk.entries.first().map(|entry| entry.index.0 - 1);
+    let start = harness.at(1).disk.start.index;
+    let built = harness.at(1).disk.entries.first().map(|entry| entry.index.0 - 1);
     assert!(start >= held && built == Some(start.0));
-    assert!(bench.view(1).log_bytes > 2_000, "more than the window, for the stream's sake");
+    assert!(harness.view(1).log_bytes > 2_000, "more than the window, for the stream's sake");
 }
 
 /// What broke off is gone on with: the same snapshot, and the log behind it, however much is written meanwhile.
 #[test]
 fn a_stream_that_broke_off_goes_on_with_the_same_snapshot() {
-    let (mut bench, staged) = third_behind();
-    bench.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: false });
+    let (mut harness, staged) = third_behind();
+    harness.give(1, Input::SnapshotSent { group: GROUP, to: staged.replica, ok: false });
     let mut again = Vec::new();
     for _ in 0..60 {
-        bench.propose(1, "some text that fills the log");
-        bench.tick();
-        again.extend(std::mem::take(&mut bench.at(1).effects).into_iter().filter_map(|effect| match effect {
+        harness.propose(1, "some text that fills the log");
+        harness.tick();
+        again.extend(std::mem::take(&mut harness.at(1).effects).into_iter().filter_map(|effect| match effect {
             Effect::Stream { snapshot, .. } => Some(snapshot),
             Effect::Build { .. } => panic!("another is built, which cannot go on with the first"),
             _ => None,
@@ -268,103 +272,107 @@ fn a_stream_that_broke_off_goes_on_with_the_same_snapshot() {
 /// The log is held on until who got a snapshot has what came behind it: else it needed another, and then another.
 #[test]
 fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
-    let (mut bench, staged) = third_behind();
-    let (index, generation) = (bench.at(1).state.applied, staged.generation);
-    let write = |bench: &mut Bench| {
+    let (mut harness, staged) = third_behind();
+    let (index, generation) = (harness.at(1).state.applied, staged.generation);
+    let write = |harness: &mut Harness| {
         for _ in 0..60 {
-            bench.propose(1, "some text that fills the log");
-            bench.run();
+            harness.propose(1, "some text that fills the log");
+            harness.run();
         }
     };
-    write(&mut bench);
-    bench.at(3).holds_syncs = true;
-    bench.give(3, Input::Staged(staged));
-    bench.give(3, Input::Flipped { group: GROUP, generation });
-    bench.give(1, Input::SnapshotSent { group: GROUP, to: ReplicaId(3), ok: true });
-    bench.sync(3);
-    bench.run();
-    let peer = |bench: &Bench| bench.view(1).peers.into_iter().find(|peer| peer.replica == ReplicaId(3)).unwrap();
-    assert_eq!((peer(&bench).matched, peer(&bench).state == PeerState::Snapshot), (index, false), "it stands on it");
-    bench.ticks(2);
-    write(&mut bench);
-    assert_eq!(bench.at(1).disk.start.index, index);
-    assert!(bench.view(1).log_bytes > 2 * bench.settings.window_bytes_max);
-    bench.at(3).holds_syncs = false;
-    bench.sync(3);
-    bench.ticks(20);
-    write(&mut bench);
-    bench.ticks(1);
-    assert_eq!(bench.view(3).applied, bench.view(1).applied);
-    assert!(bench.view(1).log_bytes <= bench.settings.window_bytes_max, "and no longer");
+    write(&mut harness);
+    harness.at(3).holds_syncs = true;
+    harness.give(3, Input::Staged(staged));
+    harness.give(3, Input::Flipped { group: GROUP, generation });
+    harness.give(1, Input::SnapshotSent { group: GROUP, to: ReplicaId(3), ok: true });
+    harness.sync(3);
+    harness.run();
+    let peer = |harness: &Harness| harness.view(1).peers.into_iter().find(|peer| peer.replica == ReplicaId(3)).unwrap();
+    assert_eq!(
+        (peer(&harness).matched, peer(&harness).state == PeerState::Snapshot),
+        (index, false),
+        "it stands on it"
+    );
+    harness.ticks(2);
+    write(&mut harness);
+    assert_eq!(harness.at(1).disk.start.index, index);
+    assert!(harness.view(1).log_bytes > 2 * harness.settings.window_bytes_max);
+    harness.at(3).holds_syncs = false;
+    harness.sync(3);
+    harness.ticks(20);
+    write(&mut harness);
+    harness.ticks(1);
+    assert_eq!(harness.view(3).applied, harness.view(1).applied);
+    assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "and no longer");
 }
 
 /// §3, LESSONS §3: a stream that is slower than the writes presses more and more, and ends by beginning anew.
 #[test]
 fn what_is_held_has_a_limit_and_presses_on_the_way_there() {
-    let (mut bench, _) = third_behind();
-    let limit = bench.settings.held_bytes_max;
-    let mut seen = vec![bench.view(1).pressure];
+    let (mut harness, _) = third_behind();
+    let limit = harness.settings.held_bytes_max;
+    let mut seen = vec![harness.view(1).pressure];
     for _ in 0..limit / 100 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
-        seen.push(bench.view(1).pressure);
+        harness.propose(1, "some text that fills the log");
+        harness.run();
+        seen.push(harness.view(1).pressure);
     }
     assert!(seen.is_sorted() && seen[0] <= 1, "{seen:?}");
     seen.dedup();
     assert_eq!(seen.last(), Some(&8));
     assert!(seen.contains(&3) && seen.contains(&5), "{seen:?}");
-    assert!(bench.view(1).log_bytes <= limit, "{}", bench.view(1).log_bytes);
-    bench.run();
-    assert_eq!(bench.view(1).pressure, 8, "and goes on pressing, for the next one");
+    assert!(harness.view(1).log_bytes <= limit, "{}", harness.view(1).log_bytes);
+    harness.run();
+    assert_eq!(harness.view(1).pressure, 8, "and goes on pressing, for the next one");
 }
 
 /// A place in line is no silence: it is asked for once.
 #[test]
 fn what_waits_in_line_is_asked_for_once_while_it_is_alive() {
-    let mut bench = Bench::with(3, small());
-    bench.elect(1);
-    bench.cut.insert(3);
+    let mut harness = Harness::with(3, small());
+    harness.elect(1);
+    harness.cut.insert(3);
     for _ in 0..40 {
-        bench.propose(1, "some text that fills the log");
-        bench.run();
+        harness.propose(1, "some text that fills the log");
+        harness.run();
     }
-    bench.cut.clear();
+    harness.cut.clear();
     let mut asked = 0;
-    let mut wait = |bench: &mut Bench, alive: bool| {
+    let mut wait = |harness: &mut Harness, alive: bool| {
         for _ in 0..8 {
-            bench.now += bench.settings.snapshot_max / 2;
+            harness.now += harness.settings.snapshot_max / 2;
             if alive {
-                bench.give(1, Input::SnapshotMoved { group: GROUP, to: ReplicaId(3) });
+                harness.give(1, Input::SnapshotMoved { group: GROUP, to: ReplicaId(3) });
             }
-            bench.ticks(20);
-            let effects = std::mem::take(&mut bench.at(1).effects);
+            harness.ticks(20);
+            let effects = std::mem::take(&mut harness.at(1).effects);
             asked += effects.iter().filter(|effect| matches!(effect, Effect::Build { .. })).count();
         }
         asked
     };
-    assert_eq!(wait(&mut bench, true), 1);
-    assert!(wait(&mut bench, false) > 1);
+    assert_eq!(wait(&mut harness, true), 1);
+    assert!(wait(&mut harness, false) > 1);
 }
 
 /// §5: a proposal that a snapshot skipped stays unknown.
 #[test]
 fn a_proposal_skipped_by_a_snapshot_is_unknown() {
-    let mut bench = Bench::with(3, small());
-    bench.elect(1);
-    bench.cut.insert(1);
-    let ticket = bench.propose(1, "whose?");
-    bench.run();
-    bench.elect(2);
+    let mut harness = Harness::with(3, small());
+    harness.elect(1);
+    harness.cut.insert(1);
+    let ticket = harness.propose(1, "whose?");
+    harness.run();
+    harness.elect(2);
     for _ in 0..40 {
-        bench.propose(2, "some text that fills the log");
-        bench.run();
+        harness.propose(2, "some text that fills the log");
+        harness.run();
     }
-    bench.cut.clear();
+    harness.cut.clear();
     for _ in 0..60 {
-        bench.tick();
-        bench.carry_snapshots();
+        harness.tick();
+        harness.carry_snapshots();
     }
-    assert_eq!(bench.answer(ticket), Some(&Outcome::Unknown));
-    assert_eq!(bench.view(1).applied, bench.view(2).applied);
-    assert!(bench.view(1).applied > Index(30));
+    assert_eq!(harness.answer(ticket), Some(&Outcome::Unknown));
+    assert_eq!(harness.view(1).applied, harness.view(2).applied);
+    assert!(harness.view(1).applied > Index(30));
 }

@@ -1,3 +1,3 @@
+mod liveness;
+mod loopback;
 mod sessions;
-mod verdicts;
-mod whole;

@@ -1,10 +1,10 @@
 //! Calls from other nodes: each runs as a task, so that none holds up the reading of the next.
 
+use crate::transport::connection_guard::ConnectionGuard;
 use crate::transport::counters::count;
 use crate::transport::frame::{BODY_BYTES_MAX, Frame, Kind};
-use crate::transport::hold::Hold;
-use crate::transport::link::{Link, Turn};
-use crate::transport::shared::Shared;
+use crate::transport::link::{Link, LinkEvent};
+use crate::transport::shared::NetworkState;
 use bytes::Bytes;
 use futures::FutureExt;
 use std::collections::BTreeMap;
@@ -26,30 +26,36 @@ const UNSENT_BYTES_MAX: usize = 4 << 20;
 type Answered = (u64, Result<Bytes, Error>);
 
 /// Serves a connection's calls until it ends; what then still runs is dropped. Idle for `idle`, it ends as well.
-pub async fn serve(shared: &Arc<Shared>, from: NodeId, link: Link, hold: Hold, idle: Option<Duration>) -> String {
+pub async fn serve(
+    shared: &Arc<NetworkState>,
+    from: NodeId,
+    link: Link,
+    guard: ConnectionGuard,
+    idle: Option<Duration>,
+) -> String {
     let (answers, answered) = unbounded_channel();
-    let mut serving = Serving { shared, from, link, running: Tasks::default(), answers };
+    let mut serving = CallServer { shared, from, link, running: Tasks::default(), answers };
     // Strangers with a question are not waited for.
     let _served = idle.is_none().then(|| Served::begin(shared));
-    match serving.run(hold, answered, idle).await {
+    match serving.run(guard, answered, idle).await {
         Ok(why) => why.to_string(),
         Err(why) => why,
     }
 }
 
 /// Counts a lane for as long as its calls are served.
-struct Served(Arc<Shared>);
+struct Served(Arc<NetworkState>);
 
 impl Served {
-    fn begin(shared: &Arc<Shared>) -> Served {
-        shared.serving.send_modify(|lanes| *lanes += 1);
+    fn begin(shared: &Arc<NetworkState>) -> Served {
+        shared.serving.send_modify(|connections| *connections += 1);
         Served(shared.clone())
     }
 }
 
 impl Drop for Served {
     fn drop(&mut self) {
-        self.0.serving.send_modify(|lanes| *lanes -= 1);
+        self.0.serving.send_modify(|connections| *connections -= 1);
     }
 }
 
@@ -62,44 +68,44 @@ impl Drop for Tasks {
     }
 }
 
-struct Serving<'a> {
-    shared: &'a Arc<Shared>,
+struct CallServer<'a> {
+    shared: &'a Arc<NetworkState>,
     from: NodeId,
     link: Link,
     running: Tasks,
     answers: UnboundedSender<Answered>,
 }
 
-impl Serving<'_> {
+impl CallServer<'_> {
     async fn run(
         &mut self,
-        mut hold: Hold,
+        mut guard: ConnectionGuard,
         mut answered: UnboundedReceiver<Answered>,
         idle: Option<Duration>,
     ) -> Result<&'static str, String> {
-        let (mut leaving, mut told) = (self.shared.leaving.subscribe(), false);
+        let (mut leaving, mut away_sent) = (self.shared.leaving.subscribe(), false);
         loop {
             while let Some(frame) = self.link.next().map_err(|why| why.to_string())? {
                 self.take(frame)?;
             }
-            let room = self.link.unsent() < UNSENT_BYTES_MAX;
+            let capacity = self.link.unsent() < UNSENT_BYTES_MAX;
             let idle = idle.filter(|_| self.running.0.is_empty() && self.link.unsent() == 0);
             tokio::select! {
                 biased;
-                why = hold.ended() => return Ok(why),
-                _ = leaving.wait_for(|leaving| *leaving), if !told => {
-                    told = true;
+                why = guard.ended() => return Ok(why),
+                _ = leaving.wait_for(|leaving| *leaving), if !away_sent => {
+                    away_sent = true;
                     self.link.put(&Frame::new(Kind::Away, 0, Bytes::new()));
                 }
-                Some(answer) = answered.recv(), if room => {
+                Some(answer) = answered.recv(), if capacity => {
                     self.put(answer);
                     // All that is ready leaves in one write.
                     while self.link.unsent() < UNSENT_BYTES_MAX && let Ok(answer) = answered.try_recv() {
                         self.put(answer);
                     }
                 }
-                turn = within(idle, self.link.turn(room)) => match turn {
-                    Some(Ok(Turn::Read | Turn::Written)) => {}
+                turn = within(idle, self.link.turn(capacity)) => match turn {
+                    Some(Ok(LinkEvent::Read | LinkEvent::Written)) => {}
                     Some(Err(broken)) => return Err(broken.to_string()),
                     None => return Ok("nothing was asked for long"),
                 }
@@ -134,7 +140,7 @@ impl Serving<'_> {
             return Err(format!("call {id} is under way already"));
         }
         let refused = if self.running.0.len() >= self.shared.limits.calls {
-            count(&self.shared.counting.calls_refused);
+            count(&self.shared.counters.calls_refused);
             Some(reasons::OVERLOADED.refuse("too many calls are under way from that node").retry_after_ms(100))
         } else if time_left_ms == 0 {
             Some(reasons::DEADLINE.refuse("its time was over when it came"))

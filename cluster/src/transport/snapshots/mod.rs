@@ -4,7 +4,7 @@
 //!
 //! | sender | receiver |
 //! |---|---|
-//! | `Knock` | `Go` once it is this snapshot's turn: only now it is built, else it would grow old in line |
+//! | `Offer` | `Go` once it is this snapshot's turn: only now it is built, else it would grow old in line |
 //! | `Head` | `Have`: the chunk to begin with. What it kept of one that broke off need not come again |
 //! | `Chunk`… `End` | `Have` after each: they are in its rows |
 //! | | `Done`, or `Failed` and why |
@@ -29,26 +29,26 @@ const QUIET_TICKS_MAX: u32 = 3;
 const URGENT: u8 = 1;
 
 /// A snapshot that is to be sent.
-pub struct Freight {
+pub struct OutgoingSnapshot {
     /// The receiver has room and the cargo is not there: it is time to make it.
-    pub room: Box<dyn FnOnce() + Send>,
-    pub cargo: oneshot::Receiver<Cargo>,
+    pub on_admitted: Box<dyn FnOnce() + Send>,
+    pub data: oneshot::Receiver<SnapshotData>,
     /// It is alive, in line or on its way; said every few seconds.
-    pub moved: Box<dyn FnMut() + Send>,
+    pub on_progress: Box<dyn FnMut() + Send>,
 }
 
 /// A snapshot that is there.
-pub struct Cargo {
+pub struct SnapshotData {
     pub head: Bytes,
     /// Begins to read it, with the chunk of this number.
     pub chunks: Box<dyn FnOnce(u64) -> mpsc::Receiver<Bytes> + Send>,
 }
 
-impl Freight {
+impl OutgoingSnapshot {
     /// One whose cargo is there.
-    pub fn ready(cargo: Cargo, moved: Box<dyn FnMut() + Send>) -> Freight {
+    pub fn ready(data: SnapshotData, on_progress: Box<dyn FnMut() + Send>) -> OutgoingSnapshot {
         let (give, taken) = oneshot::channel();
-        let _ = give.send(cargo);
-        Freight { room: Box::new(|| {}), cargo: taken, moved }
+        let _ = give.send(data);
+        OutgoingSnapshot { on_admitted: Box::new(|| {}), data: taken, on_progress }
     }
 }

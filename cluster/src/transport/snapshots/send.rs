@@ -1,16 +1,16 @@
 //! A snapshot, sent.
 
-use super::{Cargo, Freight, QUIET_TICKS_MAX, URGENT};
+use super::{OutgoingSnapshot, QUIET_TICKS_MAX, SnapshotData, URGENT};
 use crate::transport::CallError;
+use crate::transport::connection_guard::ConnectionGuard;
 use crate::transport::counters::count;
 use crate::transport::dial;
 use crate::transport::frame::{BODY_BYTES_MAX, Frame, Kind};
-use crate::transport::hello::Lane;
-use crate::transport::hold::Hold;
-use crate::transport::line;
-use crate::transport::link::{Link, Turn};
+use crate::transport::hello::ConnectionClass;
+use crate::transport::link::{Link, LinkEvent};
 use crate::transport::peer::Peer;
-use crate::transport::shared::Shared;
+use crate::transport::shared::NetworkState;
+use crate::transport::wait_queue;
 use bytes::Bytes;
 use std::future::pending;
 use std::time::Instant;
@@ -26,60 +26,70 @@ pub const NOT_TAKEN: Reason = Reason::unavailable("snapshot_not_taken");
 const ROUND: u64 = 4;
 
 /// Sends one and waits for the verdict.
-pub async fn send(shared: &Shared, peer: &Peer, freight: Freight, urgent: bool) -> Result<(), CallError> {
-    let Freight { room, cargo, mut moved } = freight;
+pub async fn send(
+    shared: &NetworkState,
+    peer: &Peer,
+    snapshot: OutgoingSnapshot,
+    urgent: bool,
+) -> Result<(), CallError> {
+    let OutgoingSnapshot { on_admitted, data, mut on_progress } = snapshot;
     let mut tick = interval(shared.limits.snapshot_silence / QUIET_TICKS_MAX);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let _turn = tokio::select! {
         biased;
-        () = peer.lives.left() => return Err(CallError::NotSent("the peer left, or this node stops".into())),
-        turn = in_line(peer, urgent, &mut tick, &mut moved) => turn,
+        () = peer.lifecycle.left() => return Err(CallError::NotSent("the peer left, or this node stops".into())),
+        turn = wait_for_permit(peer, urgent, &mut tick, &mut on_progress) => turn,
     };
-    if let Some(why) = peer.trouble() {
+    if let Some(why) = peer.last_error() {
         return Err(CallError::NotSent(why));
     }
-    let (link, hold) = dial::to_peer(shared, peer, Lane::Snapshot).await.map_err(CallError::NotSent)?;
-    let mut sending = Sending {
+    let (link, guard) = dial::to_peer(shared, peer, ConnectionClass::Snapshot).await.map_err(CallError::NotSent)?;
+    let mut sender = SnapshotSender {
         shared,
         link,
-        stage: Stage::Knocking(room, cargo),
+        stage: SendStage::Requesting(on_admitted, data),
         offered: false,
-        moved,
+        on_progress,
         quiet: 0,
         loading: 0,
         round: Round::new(Instant::now()),
     };
-    sending.link.put(&Frame { what: u8::from(urgent) * URGENT, ..Frame::new(Kind::Knock, 0, Bytes::new()) });
-    match sending.run(tick, hold).await {
+    sender.link.put(&Frame { what: u8::from(urgent) * URGENT, ..Frame::new(Kind::Offer, 0, Bytes::new()) });
+    match sender.run(tick, guard).await {
         Ok(Ok(())) => {
-            count(&shared.counting.snapshots_sent);
+            count(&shared.counters.snapshots_sent);
             Ok(())
         }
         Ok(Err(why)) => Err(CallError::Refused(NOT_TAKEN.refuse(why).with_outcome(Outcome::Ran))),
-        Err(why) if sending.offered => Err(CallError::Lost(why)),
+        Err(why) if sender.offered => Err(CallError::Lost(why)),
         Err(why) => Err(CallError::NotSent(why)),
     }
 }
 
 /// Waits for its turn among those to the same peer.
-async fn in_line(peer: &Peer, urgent: bool, tick: &mut Interval, moved: &mut (dyn FnMut() + Send)) -> line::Turn {
+async fn wait_for_permit(
+    peer: &Peer,
+    urgent: bool,
+    tick: &mut Interval,
+    on_progress: &mut (dyn FnMut() + Send),
+) -> wait_queue::Permit {
     let mut turn = std::pin::pin!(peer.snapshots.wait(urgent));
     loop {
         tokio::select! {
             biased;
             turn = turn.as_mut() => return turn,
-            _ = tick.tick() => moved(),
+            _ = tick.tick() => on_progress(),
         }
     }
 }
 
 type Chunks = Box<dyn FnOnce(u64) -> Receiver<Bytes> + Send>;
 
-enum Stage {
+enum SendStage {
     /// The receiver has not said that it has room.
-    Knocking(Box<dyn FnOnce() + Send>, oneshot::Receiver<Cargo>),
+    Requesting(Box<dyn FnOnce() + Send>, oneshot::Receiver<SnapshotData>),
     /// It has, and the snapshot is being made.
-    Loading(oneshot::Receiver<Cargo>),
+    Loading(oneshot::Receiver<SnapshotData>),
     /// Its head is sent: the receiver says what it has of it.
     Offered(Chunks),
     Going(Receiver<Bytes>),
@@ -88,16 +98,16 @@ enum Stage {
 }
 
 enum Step {
-    Loaded(Option<Cargo>),
+    Loaded(Option<SnapshotData>),
     Chunk(Option<Bytes>),
 }
 
-struct Sending<'a> {
-    shared: &'a Shared,
+struct SnapshotSender<'a> {
+    shared: &'a NetworkState,
     link: Link,
-    stage: Stage,
+    stage: SendStage,
     offered: bool,
-    moved: Box<dyn FnMut() + Send>,
+    on_progress: Box<dyn FnMut() + Send>,
     /// Ticks since the receiver said something.
     quiet: u32,
     /// Ticks since the receiver has room and nothing is there to send.
@@ -121,23 +131,23 @@ impl Round {
     }
 }
 
-impl Sending<'_> {
+impl SnapshotSender<'_> {
     /// Until the verdict; the outer error says what broke.
-    async fn run(&mut self, mut tick: Interval, mut hold: Hold) -> Result<Result<(), String>, String> {
+    async fn run(&mut self, mut tick: Interval, mut guard: ConnectionGuard) -> Result<Result<(), String>, String> {
         loop {
-            let room = self.round.sent < ROUND && self.link.unsent() == 0;
+            let can_send = self.round.sent < ROUND && self.link.unsent() == 0;
             let from = self.round.from;
             tokio::select! {
                 biased;
-                why = hold.ended() => return Err(why.to_string()),
-                _ = tick.tick() => self.look()?,
-                step = step(&mut self.stage, room, from) => match step {
+                why = guard.ended() => return Err(why.to_string()),
+                _ = tick.tick() => self.on_tick()?,
+                step = step(&mut self.stage, can_send, from) => match step {
                     Step::Loaded(None) => return Err("it is not wanted any more".into()),
-                    Step::Loaded(Some(cargo)) => self.offer(cargo)?,
+                    Step::Loaded(Some(data)) => self.offer(data)?,
                     Step::Chunk(chunk) => self.put(chunk)?,
                 },
                 turn = self.link.turn(true) => {
-                    if turn.map_err(|broken| broken.to_string())? == Turn::Read
+                    if turn.map_err(|broken| broken.to_string())? == LinkEvent::Read
                         && let Some(verdict) = self.take_frames()?
                     {
                         return Ok(verdict);
@@ -147,15 +157,15 @@ impl Sending<'_> {
         }
     }
 
-    fn look(&mut self) -> Result<(), String> {
+    fn on_tick(&mut self) -> Result<(), String> {
         if self.quiet == 0 {
-            (self.moved)();
+            (self.on_progress)();
         }
         self.quiet += 1;
         if self.quiet > QUIET_TICKS_MAX {
             return Err("the receiver fell silent".into());
         }
-        if matches!(self.stage, Stage::Loading(_)) {
+        if matches!(self.stage, SendStage::Loading(_)) {
             self.loading += 1;
             if self.loading > QUIET_TICKS_MAX {
                 return Err("the receiver had room, and no snapshot came about".into());
@@ -167,14 +177,14 @@ impl Sending<'_> {
         Ok(())
     }
 
-    fn offer(&mut self, cargo: Cargo) -> Result<(), String> {
-        let Cargo { head, chunks } = cargo;
+    fn offer(&mut self, data: SnapshotData) -> Result<(), String> {
+        let SnapshotData { head, chunks } = data;
         if head.len() > BODY_BYTES_MAX {
             return Err(format!("a head of {} bytes; at most {BODY_BYTES_MAX} fit", head.len()));
         }
         self.link.put(&Frame::new(Kind::Head, 0, head));
         self.offered = true;
-        self.stage = Stage::Offered(chunks);
+        self.stage = SendStage::Offered(chunks);
         Ok(())
     }
 
@@ -190,7 +200,7 @@ impl Sending<'_> {
                 self.round.next += 1;
             }
             None => {
-                self.stage = Stage::Ended;
+                self.stage = SendStage::Ended;
                 self.link.put(&Frame::new(Kind::End, 0, Bytes::new()));
             }
         }
@@ -213,15 +223,15 @@ impl Sending<'_> {
     }
 
     fn go(&mut self) -> Result<(), String> {
-        let Stage::Knocking(room, mut cargo) = std::mem::replace(&mut self.stage, Stage::Ended) else {
+        let SendStage::Requesting(on_admitted, mut data) = std::mem::replace(&mut self.stage, SendStage::Ended) else {
             return Err("Go, twice".into());
         };
-        match cargo.try_recv() {
-            Ok(cargo) => self.offer(cargo)?,
+        match data.try_recv() {
+            Ok(data) => self.offer(data)?,
             Err(oneshot::error::TryRecvError::Closed) => return Err("it is not wanted any more".into()),
             Err(oneshot::error::TryRecvError::Empty) => {
-                self.stage = Stage::Loading(cargo);
-                room();
+                self.stage = SendStage::Loading(data);
+                on_admitted();
             }
         }
         Ok(())
@@ -230,9 +240,9 @@ impl Sending<'_> {
     /// The receiver has all chunks before this one.
     fn have(&mut self, next: u64) {
         let now = Instant::now();
-        match std::mem::replace(&mut self.stage, Stage::Ended) {
-            Stage::Offered(chunks) => {
-                self.stage = Stage::Going(chunks(next));
+        match std::mem::replace(&mut self.stage, SendStage::Ended) {
+            SendStage::Offered(chunks) => {
+                self.stage = SendStage::Going(chunks(next));
                 self.round = Round { next, ..Round::new(now) };
             }
             stage => self.stage = stage,
@@ -246,10 +256,10 @@ impl Sending<'_> {
 }
 
 /// Loses nothing when dropped.
-async fn step(stage: &mut Stage, room: bool, from: Instant) -> Step {
+async fn step(stage: &mut SendStage, can_send: bool, from: Instant) -> Step {
     match stage {
-        Stage::Loading(cargo) => Step::Loaded(cargo.await.ok()),
-        Stage::Going(chunks) if room => {
+        SendStage::Loading(data) => Step::Loaded(data.await.ok()),
+        SendStage::Going(chunks) if can_send => {
             sleep_until(from.into()).await;
             Step::Chunk(chunks.recv().await)
         }

@@ -1,12 +1,12 @@
 //! A snapshot, coming in.
 
 use super::{QUIET_TICKS_MAX, URGENT};
+use crate::transport::connection_guard::ConnectionGuard;
 use crate::transport::counters::count;
 use crate::transport::frame::{Frame, Kind};
-use crate::transport::hold::Hold;
-use crate::transport::line;
-use crate::transport::link::{Link, Turn};
-use crate::transport::shared::Shared;
+use crate::transport::link::{Link, LinkEvent};
+use crate::transport::shared::NetworkState;
+use crate::transport::wait_queue;
 use bytes::Bytes;
 use futures::FutureExt;
 use std::panic::AssertUnwindSafe;
@@ -29,33 +29,33 @@ type Have = watch::Sender<Option<u64>>;
 type Taking = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
 /// Takes one snapshot in; says how it went.
-pub async fn serve(shared: &Arc<Shared>, from: NodeId, link: Link, mut hold: Hold) -> String {
+pub async fn serve(shared: &Arc<NetworkState>, from: NodeId, link: Link, mut guard: ConnectionGuard) -> String {
     let mut tick = interval(shared.limits.snapshot_silence / QUIET_TICKS_MAX);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let mut serving = Serving { shared, link, tick, quiet: 0, chunks: None, stuck: None };
+    let mut receiver = SnapshotReceiver { shared, link, tick, quiet: 0, chunks: None, stuck: None };
     let coming = tokio::select! {
         biased;
-        why = hold.ended() => return why.to_string(),
-        coming = serving.until_its_head() => coming,
+        why = guard.ended() => return why.to_string(),
+        coming = receiver.wait_for_head() => coming,
     };
     let (head, turn) = match coming {
         Ok(coming) => coming,
         Err(why) => return why,
     };
     let (chunks, stream) = channel(CHUNKS_AHEAD);
-    serving.chunks = Some(chunks);
-    let (tell, mut have) = watch::channel(None);
-    let mut taking = take(shared, from, head, stream, tell);
+    receiver.chunks = Some(chunks);
+    let (have_sender, mut have) = watch::channel(None);
+    let mut taking = take(shared, from, head, stream, have_sender);
     let ended = tokio::select! {
         biased;
-        why = hold.ended() => Err(why.to_string()),
-        ended = serving.until_verdict(&mut taking, &mut have) => ended,
+        why = guard.ended() => Err(why.to_string()),
+        ended = receiver.wait_for_result(&mut taking, &mut have) => ended,
     };
     let verdict = match ended {
         Ok(verdict) => verdict,
         Err(why) => {
             // It hears that no more will come.
-            drop(serving);
+            drop(receiver);
             let _ = timeout(PUT_AWAY_WITHIN, taking).await;
             return why;
         }
@@ -63,18 +63,18 @@ pub async fn serve(shared: &Arc<Shared>, from: NodeId, link: Link, mut hold: Hol
     drop(turn);
     let (frame, told) = match verdict {
         Ok(()) => {
-            count(&shared.counting.snapshots_received);
+            count(&shared.counters.snapshots_received);
             (Frame::new(Kind::Done, 0, Bytes::new()), "taken".to_string())
         }
         Err(why) => (Frame::new(Kind::Failed, 0, why.clone()), why),
     };
-    serving.link.put(&frame);
-    let _ = timeout(PART_WITHIN, serving.link.part()).await;
+    receiver.link.put(&frame);
+    let _ = timeout(PART_WITHIN, receiver.link.part()).await;
     told
 }
 
 /// Whoever takes it, on a task of the node's runtime.
-fn take(shared: &Shared, from: NodeId, head: Bytes, stream: Receiver<Bytes>, have: Have) -> Taking {
+fn take(shared: &NetworkState, from: NodeId, head: Bytes, stream: Receiver<Bytes>, have: Have) -> Taking {
     let inbound = shared.inbound.clone();
     let task = shared.runtime.spawn(async move {
         match AssertUnwindSafe(inbound.snapshot(from, head, stream, have)).catch_unwind().await {
@@ -85,8 +85,8 @@ fn take(shared: &Shared, from: NodeId, head: Bytes, stream: Receiver<Bytes>, hav
     Box::pin(async move { task.await.unwrap_or_else(|_| Err("the receiver stops".into())) })
 }
 
-struct Serving<'a> {
-    shared: &'a Shared,
+struct SnapshotReceiver<'a> {
+    shared: &'a NetworkState,
     link: Link,
     tick: Interval,
     /// Ticks since the sender said something.
@@ -97,10 +97,10 @@ struct Serving<'a> {
     stuck: Option<Bytes>,
 }
 
-impl Serving<'_> {
+impl SnapshotReceiver<'_> {
     /// The snapshot's turn, and then its head.
-    async fn until_its_head(&mut self) -> Result<(Bytes, line::Turn), String> {
-        let turn = self.until_its_turn().await?;
+    async fn wait_for_head(&mut self) -> Result<(Bytes, wait_queue::Permit), String> {
+        let turn = self.wait_for_permit().await?;
         self.link.put(&Frame::new(Kind::Go, 0, Bytes::new()));
         // It is being built meanwhile; whoever gets no further is not to keep others waiting.
         let mut ticks = 0;
@@ -112,10 +112,10 @@ impl Serving<'_> {
                     if ticks > 2 * QUIET_TICKS_MAX {
                         return Err("it was its turn, and no head came".into());
                     }
-                    self.look()?;
+                    self.on_tick()?;
                 }
                 turned = self.link.turn(true) => {
-                    if turned.map_err(|broken| broken.to_string())? == Turn::Read {
+                    if turned.map_err(|broken| broken.to_string())? == LinkEvent::Read {
                         self.quiet = 0;
                         while let Some(frame) = self.link.next().map_err(|why| why.to_string())? {
                             match frame.kind {
@@ -130,22 +130,22 @@ impl Serving<'_> {
         }
     }
 
-    async fn until_its_turn(&mut self) -> Result<line::Turn, String> {
+    async fn wait_for_permit(&mut self) -> Result<wait_queue::Permit, String> {
         let silence = self.shared.limits.snapshot_silence;
-        let knock = timeout(silence, self.link.receive()).await.map_err(|_| "it did not knock".to_string())?;
-        let knock = knock.map_err(|broken| broken.to_string())?;
-        if knock.kind != Kind::Knock {
-            return Err(format!("{:?} in place of a knock", knock.kind));
+        let offer = timeout(silence, self.link.receive()).await.map_err(|_| "it did not knock".to_string())?;
+        let offer = offer.map_err(|broken| broken.to_string())?;
+        if offer.kind != Kind::Offer {
+            return Err(format!("{:?} in place of a knock", offer.kind));
         }
-        let line = self.shared.incoming.clone();
-        let mut turn = std::pin::pin!(line.wait(knock.what == URGENT));
+        let queue = self.shared.incoming.clone();
+        let mut turn = std::pin::pin!(queue.wait(offer.what == URGENT));
         loop {
             tokio::select! {
                 biased;
                 turn = turn.as_mut() => return Ok(turn),
-                _ = self.tick.tick() => self.look()?,
+                _ = self.tick.tick() => self.on_tick()?,
                 turn = self.link.turn(true) => {
-                    if turn.map_err(|broken| broken.to_string())? == Turn::Read {
+                    if turn.map_err(|broken| broken.to_string())? == LinkEvent::Read {
                         self.quiet = 0;
                         while let Some(frame) = self.link.next().map_err(|why| why.to_string())? {
                             if frame.kind != Kind::KeepAlive {
@@ -158,12 +158,12 @@ impl Serving<'_> {
         }
     }
 
-    async fn until_verdict(
+    async fn wait_for_result(
         &mut self,
         taking: &mut Taking,
         have: &mut watch::Receiver<Option<u64>>,
     ) -> Result<Result<(), String>, String> {
-        let mut telling = true;
+        let mut reporting = true;
         loop {
             while self.stuck.is_none()
                 && let Some(frame) = self.link.next().map_err(|why| why.to_string())?
@@ -174,16 +174,16 @@ impl Serving<'_> {
             tokio::select! {
                 biased;
                 verdict = taking.as_mut() => return Ok(verdict),
-                _ = self.tick.tick() => self.look()?,
-                told = have.changed(), if telling => {
-                    telling = told.is_ok();
+                _ = self.tick.tick() => self.on_tick()?,
+                told = have.changed(), if reporting => {
+                    reporting = told.is_ok();
                     if let Some(next) = *have.borrow_and_update() {
                         self.link.put(&Frame::new(Kind::Have, next, Bytes::new()));
                     }
                 }
                 () = pass_on(&mut self.chunks, &mut self.stuck), if stuck => {}
                 turn = self.link.turn(!stuck) => {
-                    if turn.map_err(|broken| broken.to_string())? == Turn::Read {
+                    if turn.map_err(|broken| broken.to_string())? == LinkEvent::Read {
                         self.quiet = 0;
                     }
                 }
@@ -206,7 +206,7 @@ impl Serving<'_> {
         }
     }
 
-    fn look(&mut self) -> Result<(), String> {
+    fn on_tick(&mut self) -> Result<(), String> {
         // Unread bytes are not silence.
         self.quiet = if self.stuck.is_some() { 0 } else { self.quiet + 1 };
         if self.quiet > QUIET_TICKS_MAX {
@@ -221,14 +221,14 @@ impl Serving<'_> {
 
 /// Hands the chunk on once there is room. Loses nothing when dropped.
 async fn pass_on(chunks: &mut Option<Sender<Bytes>>, stuck: &mut Option<Bytes>) {
-    let room = match chunks {
+    let permit = match chunks {
         Some(chunks) => chunks.reserve().await.ok(),
         None => None,
     };
     // Nobody takes it any more: the verdict is near.
     if let Some(chunk) = stuck.take()
-        && let Some(room) = room
+        && let Some(permit) = permit
     {
-        room.send(chunk);
+        permit.send(chunk);
     }
 }

@@ -59,14 +59,14 @@ async fn whoever_gives_up_is_worked_for_no_longer() {
 
 #[tokio::test]
 async fn what_is_late_already_or_too_long_or_leads_nowhere_is_not_sent() {
-    let (town, one, two) = pair().await;
+    let (testbed, one, two) = pair().await;
     let not_sent = |answer| matches!(answer, Err(CallError::NotSent(_)));
     assert!(not_sent(one.network.call(two.id, ECHO, Bytes::new(), Instant::now()).await));
     assert!(not_sent(one.call(two.id, ECHO, vec![0; BODY_BYTES_MAX + 1]).await));
     assert!(not_sent(one.network.call(NodeId(9), ECHO, Bytes::new(), soon()).await), "nobody knows node 9");
     assert!(not_sent(one.network.call(NodeId(1), ECHO, Bytes::new(), soon()).await), "that is this node");
     let closed = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
-    town.set(3, closed);
+    testbed.set(3, closed);
     assert!(not_sent(one.network.call(NodeId(3), ECHO, Bytes::new(), soon()).await), "nobody listens there");
 }
 
@@ -95,10 +95,10 @@ async fn a_connection_that_ends_leaves_nobody_waiting() {
 
 #[tokio::test]
 async fn more_than_there_is_room_for_are_refused_at_once() {
-    let town = Town::default();
+    let testbed = TestCluster::default();
     let small = |calls| Limits { calls, ..Limits::default() };
-    let one = Node::start(&town, me(1, 1), small(3)).await;
-    let mut two = Node::start(&town, me(2, 1), small(2)).await;
+    let one = Node::start(&testbed, me(1, 1), small(3)).await;
+    let mut two = Node::start(&testbed, me(2, 1), small(2)).await;
     let mut waiting: Vec<_> = (0..3).map(|_| Box::pin(one.call(two.id, GATE, "held"))).collect();
     for call in &mut waiting {
         assert!(futures::poll!(call).is_pending());
@@ -118,9 +118,9 @@ async fn more_than_there_is_room_for_are_refused_at_once() {
 
 #[tokio::test]
 async fn so_are_more_bytes() {
-    let town = Town::default();
-    let one = Node::start(&town, me(1, 1), Limits { call_bytes: 1000, ..Limits::default() }).await;
-    let mut two = Node::start(&town, me(2, 1), Limits::default()).await;
+    let testbed = TestCluster::default();
+    let one = Node::start(&testbed, me(1, 1), Limits { call_bytes: 1000, ..Limits::default() }).await;
+    let mut two = Node::start(&testbed, me(2, 1), Limits::default()).await;
     let mut held = Box::pin(one.call(two.id, GATE, vec![0; 800]));
     assert!(futures::poll!(held.as_mut()).is_pending());
     assert!(refused(one.call(two.id, ECHO, vec![0; 300]).await).is(&reasons::OVERLOADED));

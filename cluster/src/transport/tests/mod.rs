@@ -1,16 +1,16 @@
 //! Nodes on loopback: real sockets, ports chosen by the system, and nobody watches a clock.
 
+mod bad_peers;
 mod calls;
-mod lanes;
-mod refusals;
+mod connections;
+mod rejections;
 mod snapshots;
-mod strangers;
 mod trusted;
 
 use super::dial::{self, Dial};
 use super::shared::Limits;
 use super::socket::Socket;
-use super::{Book, Inbound, Me, Network};
+use super::{AddressLookup, Inbound, Me, Network};
 use async_trait::async_trait;
 use bytes::Bytes;
 use std::collections::BTreeMap;
@@ -57,14 +57,14 @@ enum Event {
     Cut(Bytes),
 }
 
-struct Told {
+struct Recorder {
     events: mpsc::UnboundedSender<Event>,
     gate: Semaphore,
 }
 
-struct DropTells<'a>(Option<&'a Told>);
+struct RecordOnDrop<'a>(Option<&'a Recorder>);
 
-impl Drop for DropTells<'_> {
+impl Drop for RecordOnDrop<'_> {
     fn drop(&mut self) {
         if let Some(told) = self.0 {
             told.tell(Event::Dropped);
@@ -72,14 +72,14 @@ impl Drop for DropTells<'_> {
     }
 }
 
-impl Told {
+impl Recorder {
     fn tell(&self, event: Event) {
         let _ = self.events.send(event);
     }
 }
 
 #[async_trait]
-impl Inbound for Told {
+impl Inbound for Recorder {
     fn raft(&self, from: NodeId, frame: Bytes) {
         if frame == "stall" {
             // As if the process were stopped.
@@ -91,7 +91,7 @@ impl Inbound for Told {
 
     async fn call(&self, from: NodeId, kind: u8, body: Bytes, _: Duration) -> Result<Bytes, wire::Error> {
         self.tell(Event::Called(from, kind));
-        let mut tells = DropTells(Some(self));
+        let mut tells = RecordOnDrop(Some(self));
         match kind {
             HANG => std::future::pending().await,
             GATE => self.gate.acquire().await.expect("never closed").forget(),
@@ -143,12 +143,12 @@ impl Inbound for Told {
 
 /// Where nodes are found, and how often their secrets were replaced.
 #[derive(Clone, Default)]
-struct Town(Arc<Mutex<BTreeMap<NodeId, String>>>, watch::Sender<u64>);
+struct TestCluster(Arc<Mutex<BTreeMap<NodeId, String>>>, watch::Sender<u64>);
 
-impl Town {
-    fn book(&self) -> Book {
-        let town = self.clone();
-        Arc::new(move |node| town.0.lock().unwrap().get(&node).cloned())
+impl TestCluster {
+    fn address_of(&self) -> AddressLookup {
+        let testbed = self.clone();
+        Arc::new(move |node| testbed.0.lock().unwrap().get(&node).cloned())
     }
 
     fn set(&self, node: u64, address: impl ToString) {
@@ -163,7 +163,7 @@ impl Town {
 struct Node {
     id: NodeId,
     network: Network,
-    told: Arc<Told>,
+    told: Arc<Recorder>,
     events: mpsc::UnboundedReceiver<Event>,
     /// Its listener and the connections it accepted: gone with it.
     door: JoinSet<()>,
@@ -183,17 +183,17 @@ fn plain() -> Dial {
 }
 
 impl Node {
-    async fn start(town: &Town, me: Me, limits: Limits) -> Node {
+    async fn start(testbed: &TestCluster, me: Me, limits: Limits) -> Node {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        town.set(me.node.0, listener.local_addr().unwrap());
-        Node::at(listener, town, me, limits)
+        testbed.set(me.node.0, listener.local_addr().unwrap());
+        Node::at(listener, testbed, me, limits)
     }
 
-    fn at(listener: TcpListener, town: &Town, me: Me, limits: Limits) -> Node {
+    fn at(listener: TcpListener, testbed: &TestCluster, me: Me, limits: Limits) -> Node {
         let (tell, events) = mpsc::unbounded_channel();
-        let told = Arc::new(Told { events: tell, gate: Semaphore::new(0) });
-        let secrets = town.1.subscribe();
-        let network = Network::start_with(me, plain(), secrets, town.book(), told.clone(), limits).unwrap();
+        let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+        let secrets = testbed.1.subscribe();
+        let network = Network::start_with(me, plain(), secrets, testbed.address_of(), told.clone(), limits).unwrap();
         let (mut door, serving) = (JoinSet::new(), network.clone());
         door.spawn(async move {
             let mut connections = JoinSet::new();
@@ -226,11 +226,11 @@ fn soon() -> Instant {
     Instant::now() + PATIENCE
 }
 
-async fn pair() -> (Town, Node, Node) {
-    let town = Town::default();
-    let one = Node::start(&town, me(1, 1), Limits::default()).await;
-    let two = Node::start(&town, me(2, 1), Limits::default()).await;
-    (town, one, two)
+async fn pair() -> (TestCluster, Node, Node) {
+    let testbed = TestCluster::default();
+    let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
+    let two = Node::start(&testbed, me(2, 1), Limits::default()).await;
+    (testbed, one, two)
 }
 
 /// Waits until it is so.

@@ -1,5 +1,5 @@
 use super::*;
-use crate::transport::{CallError, Cargo, Freight, NOT_TAKEN};
+use crate::transport::{CallError, NOT_TAKEN, OutgoingSnapshot, SnapshotData};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
@@ -10,25 +10,25 @@ type Sent = JoinHandle<Result<(), CallError>>;
 fn send(from: &Node, to: &Node, head: &'static str, urgent: bool) -> (mpsc::Sender<Bytes>, Sent) {
     let (chunks, stream) = mpsc::channel(1);
     let (network, to) = (from.network.clone(), to.id);
-    let freight = Freight::ready(cargo(head, stream), Box::new(|| {}));
-    (chunks, tokio::spawn(async move { network.snapshot(to, urgent, freight).await }))
+    let snapshot = OutgoingSnapshot::ready(data(head, stream), Box::new(|| {}));
+    (chunks, tokio::spawn(async move { network.snapshot(to, urgent, snapshot).await }))
 }
 
-fn cargo(head: &'static str, stream: mpsc::Receiver<Bytes>) -> Cargo {
-    Cargo { head: head.into(), chunks: Box::new(|_| stream) }
+fn data(head: &'static str, stream: mpsc::Receiver<Bytes>) -> SnapshotData {
+    SnapshotData { head: head.into(), chunks: Box::new(|_| stream) }
 }
 
 /// Sends one that is not there yet: who makes it, and how often it was told to.
-fn send_later(from: &Node, to: &Node) -> (oneshot::Sender<Cargo>, Arc<AtomicU64>, Sent) {
-    let (give, cargo) = oneshot::channel();
+fn send_later(from: &Node, to: &Node) -> (oneshot::Sender<SnapshotData>, Arc<AtomicU64>, Sent) {
+    let (give, data) = oneshot::channel();
     let rooms = Arc::new(AtomicU64::new(0));
-    let room = {
+    let on_admitted = {
         let rooms = rooms.clone();
         Box::new(move || _ = rooms.fetch_add(1, SeqCst))
     };
     let (network, to) = (from.network.clone(), to.id);
-    let freight = Freight { room, cargo, moved: Box::new(|| {}) };
-    (give, rooms, tokio::spawn(async move { network.snapshot(to, false, freight).await }))
+    let snapshot = OutgoingSnapshot { on_admitted, data, on_progress: Box::new(|| {}) };
+    (give, rooms, tokio::spawn(async move { network.snapshot(to, false, snapshot).await }))
 }
 
 async fn feed(chunks: &mpsc::Sender<Bytes>, chunk: impl Into<Bytes>) {
@@ -96,11 +96,11 @@ async fn one_whose_receiver_is_gone_is_lost() {
 
 #[tokio::test]
 async fn two_at_a_time_and_the_urgent_before_the_others() {
-    let town = Town::default();
-    let mut to = Node::start(&town, me(9, 1), Limits::default()).await;
+    let testbed = TestCluster::default();
+    let mut to = Node::start(&testbed, me(9, 1), Limits::default()).await;
     let mut from = vec![];
     for n in 1..=4 {
-        from.push(Node::start(&town, me(n, 1), Limits::default()).await);
+        from.push(Node::start(&testbed, me(n, 1), Limits::default()).await);
     }
     let (first, first_verdict) = send(&from[0], &to, "first", false);
     let (second, second_verdict) = send(&from[1], &to, "second", false);
@@ -130,10 +130,10 @@ async fn two_at_a_time_and_the_urgent_before_the_others() {
 
 #[tokio::test]
 async fn nothing_is_made_before_there_is_room_for_it() {
-    let town = Town::default();
-    let mut to = Node::start(&town, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
-    let one = Node::start(&town, me(1, 1), Limits::default()).await;
-    let two = Node::start(&town, me(2, 1), Limits::default()).await;
+    let testbed = TestCluster::default();
+    let mut to = Node::start(&testbed, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
+    let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
+    let two = Node::start(&testbed, me(2, 1), Limits::default()).await;
     let (first, first_verdict) = send(&one, &to, "first", false);
     feed(&first, "x").await;
     assert_eq!(to.event().await, Event::Begun("first".into()));
@@ -145,7 +145,7 @@ async fn nothing_is_made_before_there_is_room_for_it() {
     assert_eq!(to.event().await, Event::Taken("first".into(), vec!["x".into()]));
     until("there is room", || rooms.load(SeqCst) == 1).await;
     let (chunks, stream) = mpsc::channel(1);
-    give.send(cargo("later", stream)).ok().expect("wanted");
+    give.send(data("later", stream)).ok().expect("wanted");
     feed(&chunks, "end").await;
     assert_eq!(sent(later_verdict).await, Ok(()));
     assert_eq!(to.event().await, Event::Begun("later".into()));
@@ -153,9 +153,9 @@ async fn nothing_is_made_before_there_is_room_for_it() {
 
 #[tokio::test]
 async fn one_that_is_not_wanted_any_more_keeps_nobody_waiting() {
-    let town = Town::default();
-    let mut to = Node::start(&town, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
-    let one = Node::start(&town, me(1, 1), Limits::default()).await;
+    let testbed = TestCluster::default();
+    let mut to = Node::start(&testbed, me(9, 1), Limits { snapshots: 1, ..Limits::default() }).await;
+    let one = Node::start(&testbed, me(1, 1), Limits::default()).await;
     let (give, rooms, verdict) = send_later(&one, &to);
     until("there is room", || rooms.load(SeqCst) == 1).await;
     let (chunks, next_verdict) = send(&one, &to, "next", false);
@@ -177,9 +177,10 @@ async fn it_goes_on_with_what_the_receiver_lacks() {
         from.store(first, SeqCst);
         stream
     });
-    let freight = Freight::ready(Cargo { head: "from 7".into(), chunks: chunks_from }, Box::new(|| {}));
+    let snapshot =
+        OutgoingSnapshot::ready(SnapshotData { head: "from 7".into(), chunks: chunks_from }, Box::new(|| {}));
     let (network, to) = (one.network.clone(), two.id);
-    let verdict = tokio::spawn(async move { network.snapshot(to, false, freight).await });
+    let verdict = tokio::spawn(async move { network.snapshot(to, false, snapshot).await });
     // More than a round: each has to be acknowledged under the numbers they go on with.
     for _ in 0..9 {
         feed(&chunks, "x").await;
@@ -213,15 +214,15 @@ async fn a_receiver_that_is_slow_is_not_overrun_and_holds_up_no_other() {
 
 #[tokio::test]
 async fn a_sender_without_a_word_is_given_up() {
-    let town = Town::default();
+    let testbed = TestCluster::default();
     let limits = Limits { snapshot_silence: Duration::from_millis(150), ..Limits::default() };
-    let two = Node::start(&town, me(2, 1), limits).await;
+    let two = Node::start(&testbed, me(2, 1), limits).await;
     let (far, near) = tokio::io::duplex(1 << 16);
     let mute = async {
         let mut link = crate::transport::link::Link::new(Box::new(far));
-        let ours = strangers::greeting(me(3, 1))(crate::transport::hello::Lane::Snapshot);
+        let ours = bad_peers::greeting(me(3, 1))(crate::transport::hello::ConnectionClass::Snapshot);
         crate::transport::hello::dialled(&mut link, &ours, |_| Ok(())).await.unwrap();
-        link.put(&crate::transport::frame::Frame::new(crate::transport::frame::Kind::Knock, 0, ""));
+        link.put(&crate::transport::frame::Frame::new(crate::transport::frame::Kind::Offer, 0, ""));
         while link.receive().await.is_ok() {}
     };
     let both = async { tokio::join!(two.network.serve(near, anywhere()), mute) };

@@ -1,17 +1,21 @@
 use super::*;
-use crate::transport::{CallError, Cargo, Freight, ask};
+use crate::transport::{CallError, OutgoingSnapshot, SnapshotData, ask};
 use crate::trust::{Keyring, SERVER_NAME, Secret, alpn};
 use rustls::pki_types::{CertificateDer, pem::PemObject};
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
 /// A node with its doors, over TLS.
-async fn node(town: &Town, me: Me, keyring: &Keyring) -> (Network, mpsc::UnboundedReceiver<Event>, JoinSet<()>) {
+async fn node(
+    testbed: &TestCluster,
+    me: Me,
+    keyring: &Keyring,
+) -> (Network, mpsc::UnboundedReceiver<Event>, JoinSet<()>) {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    town.set(me.node.0, listener.local_addr().unwrap());
+    testbed.set(me.node.0, listener.local_addr().unwrap());
     let (tell, events) = mpsc::unbounded_channel();
-    let told = Arc::new(Told { events: tell, gate: Semaphore::new(0) });
-    let network = Network::start(me, keyring.clone(), town.book(), told, u64::MAX).unwrap();
+    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+    let network = Network::start(me, keyring.clone(), testbed.address_of(), told, u64::MAX).unwrap();
     let (mut door, serving, keyring) = (JoinSet::new(), network.clone(), keyring.clone());
     door.spawn(async move {
         let mut connections = JoinSet::new();
@@ -33,9 +37,9 @@ fn keyring() -> Keyring {
 
 #[tokio::test]
 async fn nodes_of_one_secret_talk_on_all_lanes() {
-    let (town, keys) = (Town::default(), keyring());
-    let (one, _events, _door) = node(&town, me(1, 1), &keys).await;
-    let (_two, mut events, _door) = node(&town, me(2, 1), &keys).await;
+    let (testbed, keys) = (TestCluster::default(), keyring());
+    let (one, _events, _door) = node(&testbed, me(1, 1), &keys).await;
+    let (_two, mut events, _door) = node(&testbed, me(2, 1), &keys).await;
     assert_eq!(one.call(NodeId(2), ECHO, "call".into(), soon()).await.unwrap(), "call");
     assert_eq!(events.recv().await.unwrap(), Event::Called(NodeId(1), ECHO));
     one.raft(NodeId(2), "frame".into());
@@ -45,33 +49,33 @@ async fn nodes_of_one_secret_talk_on_all_lanes() {
     for chunk in [long.clone(), long.clone(), "end".into()] {
         chunks.send(chunk).await.unwrap();
     }
-    let cargo = Cargo { head: "head".into(), chunks: Box::new(|_| stream) };
-    one.snapshot(NodeId(2), true, Freight::ready(cargo, Box::new(|| {}))).await.unwrap();
+    let data = SnapshotData { head: "head".into(), chunks: Box::new(|_| stream) };
+    one.snapshot(NodeId(2), true, OutgoingSnapshot::ready(data, Box::new(|| {}))).await.unwrap();
     assert_eq!(events.recv().await.unwrap(), Event::Begun("head".into()));
     assert_eq!(events.recv().await.unwrap(), Event::Taken("head".into(), vec![long.clone(), long]));
     let nobody = Me::asking(None, me(1, 1).formats);
-    assert_eq!(ask(&town.address(2), &keys, nobody, ECHO, "join".into(), soon()).await.unwrap(), "join");
+    assert_eq!(ask(&testbed.address(2), &keys, nobody, ECHO, "join".into(), soon()).await.unwrap(), "join");
 }
 
 #[tokio::test]
 async fn another_secret_is_a_named_refusal() {
-    let town = Town::default();
-    let (one, _events, _door) = node(&town, me(1, 1), &keyring()).await;
-    let (_two, _events, _door) = node(&town, me(2, 1), &keyring()).await;
+    let testbed = TestCluster::default();
+    let (one, _events, _door) = node(&testbed, me(1, 1), &keyring()).await;
+    let (_two, _events, _door) = node(&testbed, me(2, 1), &keyring()).await;
     let answer = one.call(NodeId(2), ECHO, "call".into(), soon()).await;
     assert!(matches!(&answer, Err(CallError::NotSent(why)) if why.contains("secret")), "{answer:?}");
-    assert_eq!(one.refusals()[0].refusal.word(), "trust");
-    assert_eq!(one.refusals()[0].address, town.address(2));
+    assert_eq!(one.rejections()[0].rejection.label(), "trust");
+    assert_eq!(one.rejections()[0].address, testbed.address(2));
     let nobody = Me::asking(None, me(1, 1).formats);
-    let answer = ask(&town.address(2), &keyring(), nobody, ECHO, "join".into(), soon()).await;
+    let answer = ask(&testbed.address(2), &keyring(), nobody, ECHO, "join".into(), soon()).await;
     assert!(matches!(&answer, Err(CallError::NotSent(why)) if why.contains("secret")), "{answer:?}");
 }
 
 /// TLS 1.3 tells the client last: it has sent its hello by the time it hears that a certificate was wanted.
 #[tokio::test]
 async fn a_certificate_the_other_side_misses_is_a_named_refusal_too() {
-    let (town, keys) = (Town::default(), keyring());
-    let (_two, _events, _door) = node(&town, me(2, 1), &keys).await;
+    let (testbed, keys) = (TestCluster::default(), keyring());
+    let (_two, _events, _door) = node(&testbed, me(2, 1), &keys).await;
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(keys.ca_pem().as_bytes()).unwrap()).unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());
@@ -88,9 +92,10 @@ async fn a_certificate_the_other_side_misses_is_a_named_refusal_too() {
         })
     });
     let (tell, _events) = mpsc::unbounded_channel();
-    let told = Arc::new(Told { events: tell, gate: Semaphore::new(0) });
-    let one = Network::start_with(me(1, 1), outsider, keys.watch(), town.book(), told, Limits::default()).unwrap();
+    let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
+    let one =
+        Network::start_with(me(1, 1), outsider, keys.watch(), testbed.address_of(), told, Limits::default()).unwrap();
     let answer = one.call(NodeId(2), ECHO, "call".into(), soon()).await;
     assert!(matches!(&answer, Err(CallError::NotSent(why)) if why.contains("secret")), "{answer:?}");
-    assert_eq!(one.refusals()[0].refusal.word(), "trust");
+    assert_eq!(one.rejections()[0].rejection.label(), "trust");
 }

@@ -1,0 +1,42 @@
+//! What a replica knows beyond its rows, for whoever goes on without the others of its group.
+
+use super::convert::entry_from_log;
+use super::replica::Replica;
+use super::restart::recover;
+use super::seed::{Conf, Damage, ReplicaSeed};
+use super::settings::Settings;
+use std::time::Duration;
+use storage::log::{Entry, EntryKind};
+
+/// What its log adds to its rows.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct LogTail {
+    /// All of it, committed or not.
+    pub entries: Vec<Entry>,
+    /// Who decides, from what is known to be committed on: more than one if a change may or may not have been.
+    pub memberships: Vec<Conf>,
+}
+
+/// Checked, and repaired, as when the replica opens.
+pub fn unapplied_tail(seed: &ReplicaSeed) -> Result<LogTail, Damage> {
+    let mut tail = LogTail { entries: Vec::new(), memberships: vec![seed.state.conf.clone()] };
+    if recover(seed)?.repair.is_some() {
+        return Ok(tail);
+    }
+    let entries = seed.log.entries.iter().filter(|entry| entry.index > seed.state.applied);
+    tail.entries = entries.cloned().collect();
+    // Never driven: it only works out what the changes make of the membership.
+    let mut replica = Replica::open(seed, Duration::ZERO, &Settings::default())?;
+    for entry in tail.entries.iter().filter(|entry| entry.kind != EntryKind::Normal) {
+        let conf = replica.changed(&entry_from_log(entry.clone())).map_err(|why| Damage {
+            group: seed.group,
+            replica: seed.replica,
+            what: format!("the change of membership at {} does not fit: {why}", entry.index),
+        })?;
+        if entry.index <= seed.log.hard_state.commit {
+            tail.memberships.clear();
+        }
+        tail.memberships.push(conf);
+    }
+    Ok(tail)
+}

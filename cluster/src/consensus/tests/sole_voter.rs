@@ -1,0 +1,75 @@
+//! RAFT §4, P27: a group of one.
+
+use super::harness::Harness;
+use crate::consensus::*;
+use wire::ids::ReplicaId;
+
+/// A group of one leads at its first tick and answers after one fsync.
+#[test]
+fn a_sole_voter_leads_at_once() {
+    let mut harness = Harness::of(1);
+    harness.tick();
+    assert!(harness.view(1).serving);
+    let ticket = harness.propose(1, "one");
+    assert_eq!(harness.answer(ticket), None);
+    harness.run();
+    assert!(matches!(harness.answer(ticket), Some(Outcome::Committed(_))));
+}
+
+/// The leak of 1 → 2: it wins, and the same ready offers messages and the unsynced vote. They wait for the vote.
+#[test]
+fn a_sole_voter_is_silent_until_its_vote_is_durable() {
+    let mut harness = Harness::of(1);
+    harness.elect(1);
+    harness.add_learner(1, 2);
+    harness.restart(1);
+    harness.at(1).holds_syncs = true;
+    harness.tick_alone(1);
+    harness.propose(1, "first");
+    assert_eq!(harness.view(1).role, Role::Leader);
+    assert!(harness.at(1).outbox.is_empty(), "{:?}", harness.kinds(1));
+    harness.sync(1);
+    assert!(!harness.at(1).outbox.is_empty());
+    // From now on the term is durable and a leader sends while its own fsync runs.
+    harness.run();
+    harness.at(1).outbox.clear();
+    harness.propose(1, "second");
+    assert!(!harness.at(1).outbox.is_empty() && !harness.at(1).written.is_empty());
+}
+
+/// A follower left as sole voter must not campaign before its tail is synced: the library panics.
+#[test]
+fn a_sole_voter_does_not_tick_over_an_unsynced_tail() {
+    let mut harness = Harness::with(2, Settings { leader_may_leave: true, ..Settings::default() });
+    harness.elect(1);
+    harness.at(2).holds_syncs = true;
+    harness.change(1, Change::Remove(ReplicaId(1)));
+    // The empty entry that goes ahead of it.
+    harness.run();
+    harness.sync(2);
+    harness.run();
+    // The removal is on 2's disk; what follows it is not.
+    harness.sync(2);
+    harness.propose(1, "tail");
+    harness.run();
+    assert_eq!(harness.view(2).conf.voters, [ReplicaId(2)], "2 is alone now");
+    assert!(!harness.at(2).written.is_empty());
+    harness.ticks(60);
+    assert_eq!(harness.view(2).role, Role::Follower);
+    harness.at(2).holds_syncs = false;
+    harness.ticks(60);
+    assert_eq!(harness.view(2).role, Role::Leader);
+}
+
+/// A sole *leader* ticks on under load: its learners live on its heartbeats.
+#[test]
+fn a_sole_leader_ticks_while_it_writes() {
+    let mut harness = Harness::of(1);
+    harness.elect(1);
+    harness.add_learner(1, 2);
+    harness.at(1).holds_syncs = true;
+    harness.propose(1, "under way");
+    harness.at(1).outbox.clear();
+    (0..6).for_each(|_| harness.tick_alone(1));
+    assert!(harness.kinds(1).contains(&raft::eraftpb::MessageType::MsgHeartbeat));
+}

@@ -1,0 +1,59 @@
+//! RAFT §4, §6: leadership goes to another at the first try, and at the next one if that was lost.
+
+use super::harness::{GROUP, Harness};
+use crate::consensus::*;
+use wire::ids::ReplicaId;
+
+fn hand_over(harness: &mut Harness, from: u64, to: u64) {
+    harness.give(from, Input::Transfer { group: GROUP, to: ReplicaId(to) });
+}
+
+#[test]
+fn who_just_started_votes_for_the_heir() {
+    let mut harness = Harness::of(3);
+    harness.elect(1);
+    harness.restart(3);
+    harness.tick();
+    hand_over(&mut harness, 1, 2);
+    harness.at(2).holds_syncs = true;
+    harness.run();
+    // Only the one that just started is left to vote.
+    harness.cut.insert(1);
+    harness.at(2).holds_syncs = false;
+    harness.run();
+    assert_eq!(harness.view(2).role, Role::Leader);
+}
+
+#[test]
+fn a_lost_word_is_said_again_and_begins_nothing_anew() {
+    let mut harness = Harness::of(3);
+    harness.elect(1);
+    hand_over(&mut harness, 1, 2);
+    harness.at(1).outbox.clear();
+    harness.tick_alone(1);
+    harness.run();
+    assert_eq!(harness.view(2).role, Role::Leader);
+    // One that nobody ever takes up ends all the same.
+    harness.cut.insert(3);
+    for _ in 0..harness.settings.election_ticks {
+        hand_over(&mut harness, 2, 3);
+        harness.tick();
+    }
+    let proposed = harness.propose(2, "after");
+    harness.run();
+    assert!(matches!(harness.answer(proposed), Some(Outcome::Committed(_))));
+}
+
+#[test]
+fn a_peer_that_answers_is_always_active_and_one_that_does_not_soon_is_not() {
+    let mut harness = Harness::of(3);
+    harness.elect(1);
+    let active = |harness: &Harness| -> Vec<bool> { harness.view(1).peers.iter().map(|peer| peer.active).collect() };
+    for _ in 0..3 * harness.settings.election_ticks {
+        harness.tick();
+        assert_eq!(active(&harness), [true, true]);
+    }
+    harness.cut.insert(3);
+    harness.ticks(2 * harness.settings.election_ticks);
+    assert_eq!(active(&harness), [true, false]);
+}

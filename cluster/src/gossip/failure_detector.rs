@@ -1,0 +1,228 @@
+//! Who is alive: heartbeats that chitchat carries, timed by this node's own waking hours.
+//!
+//! chitchat's own detector divides a silence by the mean time between heartbeats, so what it calls long changes with the number of
+//! nodes; and it counts time in which this process did not run as the others' silence. Here a node is dead after a fixed silence,
+//! counted only while this node's own looks come on time: after a late one everybody gets half that time anew.
+//!
+//! Pure: looks come in by [`FailureDetector::look`] together with the time since the last, so a test needs no clock.
+
+use super::Tuning;
+use super::member::{Liveness, Member, MemberStatus};
+use std::collections::BTreeMap;
+use std::net::SocketAddr;
+use std::time::Duration;
+use wire::ids::{Incarnation, NodeId};
+
+/// One life of a node. Copies of a data folder are told apart by their addresses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct InstanceId {
+    pub node: NodeId,
+    pub incarnation: Incarnation,
+    /// Where it gossips.
+    pub address: SocketAddr,
+}
+
+/// A life as chitchat knows it just now.
+#[derive(Clone, Debug)]
+pub struct Observation {
+    pub id: InstanceId,
+    pub heartbeat: u64,
+    pub member: Member,
+    pub topology_version: u64,
+}
+
+/// Another life under this node's own id, at work right now.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DuplicateNode {
+    pub incarnation: Incarnation,
+    pub address: SocketAddr,
+    pub listen: String,
+}
+
+#[derive(Debug)]
+struct Instance {
+    member: Member,
+    topology_version: u64,
+    heartbeat: u64,
+    /// When the heartbeat last rose.
+    last_heartbeat_at: Duration,
+    /// It rose so soon before that as well. One alone may be old news that a third node brings.
+    rose_twice: bool,
+    /// It was alive once: only then is it told of.
+    met: bool,
+    health: Liveness,
+    since: Duration,
+    /// It said good-bye.
+    left: bool,
+    /// chitchat still knows it.
+    known: bool,
+}
+
+#[derive(Debug)]
+pub struct FailureDetector {
+    me: InstanceId,
+    tuning: Tuning,
+    /// How long this node has been awake: no more than a tick for each late look.
+    awake: Duration,
+    instances: BTreeMap<InstanceId, Instance>,
+    longest_silence: Duration,
+}
+
+impl FailureDetector {
+    pub fn new(me: InstanceId, tuning: Tuning) -> FailureDetector {
+        FailureDetector {
+            me,
+            tuning,
+            awake: Duration::ZERO,
+            instances: BTreeMap::new(),
+            longest_silence: Duration::ZERO,
+        }
+    }
+
+    /// Takes in what chitchat knows now, so long after the last look. Whether the look was late.
+    pub fn poll(&mut self, after: Duration, observation: impl IntoIterator<Item = Observation>) -> bool {
+        let late = after > self.tuning.late;
+        self.awake += if late { self.tuning.tick } else { after };
+        for instance in self.instances.values_mut() {
+            instance.known = false;
+            if late {
+                instance.last_heartbeat_at =
+                    instance.last_heartbeat_at.max(self.awake.saturating_sub(self.tuning.suspect / 2));
+            }
+        }
+        for observation in observation {
+            self.observe(observation);
+        }
+        self.update_liveness();
+        self.forget();
+        late
+    }
+
+    fn observe(&mut self, observation: Observation) {
+        let (awake, suspect) = (self.awake, self.tuning.suspect);
+        let instance = self.instances.entry(observation.id).or_insert_with(|| Instance {
+            member: observation.member.clone(),
+            topology_version: observation.topology_version,
+            heartbeat: observation.heartbeat,
+            last_heartbeat_at: awake,
+            rose_twice: true,
+            met: false,
+            health: Liveness::Dead,
+            since: awake,
+            left: false,
+            known: true,
+        });
+        instance.known = true;
+        instance.member = observation.member;
+        instance.topology_version = observation.topology_version;
+        if observation.heartbeat <= instance.heartbeat {
+            return;
+        }
+        instance.heartbeat = observation.heartbeat;
+        let silence = awake - instance.last_heartbeat_at;
+        if instance.health == Liveness::Alive {
+            self.longest_silence = self.longest_silence.max(silence);
+        }
+        instance.rose_twice = instance.rose_twice && silence <= suspect || instance.health == Liveness::Alive;
+        instance.last_heartbeat_at = awake;
+        if instance.rose_twice && !instance.left && instance.health == Liveness::Dead {
+            (instance.health, instance.since, instance.met) = (Liveness::Alive, awake, true);
+        }
+        instance.rose_twice = true;
+    }
+
+    fn update_liveness(&mut self) {
+        for instance in self.instances.values_mut() {
+            let silent = self.awake - instance.last_heartbeat_at > self.tuning.suspect;
+            if instance.health == Liveness::Alive && (silent || instance.left) {
+                (instance.health, instance.since) = (Liveness::Dead, self.awake);
+            }
+            if silent {
+                instance.rose_twice = false;
+            }
+        }
+    }
+
+    /// The dead after their time; a life that was replaced, or never met, as soon as chitchat has dropped it.
+    fn forget(&mut self) {
+        let latest = self.latest();
+        let (awake, forget) = (self.awake, self.tuning.forget);
+        self.instances.retain(|id, instance| {
+            let latest = latest.get(&id.node) == Some(id);
+            match instance.health {
+                Liveness::Alive => true,
+                Liveness::Dead if instance.met && latest => awake - instance.since <= forget,
+                Liveness::Dead => instance.known,
+            }
+        });
+    }
+
+    /// The life that stands for each node: the highest incarnation that was met, of copies a living one.
+    fn latest(&self) -> BTreeMap<NodeId, InstanceId> {
+        let mut latest: BTreeMap<NodeId, (InstanceId, Liveness)> = BTreeMap::new();
+        for (id, instance) in self.instances.iter().filter(|(_, instance)| instance.met) {
+            let better = latest.get(&id.node).is_none_or(|(best, health)| {
+                id.incarnation > best.incarnation || id.incarnation == best.incarnation && instance.health < *health
+            });
+            if better {
+                latest.insert(id.node, (*id, instance.health));
+            }
+        }
+        latest.into_iter().map(|(node, (id, _))| (node, id)).collect()
+    }
+
+    /// A life said good-bye: it is dead from the next look on, whatever heartbeats of it still come around.
+    pub fn left(&mut self, node: NodeId, incarnation: Incarnation) {
+        for (id, instance) in &mut self.instances {
+            instance.left |= id.node == node && id.incarnation <= incarnation;
+        }
+    }
+
+    /// The others, each once, in the order of their ids.
+    pub fn others(&self) -> Vec<MemberStatus> {
+        let latest = self.latest();
+        let others = latest.values().filter(|id| id.node != self.me.node);
+        others
+            .map(|id| {
+                let instance = &self.instances[id];
+                MemberStatus {
+                    member: instance.member.clone(),
+                    health: instance.health,
+                    since: self.awake - instance.since,
+                    topology_version: instance.topology_version,
+                }
+            })
+            .collect()
+    }
+
+    /// Somebody else lives under our id, as long as we or longer.
+    pub fn duplicate(&self) -> Option<DuplicateNode> {
+        let duplicate = |id: &InstanceId, instance: &Instance| {
+            id.node == self.me.node
+                && *id != self.me
+                && id.incarnation >= self.me.incarnation
+                && instance.health == Liveness::Alive
+        };
+        let (id, instance) = self.instances.iter().rfind(|(id, instance)| duplicate(id, instance))?;
+        Some(DuplicateNode { incarnation: id.incarnation, address: id.address, listen: instance.member.listen.clone() })
+    }
+
+    /// Where those of a health gossip. What stands where this node does is left out.
+    pub fn addresses(&self, health: Liveness) -> Vec<SocketAddr> {
+        let wanted = self.latest().into_values().filter(|id| self.instances[id].health == health);
+        wanted.map(|id| id.address).filter(|address| *address != self.me.address).collect()
+    }
+
+    #[cfg(test)]
+    pub fn instances(&self) -> usize {
+        self.instances.len()
+    }
+
+    pub fn awake(&self) -> Duration {
+        self.awake
+    }
+
+    pub fn longest_silence(&self) -> Duration {
+        self.longest_silence
+    }
+}

@@ -1,0 +1,182 @@
+//! Who is judged alive, without a clock.
+
+use super::super::failure_detector::{FailureDetector, InstanceId, Observation};
+use super::super::member::{Liveness, Member};
+use super::super::{DuplicateNode, TUNING};
+use std::net::SocketAddr;
+use std::time::Duration;
+use wire::ids::{Incarnation, NodeId};
+
+const TICK: Duration = TUNING.tick;
+
+fn id(node: u64, incarnation: u64, place: u8) -> InstanceId {
+    let address = SocketAddr::from(([10, 0, node as u8, place], 7070));
+    InstanceId { node: NodeId(node), incarnation: Incarnation(incarnation), address }
+}
+
+fn heard(id: InstanceId, heartbeat: u64) -> Observation {
+    let member = Member {
+        node: id.node,
+        incarnation: id.incarnation,
+        listen: id.address.to_string(),
+        http: String::new(),
+        version: String::new(),
+        zone: String::new(),
+    };
+    Observation { id, heartbeat, member, topology_version: 0 }
+}
+
+fn update_liveness() -> FailureDetector {
+    FailureDetector::new(id(1, 5, 0), TUNING)
+}
+
+/// So many ticks in which these lives beat; their heartbeats rise from `from`.
+fn beat(detector: &mut FailureDetector, ids: &[InstanceId], from: u64, ticks: u64) {
+    for tick in 0..ticks {
+        detector.poll(TICK, ids.iter().map(|id| heard(*id, from + tick)));
+    }
+}
+
+/// So many ticks in which chitchat knows them and nothing is heard.
+fn silence(detector: &mut FailureDetector, ids: &[InstanceId], at: u64, ticks: u32) {
+    for _ in 0..ticks {
+        detector.poll(TICK, ids.iter().map(|id| heard(*id, at)));
+    }
+}
+
+fn verdicts(detector: &FailureDetector) -> Vec<(u64, u64, Liveness)> {
+    let others = detector.others();
+    others.iter().map(|seen| (seen.member.node.0, seen.member.incarnation.0, seen.health)).collect()
+}
+
+const SUSPECT: u32 = (TUNING.suspect.as_millis() / TUNING.tick.as_millis()) as u32;
+
+#[test]
+fn who_was_never_heard_is_neither_alive_nor_dead() {
+    let (mut detector, stale) = (update_liveness(), id(2, 1, 0));
+    silence(&mut detector, &[stale], 400, 10 * SUSPECT);
+    assert_eq!(verdicts(&detector), []);
+    // One rise, long after: another node brought old news.
+    silence(&mut detector, &[stale], 401, 10 * SUSPECT);
+    assert_eq!(verdicts(&detector), []);
+    beat(&mut detector, &[stale], 402, 2);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
+}
+
+#[test]
+fn silence_makes_dead_and_two_heartbeats_make_alive() {
+    let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
+    beat(&mut detector, &[peer], 1, 20);
+    silence(&mut detector, &[peer], 20, SUSPECT);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "not yet");
+    silence(&mut detector, &[peer], 20, 1);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
+    assert_eq!(detector.others()[0].since, Duration::ZERO);
+    silence(&mut detector, &[peer], 21, 5);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "one heartbeat may be old news");
+    silence(&mut detector, &[peer], 22, 1);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
+}
+
+#[test]
+fn a_late_look_blames_nobody() {
+    let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
+    beat(&mut detector, &[peer], 1, 20);
+    silence(&mut detector, &[peer], 20, SUSPECT);
+    // This process was stopped for a minute, just before it would have called the peer dead.
+    assert!(detector.poll(Duration::from_secs(60), [heard(peer, 20)]));
+    silence(&mut detector, &[peer], 20, SUSPECT / 2);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)], "half its time anew");
+    silence(&mut detector, &[peer], 20, 1);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "but no more");
+}
+
+#[test]
+fn on_a_starving_node_nobody_dies() {
+    let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
+    beat(&mut detector, &[peer], 1, 20);
+    for _ in 0..100 {
+        assert!(detector.poll(2 * TUNING.late, [heard(peer, 20)]));
+    }
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
+}
+
+#[test]
+fn the_dead_are_forgotten_in_their_time() {
+    let (mut detector, peer) = (update_liveness(), id(2, 1, 0));
+    beat(&mut detector, &[peer], 1, 20);
+    let minutes = |detector: &mut FailureDetector, minutes: u32| silence(detector, &[], 0, minutes * 600);
+    minutes(&mut detector, 15);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
+    minutes(&mut detector, 1);
+    assert_eq!(verdicts(&detector), []);
+}
+
+#[test]
+fn a_later_life_stands_for_the_node_once_it_was_heard() {
+    let (mut detector, old, new) = (update_liveness(), id(2, 1, 0), id(2, 2, 0));
+    beat(&mut detector, &[old], 1, 20);
+    detector.poll(TICK, [heard(old, 20), heard(new, 1)]);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
+    detector.poll(TICK, [heard(old, 20), heard(new, 2)]);
+    assert_eq!(verdicts(&detector), [(2, 2, Liveness::Alive)]);
+    // Even if only the older one is left, as a copy of a data folder would be.
+    for tick in 0..2 * u64::from(SUSPECT) {
+        detector.poll(TICK, [heard(old, 21 + tick), heard(new, 2)]);
+    }
+    assert_eq!(verdicts(&detector), [(2, 2, Liveness::Dead)]);
+}
+
+#[test]
+fn of_copies_a_living_one_stands_for_the_node() {
+    let (mut detector, first, second) = (update_liveness(), id(2, 1, 0), id(2, 1, 1));
+    beat(&mut detector, &[first, second], 1, 20);
+    assert_eq!(detector.others().len(), 1);
+    for tick in 0..2 * u64::from(SUSPECT) {
+        detector.poll(TICK, [heard(first, 20), heard(second, 21 + tick)]);
+    }
+    let seen = detector.others();
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Alive)]);
+    assert_eq!(seen[0].member.listen, second.address.to_string());
+}
+
+#[test]
+fn a_good_bye_is_final_for_that_life() {
+    let (mut detector, old, new) = (update_liveness(), id(2, 1, 0), id(2, 2, 0));
+    beat(&mut detector, &[old], 1, 20);
+    detector.left(NodeId(2), Incarnation(1));
+    beat(&mut detector, &[old], 21, 1);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)]);
+    beat(&mut detector, &[old], 22, 20);
+    assert_eq!(verdicts(&detector), [(2, 1, Liveness::Dead)], "its heartbeats still come around");
+    beat(&mut detector, &[new], 1, 3);
+    assert_eq!(verdicts(&detector), [(2, 2, Liveness::Alive)]);
+}
+
+#[test]
+fn a_twin_is_told_of_and_not_seen_as_another() {
+    let mut detector = update_liveness();
+    let (earlier, copy, later) = (id(1, 4, 1), id(1, 5, 1), id(1, 6, 2));
+    beat(&mut detector, &[earlier], 1, 5);
+    assert_eq!(detector.duplicate(), None, "our own former life");
+    beat(&mut detector, &[earlier, copy], 6, 5);
+    assert_eq!(detector.duplicate().map(|duplicate| duplicate.address), Some(copy.address));
+    beat(&mut detector, &[copy, later], 20, 5);
+    let Some(DuplicateNode { incarnation, .. }) = detector.duplicate() else { panic!("no twin") };
+    assert_eq!(incarnation, Incarnation(6));
+    assert_eq!(verdicts(&detector), []);
+}
+
+#[test]
+fn a_hundred_lives_of_a_node_leave_no_more_than_chitchat_holds() {
+    let mut detector = update_liveness();
+    for life in 1..=100 {
+        // chitchat knows the life before until it has been silent for a while.
+        let (now, before) = (id(2, life, 0), id(2, life - 1, 0));
+        for tick in 0..2 * u64::from(SUSPECT) {
+            detector.poll(TICK, [heard(now, 1 + tick), heard(before, 2 * u64::from(SUSPECT))]);
+            assert!(detector.instances() <= 2, "{} lives", detector.instances());
+        }
+    }
+    assert_eq!(verdicts(&detector), [(2, 100, Liveness::Alive)]);
+}

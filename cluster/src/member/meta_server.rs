@@ -1,0 +1,114 @@
+//! Answering what other nodes ask about meta.
+
+use super::{Member, MemberState, decode, encode, epoch, now_ns};
+use crate::group::Group;
+use crate::meta::request::{MetaRequest, MetaResponse};
+use crate::meta::{Meta, MetaError, controller, desired_state, update};
+use bytes::Bytes;
+use std::time::Duration;
+use wire::ids::{GroupId, NodeId};
+
+/// A node heard of within this time lives.
+const ALIVE_WITHIN: Duration = Duration::from_secs(2);
+
+impl Member {
+    /// What a node answers to a call of kind META.
+    pub async fn answer(&self, body: &[u8]) -> Result<Bytes, wire::Error> {
+        match decode(body) {
+            Ok(request) => Ok(encode(&self.inner.serve(request).await)),
+            Err(why) => Err(wire::error::reasons::BAD_BODY.refuse(format!("a question about meta: {why}"))),
+        }
+    }
+}
+
+impl MemberState {
+    pub(super) async fn serve(&self, request: MetaRequest) -> MetaResponse {
+        match request {
+            MetaRequest::Get { newer_than } => {
+                let meta = self.current_meta();
+                MetaResponse::Meta((meta.version() > newer_than).then(|| (*meta).clone()))
+            }
+            MetaRequest::Clock => {
+                let now = now_ns();
+                MetaResponse::Clock { received: now, answered: now }
+            }
+            MetaRequest::Lives(node) => MetaResponse::Lives(self.address_if_alive(node)),
+            MetaRequest::Report(report) if self.accepts_reports() => {
+                let meta = self.current_meta();
+                MetaResponse::Reported(self.lock_controller().hear(report, &meta, self.started.elapsed()))
+            }
+            MetaRequest::Join(formats) => match self.update(|meta| controller::join(meta, formats)).await {
+                Ok((node, meta)) => {
+                    MetaResponse::Joined { cluster: self.parts.cluster, node, meta, token: self.parts.token.clone() }
+                }
+                Err(answer) => answer,
+            },
+            MetaRequest::Register(row) => {
+                let registered = self.update(move |meta| {
+                    controller::register(meta, row)?;
+                    controller::plan(meta)
+                });
+                registered.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Registered(meta))
+            }
+            MetaRequest::Lost(node) => {
+                let lost = self.update(move |meta| {
+                    let floor = meta.topology.next_replica;
+                    controller::lost(meta, node).map(|()| floor)
+                });
+                lost.await.map_or_else(|answer| answer, |(floor, meta)| MetaResponse::Lost { floor, meta })
+            }
+            MetaRequest::Rotate(begin) => self.begin_rotation(begin).await,
+            MetaRequest::Followed { node, number, phase } => self.confirm_rotation(node, number, phase).await,
+            MetaRequest::Duty { node, duty, force } => {
+                let set = self.update(move |meta| {
+                    desired_state::set(meta, node, duty, force)?;
+                    controller::plan(meta)
+                });
+                set.await.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)))
+            }
+            MetaRequest::Overview if self.leads_meta() => {
+                let (meta, now, controller) = (self.current_meta(), self.started.elapsed(), self.lock_controller());
+                match controller.has_enough_reports(&meta, now) {
+                    true => MetaResponse::Overview(controller.overview(&meta, self.me(), now)),
+                    false => {
+                        MetaResponse::NotYet("it has just begun to lead, and has not heard from every node".into())
+                    }
+                }
+            }
+            MetaRequest::Report(_) | MetaRequest::Overview => self.redirect(),
+        }
+    }
+
+    /// Changes meta, if it is led here.
+    pub(super) async fn update<T>(
+        &self,
+        change: impl FnOnce(&mut Meta) -> Result<T, String>,
+    ) -> Result<(T, Meta), MetaResponse> {
+        let Some((handle, store)) = self.meta_replica().filter(|(handle, _)| handle.leading().is_some()) else {
+            return Err(self.redirect());
+        };
+        match update(handle, &store, epoch(), now_ns(), change).await {
+            Ok((answer, meta)) => {
+                self.adopt_meta(&meta);
+                Ok((answer, meta))
+            }
+            Err(MetaError::Refused(why)) => Err(MetaResponse::Refused(why)),
+            Err(MetaError::NotLeading) => Err(self.redirect()),
+            Err(error) => Err(MetaResponse::NotYet(error.to_string())),
+        }
+    }
+
+    fn redirect(&self) -> MetaResponse {
+        let meta = self.current_meta();
+        let leader = self.handles.get(&GroupId::META).and_then(|handle| handle.leader());
+        let node =
+            leader.and_then(|replica| meta.topology.node_of(GroupId::META, replica)).filter(|node| *node != self.me());
+        MetaResponse::Elsewhere(node.and_then(|node| Some((node, meta.node(node)?.listen.clone()))))
+    }
+
+    /// Where a node lives that was heard of just now.
+    fn address_if_alive(&self, node: NodeId) -> Option<String> {
+        let heard = node == self.me() || self.network.heard(node).is_some_and(|silent| silent < ALIVE_WITHIN);
+        self.current_meta().node(node).filter(|_| heard).map(|row| row.listen.clone())
+    }
+}

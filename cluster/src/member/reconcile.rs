@@ -1,0 +1,253 @@
+//! The loop of a member, and what it does each time.
+
+use super::{Member, MemberState, RegistrationBlocker};
+use crate::consensus::{GroupView, Input, Role};
+use crate::group::Group;
+use crate::meta::reconciler::{self, MembershipAction};
+use crate::meta::request::{GroupReport, MetaRequest, MetaResponse, Report};
+use crate::meta::{self, Meta, MetaError};
+use crate::runtime;
+use crate::topology::{Placement, ReplicaStage};
+use bytes::Bytes;
+use std::collections::BTreeSet;
+use std::sync::{Arc, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+use wire::ids::{GroupId, NodeId};
+
+/// How often a member looks after everything.
+const TICK: Duration = Duration::from_millis(100);
+/// How often rows are flushed for the sake of replicas that leave.
+const FLUSH: Duration = Duration::from_secs(1);
+/// How often it looks after snapshots that broke off.
+const SWEEP: Duration = Duration::from_secs(1);
+/// How often it says how it is.
+const REPORT: Duration = Duration::from_millis(500);
+/// How often it asks for a newer meta, without a replica of it.
+const FETCH: Duration = Duration::from_millis(500);
+/// How often it tries to register.
+const REGISTER: Duration = Duration::from_millis(300);
+
+impl Member {
+    /// Lives until dropped.
+    pub async fn run(self) {
+        let inner = self.inner;
+        let followed = follow(inner.clone());
+        let reconciled = reconcile(inner.clone());
+        let registered = register(inner.clone());
+        let controlled = super::controller_task::run(inner.clone());
+        let trusted = super::secrets::follow(inner.clone());
+        let compared = super::clock::keep(inner.clone());
+        let reported = report(inner);
+        tokio::join!(compared, followed, reconciled, registered, controlled, trusted, reported);
+    }
+}
+
+fn every(period: Duration) -> tokio::time::Interval {
+    let mut every = tokio::time::interval(period);
+    every.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    every
+}
+
+/// Keeps meta as new as can be: from the replica here, else from those who have one.
+async fn follow(inner: Arc<MemberState>) {
+    let (mut ticker, mut applied, mut fetched) = (every(TICK), None, Instant::now());
+    loop {
+        ticker.tick().await;
+        if let Some((_, store)) = inner.meta_replica() {
+            let state = store.state();
+            let now = Some((store.replica(), state.generation, state.applied));
+            if now != applied {
+                applied = now;
+                match meta::read(&store) {
+                    Ok(meta) => inner.adopt_meta(&meta),
+                    // A replica that has just come has nothing yet.
+                    Err(MetaError::Missing(_)) => tracing::debug!("the replica of meta here has no answer yet"),
+                    Err(error) => tracing::error!(%error, "the replica of meta here cannot be read"),
+                }
+            }
+        } else if fetched.elapsed() >= FETCH {
+            fetched = Instant::now();
+            inner.fetch().await;
+        }
+    }
+}
+
+impl MemberState {
+    /// Takes a newer meta in: on disk first, since replicas are made by it.
+    pub(super) fn adopt_meta(&self, meta: &Meta) {
+        let _held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
+        if meta.version() <= self.current_meta().version() {
+            return;
+        }
+        if let Err(error) = (self.parts.save)(meta) {
+            tracing::error!(%error, "the cluster's topology cannot be kept for the next start");
+            return;
+        }
+        if meta.active > self.current_meta().active {
+            tracing::info!("all nodes know {0}: the cluster works in {0} from now on", meta.active);
+        }
+        self.network.set_active_format(meta.active);
+        self.meta.send_replace(Arc::new(meta.clone()));
+        self.network.set_peers(self.others(meta));
+    }
+
+    pub(super) fn others(&self, meta: &Meta) -> Vec<NodeId> {
+        meta.nodes.iter().map(|row| row.node).filter(|node| *node != self.me()).collect()
+    }
+
+    /// Asks somebody who has a replica of meta, or anybody.
+    async fn fetch(&self) {
+        self.fetch_from(1).await;
+    }
+
+    /// Asks one after the other until somebody knows something newer: those who have a replica of meta by what is known
+    /// here may all have left it, and then none of them hears of it any more.
+    async fn search(&self) {
+        self.fetch_from(usize::MAX).await;
+    }
+
+    async fn fetch_from(&self, most: usize) {
+        let meta = self.current_meta();
+        let request = MetaRequest::Get { newer_than: meta.version() };
+        let Ok(body) = wire::codec::encode(&request).map(Bytes::from) else { return };
+        let holders = meta.topology.of(GroupId::META).map(|placed| placed.node);
+        let heard = |node: &NodeId| self.network.heard(*node).is_some_and(|silent| silent < FETCH * 2);
+        let mut asked = BTreeSet::from([self.me()]);
+        // All nodes known here may have been removed. Those that joined since dial this one, and gossip has their addresses.
+        let connected = self.network.states().into_iter().map(|state| state.node);
+        let nodes: Vec<NodeId> =
+            holders.chain(self.others(&meta)).chain(connected).filter(|node| asked.insert(*node)).collect();
+        for node in nodes.into_iter().filter(heard).take(most) {
+            if let Ok(MetaResponse::Meta(Some(newer))) = self.call(node, &body).await {
+                return self.adopt_meta(&newer);
+            }
+        }
+    }
+}
+
+/// Replicas come and go; groups led here are taken towards what meta has placed.
+async fn reconcile(inner: Arc<MemberState>) {
+    let (mut ticker, mut flushed, mut swept) = (every(TICK), Instant::now(), Instant::now());
+    loop {
+        ticker.tick().await;
+        let meta = inner.current_meta();
+        inner.update_disk_pressure(&meta);
+        inner.reconcile_replicas(&meta).await;
+        if flushed.elapsed() >= FLUSH {
+            flushed = Instant::now();
+            inner.flush_removals(&meta);
+        }
+        if swept.elapsed() >= SWEEP {
+            swept = Instant::now();
+            inner.sweep().await;
+        }
+        if !inner.handles.values().any(|handle| handle.leading().is_some()) {
+            continue;
+        }
+        let (mut pressure, mut fully_replicated) = (0, true);
+        for view in inner.group_views().await.into_iter().filter(|view| view.role == Role::Leader) {
+            pressure = pressure.max(view.pressure);
+            fully_replicated &= view.copies() >= usize::from(meta.topology.replication);
+            // As new as can be: a report that shows a newer meta shows what was done by an older one.
+            inner.reconcile_group(&inner.current_meta(), &view);
+        }
+        inner.network.set_snapshot_pressure(pressure, fully_replicated);
+    }
+}
+
+impl MemberState {
+    /// A replica that leaves goes only once a quorum has that on disk: no need to wait for the next regular flush.
+    fn flush_removals(&self, meta: &Meta) {
+        let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
+        // Not while its successor still catches up: every few flushes cost a compaction.
+        let has_left = |placed: &&Placement| {
+            let store = self.slots.get(&placed.group).and_then(|slot| slot.get());
+            store.is_some_and(|store| {
+                runtime::members(&store.state()).is_ok_and(|(_, conf)| !conf.contains(placed.replica))
+            })
+        };
+        let groups: BTreeSet<GroupId> = leaving.filter(has_left).map(|placed| placed.group).collect();
+        // Given back only if the node is stopping. One flush serves all of them.
+        groups.into_iter().for_each(|group| drop((self.send_request)(runtime::LoopRequest::Flush(group))));
+    }
+
+    fn reconcile_group(&self, meta: &Meta, view: &GroupView) {
+        let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
+        let wanted = self.lock_transfers().get(&view.group).copied();
+        let group = view.group;
+        let request = match reconciler::next(view, &placed, wanted) {
+            None => return,
+            Some(MembershipAction::HandOver(to)) => {
+                tracing::info!(%group, %to, "leadership is handed over");
+                self.lock_transfers().remove(&group);
+                runtime::LoopRequest::Input(Input::Transfer { group, to })
+            }
+            Some(MembershipAction::Change(change)) => {
+                tracing::info!(%group, ?change, "the group's membership changes");
+                let done = Box::new(move |outcome| tracing::debug!(%group, ?outcome, "a change of membership ended"));
+                runtime::LoopRequest::Change { group, change, done }
+            }
+        };
+        // Given back only if the node is stopping.
+        let _ = (self.send_request)(request);
+    }
+}
+
+/// Says how this node's groups are, and hears what the steward wants.
+async fn report(inner: Arc<MemberState>) {
+    let mut ticker = every(REPORT);
+    loop {
+        ticker.tick().await;
+        if inner.registered.borrow().is_err() {
+            continue;
+        }
+        // Before the look: what it shows was done by this meta or a newer one.
+        let version = inner.current_meta().version();
+        let groups = inner.group_views().await.into_iter().map(GroupReport::of).collect();
+        let report = Report {
+            node: inner.me(),
+            version,
+            yields: inner.exclusions.list(),
+            groups,
+            incoming: inner.receiver.incoming(),
+        };
+        let answer = inner.ask_leader(&MetaRequest::Report(report)).await;
+        let Ok(MetaResponse::Reported(directives)) = answer else {
+            inner.search().await;
+            continue;
+        };
+        *inner.lock_full_nodes() = directives.full.into_iter().collect();
+        *inner.lock_transfers() = directives.hand_over.into_iter().collect();
+        // With a replica of meta here too: one that has left its group hears of nothing any more, not even that it may go.
+        if directives.version > inner.current_meta().version() {
+            inner.search().await;
+        }
+    }
+}
+
+/// Tells meta that this node lives again, until it knows.
+async fn register(inner: Arc<MemberState>) {
+    let mut ticker = every(REGISTER);
+    loop {
+        ticker.tick().await;
+        let state = match inner.ask_leader(&MetaRequest::Register(inner.parts.me.clone())).await {
+            Ok(MetaResponse::Registered(meta)) => {
+                inner.adopt_meta(&meta);
+                Ok(())
+            }
+            Ok(MetaResponse::Refused(why)) => Err(RegistrationBlocker::Refused(why)),
+            Ok(MetaResponse::NotYet(why)) => Err(RegistrationBlocker::For(why)),
+            Err(why) => {
+                inner.search().await;
+                Err(RegistrationBlocker::For(why))
+            }
+            Ok(other) => Err(RegistrationBlocker::For(format!("an answer that makes sense; it was {other:?}"))),
+        };
+        let (done, refused) = (state.is_ok(), matches!(state, Err(RegistrationBlocker::Refused(_))));
+        let _before = inner.registered.send_replace(state);
+        if done || refused {
+            return;
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Before a node stops: what it leads goes to others, while they and it still answer.
+
+use super::Member;
+use crate::group::Group;
+use crate::runtime::Exclusion;
+use crate::topology::ReplicaStage;
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+use wire::ids::GroupId;
+
+/// Between two looks whether anything is still led here.
+const POLL_INTERVAL: Duration = Duration::from_millis(10);
+
+impl Member {
+    /// Hands over all that is led here: the loop does it, and goes on until nothing is. Returns once all that was led here is
+    /// led by others, or nobody can take it, or `within` is over; how many groups nobody else leads then.
+    ///
+    /// From now on this node is given nothing to lead, for as long as it lives.
+    pub async fn hand_over_all(&self, within: Duration) -> usize {
+        self.inner.exclusions.set(Exclusion::Stopping, true);
+        let since = Instant::now();
+        let mut left = BTreeSet::new();
+        loop {
+            left.extend(self.led());
+            // Not to lead any more is not enough: whoever takes over may need this node's vote.
+            left.retain(|group| !self.is_led_elsewhere(*group));
+            let transferable = left.iter().any(|group| self.has_transferee(*group));
+            if left.is_empty() || !transferable || since.elapsed() >= within {
+                return left.len();
+            }
+            // tidy: sleep because consensus runs on a thread of its own and tells nobody
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    /// Whether this node has been told to stop.
+    pub fn is_stopping(&self) -> bool {
+        self.inner.exclusions.list().contains(&Exclusion::Stopping)
+    }
+
+    fn led(&self) -> Vec<GroupId> {
+        let led = self.inner.handles.iter().filter(|(_, handle)| handle.leading().is_some());
+        led.map(|(group, _)| *group).collect()
+    }
+
+    fn is_led_elsewhere(&self, group: GroupId) -> bool {
+        let (Some(handle), Some(slot)) = (self.inner.handles.get(&group), self.inner.slots.get(&group)) else {
+            return true;
+        };
+        // A replica that is gone was let go by another leader.
+        let Some(local) = slot.get().map(|store| store.replica()) else { return true };
+        handle.leading().is_none() && handle.leader().is_some_and(|leader| leader != local)
+    }
+
+    /// Another node that lives holds the group.
+    fn has_transferee(&self, group: GroupId) -> bool {
+        const ALIVE_WITHIN: Duration = Duration::from_secs(1);
+        let meta = self.inner.current_meta();
+        let others = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active && p.node != self.inner.me());
+        others
+            .into_iter()
+            .any(|placed| self.inner.network.heard(placed.node).is_some_and(|silent| silent < ALIVE_WITHIN))
+    }
+}

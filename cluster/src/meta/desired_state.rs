@@ -1,0 +1,128 @@
+//! What operators want of nodes: that one holds nothing any more, or leaves for good. Plain changes of meta; what follows from
+//! them is [`super::steward::plan`]'s, which places nothing on such a node and lets its replicas leave once others have come.
+
+use super::{DesiredState, Meta};
+use wire::ids::NodeId;
+
+/// Writes down what is wanted of a node. Said again, nothing changes.
+///
+/// Refused: a node that is none; taking the last one that takes replicas; and, unless `force`, leaving fewer nodes than a
+/// group has replicas.
+pub fn set(meta: &mut Meta, node: NodeId, state: Option<DesiredState>, force: bool) -> Result<(), String> {
+    if meta.removed.contains(&node) {
+        return match state {
+            Some(DesiredState::Leave) => Ok(()),
+            _ => Err(removed(node)),
+        };
+    }
+    if meta.node(node).is_none() {
+        let known: Vec<String> = meta.nodes.iter().map(|row| row.node.to_string()).collect();
+        return Err(format!("{node} is no node of this cluster; its nodes are {}", known.join(", ")));
+    }
+    let Some(state) = state else {
+        meta.duties.remove(&node);
+        return Ok(());
+    };
+    if !meta.duties.contains_key(&node) {
+        check_can_drain(meta, node, state, force)?;
+    }
+    meta.duties.insert(node, state);
+    Ok(())
+}
+
+fn check_can_drain(meta: &Meta, node: NodeId, state: DesiredState, force: bool) -> Result<(), String> {
+    let stay = meta.nodes.iter().filter(|row| row.node != node && !meta.duties.contains_key(&row.node)).count();
+    let (verb, replication) = (verb(state), meta.topology.replication);
+    if stay == 0 {
+        return Err(format!("{node} cannot be {verb}: no other node would take what it holds. Start one more first"));
+    }
+    if stay < usize::from(replication) && !force {
+        return Err(format!(
+            "{node} cannot be {verb}: {stay} nodes would be left for {replication} replicas of each group. Start one more first, or say --force and go on with {stay} replicas"
+        ));
+    }
+    Ok(())
+}
+
+fn verb(state: DesiredState) -> &'static str {
+    match state {
+        DesiredState::Drain => "drained",
+        DesiredState::Leave => "removed",
+    }
+}
+
+/// Nodes that were to leave and hold nothing any more are nodes no more.
+pub fn retire(meta: &mut Meta) {
+    let holds = |meta: &Meta, node: NodeId| meta.topology.placed.iter().any(|placed| placed.node == node);
+    let leaving = meta.duties.iter().filter(|(_, state)| **state == DesiredState::Leave).map(|(node, _)| *node);
+    let gone: Vec<NodeId> = leaving.filter(|node| !holds(meta, *node)).collect();
+    for node in gone {
+        meta.nodes.retain(|row| row.node != node);
+        meta.duties.remove(&node);
+        meta.removed.insert(node);
+    }
+}
+
+/// What a node hears that was removed.
+pub fn removed(node: NodeId) -> String {
+    format!(
+        "{node} was removed from this cluster, and what its folder holds is of no use: join with an empty folder as a new node"
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::meta::controller::{plan, register};
+    use crate::meta::tests::{meta, row};
+    use crate::topology::ReplicaStage;
+
+    const N: fn(u64) -> NodeId = NodeId;
+
+    #[test]
+    fn a_drained_node_is_asked_for_nothing_and_may_come_back() {
+        let mut meta = meta(4);
+        // What made room for the fourth has left by now: nothing waits for it.
+        meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
+        set(&mut meta, N(2), Some(DesiredState::Drain), false).unwrap();
+        let once = meta.clone();
+        set(&mut meta, N(2), Some(DesiredState::Drain), false).unwrap();
+        assert_eq!(meta, once);
+        plan(&mut meta).unwrap();
+        let stages = |meta: &Meta| -> Vec<_> {
+            let on = meta.topology.placed.iter().filter(|placed| placed.node == N(2));
+            on.map(|placed| placed.stage).collect()
+        };
+        assert!(stages(&meta).iter().all(|stage| *stage == ReplicaStage::Leaving), "{meta:?}");
+        retire(&mut meta);
+        assert!(meta.node(N(2)).is_some(), "drained is not removed");
+        set(&mut meta, N(2), None, false).unwrap();
+        assert!(meta.duties.is_empty());
+    }
+
+    #[test]
+    fn the_replication_factor_holds_unless_somebody_insists() {
+        let mut meta = meta(3);
+        let refused = set(&mut meta, N(3), Some(DesiredState::Leave), false).unwrap_err();
+        assert!(refused.contains("2 nodes would be left for 3 replicas"), "{refused}");
+        set(&mut meta, N(3), Some(DesiredState::Leave), true).unwrap();
+        set(&mut meta, N(2), Some(DesiredState::Drain), true).unwrap();
+        let refused = set(&mut meta, N(1), Some(DesiredState::Drain), true).unwrap_err();
+        assert!(refused.contains("no other node would take"), "{refused}");
+        assert!(set(&mut meta, N(9), None, true).unwrap_err().contains("its nodes are n1, n2, n3"));
+    }
+
+    #[test]
+    fn whoever_leaves_goes_once_it_holds_nothing_and_never_comes_back() {
+        let mut meta = meta(4);
+        set(&mut meta, N(4), Some(DesiredState::Leave), false).unwrap();
+        retire(&mut meta);
+        assert!(meta.node(N(4)).is_some(), "it holds replicas");
+        meta.topology.placed.retain(|placed| placed.node != N(4));
+        retire(&mut meta);
+        assert!(meta.node(N(4)).is_none() && meta.duties.is_empty());
+        assert!(register(&mut meta, row(4, 2)).unwrap_err().contains("was removed"));
+        set(&mut meta, N(4), Some(DesiredState::Leave), false).unwrap();
+        assert!(set(&mut meta, N(4), None, false).unwrap_err().contains("was removed"));
+    }
+}

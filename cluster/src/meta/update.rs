@@ -1,0 +1,88 @@
+//! How meta is changed: read, change, write, with nobody else's change between.
+
+use super::rows::Rows;
+use super::{Meta, MetaError, WRITER, caught_up, key, put, read, send_reply};
+use crate::entry::{Entry, Fence};
+use crate::group::{Group, Settled};
+use futures::channel::oneshot;
+use storage::replica::ReplicaStore;
+use storage::state::Op;
+use wire::ids::Term;
+
+/// Founds a cluster, of which `meta` is true. What is there stays.
+///
+/// `epoch` is random, used once.
+pub async fn bootstrap(
+    group: &dyn Group,
+    store: &ReplicaStore,
+    meta: &Meta,
+    epoch: u64,
+    now_ns: i64,
+) -> Result<Meta, MetaError> {
+    caught_up(group).await?;
+    let writer = FencedWriter::open(group, epoch, now_ns).await?;
+    if let Err(MetaError::Missing(_)) = read(store) {
+        writer.write(1, difference(&Rows::new(), meta.rows()?)).await?;
+    }
+    read(store)
+}
+
+/// Changes meta by `change`, on its leader; returns what is true from then on. A change that changes nothing writes nothing.
+///
+/// `epoch` is random, used once. Two at a time: one of them settles as `NotRun`, and may be tried again.
+pub async fn update<T>(
+    group: &dyn Group,
+    store: &ReplicaStore,
+    epoch: u64,
+    now_ns: i64,
+    change: impl FnOnce(&mut Meta) -> Result<T, String>,
+) -> Result<(T, Meta), MetaError> {
+    caught_up(group).await?;
+    let writer = FencedWriter::open(group, epoch, now_ns).await?;
+    let before = read(store)?;
+    let mut after = before.clone();
+    let answer = change(&mut after).map_err(MetaError::Refused)?;
+    if after == before {
+        return Ok((answer, before));
+    }
+    after.topology.version = before.topology.version + 1;
+    writer.write(1, difference(&before.rows()?, after.rows()?)).await?;
+    Ok((answer, after))
+}
+
+fn difference(before: &Rows, after: Rows) -> Vec<Op> {
+    let gone = before.keys().filter(|name| !after.contains_key(*name));
+    let mut ops: Vec<Op> = gone.map(|name| Op::Delete { key: key(name).into() }).collect();
+    let changed = after.into_iter().filter(|(name, row)| before.get(name) != Some(row));
+    ops.extend(changed.map(|(name, row)| put(&name, row)));
+    ops
+}
+
+/// One writer's turn. What is read behind its opening stays true until its own write: nobody else's can slip in between.
+pub(super) struct FencedWriter<'a> {
+    group: &'a dyn Group,
+    term: Term,
+    epoch: u64,
+    now_ns: i64,
+}
+
+impl FencedWriter<'_> {
+    pub(super) async fn open(group: &dyn Group, epoch: u64, now_ns: i64) -> Result<FencedWriter<'_>, MetaError> {
+        let term = group.leading().ok_or(MetaError::NotLeading)?;
+        let writer = FencedWriter { group, term, epoch, now_ns };
+        writer.write(0, vec![]).await?;
+        Ok(writer)
+    }
+
+    pub(super) async fn write(&self, n: u64, ops: Vec<Op>) -> Result<(), MetaError> {
+        let (done, settled) = oneshot::channel();
+        let fence = Fence { writer: WRITER.into(), epoch: self.epoch, n };
+        // The receiver waits below, unless the node is being dropped.
+        let done = Box::new(move |how| send_reply(done, how));
+        self.group.propose(self.term, Entry { fence, now_ns: self.now_ns, ops }, done);
+        match settled.await.unwrap_or(Settled::Unknown) {
+            Settled::Applied => Ok(()),
+            how => Err(MetaError::Settled(how)),
+        }
+    }
+}

@@ -1,0 +1,230 @@
+//! Brings committed entries into rows: one batch a round over all groups, then the callers hear of it. Replicas come,
+//! install snapshots and go here too, between rounds.
+
+use super::fence::Fences;
+use super::receive::Received;
+use super::{Fatal, ReplicaCell};
+use crate::consensus::{Committed, Conf, EntryPayload, Generation, Input};
+use crate::entry::Entry;
+use crate::group::{Done, Settled};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use storage::log::Start;
+use storage::replica::{Applied, ReplicaState, ReplicaStore, Round};
+use storage::state::Op;
+use wire::codec;
+use wire::ids::{GroupId, Index, ReplicaId};
+
+/// What the loop wants done to a group's rows. Jobs of one group are done in order.
+pub enum ApplyJob {
+    Entries {
+        group: GroupId,
+        entries: Vec<(Committed, Option<Done>)>,
+    },
+    Flip {
+        group: GroupId,
+        replica: ReplicaId,
+        generation: Generation,
+        applied: Start,
+        conf: Conf,
+    },
+    Discard {
+        group: GroupId,
+        generation: Generation,
+    },
+    /// A replica comes to this node.
+    Open {
+        group: GroupId,
+        store: ReplicaStore,
+    },
+    /// A replica goes for good, its rows with it.
+    Destroy {
+        group: GroupId,
+        replica: ReplicaId,
+    },
+}
+
+/// All replicas' rows have one owner for writes: this.
+pub struct Applier {
+    replicas: BTreeMap<GroupId, ReplicaApplier>,
+    slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+    received: Arc<Received>,
+}
+
+pub(super) struct ReplicaApplier {
+    store: ReplicaStore,
+    fences: Fences,
+}
+
+/// One round: what is gathered for the engine, and who hears of it once it is written.
+#[derive(Default)]
+struct ApplyRound {
+    round: Round,
+    settled: Vec<(Done, Settled)>,
+    reached: BTreeMap<GroupId, Index>,
+    /// Keys that changed, of groups that somebody watches.
+    changed: BTreeMap<GroupId, Option<Vec<Bytes>>>,
+}
+
+impl Applier {
+    pub(super) fn new(
+        stores: BTreeMap<GroupId, ReplicaStore>,
+        slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+        received: Arc<Received>,
+    ) -> Applier {
+        let replicas = stores.into_iter().map(|(group, store)| (group, ReplicaApplier::new(store)));
+        Applier { replicas: replicas.collect(), slots, received }
+    }
+
+    /// Does all `jobs`; returns what the loop must hear. An error ends the node: what is committed must be applied.
+    pub fn apply(&mut self, jobs: Vec<ApplyJob>) -> Result<Vec<Input>, Fatal> {
+        let (mut pending, mut inputs) = (ApplyRound::default(), Vec::new());
+        for job in jobs {
+            match job {
+                ApplyJob::Entries { group, entries } => {
+                    // A replica that was destroyed: nobody waits for what its loop had not heard of yet.
+                    let Some(replica_applier) = self.replicas.get_mut(&group) else { continue };
+                    let is_watched = self.slots.get(&group).is_some_and(|slot| slot.is_watched());
+                    let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Vec::new));
+                    for (committed, done) in entries {
+                        pending.reached.insert(group, committed.index);
+                        let how = replica_applier.apply(group, committed, &mut pending.round, changed.as_mut())?;
+                        pending.settled.extend(done.map(|done| (done, how)));
+                    }
+                }
+                // The rest is rare, and wants rows as all entries before it leave them.
+                lifecycle_job => {
+                    std::mem::take(&mut pending).write(&self.slots, &mut inputs)?;
+                    inputs.extend(self.apply_lifecycle_job(lifecycle_job)?);
+                }
+            }
+        }
+        pending.write(&self.slots, &mut inputs)?;
+        Ok(inputs)
+    }
+
+    fn apply_lifecycle_job(&mut self, job: ApplyJob) -> Result<Option<Input>, Fatal> {
+        match job {
+            ApplyJob::Entries { .. } => Ok(None),
+            ApplyJob::Flip { group, replica, generation, applied, .. } => {
+                let replica_applier = self.replicas.get_mut(&group).ok_or(Fatal::NoReplica(group))?;
+                let staged = self.received.take(group, generation).ok_or(Fatal::NotStaged(group))?;
+                let header = staged.header();
+                if staged.replica() != replica || (header.applied, header.applied_term) != (applied.index, applied.term)
+                {
+                    return Err(Fatal::NotStaged(group));
+                }
+                replica_applier.store.flip(&staged)?;
+                // The marks are rows like any other: they came with the snapshot.
+                replica_applier.fences = Fences::default();
+                if let Some(slot) = self.slots.get(&group) {
+                    slot.changed(None);
+                }
+                Ok(Some(Input::Flipped { group, generation }))
+            }
+            ApplyJob::Discard { group, generation } => {
+                if let (Some(replica_applier), Some(staged)) =
+                    (self.replicas.get(&group), self.received.take(group, generation))
+                {
+                    drop_staged(&replica_applier.store, staged);
+                }
+                Ok(None)
+            }
+            ApplyJob::Open { group, store } => {
+                if let Some(slot) = self.slots.get(&group) {
+                    slot.set(Some(store.clone()));
+                }
+                self.replicas.insert(group, ReplicaApplier::new(store));
+                Ok(None)
+            }
+            ApplyJob::Destroy { group, replica } => {
+                let is_here =
+                    self.replicas.get(&group).is_some_and(|replica_applier| replica_applier.store.replica() == replica);
+                if let Some(replica_applier) = is_here.then(|| self.replicas.remove(&group)).flatten() {
+                    if let Some(slot) = self.slots.get(&group) {
+                        slot.set(None);
+                    }
+                    // Rows first, log second: the other way round a crash between them leaves rows without a log.
+                    replica_applier.store.destroy()?;
+                }
+                Ok(Some(Input::Destroy { group, replica }))
+            }
+        }
+    }
+}
+
+/// A snapshot nobody wants any more. What stays behind is swept at the next flip or start.
+fn drop_staged(store: &ReplicaStore, staged: storage::replica::Staged) {
+    if let Err(error) = store.abandon(staged) {
+        tracing::debug!(%error, "a staged snapshot was not deleted");
+    }
+}
+
+impl ApplyRound {
+    fn write(self, slots: &BTreeMap<GroupId, Arc<ReplicaCell>>, inputs: &mut Vec<Input>) -> Result<(), Fatal> {
+        self.round.write()?;
+        for (group, keys) in &self.changed {
+            if let Some(slot) = slots.get(group) {
+                slot.changed(keys.as_deref());
+            }
+        }
+        for (done, how) in self.settled {
+            done(how);
+        }
+        inputs.extend(self.reached.into_iter().map(|(group, index)| Input::Applied { group, index }));
+        Ok(())
+    }
+}
+
+impl ReplicaApplier {
+    pub(super) fn new(store: ReplicaStore) -> ReplicaApplier {
+        ReplicaApplier { store, fences: Fences::default() }
+    }
+
+    /// `changed`: where the keys go that it touches, if anybody wants to know.
+    pub(super) fn apply(
+        &mut self,
+        group: GroupId,
+        committed: Committed,
+        round: &mut Round,
+        changed: Option<&mut Vec<Bytes>>,
+    ) -> Result<Settled, Fatal> {
+        let (conf_state, ops, how) = match committed.what {
+            EntryPayload::Nothing => (None, vec![], Settled::Applied),
+            EntryPayload::Members(conf) => (Some(encode_members(group, &conf)), vec![], Settled::Applied),
+            EntryPayload::Entry(bytes) => {
+                let entry = Entry::decode(bytes)?;
+                match self.fences.admit(group, &self.store, &entry)? {
+                    // The mark moves in the same batch as the effects it admits.
+                    Some(mark) => {
+                        if let Some(changed) = changed {
+                            changed.extend(entry.ops.iter().map(touched));
+                        }
+                        (None, entry.ops.into_iter().chain([mark]).collect(), Settled::Applied)
+                    }
+                    None => (None, vec![], Settled::NotRun),
+                }
+            }
+        };
+        round.apply(&self.store, Applied { index: committed.index, term: committed.term, conf_state }, ops);
+        Ok(how)
+    }
+}
+
+/// The key that an operation changes, or that its range begins with.
+fn touched(op: &Op) -> Bytes {
+    match op {
+        Op::Put { key, .. } | Op::Delete { key } | Op::DeleteRange { from: key, .. } => key.clone(),
+    }
+}
+
+/// A replica's group and membership, as its state row keeps them.
+pub(super) fn encode_members(group: GroupId, conf: &Conf) -> Bytes {
+    codec::encode(&(group, conf)).expect("numbers always encode").into()
+}
+
+/// The group a replica belongs to, and its membership.
+pub fn members(state: &ReplicaState) -> Result<(GroupId, Conf), codec::CodecError> {
+    codec::decode(&state.conf_state)
+}

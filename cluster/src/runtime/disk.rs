@@ -1,0 +1,178 @@
+//! How much room this node's disk has left, and which nodes have none: what may still grow, and who goes on without whom.
+//!
+//! A full disk must never lock itself. So what only grows is refused by name while there is still room to delete; a node
+//! whose disk is full takes no entries as long as its groups can do without it: to consensus those are lost messages, and
+//! it catches up once there is room.
+
+use crate::topology::{ReplicaStage, Topology};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, AtomicU8, AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use wire::ids::{GroupId, NodeId, ReplicaId};
+
+/// How full a disk is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum DiskLevel {
+    #[default]
+    Fine,
+    /// Somebody should look.
+    Low,
+    /// What only grows is refused, deletes go on.
+    Full,
+    /// Even what was kept for deletes is used up.
+    Spent,
+}
+
+/// Clones are the same.
+#[derive(Clone, Debug, Default)]
+pub struct DiskPressure(Arc<DiskState>);
+
+#[derive(Debug, Default)]
+struct DiskState {
+    level: AtomicU8,
+    free_bytes: AtomicU64,
+    /// Whether `others` says anything: nearly always it does not.
+    any: AtomicBool,
+    others: Mutex<FullNodes>,
+}
+
+#[derive(Debug, Default)]
+struct FullNodes {
+    /// Whose disks are full, this node's too.
+    nodes: BTreeSet<NodeId>,
+    /// Their replicas.
+    replicas: BTreeSet<ReplicaId>,
+    /// Groups that have no quorum without them.
+    starved: BTreeSet<GroupId>,
+}
+
+impl DiskPressure {
+    /// What a look at this node's disk found.
+    pub fn found(&self, level: DiskLevel, free_bytes: u64) {
+        self.0.level.store(level as u8, Ordering::Relaxed);
+        self.0.free_bytes.store(free_bytes, Ordering::Relaxed);
+    }
+
+    pub fn level(&self) -> DiskLevel {
+        match self.0.level.load(Ordering::Relaxed) {
+            0 => DiskLevel::Fine,
+            1 => DiskLevel::Low,
+            2 => DiskLevel::Full,
+            _ => DiskLevel::Spent,
+        }
+    }
+
+    /// Free on this node's disk at the last look.
+    pub fn free_bytes(&self) -> u64 {
+        self.0.free_bytes.load(Ordering::Relaxed)
+    }
+
+    /// Whose disks are full, and which nodes answer: what follows for each group.
+    pub fn learn(&self, nodes: BTreeSet<NodeId>, topology: &Topology, up: impl Fn(NodeId) -> bool) {
+        if nodes.is_empty() && !self.0.any.load(Ordering::Relaxed) {
+            return;
+        }
+        let on_full = topology.placed.iter().filter(|placed| nodes.contains(&placed.node));
+        let replicas = on_full.map(|placed| placed.replica).collect();
+        let starved = starved(topology, &nodes, up);
+        self.0.any.store(!nodes.is_empty(), Ordering::Relaxed);
+        *self.others() = FullNodes { nodes, replicas, starved };
+    }
+
+    /// Nodes whose disks are full, as far as this one knows.
+    pub fn full_nodes(&self) -> BTreeSet<NodeId> {
+        if self.0.any.load(Ordering::Relaxed) { self.others().nodes.clone() } else { BTreeSet::new() }
+    }
+
+    /// May entries of other nodes go into this node's log? Not while the group can do without this one.
+    pub fn accepts_entries(&self, group: GroupId) -> bool {
+        match self.level() {
+            DiskLevel::Fine | DiskLevel::Low => true,
+            // Its leader sends nothing but deletes.
+            DiskLevel::Full => self.0.any.load(Ordering::Relaxed) && self.others().starved.contains(&group),
+            DiskLevel::Spent => false,
+        }
+    }
+
+    /// Must what only grows be refused in a group that is led here?
+    pub fn refuses(&self, group: GroupId) -> bool {
+        self.level() == DiskLevel::Spent
+            || (self.0.any.load(Ordering::Relaxed) && self.others().starved.contains(&group))
+    }
+
+    /// Whether this replica's disk has room enough to lead.
+    pub fn may_lead(&self, replica: ReplicaId) -> bool {
+        !self.0.any.load(Ordering::Relaxed) || !self.others().replicas.contains(&replica)
+    }
+
+    fn others(&self) -> MutexGuard<'_, FullNodes> {
+        self.0.others.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Groups that have no quorum without the nodes in `full`.
+fn starved(topology: &Topology, full: &BTreeSet<NodeId>, up: impl Fn(NodeId) -> bool) -> BTreeSet<GroupId> {
+    let starves = |group: &GroupId| {
+        let holders: Vec<NodeId> = topology
+            .of(*group)
+            .filter(|placed| placed.stage == ReplicaStage::Active)
+            .map(|placed| placed.node)
+            .collect();
+        let able = holders.iter().filter(|node| !full.contains(node) && up(**node)).count();
+        holders.iter().any(|node| full.contains(node)) && able <= holders.len() / 2
+    };
+    topology.all().filter(starves).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::meta::tests::meta;
+
+    const GROUP: GroupId = GroupId(1);
+
+    fn full(nodes: &[u64]) -> BTreeSet<NodeId> {
+        nodes.iter().map(|node| NodeId(*node)).collect()
+    }
+
+    #[test]
+    fn a_node_alone_refuses_growth_and_takes_all_back_with_room() {
+        let (room, meta) = (DiskPressure::default(), meta(1));
+        assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));
+        room.found(DiskLevel::Full, 5);
+        room.learn(full(&[1]), &meta.topology, |_| true);
+        assert!(room.refuses(GROUP));
+        room.found(DiskLevel::Fine, 50);
+        room.learn(full(&[]), &meta.topology, |_| true);
+        assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP) && room.full_nodes().is_empty());
+    }
+
+    #[test]
+    fn one_full_node_of_three_takes_nothing_and_nobody_refuses_anything() {
+        let (room, meta) = (DiskPressure::default(), meta(3));
+        room.found(DiskLevel::Full, 5);
+        room.learn(full(&[2]), &meta.topology, |_| true);
+        assert!(!room.refuses(GROUP) && !room.accepts_entries(GROUP));
+        let on = |node| meta.topology.of(GROUP).find(|placed| placed.node == NodeId(node)).unwrap().replica;
+        assert!(!room.may_lead(on(2)) && room.may_lead(on(1)));
+    }
+
+    #[test]
+    fn a_group_that_needs_a_full_node_refuses_growth_and_the_node_takes_its_deletes() {
+        for (others, up) in [(vec![2, 3], vec![1, 2, 3]), (vec![2], vec![2, 3])] {
+            let (room, meta) = (DiskPressure::default(), meta(3));
+            room.found(DiskLevel::Full, 5);
+            room.learn(full(&others), &meta.topology, |node| up.contains(&node.0));
+            assert!(room.refuses(GROUP) && room.accepts_entries(GROUP), "full {others:?}, up {up:?}");
+            room.found(DiskLevel::Spent, 1);
+            assert!(!room.accepts_entries(GROUP), "nothing is kept for anything any more");
+        }
+    }
+
+    #[test]
+    fn a_node_that_is_only_down_starves_nobody() {
+        let (room, meta) = (DiskPressure::default(), meta(3));
+        room.learn(full(&[]), &meta.topology, |node| node == NodeId(1));
+        assert!(!room.refuses(GROUP) && room.accepts_entries(GROUP));
+    }
+}

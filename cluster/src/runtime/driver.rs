@@ -1,0 +1,243 @@
+//! Who turns the loop: the thread that has news for it, under a lock. Waking another thread costs more than a turn.
+//!
+//! The log's thread turns after an fsync, the applier's after a round, the network's after a frame. Async tasks never do: they
+//! leave their asks in the inbox and ring. A turn waits for no I/O, so a disk that hangs holds up no tick.
+
+use super::notify::Notify;
+use super::outbox::Outbox;
+use super::threads::OnFatal;
+use super::{ApplyJob, Fatal, LogJob, LoopJob, LoopRequest, PeerSenderCell, ReadyLoop, SnapshotJob};
+use crate::consensus::{BatchId, Input, Sync};
+use crossbeam_channel::{Receiver, Sender, unbounded};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::{Mutex, PoisonError};
+use std::time::{Duration, Instant};
+use wire::ids::GroupId;
+
+/// Most asks taken in one turn: more would make everybody wait for the last.
+const REQUESTS_PER_TURN_MAX: usize = 4096;
+/// No more are taken once they have so many bytes: a turn is one batch of the log, which must fit into a segment.
+const REQUEST_BYTES_PER_TURN_MAX: usize = 4 << 20;
+
+/// The loop of a running node.
+pub struct LoopDriver {
+    pub(super) sender: RequestSender,
+    /// `None` once it has stopped, or panicked.
+    state: Mutex<Option<LoopState>>,
+    started: Instant,
+    on_fatal: OnFatal,
+}
+
+struct LoopState {
+    ready_loop: ReadyLoop,
+    inbox: Receiver<LoopRequest>,
+    queues: JobQueues,
+    /// The newest batch that needs an fsync, until it is reported.
+    unsynced: Option<BatchId>,
+    /// The loop's own thread turns by then.
+    wakes: Duration,
+}
+
+/// Whose thread turns the loop.
+#[derive(Clone, Copy, PartialEq)]
+enum TurnedBy {
+    Own,
+    Another,
+}
+
+/// Where the loop's jobs go.
+pub(super) struct JobQueues {
+    pub log_jobs: Sender<LogJob>,
+    pub apply_jobs: Sender<ApplyJob>,
+    pub flushes: Sender<GroupId>,
+    pub snapshot_jobs: Sender<SnapshotJob>,
+    pub peer_sender: PeerSenderCell,
+}
+
+impl LoopDriver {
+    pub(super) fn new(
+        ready_loop: ReadyLoop,
+        sender: RequestSender,
+        inbox: Receiver<LoopRequest>,
+        queues: JobQueues,
+        started: Instant,
+        on_fatal: OnFatal,
+    ) -> LoopDriver {
+        let state = Mutex::new(Some(LoopState { ready_loop, inbox, queues, unsynced: None, wakes: Duration::ZERO }));
+        LoopDriver { sender, state, started, on_fatal }
+    }
+
+    /// Turns the loop on this thread, with `inputs` behind whatever waits. Not from inside a turn.
+    pub fn tell(&self, inputs: impl IntoIterator<Item = Input>) {
+        // Refused only if the node is stopping.
+        inputs.into_iter().for_each(|input| drop(self.sender.inbox.send(LoopRequest::Input(input))));
+        if !self.sender.inbox.is_empty() {
+            self.turn(TurnedBy::Another);
+        }
+    }
+
+    /// Ticks, and takes what nobody else does, until the loop is stopped.
+    pub(super) fn run(&self) {
+        while let Some(next_turn) = self.turn(TurnedBy::Own) {
+            self.sender.notify.wait(next_turn.saturating_sub(self.started.elapsed()));
+        }
+    }
+
+    /// The other parts end once they have done the jobs that they have.
+    pub(super) fn stop(&self) {
+        self.turn(TurnedBy::Another);
+        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner).take();
+        drop(state);
+        self.sender.notify.wake();
+        self.sender.log_notify.wake();
+        self.sender.apply_notify.wake();
+    }
+
+    /// When the next turn is due; `None`: never.
+    fn turn(&self, by: TurnedBy) -> Option<Duration> {
+        let mut held = self.state.lock().ok()?;
+        let state = held.as_mut()?;
+        let Ok(()) = catch_unwind(AssertUnwindSafe(|| state.turn(self))) else {
+            *held = None;
+            (self.on_fatal)(Fatal::Panicked("consensus"));
+            return None;
+        };
+        if let Some(damage) = state.ready_loop.core().rolled_back().cloned() {
+            *held = None;
+            (self.on_fatal)(Fatal::RolledBack(damage));
+            return None;
+        }
+        let LoopState { ready_loop, queues, unsynced, wakes, .. } = state;
+        let to_sync = unsynced.is_some() && !queues.log_jobs.is_empty();
+        let (to_apply, next_turn) = (!queues.apply_jobs.is_empty(), ready_loop.core().next_turn());
+        let oversleeps = by == TurnedBy::Another && next_turn < *wakes;
+        if by == TurnedBy::Own || oversleeps {
+            *wakes = next_turn;
+        }
+        // Before anybody is woken: it may get this core at once, and wants the lock.
+        drop(held);
+        if to_sync {
+            self.sender.log_notify.wake();
+        }
+        if to_apply {
+            self.sender.apply_notify.wake();
+        }
+        if oversleeps {
+            self.sender.notify.wake();
+        }
+        Some(next_turn)
+    }
+}
+
+impl LoopState {
+    fn turn(&mut self, driver: &LoopDriver) {
+        let (mut requests, mut bytes) = (Vec::new(), 0);
+        for request in self.inbox.try_iter() {
+            if let LoopRequest::Input(Input::Synced(id)) = request {
+                self.unsynced.take_if(|newest| *newest <= id);
+            }
+            bytes += request.size_bytes();
+            requests.push(request);
+            if requests.len() >= REQUESTS_PER_TURN_MAX || bytes >= REQUEST_BYTES_PER_TURN_MAX {
+                driver.sender.notify.wake();
+                break;
+            }
+        }
+        if driver.started.elapsed() >= self.ready_loop.core().next_turn() {
+            requests.push(LoopRequest::Input(Input::Tick));
+        }
+        while !requests.is_empty() {
+            let jobs = self.ready_loop.turn(std::mem::take(&mut requests), driver.started.elapsed());
+            requests.extend(self.dispatch(jobs).map(|id| LoopRequest::Input(Input::Synced(id))));
+        }
+    }
+
+    /// Returns a batch that needs no fsync and has none before it that does: the writer would only hold it and report it.
+    fn dispatch(&mut self, jobs: Vec<LoopJob>) -> Option<BatchId> {
+        let JobQueues { log_jobs, apply_jobs, flushes, snapshot_jobs, peer_sender } = &self.queues;
+        let (peers, mut outbox, mut batch) = (peer_sender.get(), Outbox::default(), None);
+        for job in jobs {
+            // A part that is gone has told why it went; the process is ending.
+            let _ = match job {
+                LoopJob::Log(job) => {
+                    batch = Some(job.id);
+                    if job.sync == Sync::Disk {
+                        self.unsynced = batch;
+                    }
+                    log_jobs.send(job).is_ok()
+                }
+                LoopJob::Apply(job) => apply_jobs.send(job).is_ok(),
+                LoopJob::Flush(group) => flushes.send(group).is_ok(),
+                LoopJob::Snapshot(job) => snapshot_jobs.send(job).is_ok(),
+                LoopJob::Send { group, to, bytes } => peers.map(|peers| outbox.put(peers, group, to, &bytes)).is_some(),
+            };
+        }
+        if let Some(peers) = peers {
+            outbox.send(peers);
+        }
+        batch.filter(|_| self.unsynced.is_none())
+    }
+}
+
+/// The way into the inbox.
+#[derive(Clone)]
+pub(super) struct RequestSender {
+    inbox: Sender<LoopRequest>,
+    pub log_notify: Notify,
+    pub apply_notify: Notify,
+    notify: Notify,
+}
+
+impl RequestSender {
+    pub(super) fn new() -> (RequestSender, Receiver<LoopRequest>) {
+        let (inbox, requests) = unbounded();
+        (
+            RequestSender {
+                inbox,
+                log_notify: Notify::default(),
+                apply_notify: Notify::default(),
+                notify: Notify::default(),
+            },
+            requests,
+        )
+    }
+
+    /// Never waits, and may be called from inside a turn. Gives the ask back if the node is stopping.
+    pub(super) fn submit(&self, request: LoopRequest) -> Option<LoopRequest> {
+        // A proposal is for the next fsync in any case: all that come during this one make one turn.
+        let notify = if matches!(request, LoopRequest::Propose { .. }) { &self.log_notify } else { &self.notify };
+        let refused = self.inbox.send(request).err();
+        notify.wake();
+        refused.map(|refused| refused.into_inner())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::Arc;
+
+    /// As behind a commit that followers are to hear of before the next tick.
+    #[test]
+    fn the_loops_own_thread_is_woken_once_if_it_would_sleep_past_a_turn() {
+        let (sender, inbox) = RequestSender::new();
+        let (log_jobs, apply_jobs, flushes) = (unbounded().0, unbounded().0, unbounded().0);
+        let queues = JobQueues {
+            log_jobs,
+            apply_jobs,
+            flushes,
+            snapshot_jobs: unbounded().0,
+            peer_sender: PeerSenderCell::default(),
+        };
+        let (ready_loop, on_fatal) = (crate::runtime::tests::founded().turning, Arc::new(|_| {}));
+        let driver = LoopDriver::new(ready_loop, sender, inbox, queues, Instant::now(), on_fatal);
+        let is_woken = || {
+            driver.turn(TurnedBy::Another).expect("it runs");
+            driver.sender.notify.wait(Duration::ZERO)
+        };
+        driver.turn(TurnedBy::Own).expect("it runs");
+        assert!(!is_woken());
+        driver.state.lock().unwrap().as_mut().unwrap().wakes = Duration::MAX;
+        assert_eq!([is_woken(), is_woken()], [true, false]);
+    }
+}

@@ -1,0 +1,73 @@
+//! Why a node should lead nothing just now. Whoever has a reason hands over what it leads, and is given nothing to lead.
+
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU8, Ordering};
+
+/// A reason to lead nothing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Exclusion {
+    /// The log's disk answers too late.
+    Slow,
+    /// The node is about to stop.
+    Stopping,
+    /// The disk has too little room left.
+    Full,
+    /// The clock is too far off the others' (P13).
+    Clock,
+}
+
+const ALL: [Exclusion; 4] = [Exclusion::Slow, Exclusion::Stopping, Exclusion::Full, Exclusion::Clock];
+
+/// A node's reasons. Clones are the same; set by whoever finds one, read by the loop and told to the steward.
+#[derive(Clone, Debug, Default)]
+pub struct Exclusions(Arc<AtomicU8>);
+
+impl Exclusions {
+    /// From now on there is this reason, or there is not. True: that is new.
+    pub fn set(&self, reason: Exclusion, holds: bool) -> bool {
+        let bit = bit(reason);
+        let before = match holds {
+            true => self.0.fetch_or(bit, Ordering::Relaxed),
+            false => self.0.fetch_and(!bit, Ordering::Relaxed),
+        };
+        (before & bit != 0) != holds
+    }
+
+    /// Whether there is any.
+    pub fn any(&self) -> bool {
+        self.0.load(Ordering::Relaxed) != 0
+    }
+
+    /// All there are.
+    pub fn list(&self) -> Vec<Exclusion> {
+        let now = self.0.load(Ordering::Relaxed);
+        ALL.into_iter().filter(|reason| now & bit(*reason) != 0).collect()
+    }
+}
+
+fn bit(reason: Exclusion) -> u8 {
+    match reason {
+        Exclusion::Slow => 1,
+        Exclusion::Stopping => 2,
+        Exclusion::Full => 4,
+        Exclusion::Clock => 8,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reasons_come_and_go_on_their_own() {
+        let yields = Exclusions::default();
+        let same = yields.clone();
+        assert!(!yields.any());
+        assert!(yields.set(Exclusion::Full, true) && !yields.set(Exclusion::Full, true));
+        assert!(same.set(Exclusion::Slow, true));
+        assert_eq!(yields.list(), [Exclusion::Slow, Exclusion::Full]);
+        assert!(yields.set(Exclusion::Slow, false) && !yields.set(Exclusion::Clock, false));
+        assert_eq!(same.list(), [Exclusion::Full]);
+    }
+}

@@ -1,0 +1,55 @@
+//! A group as writers and readers hold it: asks go to the loop, leadership is read on the spot.
+
+use super::leadership::Leadership;
+use super::ready_loop::LoopRequest;
+use crate::entry::Entry;
+use crate::group::{Done, Group, NotLeading, ReadDone, Settled};
+use std::sync::Arc;
+use wire::ids::{GroupId, ReplicaId, Term};
+
+/// Where asks go: the loop's inbox. It gives the ask back if the node is stopping.
+pub type SendRequest = Arc<dyn Fn(LoopRequest) -> Option<LoopRequest> + Send + Sync>;
+
+#[derive(Clone)]
+pub struct GroupHandle {
+    id: GroupId,
+    leading: Arc<Leadership>,
+    send: SendRequest,
+}
+
+impl GroupHandle {
+    pub(super) fn new(id: GroupId, leading: Arc<Leadership>, send: SendRequest) -> GroupHandle {
+        GroupHandle { id, leading, send }
+    }
+}
+
+impl Group for GroupHandle {
+    fn id(&self) -> GroupId {
+        self.id
+    }
+
+    fn leading(&self) -> Option<Term> {
+        self.leading.term()
+    }
+
+    fn leader(&self) -> Option<ReplicaId> {
+        self.leading.leader()
+    }
+
+    fn sole(&self) -> Option<Term> {
+        self.leading.sole_term()
+    }
+
+    fn propose(&self, term: Term, entry: Entry, done: Done) {
+        let request = LoopRequest::Propose { group: self.id, term, entry: entry.encode(), done };
+        if let Some(LoopRequest::Propose { done, .. }) = (self.send)(request) {
+            done(Settled::NotRun);
+        }
+    }
+
+    fn read(&self, done: ReadDone) {
+        if let Some(LoopRequest::Read { done, .. }) = (self.send)(LoopRequest::Read { group: self.id, done }) {
+            done(Err(NotLeading));
+        }
+    }
+}

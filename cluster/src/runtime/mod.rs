@@ -1,0 +1,89 @@
+//! One node's consensus, driven: three parts that pass messages, and the threads that run them.
+//!
+//! [`ReadyLoop`] turns the core, [`LogWriter`] makes its batches durable, [`Applier`] brings committed entries into rows. None
+//! of them owns a thread, a channel or a clock: [`threads`] does, and the simulation steps the same three by hand.
+
+mod applier;
+mod disk;
+mod driver;
+mod exclusions;
+mod fence;
+mod fsync;
+mod handle;
+mod leadership;
+mod notify;
+mod open;
+mod outbox;
+mod ready_loop;
+mod receive;
+mod recovery;
+mod replica_cell;
+mod slow_disk;
+mod snapshots;
+#[cfg(test)]
+mod tests;
+pub mod threads;
+mod writer;
+
+pub use applier::{Applier, ApplyJob, members};
+pub use disk::{DiskLevel, DiskPressure};
+pub use driver::LoopDriver;
+pub use exclusions::{Exclusion, Exclusions};
+pub use fence::{Mark, mark, mark_in};
+pub use fsync::{Fsync, OnFsync};
+pub use handle::{GroupHandle, SendRequest};
+pub use leadership::Leadership;
+pub use open::{OpenError, Origin, RuntimeParts, join};
+pub use outbox::{PeerSender, PeerSenderCell, messages};
+pub use ready_loop::{ChangeDone, LoopJob, LoopRequest, ReadyLoop, ViewsDone};
+pub use receive::{ReceiveError, Receiver, SnapshotHead, SnapshotName};
+pub use recovery::{CopiedReplica, SoleReplica, SurvivingReplica, surviving_replicas};
+pub use replica_cell::{ChangeListener, ReplicaCell};
+pub use snapshots::{SendSnapshot, SnapshotJob};
+pub use writer::{LogJob, LogWriter};
+
+use wire::ids::GroupId;
+
+/// Why a node must stop at once: going on could answer "done" for what is not.
+#[derive(Debug, thiserror::Error)]
+pub enum Fatal {
+    #[error("the log can no longer be written: {0}")]
+    Log(#[from] storage::log::LogError),
+    #[error("the state can no longer be written: {0}")]
+    State(#[from] storage::state::Error),
+    #[error("the state can no longer be read: {0}")]
+    Replica(#[from] storage::replica::Error),
+    #[error("a committed entry cannot be applied: {0}")]
+    Entry(#[from] crate::entry::EntryError),
+    #[error("{0} has no replica here, and an entry for it")]
+    NoReplica(GroupId),
+    #[error("{0} is to become a snapshot that is not the one staged here")]
+    NotStaged(GroupId),
+    #[error(
+        "{0}: the folder is an old copy, or its disk lost writes. Start the node again, and the others replace what it held"
+    )]
+    RolledBack(crate::consensus::Damage),
+    #[error("the {0} thread panicked; its message stands above")]
+    Panicked(&'static str),
+}
+
+pub use self::ChangeListener as Hear; // TEMPORARY-ALIAS
+pub use self::CopiedReplica as Copied; // TEMPORARY-ALIAS
+pub use self::DiskLevel as Level; // TEMPORARY-ALIAS
+pub use self::DiskPressure as Room; // TEMPORARY-ALIAS
+pub use self::Exclusion as Yield; // TEMPORARY-ALIAS
+pub use self::Exclusions as Yields; // TEMPORARY-ALIAS
+pub use self::GroupHandle as Handle; // TEMPORARY-ALIAS
+pub use self::Leadership as Leading; // TEMPORARY-ALIAS
+pub use self::LogWriter as Writer;
+pub use self::LoopDriver as Driver; // TEMPORARY-ALIAS
+pub use self::LoopJob as Job; // TEMPORARY-ALIAS
+pub use self::LoopRequest as Ask; // TEMPORARY-ALIAS
+pub use self::PeerSender as Outward; // TEMPORARY-ALIAS
+pub use self::ReadyLoop as Loop; // TEMPORARY-ALIAS
+pub use self::ReplicaCell as Slot; // TEMPORARY-ALIAS
+pub use self::RuntimeParts as Parts; // TEMPORARY-ALIAS
+pub use self::SendRequest as SendAsk; // TEMPORARY-ALIAS
+pub use self::SoleReplica as Heir; // TEMPORARY-ALIAS
+pub use self::SurvivingReplica as Survivor; // TEMPORARY-ALIAS
+pub use self::surviving_replicas as survivors; // TEMPORARY-ALIAS // TEMPORARY-ALIAS

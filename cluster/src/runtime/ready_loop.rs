@@ -1,0 +1,376 @@
+//! The ready loop: messages in, one turn of the core, jobs out.
+
+use super::applier::ApplyJob;
+use super::disk::DiskPressure;
+use super::exclusions::{Exclusion, Exclusions};
+use super::leadership::Leaderships;
+use super::slow_disk::SlowDiskDetector;
+use super::snapshots::SnapshotJob;
+use super::writer::LogJob;
+use crate::consensus::{
+    Change, Core, Effect, GroupView, Input, Outcome, ReplicaSeed, Role, Sync, Ticket, brings_entries,
+};
+use crate::group::{Done, NotLeading, ReadDone, Settled};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use storage::replica::ReplicaStore;
+use wire::ids::{GroupId, Index, ReplicaId, Term};
+
+/// What the loop is asked or told.
+pub enum LoopRequest {
+    Propose {
+        group: GroupId,
+        term: Term,
+        entry: Bytes,
+        done: Done,
+    },
+    Read {
+        group: GroupId,
+        done: ReadDone,
+    },
+    /// Change who belongs to a group that is led here.
+    Change {
+        group: GroupId,
+        change: Change,
+        done: ChangeDone,
+    },
+    /// How all groups of this node are.
+    Look {
+        done: ViewsDone,
+    },
+    /// A replica comes to this node, unless its group has one here already.
+    Open {
+        seed: ReplicaSeed,
+        store: ReplicaStore,
+    },
+    /// A replica goes for good: meta no longer knows it.
+    Destroy {
+        group: GroupId,
+        replica: ReplicaId,
+    },
+    /// The group's state should reach the disk soon.
+    Flush(GroupId),
+    Input(Input),
+}
+
+pub type ChangeDone = Box<dyn FnOnce(Outcome) + Send>;
+pub type ViewsDone = Box<dyn FnOnce(Vec<GroupView>) + Send>;
+
+impl LoopRequest {
+    /// Bytes it brings into the log.
+    pub fn size_bytes(&self) -> usize {
+        match self {
+            LoopRequest::Propose { entry, .. } => entry.len(),
+            // A follower's batch is made of these.
+            LoopRequest::Input(Input::Message { bytes, .. }) => bytes.len(),
+            _ => 0,
+        }
+    }
+}
+
+/// What the loop hands on.
+pub enum LoopJob {
+    Log(LogJob),
+    Apply(ApplyJob),
+    /// The state of these groups should reach the disk, so that their logs can shrink.
+    Flush(GroupId),
+    Snapshot(SnapshotJob),
+    /// To the node that holds the replica.
+    Send {
+        group: GroupId,
+        to: ReplicaId,
+        bytes: Bytes,
+    },
+}
+
+/// Who waits for a ticket.
+enum Waiter {
+    Proposal(Done),
+    Read(ReadDone),
+    Change(ChangeDone),
+}
+
+pub struct ReadyLoop {
+    core: Core,
+    waiting: BTreeMap<Ticket, Waiter>,
+    next_ticket: u64,
+    leaderships: Leaderships,
+    /// Led here, and nothing of the term applied yet: what came before is still being replayed, so nobody is served.
+    awaiting: BTreeMap<GroupId, (Term, bool)>,
+    effects: Vec<Effect>,
+    slow_disk_detector: SlowDiskDetector,
+    /// Why this node should lead nothing.
+    exclusions: Exclusions,
+    disk: DiskPressure,
+    /// Leaders hand over at most so often: when last, and how many times in a row.
+    transfers: (Duration, u64),
+    /// When the last turn was.
+    turned: Duration,
+}
+
+/// Between two turns of a loop that runs.
+const STALL_THRESHOLD: Duration = Duration::from_secs(1);
+
+impl ReadyLoop {
+    pub(super) fn new(core: Core, leaderships: Leaderships) -> ReadyLoop {
+        ReadyLoop {
+            core,
+            waiting: BTreeMap::new(),
+            next_ticket: 0,
+            leaderships,
+            awaiting: BTreeMap::new(),
+            effects: Vec::new(),
+            slow_disk_detector: SlowDiskDetector::default(),
+            exclusions: Exclusions::default(),
+            disk: DiskPressure::default(),
+            transfers: (Duration::ZERO, 0),
+            turned: Duration::ZERO,
+        }
+    }
+
+    pub fn core(&self) -> &Core {
+        &self.core
+    }
+
+    /// One turn. `now` was read after `asks` were drained (RAFT §1.1).
+    pub fn turn(&mut self, requests: Vec<LoopRequest>, now: Duration) -> Vec<LoopJob> {
+        let (mut jobs, mut view_requests) = (Vec::new(), Vec::new());
+        // Ticks come every 50 ms, whatever the disk does.
+        if now.saturating_sub(std::mem::replace(&mut self.turned, now)) > STALL_THRESHOLD {
+            self.slow_disk_detector.process_stalled(now);
+        }
+        for request in &requests {
+            if let LoopRequest::Input(Input::Synced(id)) = request {
+                self.slow_disk_detector.synced(*id, now);
+            }
+        }
+        let inputs: Vec<Input> =
+            requests.into_iter().filter_map(|request| self.input(request, &mut jobs, &mut view_requests)).collect();
+        let inputs = inputs.into_iter().chain(self.transfer_leaderships(now)).collect();
+        self.core.turn(inputs, now, &mut self.effects);
+        let is_answer = |effect: &Effect| matches!(effect, Effect::Answer { .. });
+        let (answers, effects): (Vec<_>, Vec<_>) = std::mem::take(&mut self.effects).into_iter().partition(is_answer);
+        for effect in effects {
+            if let Effect::Append { id, sync: Sync::Disk, .. } = &effect {
+                self.slow_disk_detector.begun(*id, now);
+            }
+            self.carry_out(effect, &mut jobs);
+        }
+        self.begin_serving();
+        // Whoever is answered goes on at once, on another thread: by then it must see who leads.
+        for answer in answers {
+            self.carry_out(answer, &mut jobs);
+        }
+        for send_views in view_requests {
+            send_views(self.core.groups().filter_map(|group| self.core.view(group)).collect());
+        }
+        jobs
+    }
+
+    fn input(
+        &mut self,
+        request: LoopRequest,
+        jobs: &mut Vec<LoopJob>,
+        view_requests: &mut Vec<ViewsDone>,
+    ) -> Option<Input> {
+        let mut ticket = |waiting| {
+            self.next_ticket += 1;
+            self.waiting.insert(Ticket(self.next_ticket), waiting);
+            Ticket(self.next_ticket)
+        };
+        Some(match request {
+            LoopRequest::Propose { group, term, entry, done } => {
+                Input::Propose { group, ticket: ticket(Waiter::Proposal(done)), entry, term }
+            }
+            LoopRequest::Read { group, done } => Input::Read { group, ticket: ticket(Waiter::Read(done)) },
+            LoopRequest::Change { group, change, done } => {
+                Input::Change { group, ticket: ticket(Waiter::Change(done)), change }
+            }
+            LoopRequest::Look { done } => {
+                view_requests.push(done);
+                return None;
+            }
+            LoopRequest::Open { seed, store } => {
+                // Whoever asked looks again, and asks again once the old replica is gone.
+                if self.core.view(seed.group).is_some() {
+                    return None;
+                }
+                // Before anything of it can be applied.
+                jobs.push(LoopJob::Apply(ApplyJob::Open { group: seed.group, store }));
+                Input::Open(seed)
+            }
+            LoopRequest::Destroy { group, replica } => {
+                self.lead(group, None);
+                if let Some(leadership) = self.leaderships.get(&group) {
+                    // What it knew of a leader is of the past from now on.
+                    leadership.set_leader(None);
+                }
+                jobs.push(LoopJob::Apply(ApplyJob::Destroy { group, replica }));
+                return None;
+            }
+            LoopRequest::Flush(group) => {
+                jobs.push(LoopJob::Flush(group));
+                return None;
+            }
+            // A lost message, to consensus: the leader says it again, and this node catches up once there is room.
+            LoopRequest::Input(Input::Message { group, bytes, .. })
+                if !self.disk.accepts_entries(group) && brings_entries(&bytes) =>
+            {
+                return None;
+            }
+            LoopRequest::Input(input) => input,
+        })
+    }
+
+    fn carry_out(&mut self, effect: Effect, jobs: &mut Vec<LoopJob>) {
+        match effect {
+            Effect::Append { id, batch, sync } => jobs.push(LoopJob::Log(LogJob { id, batch, sync })),
+            Effect::Apply { group, entries } => {
+                // Whoever waits goes along: the applier answers without another hop.
+                let entries = entries.into_iter().map(|entry| {
+                    let done = entry.ticket.and_then(|ticket| self.proposal(ticket));
+                    (entry, done)
+                });
+                jobs.push(LoopJob::Apply(ApplyJob::Entries { group, entries: entries.collect() }));
+            }
+            Effect::Answer { ticket, outcome } => self.answer(ticket, outcome),
+            Effect::Role { group, role, term, leader, conf } => {
+                if let Some(leadership) = self.leaderships.get(&group) {
+                    leadership.set_leader(leader);
+                }
+                let sole = conf.voters.len() == 1 && conf.voters_outgoing.is_empty();
+                self.lead(group, (role == Role::Leader).then_some((term, sole)));
+            }
+            Effect::Send { group, to, bytes } => jobs.push(LoopJob::Send { group, to, bytes }),
+            Effect::Flush { group } => jobs.push(LoopJob::Flush(group)),
+            Effect::Flip { group, replica, generation, applied, conf } => {
+                jobs.push(LoopJob::Apply(ApplyJob::Flip { group, replica, generation, applied, conf }));
+            }
+            Effect::Discard { group, generation } => jobs.push(LoopJob::Apply(ApplyJob::Discard { group, generation })),
+            Effect::Build { group, to } => jobs.push(LoopJob::Snapshot(SnapshotJob::Build { group, to })),
+            Effect::Stream { group, to, snapshot, message } => {
+                jobs.push(LoopJob::Snapshot(SnapshotJob::Stream { group, to, snapshot, message }));
+            }
+            Effect::Release { snapshot, .. } => jobs.push(LoopJob::Snapshot(SnapshotJob::Release { snapshot })),
+        }
+    }
+
+    /// Why this node should lead nothing: for whoever decides that, and for whoever tells others.
+    pub fn yields(&self) -> Exclusions {
+        self.exclusions.clone()
+    }
+
+    /// How much room the disk has: for whoever watches it.
+    pub fn room(&self) -> DiskPressure {
+        self.disk.clone()
+    }
+
+    /// While there is a reason to lead nothing, leaders go to who keeps up.
+    fn transfer_leaderships(&mut self, now: Duration) -> Vec<Input> {
+        // Short: while it is tried, callers of the group wait. One that goes on already is not begun anew.
+        const AGAIN: Duration = Duration::from_millis(100);
+        // By then the first has been given up: whoever it was may not be able to.
+        const TRIES: u64 = 7;
+        let slow = self.slow_disk_detector.is_slow(now);
+        if self.exclusions.set(Exclusion::Slow, slow) {
+            tracing::warn!(slow, "the log's disk is too slow to lead");
+        }
+        if !self.exclusions.any() {
+            self.transfers.1 = 0;
+            return Vec::new();
+        }
+        if now < self.transfers.0 + AGAIN {
+            return Vec::new();
+        }
+        let turn = self.transfers.1 / TRIES;
+        self.transfers = (now, self.transfers.1 + 1);
+        let led = self.core.groups().filter_map(|group| self.core.view(group)).filter(|view| view.role == Role::Leader);
+        let transferee = |view: GroupView| {
+            let able = view
+                .peers
+                .iter()
+                .filter(|peer| peer.active && view.conf.votes(peer.replica) && self.disk.may_lead(peer.replica));
+            let to = transferee(view.group, turn, able.map(|peer| (peer.replica, peer.matched)).collect())?;
+            Some(Input::Transfer { group: view.group, to })
+        };
+        led.filter_map(transferee).collect()
+    }
+
+    fn lead(&mut self, group: GroupId, leads: Option<(Term, bool)>) {
+        let Some(leadership) = self.leaderships.get(&group) else { return };
+        let serves = leadership.term().is_some() && leadership.term() == leads.map(|(term, _)| term);
+        leadership.set(leads.filter(|_| serves));
+        match leads {
+            Some(leads) if !serves => self.awaiting.insert(group, leads),
+            _ => self.awaiting.remove(&group),
+        };
+    }
+
+    fn begin_serving(&mut self) {
+        let (core, leaderships) = (&self.core, &self.leaderships);
+        self.awaiting.retain(|group, leads| {
+            let serving = core.view(*group).is_some_and(|view| view.serving && view.term == leads.0);
+            if serving && let Some(leadership) = leaderships.get(group) {
+                leadership.set(Some(*leads));
+            }
+            !serving
+        });
+    }
+
+    /// Who proposed an entry. A change of membership is answered by the core, once it is applied.
+    fn proposal(&mut self, ticket: Ticket) -> Option<Done> {
+        match self.waiting.remove(&ticket)? {
+            Waiter::Proposal(done) => Some(done),
+            other => {
+                self.waiting.insert(ticket, other);
+                None
+            }
+        }
+    }
+
+    fn answer(&mut self, ticket: Ticket, outcome: Outcome) {
+        match self.waiting.remove(&ticket) {
+            Some(Waiter::Proposal(done)) => done(match outcome {
+                // Its entry went to the applier without it: cannot be, but then nobody can say.
+                Outcome::Committed(_) | Outcome::Unknown | Outcome::ReadAt(_) => Settled::Unknown,
+                Outcome::NotRun | Outcome::NotLeader(_) | Outcome::Refused(_) => Settled::NotRun,
+            }),
+            Some(Waiter::Read(done)) => done(match outcome {
+                Outcome::ReadAt(_) => Ok(()),
+                _ => Err(NotLeading),
+            }),
+            Some(Waiter::Change(done)) => done(outcome),
+            // Answered by the applier already.
+            None => {}
+        }
+    }
+}
+
+/// Who is to lead next, of those who can and how far their logs go: one who keeps up, not the same one for every group, and
+/// another one each `turn`.
+fn transferee(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Option<ReplicaId> {
+    let most = able.iter().map(|(_, matched)| matched.0).max()?;
+    let mut close: Vec<ReplicaId> = able
+        .into_iter()
+        .filter(|(_, matched)| matched.0 + GroupView::IN_FLIGHT >= most)
+        .map(|(replica, _)| replica)
+        .collect();
+    close.sort_unstable();
+    // Ids of replicas rise with their groups', in a pattern of their own: a group's number spreads evenly.
+    close.get((group.0 + turn) as usize % close.len()).copied()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn heirs_keep_up_and_share() {
+        let able = |lag: u64| vec![(ReplicaId(7), Index(1_000)), (ReplicaId(5), Index(1_000 - lag))];
+        assert_eq!([2, 3, 4].map(|group| transferee(GroupId(group), 0, able(10)).unwrap().0), [5, 7, 5]);
+        assert_eq!([0, 1, 2].map(|turn| transferee(GroupId(2), turn, able(10)).unwrap().0), [5, 7, 5]);
+        assert_eq!([2, 3, 4].map(|group| transferee(GroupId(group), 0, able(900)).unwrap().0), [7, 7, 7]);
+        assert_eq!(transferee(GroupId(1), 0, vec![]), None);
+    }
+}

@@ -1,0 +1,168 @@
+//! One replica of three goes on alone: over engines in memory, then as a node that leads.
+
+use super::*;
+use crate::consensus::{Input, Settings};
+use crate::entry::{Entry as Said, Fence};
+use crate::group::Group;
+use crate::runtime::{ApplyJob, LogJob, LoopJob, LoopRequest, RuntimeParts, mark};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use storage::disk::MemoryDisk;
+use storage::log::{Log, LogBatch, Options, RecoveredReplica};
+use storage::replica::Generation;
+use storage::state::View;
+use wire::ids::{ClusterId, NodeId};
+
+const GROUP: GroupId = GroupId(1);
+const OLD: ReplicaId = ReplicaId(5);
+const NEW: ReplicaId = ReplicaId(50);
+
+/// The change that makes r8 a learner, as the library encodes it.
+const LEARNER: &str = "\x12\x04\x08\x02\x10\x08";
+
+fn b(text: &'static str) -> Bytes {
+    Bytes::from_static(text.as_bytes())
+}
+
+fn put(key: &'static str, value: &'static str) -> Op {
+    Op::Put { key: b(key), value: b(value) }
+}
+
+/// What somebody proposed, at an index and in a term.
+fn said(index: u64, term: u64, n: u64, ops: Vec<Op>) -> Entry {
+    let data = Said { fence: Fence { writer: "cache".into(), epoch: 9, n }, now_ns: 7, ops }.encode();
+    Entry { index: Index(index), term: Term(term), kind: EntryKind::Normal, data, context: Bytes::new() }
+}
+
+fn other(index: u64, term: u64, kind: EntryKind, data: &'static str) -> Entry {
+    Entry { index: Index(index), term: Term(term), kind, data: b(data), context: Bytes::new() }
+}
+
+/// Rows up to 3, and a log that goes to 8 of which the first 4 are known to be committed.
+fn lost() -> (Arc<dyn Engine>, Recovered) {
+    let engine: Arc<dyn Engine> = Arc::new(Memory::new());
+    let conf = Conf::of_voters([5, 6, 7].map(ReplicaId));
+    let state = ReplicaState {
+        generation: Generation(0),
+        applied: Index(1),
+        applied_term: Term(1),
+        conf_state: encode_members(GROUP, &conf),
+    };
+    let store = ReplicaStore::bootstrap(engine.clone(), OLD, state).unwrap();
+    let (mut replica_applier, mut round) = (ReplicaApplier::new(store), Round::new());
+    let entries = vec![
+        said(2, 1, 0, vec![]),
+        said(3, 1, 1, vec![put("a", "1"), put("b", "1")]),
+        said(4, 1, 2, vec![put("a", "2")]),
+        other(5, 2, EntryKind::Normal, ""),
+        // Of a view that was closed by then: without effect, as with a quorum.
+        said(6, 2, 9, vec![put("b", "never")]),
+        other(7, 2, EntryKind::ChangeV2, LEARNER),
+        said(8, 2, 3, vec![put("c", "3")]),
+    ];
+    for entry in &entries[..2] {
+        let what = EntryPayload::Entry(entry.data.clone());
+        let committed = Committed { index: entry.index, term: entry.term, what, ticket: None };
+        replica_applier.apply(GROUP, committed, &mut round, None).unwrap();
+    }
+    round.write().unwrap();
+    let hard_state = HardState { term: Term(4), vote: ReplicaId(6), commit: Index(4) };
+    let start = Start { index: Index(1), term: Term(1) };
+    let log = RecoveredReplica { start, entries, hard_state };
+    (engine, Recovered { replicas: BTreeMap::from([(OLD, log)]), ..Recovered::default() })
+}
+
+#[test]
+fn the_whole_log_counts_and_nothing_else() {
+    let (engine, recovered) = lost();
+    let survivor = surviving_replicas(&engine, &recovered).unwrap().remove(0);
+    assert_eq!((survivor.group, survivor.replica, survivor.undecided(), survivor.stood()), (GROUP, OLD, 4, false));
+    let before = survivor.store.hash().unwrap();
+    let three = Conf::of_voters([5, 6, 7].map(ReplicaId));
+    let more = Conf { learners: vec![ReplicaId(8)], ..three.clone() };
+    assert_eq!(survivor.memberships, [three, more]);
+    let into: Arc<dyn Engine> = Arc::new(Memory::new());
+    let heir = survivor.inherit(&into, NEW).unwrap().close(vec![put("meta", "last")]).unwrap();
+    assert_eq!(survivor.store.hash().unwrap(), before, "what it is made of stays as it is");
+    let store = ReplicaStore::open(into.clone(), NEW).unwrap().unwrap();
+    let row = |key: &str| store.view(|rows| Ok(rows.get(key.as_bytes())?)).unwrap();
+    assert_eq!(["a", "b", "c", "meta"].map(row), ["2", "1", "3", "last"].map(|value| Some(b(value))));
+    assert_eq!(mark(&store, "cache").unwrap().map(|mark| (mark.epoch, mark.n)), Some((9, 3)));
+    // Behind all that was, in a term beyond all that it had heard of.
+    assert_eq!(heir.start, Start { index: Index(9), term: Term(5) });
+    let (state, log) = (store.state(), heir.log());
+    assert_eq!((state.applied, state.applied_term, log.reset), (Index(9), Term(5), Some(heir.start)));
+    let (group, conf) = crate::runtime::members(&state).unwrap();
+    assert_eq!((group, conf), (GROUP, Conf::of_voters([NEW])));
+}
+
+#[test]
+fn a_replica_without_rows_is_none_and_one_without_its_state_is_damage() {
+    let (engine, mut recovered) = lost();
+    let joins = ReplicaState { conf_state: encode_members(GroupId(2), &Conf::default()), ..ReplicaState::default() };
+    ReplicaStore::bootstrap(engine.clone(), ReplicaId(8), joins).unwrap();
+    assert_eq!(surviving_replicas(&engine, &recovered).unwrap().len(), 1);
+    recovered.replicas.insert(ReplicaId(77), RecoveredReplica::default());
+    assert!(matches!(surviving_replicas(&engine, &recovered), Err(OpenError::StateLost)));
+    recovered.replicas.remove(&ReplicaId(77));
+    let damaged = |change: fn(&mut RecoveredReplica)| {
+        let mut recovered = recovered.clone();
+        change(recovered.replicas.get_mut(&OLD).unwrap());
+        matches!(surviving_replicas(&engine, &recovered), Err(OpenError::Damage(_)))
+    };
+    assert!(!damaged(|_| {}));
+    assert!(damaged(|log| log.hard_state.commit = Index(20)));
+    assert!(damaged(|log| log.entries[5].data = b("no change")));
+}
+
+/// The node that holds the heirs opens, leads both groups and takes writes, and says so again after a crash.
+#[test]
+fn heirs_lead_alone() {
+    let (engine, recovered) = lost();
+    let survivor = surviving_replicas(&engine, &recovered).unwrap().remove(0);
+    let into: Arc<dyn Engine> = Arc::new(Memory::new());
+    let heirs = [
+        survivor.inherit(&into, NEW).unwrap().close(vec![]).unwrap(),
+        CopiedReplica::empty(&into, GroupId::META, ReplicaId(51)).unwrap().close(vec![put("x", "y")]).unwrap(),
+    ];
+    let disk = Arc::new(MemoryDisk::new(1));
+    let options = Options::new(ClusterId([7; 16]), NodeId(4));
+    let (mut log, _) = Log::open(disk.clone(), &options.clone().create(5)).unwrap();
+    log.append(&LogBatch { appends: heirs.iter().map(SoleReplica::log).collect() }).unwrap();
+    drop(log);
+    for life in 0..2 {
+        let (log, recovered) = Log::open(disk.clone(), &options).unwrap();
+        let settings = Settings { boot: life, ..Settings::default() };
+        let mut parts =
+            RuntimeParts::open_as(Origin::Joined(1), into.clone(), log, recovered, settings, Duration::ZERO).unwrap();
+        let handles = parts.handles(Arc::new(Some));
+        let mut turns = 0;
+        while handles.values().any(|handle| handle.sole().is_none()) {
+            turns += 1;
+            assert!(turns < 1000, "{:?}", parts.turning.core().view(GROUP));
+            turn(&mut parts);
+        }
+        let view = parts.turning.core().view(GROUP).unwrap();
+        assert_eq!((view.replica, view.conf), (NEW, Conf::of_voters([NEW])));
+        assert!(view.term > Term(5 + life));
+        assert_eq!(parts.stores[&GroupId::META].view(|rows| Ok(rows.get(b"x")?)).unwrap(), Some(b("y")));
+    }
+}
+
+fn turn(parts: &mut RuntimeParts) {
+    let mut asks = vec![LoopRequest::Input(Input::Tick)];
+    while !asks.is_empty() {
+        let now = parts.turning.core().next_tick();
+        let (mut log, mut apply): (Vec<LogJob>, Vec<ApplyJob>) = Default::default();
+        for job in parts.turning.turn(std::mem::take(&mut asks), now) {
+            match job {
+                LoopJob::Log(job) => log.push(job),
+                LoopJob::Apply(job) => apply.push(job),
+                LoopJob::Flush(_) | LoopJob::Send { .. } | LoopJob::Snapshot(_) => {}
+            }
+        }
+        asks.extend(parts.writer.write(log).unwrap().into_iter().map(|id| LoopRequest::Input(Input::Synced(id))));
+        asks.extend(parts.applier.apply(apply).unwrap().into_iter().map(LoopRequest::Input));
+    }
+}

@@ -1,0 +1,103 @@
+//! A slow disk is no dead node: its leaders answer late for as long as it lasts, unless they hand over (LESSONS §5).
+
+use crate::consensus::BatchId;
+use std::collections::VecDeque;
+use std::time::Duration;
+
+/// An fsync that takes longer is slow.
+const SLOW: Duration = Duration::from_millis(500);
+/// So long nothing but slow ones, or one that does not end, and whoever leads here hands over.
+const SLOW_FOR_MAX: Duration = Duration::from_secs(3);
+/// A node that has nothing to write is not slow for longer than this: it could not show that it is better by now.
+const SLOW_RUN_MAX_AGE: Duration = Duration::from_secs(10);
+
+/// How long batches take to the disk.
+#[derive(Debug, Default)]
+pub(super) struct SlowDiskDetector {
+    in_flight: VecDeque<(BatchId, Duration)>,
+    /// Of slow ones in a row: when the first began, and when the last was there.
+    slow_run: Option<(Duration, Duration)>,
+}
+
+impl SlowDiskDetector {
+    /// A batch that waits for the disk.
+    pub(super) fn begun(&mut self, id: BatchId, now: Duration) {
+        self.in_flight.push_back((id, now));
+    }
+
+    /// It and all before it are there.
+    pub(super) fn synced(&mut self, id: BatchId, now: Duration) {
+        while let Some((_, begun)) = self.in_flight.pop_front_if(|(first, _)| *first <= id) {
+            match now.saturating_sub(begun) > SLOW {
+                true => self.slow_run = Some((self.slow_run.map_or(begun, |(first, _)| first), now)),
+                false => self.slow_run = None,
+            }
+        }
+    }
+
+    /// The process stood still: how long that took says nothing of the disk.
+    pub(super) fn process_stalled(&mut self, now: Duration) {
+        self.slow_run = None;
+        self.in_flight.iter_mut().for_each(|(_, begun)| *begun = now);
+    }
+
+    /// Whether this node should lead nothing.
+    pub(super) fn is_slow(&self, now: Duration) -> bool {
+        let stuck = self.in_flight.front().map(|(_, begun)| *begun).filter(|begun| now.saturating_sub(*begun) > SLOW);
+        let slow_run =
+            self.slow_run.filter(|(_, last)| stuck.is_some() || now.saturating_sub(*last) <= SLOW_RUN_MAX_AGE);
+        let since = slow_run.map(|(first, _)| first).or(stuck);
+        since.is_some_and(|since| now.saturating_sub(since) > SLOW_FOR_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn ms(ms: u64) -> Duration {
+        Duration::from_millis(ms)
+    }
+
+    #[test]
+    fn one_slow_write_is_nothing_three_seconds_of_them_are() {
+        let mut slow_disk_detector = SlowDiskDetector::default();
+        for n in 0..6 {
+            let at = ms(n * 600);
+            slow_disk_detector.begun(BatchId(n), at);
+            slow_disk_detector.synced(BatchId(n), at + ms(590));
+            assert_eq!(slow_disk_detector.is_slow(at + ms(590)), n == 5, "after {n}");
+        }
+        slow_disk_detector.begun(BatchId(6), ms(4000));
+        slow_disk_detector.synced(BatchId(6), ms(4100));
+        assert!(!slow_disk_detector.is_slow(ms(4100)), "a fast one ends it");
+    }
+
+    /// Found by seeds 2386 and 2688 of the cluster world: one slow write, and nothing behind it to write.
+    #[test]
+    fn who_has_nothing_to_write_is_not_slow_for_ever() {
+        let mut slow_disk_detector = SlowDiskDetector::default();
+        slow_disk_detector.begun(BatchId(1), ms(0));
+        slow_disk_detector.synced(BatchId(1), ms(900));
+        assert!(slow_disk_detector.is_slow(ms(10_900)) && !slow_disk_detector.is_slow(ms(10_901)));
+    }
+
+    #[test]
+    fn a_process_that_stood_still_has_no_slow_disk() {
+        let mut slow_disk_detector = SlowDiskDetector::default();
+        slow_disk_detector.begun(BatchId(1), ms(0));
+        slow_disk_detector.process_stalled(ms(40_000));
+        assert!(!slow_disk_detector.is_slow(ms(40_001)));
+        slow_disk_detector.synced(BatchId(1), ms(40_010));
+        assert!(!slow_disk_detector.is_slow(ms(50_000)));
+    }
+
+    #[test]
+    fn one_that_never_ends_is_noticed() {
+        let mut slow_disk_detector = SlowDiskDetector::default();
+        slow_disk_detector.begun(BatchId(1), ms(0));
+        slow_disk_detector.begun(BatchId(2), ms(900));
+        assert!(!slow_disk_detector.is_slow(ms(3000)));
+        assert!(slow_disk_detector.is_slow(ms(3001)));
+    }
+}

@@ -1,0 +1,356 @@
+//! Snapshots for other nodes: once the receiver has room a moment of the rows is held, and streamed as often as asked.
+//!
+//! Each moment has a thread of its own, which holds the engine's view; each stream from it another, which blocks as the
+//! receiver does. There are few: a node takes two at a time, and what waits in line for that is not built yet.
+//!
+//! Of two on their way to one replica the newer one counts: the receiver lets the older one go, and what becomes of that says
+//! nothing about the newer. Taken for its end, it would have a third sent, which ends the second, and so on for ever.
+
+use super::receive::{SnapshotHead, SnapshotName};
+use super::{LoopRequest, PeerSenderCell, ReplicaCell, SendRequest, members};
+use crate::consensus::{Input, SnapshotHandle, SnapshotId};
+use crate::transport::{OutgoingSnapshot, SnapshotData};
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::ops::ControlFlow;
+use std::sync::mpsc::{self, Receiver, Sender};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::thread;
+use storage::replica::{CHUNK_BYTES, Rows};
+use tokio::sync::{mpsc as chunks, oneshot};
+use wire::codec;
+use wire::ids::{GroupId, ReplicaId};
+
+/// What the loop wants of snapshots.
+pub enum SnapshotJob {
+    Build { group: GroupId, to: ReplicaId },
+    Stream { group: GroupId, to: ReplicaId, snapshot: SnapshotId, message: Bytes },
+    Release { snapshot: SnapshotId },
+}
+
+/// Chunks read ahead of a receiver.
+const CHUNKS_AHEAD: usize = 2;
+
+/// Brings a snapshot to the node of a replica, and tells at last whether it was taken.
+pub type SendSnapshot = Arc<dyn Fn(GroupId, ReplicaId, OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>) + Send + Sync>;
+
+/// A replica elsewhere.
+type Peer = (GroupId, ReplicaId);
+
+/// One stream that begins.
+struct StreamRequest {
+    from: u32,
+    chunks: chunks::Sender<Bytes>,
+}
+
+/// A moment of a group's rows.
+struct HeldSnapshot {
+    /// For whom it was built, and the place in line that it was built for.
+    by: (Peer, u64),
+    stream_requests: Sender<StreamRequest>,
+    name: SnapshotName,
+    bytes: u64,
+}
+
+/// The snapshots that are held or wait in line just now. Clones are the same.
+#[derive(Clone)]
+pub(super) struct Snapshots {
+    slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+    send: SendRequest,
+    peer_sender: PeerSenderCell,
+    shared: Arc<Mutex<SnapshotsState>>,
+}
+
+#[derive(Default)]
+struct SnapshotsState {
+    held: BTreeMap<SnapshotId, HeldSnapshot>,
+    built: u64,
+    /// On their way to the receiver's door, or before it, without a cargo yet.
+    awaiting_data: BTreeMap<Peer, (u64, oneshot::Sender<SnapshotData>)>,
+    /// The newest that is on its way to each.
+    newest: BTreeMap<Peer, u64>,
+    transfers: u64,
+}
+
+impl SnapshotsState {
+    fn next(&mut self, peer: Peer) -> u64 {
+        self.transfers += 1;
+        self.newest.insert(peer, self.transfers);
+        self.transfers
+    }
+}
+
+impl Snapshots {
+    pub(super) fn new(
+        slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+        send: SendRequest,
+        peer_sender: PeerSenderCell,
+    ) -> Snapshots {
+        Snapshots { slots, send, peer_sender, shared: Arc::default() }
+    }
+
+    pub(super) fn carry_out(&self, job: SnapshotJob) {
+        match job {
+            SnapshotJob::Build { group, to } => self.enqueue(group, to),
+            SnapshotJob::Stream { group, to, snapshot, message } => self.stream(group, to, snapshot, message),
+            SnapshotJob::Release { snapshot } => {
+                let mut shared = self.lock();
+                // Whoever got a place in line for it alone leaves the line.
+                if let Some(HeldSnapshot { by: (peer, queued), .. }) = shared.held.remove(&snapshot)
+                    && shared.awaiting_data.get(&peer).is_some_and(|(of, _)| *of == queued)
+                {
+                    shared.awaiting_data.remove(&peer);
+                }
+            }
+        }
+    }
+
+    /// Asked again while it waits, it goes on waiting.
+    fn enqueue(&self, group: GroupId, to: ReplicaId) {
+        let (give, data) = oneshot::channel();
+        let number = {
+            let mut shared = self.lock();
+            if shared.awaiting_data.contains_key(&(group, to)) {
+                return;
+            }
+            let number = shared.next((group, to));
+            shared.awaiting_data.insert((group, to), (number, give));
+            number
+        };
+        let on_admitted = {
+            let this = self.clone();
+            Box::new(move || this.build(group, to, number))
+        };
+        self.start_transfer(group, to, number, on_admitted, data);
+    }
+
+    fn stream(&self, group: GroupId, to: ReplicaId, snapshot: SnapshotId, message: Bytes) {
+        let (data, waiting) = {
+            let mut shared = self.lock();
+            let data = shared.held.get(&snapshot).map(|held| snapshot_data(held, group, to, message));
+            (data, shared.awaiting_data.remove(&(group, to)))
+        };
+        let Some(data) = data else { return self.ended(group, to, false) };
+        let unsent = match waiting {
+            Some((_, queued)) => queued.send(data).err(),
+            None => Some(data),
+        };
+        if let Some(data) = unsent {
+            let (give, taken) = oneshot::channel();
+            let _ = give.send(data);
+            let number = self.lock().next((group, to));
+            self.start_transfer(group, to, number, Box::new(|| {}), taken);
+        }
+    }
+
+    fn start_transfer(
+        &self,
+        group: GroupId,
+        to: ReplicaId,
+        number: u64,
+        on_admitted: Box<dyn FnOnce() + Send>,
+        data: oneshot::Receiver<SnapshotData>,
+    ) {
+        let ended = {
+            let this = self.clone();
+            Box::new(move |ok| {
+                let mut shared = this.lock();
+                if shared.awaiting_data.get(&(group, to)).is_some_and(|(of, _)| *of == number) {
+                    shared.awaiting_data.remove(&(group, to));
+                }
+                let counts = shared.newest.get(&(group, to)) == Some(&number);
+                if counts {
+                    shared.newest.remove(&(group, to));
+                }
+                drop(shared);
+                if counts {
+                    this.ended(group, to, ok);
+                }
+            })
+        };
+        let Some(peers) = self.peer_sender.get() else { return ended(false) };
+        let send = self.send.clone();
+        let on_progress = Box::new(move || send_input(&send, Input::SnapshotMoved { group, to }));
+        (peers.ship)(group, to, OutgoingSnapshot { on_admitted, data, on_progress }, ended);
+    }
+
+    fn ended(&self, group: GroupId, to: ReplicaId, ok: bool) {
+        send_input(&self.send, Input::SnapshotSent { group, to, ok });
+    }
+
+    fn build(&self, group: GroupId, to: ReplicaId, queued: u64) {
+        let Some(store) = self.slots.get(&group).and_then(|slot| slot.get()) else { return };
+        let this = self.clone();
+        let hold = move || {
+            let bytes = store.bytes();
+            let held = store.view(|rows| {
+                this.hold(rows, ((group, to), queued), bytes);
+                Ok(())
+            });
+            if let Err(error) = held {
+                // The core asks again once its deadline has passed.
+                tracing::error!(%group, %error, "a snapshot cannot be built");
+            }
+        };
+        if let Err(error) = thread::Builder::new().name(format!("snapshot-{group}")).spawn(hold) {
+            tracing::error!(%group, %error, "a snapshot needs a thread and got none");
+        }
+    }
+
+    /// Holds the moment `rows` is of until it is released and nobody reads it any more.
+    fn hold(&self, rows: &Rows<'_>, by: (Peer, u64), bytes: u64) {
+        let (state, group) = (rows.state(), by.0.0);
+        let Ok((_, conf)) = members(state) else { return };
+        let (stream_requests, begun) = mpsc::channel();
+        let name = SnapshotName::of(state, CHUNK_BYTES);
+        let id = {
+            let mut shared = self.lock();
+            shared.built += 1;
+            let id = SnapshotId(shared.built);
+            shared.held.insert(id, HeldSnapshot { by, stream_requests, name, bytes });
+            id
+        };
+        let handle = SnapshotHandle { group, id, index: state.applied, term: state.applied_term, conf };
+        send_input(&self.send, Input::SnapshotBuilt(handle));
+        serve(rows, group, &begun);
+    }
+
+    fn lock(&self) -> MutexGuard<'_, SnapshotsState> {
+        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// A stream of a held moment, which begins once the receiver has said where.
+fn snapshot_data(held: &HeldSnapshot, group: GroupId, to: ReplicaId, message: Bytes) -> SnapshotData {
+    let head = SnapshotHead { group, to, name: held.name, bytes: held.bytes, message: wire::Bytes(message.to_vec()) };
+    let head = codec::encode(&head).expect("bytes and numbers encode").into();
+    let stream_requests = held.stream_requests.clone();
+    let chunks = Box::new(move |from: u64| {
+        let (chunks, stream) = chunks::channel(CHUNKS_AHEAD);
+        // Beyond any stream: the receiver misses its last chunk, and says so.
+        let from = u32::try_from(from).unwrap_or(u32::MAX);
+        // Given back only if its thread is gone; then the chunks end at once.
+        let _ = stream_requests.send(StreamRequest { from, chunks });
+        stream
+    });
+    SnapshotData { head, chunks }
+}
+
+/// Streams the moment to everybody who asks, each on a thread: none waits for another's receiver.
+fn serve(rows: &Rows<'_>, group: GroupId, begun: &Receiver<StreamRequest>) {
+    thread::scope(|scope| {
+        while let Ok(StreamRequest { from, chunks }) = begun.recv() {
+            let read = move || {
+                let mut pass_on = |chunk| match chunks.blocking_send(chunk) {
+                    Ok(()) => ControlFlow::Continue(()),
+                    Err(_) => ControlFlow::Break(()),
+                };
+                if let Err(error) = rows.snapshot(CHUNK_BYTES, from, &mut pass_on) {
+                    // The receiver misses the last chunk, and says so.
+                    tracing::error!(%group, %error, "a snapshot cannot be read");
+                }
+            };
+            if let Err(error) = thread::Builder::new().name(format!("stream-{group}")).spawn_scoped(scope, read) {
+                tracing::error!(%group, %error, "a snapshot's stream needs a thread and got none");
+            }
+        }
+    });
+}
+
+fn send_input(send: &SendRequest, input: Input) {
+    // Given back: the node is stopping.
+    let _ = send(LoopRequest::Input(input));
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::runtime::{PeerSender, join};
+    use storage::state::{Engine, Memory};
+
+    const GROUP: GroupId = GroupId(1);
+    const TO: ReplicaId = ReplicaId(3);
+
+    type Shipped = Arc<Mutex<Vec<(OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>)>>>;
+
+    /// What the loop is told, and what is shipped, in order.
+    fn snapshots() -> (Snapshots, mpsc::Receiver<Input>, Shipped) {
+        let engine: Arc<dyn Engine> = Arc::new(Memory::new());
+        let (_, store) = join(&engine, GROUP, ReplicaId(1)).unwrap();
+        let (tell, told) = mpsc::channel();
+        let tell = Mutex::new(tell);
+        let send: SendRequest = Arc::new(move |ask| {
+            if let LoopRequest::Input(input) = ask {
+                tell.lock().unwrap().send(input).unwrap();
+            }
+            None
+        });
+        let transfers = Shipped::default();
+        let ship: SendSnapshot = {
+            let transfers = transfers.clone();
+            Arc::new(move |_, _, freight, ended| transfers.lock().unwrap().push((freight, ended)))
+        };
+        let peer_sender = PeerSenderCell::default();
+        let peers = PeerSender { node_of: Arc::new(|_, _| None), send: Arc::new(|_, _| {}), ship };
+        assert!(peer_sender.set(peers).is_ok());
+        let slots = Arc::new(BTreeMap::from([(GROUP, ReplicaCell::of(store))]));
+        (Snapshots::new(slots, send, peer_sender), told, transfers)
+    }
+
+    fn build(snapshots: &Snapshots) {
+        snapshots.carry_out(SnapshotJob::Build { group: GROUP, to: TO });
+    }
+
+    fn stream(snapshots: &Snapshots, snapshot: SnapshotId) {
+        snapshots.carry_out(SnapshotJob::Stream { group: GROUP, to: TO, snapshot, message: Bytes::new() });
+    }
+
+    /// The receiver has room: what is built then.
+    fn on_admitted(transfers: &Shipped, at: usize, told: &mpsc::Receiver<Input>) -> SnapshotId {
+        let on_admitted = std::mem::replace(&mut transfers.lock().unwrap()[at].0.on_admitted, Box::new(|| {}));
+        on_admitted();
+        match told.recv().unwrap() {
+            Input::SnapshotBuilt(handle) => handle.id,
+            other => panic!("{other:?}"),
+        }
+    }
+
+    fn end(transfers: &Shipped, at: usize, ok: bool) {
+        let ended = std::mem::replace(&mut transfers.lock().unwrap()[at].1, Box::new(|_| {}));
+        ended(ok);
+    }
+
+    #[test]
+    fn the_end_of_an_older_one_is_not_taken_for_that_of_the_newer() {
+        let (snapshots, told, transfers) = snapshots();
+        build(&snapshots);
+        let built = on_admitted(&transfers, 0, &told);
+        stream(&snapshots, built);
+        // Its leader thinks it lost, and sends it once more.
+        stream(&snapshots, built);
+        assert_eq!(transfers.lock().unwrap().len(), 2);
+        end(&transfers, 0, false);
+        assert!(told.try_recv().is_err(), "the receiver let it go for the newer one");
+        end(&transfers, 1, true);
+        assert!(matches!(told.recv().unwrap(), Input::SnapshotSent { ok: true, .. }));
+        stream(&snapshots, built);
+        end(&transfers, 2, false);
+        assert!(matches!(told.recv().unwrap(), Input::SnapshotSent { ok: false, .. }));
+    }
+
+    #[test]
+    fn a_released_snapshot_takes_only_its_own_place_out_of_the_line() {
+        let (snapshots, told, transfers) = snapshots();
+        build(&snapshots);
+        let first = on_admitted(&transfers, 0, &told);
+        stream(&snapshots, first);
+        // Another is built for the same replica, and with it the first is released.
+        build(&snapshots);
+        let second = on_admitted(&transfers, 1, &told);
+        snapshots.carry_out(SnapshotJob::Release { snapshot: first });
+        stream(&snapshots, second);
+        let mut transfers = transfers.lock().unwrap();
+        assert_eq!(transfers.len(), 2, "it goes by the place that it was built for");
+        assert!(transfers[1].0.data.try_recv().is_ok());
+    }
+}

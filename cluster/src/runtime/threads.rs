@@ -1,0 +1,220 @@
+//! The parts of a node on threads of their own, so that no async task and no read ever holds up consensus.
+//!
+//! Inboxes are unbounded on purpose: what goes in is bounded where it is admitted (shards, doors), and a part that
+//! blocked on another's full inbox could stop the clock of every group.
+
+use super::driver::{JobQueues, LoopDriver, RequestSender};
+use super::open::RuntimeParts;
+use super::snapshots::Snapshots;
+use super::{
+    DiskPressure, Exclusions, Fatal, Fsync, GroupHandle, LogJob, OnFsync, PeerSenderCell, Receiver as SnapshotReceiver,
+    ReplicaCell, SendRequest,
+};
+use crate::consensus::Input;
+use crossbeam_channel::{Receiver, RecvTimeoutError, TryRecvError, unbounded};
+use std::collections::BTreeMap;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::Arc;
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+use storage::replica::ReplicaStore;
+use storage::state::Engine;
+use wire::ids::{GroupId, Index, ReplicaId};
+
+/// A quiet log writes what it holds after this long, and ends its last batch with a seal.
+const LOG_QUIET: Duration = Duration::from_millis(200);
+/// State that nobody asked to flush is flushed after this long, so that a restart has little to replay.
+const FLUSH_EVERY: Duration = Duration::from_secs(30);
+
+/// Called once, when a part cannot go on; must end the process.
+pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;
+
+/// A running node.
+pub struct Running {
+    pub handles: BTreeMap<GroupId, GroupHandle>,
+    /// The replicas that were here at the start.
+    pub stores: BTreeMap<GroupId, ReplicaStore>,
+    /// Where replicas are now, one place a group.
+    pub slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+    /// The way to other nodes: set once there is one.
+    pub way: PeerSenderCell,
+    /// Takes snapshots of other nodes in.
+    pub receiver: SnapshotReceiver,
+    /// What the loop is asked: replicas, memberships, how it goes.
+    pub ask: SendRequest,
+    /// Why this node should lead nothing just now.
+    pub yields: Exclusions,
+    /// How much room the disk has: told by whoever watches it.
+    pub room: DiskPressure,
+    /// Counted by the log writer.
+    pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
+    /// Who hears of every fsync of the log.
+    pub on_fsync: OnFsync,
+    /// Takes the messages of other nodes.
+    pub driver: Arc<LoopDriver>,
+    threads: Vec<JoinHandle<()>>,
+}
+
+/// Starts the threads.
+pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_fatal: OnFatal) -> Running {
+    let (way, yields, room) = (PeerSenderCell::default(), parts.turning.yields(), parts.turning.room());
+    let (log_jobs, log_inbox) = unbounded();
+    let (apply_jobs, apply_inbox) = unbounded();
+    let (flushes, flush_inbox) = unbounded();
+    let (snapshot_jobs, snapshot_inbox) = unbounded();
+    let (stores, slots) = (parts.stores.clone(), parts.slots.clone());
+    let log_counters = Arc::new(std::sync::Mutex::new(parts.writer.log().counters()));
+    let on_fsync = OnFsync::default();
+    let (sender, inbox) = RequestSender::new();
+    let ask: SendRequest = {
+        let sender = sender.clone();
+        Arc::new(move |request| sender.submit(request))
+    };
+    let (handles, receiver) = (parts.handles(ask.clone()), parts.receiver(ask.clone()));
+    let RuntimeParts { turning, mut writer, mut applier, .. } = parts;
+    let queues = JobQueues { log_jobs, apply_jobs, flushes, snapshot_jobs, peer_sender: way.clone() };
+    let driver = Arc::new(LoopDriver::new(turning, sender, inbox, queues, started, on_fatal.clone()));
+    let threads = vec![
+        spawn("consensus", &on_fatal, {
+            let driver = driver.clone();
+            move || {
+                driver.run();
+                Ok(())
+            }
+        }),
+        spawn("log", &on_fatal, {
+            let (driver, counters, on_fsync) = (driver.clone(), log_counters.clone(), on_fsync.clone());
+            move || write(&mut writer, &log_inbox, &driver, &counters, &on_fsync)
+        }),
+        spawn("apply", &on_fatal, {
+            let driver = driver.clone();
+            move || apply(&mut applier, &apply_inbox, &driver)
+        }),
+        spawn("flush", &on_fatal, {
+            let (driver, slots) = (driver.clone(), slots.clone());
+            move || flush(&*engine, &slots, &flush_inbox, &driver)
+        }),
+        spawn("snapshots", &on_fatal, {
+            let snapshots = Snapshots::new(slots.clone(), ask.clone(), way.clone());
+            move || {
+                snapshot_inbox.iter().for_each(|job| snapshots.carry_out(job));
+                Ok(())
+            }
+        }),
+    ];
+    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, on_fsync, driver, threads }
+}
+
+impl Running {
+    /// Lets every part finish what it has, and waits for it.
+    pub fn stop(self) {
+        self.driver.stop();
+        drop((self.handles, self.ask, self.receiver));
+        for thread in self.threads {
+            let _ = thread.join();
+        }
+    }
+}
+
+/// A part that fails or panics ends the node: half a node would answer from the past, or never.
+fn spawn(
+    name: &'static str,
+    on_fatal: &OnFatal,
+    body: impl FnOnce() -> Result<(), Fatal> + Send + 'static,
+) -> JoinHandle<()> {
+    let on_fatal = on_fatal.clone();
+    let run = move || match catch_unwind(AssertUnwindSafe(body)) {
+        Ok(Ok(())) => {}
+        Ok(Err(fatal)) => on_fatal(fatal),
+        Err(_) => on_fatal(Fatal::Panicked(name)),
+    };
+    thread::Builder::new().name(name.into()).spawn(run).expect("the system has a thread to spare at start")
+}
+
+fn write(
+    writer: &mut super::LogWriter,
+    jobs: &Receiver<LogJob>,
+    driver: &LoopDriver,
+    counters: &std::sync::Mutex<storage::log::Counters>,
+    on_fsync: &OnFsync,
+) -> Result<(), Fatal> {
+    let mut sealed = true;
+    loop {
+        let notified = driver.sender.log_notify.wait(LOG_QUIET);
+        driver.tell([]);
+        let first = match jobs.try_recv() {
+            Ok(job) => job,
+            Err(TryRecvError::Empty) => {
+                if !notified && !std::mem::replace(&mut sealed, true) {
+                    writer.rest()?;
+                }
+                continue;
+            }
+            Err(TryRecvError::Disconnected) => return writer.rest(),
+        };
+        let batch: Vec<LogJob> = std::iter::once(first).chain(jobs.try_iter()).collect();
+        let fsync = Fsync::begin(&batch);
+        let synced = writer.write(batch)?;
+        let fsync = fsync.map(Fsync::end);
+        sealed = false;
+        *counters.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = writer.log().counters();
+        driver.tell(synced.into_iter().map(Input::Synced));
+        if let (Some(observer), Some(fsync)) = (on_fsync.get(), fsync) {
+            observer(fsync);
+        }
+    }
+}
+
+fn apply(applier: &mut super::Applier, jobs: &Receiver<super::ApplyJob>, driver: &LoopDriver) -> Result<(), Fatal> {
+    loop {
+        match jobs.try_recv() {
+            Ok(first) => driver.tell(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
+            // Only a loop that has panicked goes without ringing.
+            Err(TryRecvError::Empty) => _ = driver.sender.apply_notify.wait(Duration::from_secs(1)),
+            Err(TryRecvError::Disconnected) => return Ok(()),
+        }
+    }
+}
+
+fn flush(
+    engine: &dyn Engine,
+    slots: &BTreeMap<GroupId, Arc<ReplicaCell>>,
+    requests: &Receiver<GroupId>,
+    driver: &LoopDriver,
+) -> Result<(), Fatal> {
+    let applied = || -> BTreeMap<GroupId, (ReplicaId, Index)> {
+        let here = slots.iter().filter_map(|(group, slot)| Some((*group, slot.get()?)));
+        here.map(|(group, store)| (group, (store.replica(), store.state().applied))).collect()
+    };
+    let mut last = BTreeMap::new();
+    loop {
+        let gone = match requests.recv_timeout(FLUSH_EVERY) {
+            Ok(_) => {
+                // One flush serves everybody who asked meanwhile.
+                requests.try_iter().for_each(drop);
+                false
+            }
+            Err(RecvTimeoutError::Timeout) => false,
+            Err(RecvTimeoutError::Disconnected) => true,
+        };
+        let before = applied();
+        if before != last {
+            match engine.flush() {
+                Ok(()) => {
+                    let still = |(group, (replica, _)): &(&GroupId, &(ReplicaId, Index))| {
+                        slots.get(group).and_then(|slot| slot.get()).is_some_and(|store| store.replica() == *replica)
+                    };
+                    let flushed = before.iter().filter(still);
+                    driver.tell(flushed.map(|(group, (_, index))| Input::Flushed { group: *group, index: *index }));
+                    last = before;
+                }
+                Err(error) if error.is_fatal() => return Err(error.into()),
+                // Nothing is lost: the log keeps what the state could not take, and the next round tries again.
+                Err(error) => tracing::error!(%error, "the state cannot be flushed; the log grows until it can"),
+            }
+        }
+        if gone {
+            return Ok(());
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! The task that holds the connection for calls to one peer.
+
+use super::{Call, CallCommand, CallPermits, late};
+use crate::transport::CallError;
+use crate::transport::backoff::Backoff;
+use crate::transport::connection_guard::ConnectionGuard;
+use crate::transport::dial;
+use crate::transport::frame::{Frame, Kind};
+use crate::transport::hello::ConnectionClass;
+use crate::transport::link::{Link, LinkError, LinkEvent};
+use crate::transport::peer::Peer;
+use crate::transport::shared::NetworkState;
+use bytes::Bytes;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::Ordering::Relaxed;
+use std::time::Instant;
+use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::oneshot;
+use wire::codec;
+
+/// Calls are put into frames as long as fewer bytes wait: the others keep their place, and their clock runs on.
+const UNSENT_BYTES_MAX: usize = 256 << 10;
+
+/// Dials when there is a call, and keeps the connection.
+pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut command_receiver: UnboundedReceiver<CallCommand>) {
+    let mut pause = RedialPause::default();
+    tokio::select! {
+        biased;
+        () = peer.lifecycle.left() => {}
+        () = async {
+            while let Some(command) = command_receiver.recv().await {
+                let CallCommand::Call(call) = command else { continue };
+                match open(&shared, &peer, &mut pause).await {
+                    Ok((link, guard)) => CallConnection::run(link, guard, call, &mut command_receiver).await,
+                    Err(why) => {
+                        call.fail(&why);
+                        fail_all(&mut command_receiver, &why);
+                    }
+                }
+            }
+        } => {}
+    }
+    command_receiver.close();
+    fail_all(&mut command_receiver, "the peer left, or this node stops");
+}
+
+/// What is asked of a peer that cannot be reached fails at once, until it is tried again.
+#[derive(Default)]
+struct RedialPause {
+    backoff: Backoff,
+    until: Option<Instant>,
+    /// Lane 1 came up so often: once more, and there is no reason to wait.
+    opened: u64,
+    why: String,
+}
+
+async fn open(shared: &NetworkState, peer: &Peer, pause: &mut RedialPause) -> Result<(Link, ConnectionGuard), String> {
+    // Lane 1 is tried all the time: what it says is not older than its last try.
+    if let Some(why) = peer.last_error() {
+        return Err(why);
+    }
+    let opened = peer.opened.load(Relaxed);
+    if pause.until.is_some_and(|until| Instant::now() < until) && pause.opened == opened {
+        return Err(pause.why.clone());
+    }
+    match dial::to_peer(shared, peer, ConnectionClass::Calls).await {
+        Ok(open) => {
+            *pause = RedialPause::default();
+            Ok(open)
+        }
+        Err(why) => {
+            (pause.until, pause.opened) = (Some(Instant::now() + pause.backoff.next()), opened);
+            pause.why.clone_from(&why);
+            Err(why)
+        }
+    }
+}
+
+fn fail_all(command_receiver: &mut UnboundedReceiver<CallCommand>, why: &str) {
+    while let Ok(command) = command_receiver.try_recv() {
+        if let CallCommand::Call(call) = command {
+            call.fail(why);
+        }
+    }
+}
+
+/// A call under way.
+struct Sent {
+    answer: oneshot::Sender<Result<Bytes, CallError>>,
+    /// Its last byte is on its way once the link has handed over so many.
+    end: u64,
+    capacity: CallPermits,
+}
+
+struct CallConnection {
+    link: Link,
+    sent: BTreeMap<u64, Sent>,
+    /// The other side stops: it takes nothing new, and answers what it has.
+    away: bool,
+}
+
+impl CallConnection {
+    /// Runs an open connection until it ends, then tells those who wait.
+    async fn run(
+        link: Link,
+        guard: ConnectionGuard,
+        first: Call,
+        command_receiver: &mut UnboundedReceiver<CallCommand>,
+    ) {
+        let mut connection = CallConnection { link, sent: BTreeMap::new(), away: false };
+        connection.put(CallCommand::Call(first));
+        let why = match connection.until_broken(guard, command_receiver).await {
+            Ok(why) => why.to_string(),
+            Err(broken) => broken.to_string(),
+        };
+        for Sent { answer, end, .. } in connection.sent.into_values() {
+            // A frame that is not whole over there is not run.
+            let whole = connection.link.handed() >= end;
+            let error = if whole { CallError::Lost(why.clone()) } else { CallError::NotSent(why.clone()) };
+            let _ = answer.send(Err(error));
+        }
+    }
+
+    async fn until_broken(
+        &mut self,
+        mut guard: ConnectionGuard,
+        command_receiver: &mut UnboundedReceiver<CallCommand>,
+    ) -> Result<&'static str, LinkError> {
+        loop {
+            // Under a secret that was replaced nothing new begins, and the end comes with the last answer.
+            let stale = guard.is_stale();
+            if stale && self.sent.is_empty() && self.link.unsent() == 0 {
+                return Ok("the cluster's secrets were replaced");
+            }
+            if self.away && self.sent.is_empty() && self.link.unsent() == 0 {
+                return Ok("the other side stops");
+            }
+            let capacity = !stale && self.link.unsent() < UNSENT_BYTES_MAX;
+            tokio::select! {
+                biased;
+                why = guard.ended() => return Ok(why),
+                Some(command) = command_receiver.recv(), if capacity || self.away => {
+                    match command {
+                        CallCommand::Call(call) if self.away => call.fail("that node stops"),
+                        command => self.put(command),
+                    }
+                    // What else is asked leaves in the same write.
+                    while !self.away && self.link.unsent() < UNSENT_BYTES_MAX && let Ok(command) = command_receiver.try_recv() {
+                        self.put(command);
+                    }
+                }
+                turn = self.link.turn(true) => {
+                    if turn? == LinkEvent::Read {
+                        while let Some(frame) = self.link.next()? {
+                            self.take(frame);
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    fn put(&mut self, command: CallCommand) {
+        match command {
+            CallCommand::Call(call) => match call.take(Instant::now()) {
+                Some(time_left_ms) => {
+                    let frame = Frame { kind: Kind::Call, what: call.kind, id: call.id, time_left_ms, body: call.body };
+                    let end = self.link.put(&frame);
+                    self.sent.insert(call.id, Sent { answer: call.answer, end, capacity: call.capacity });
+                }
+                // Whoever gave up is not listening.
+                None => drop(call.answer.send(Err(late()))),
+            },
+            CallCommand::Cancel(id) => {
+                if self.sent.remove(&id).is_some() {
+                    self.link.put(&Frame::new(Kind::Cancel, id, Bytes::new()));
+                }
+            }
+        }
+    }
+
+    fn take(&mut self, frame: Frame) {
+        if !matches!(frame.kind, Kind::Answer | Kind::Failed) {
+            self.away |= frame.kind == Kind::Away;
+            return;
+        }
+        // Without an owner: it was cancelled while the answer was on its way.
+        let Some(Sent { answer, capacity, .. }) = self.sent.remove(&frame.id) else { return };
+        // Before the caller hears: it may call again at once.
+        drop(capacity);
+        let _ = answer.send(answer_in(frame));
+    }
+}
+
+/// What an answer's frame says.
+pub fn answer_in(frame: Frame) -> Result<Bytes, CallError> {
+    match frame.kind {
+        Kind::Failed => Err(match codec::decode(&frame.body) {
+            Ok(error) => CallError::Refused(error),
+            Err(why) => CallError::Lost(format!("its error does not decode: {why}")),
+        }),
+        _ => Ok(frame.body),
+    }
+}

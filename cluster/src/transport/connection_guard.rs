@@ -1,0 +1,305 @@
+//! Which connections with a peer may go on.
+
+use super::hello::{ConnectionClass, Hello};
+use super::rejection::Rejection;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+use tokio::time::sleep_until;
+use wire::ids::Incarnation;
+
+/// Who opened a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Side {
+    Dialled = 0,
+    Accepted = 1,
+}
+
+/// What decides whether a connection with the peer may go on.
+#[derive(Clone, Debug, Default)]
+pub struct PeerInstance {
+    incarnation: Incarnation,
+    process: u64,
+    /// It is no longer part of the cluster, or this node stops.
+    left: bool,
+    /// Its newest connections on lanes 1 and 2: what it dials anew, it has given up before.
+    newest: [u64; 2],
+    /// How often it fell silent, by [`Side`].
+    silences: [u64; 2],
+}
+
+impl PeerInstance {
+    fn check(&self, theirs: &Hello) -> Result<(), Rejection> {
+        let node = theirs.node;
+        if theirs.incarnation < self.incarnation {
+            return Err(Rejection::OlderIncarnation { node, theirs: theirs.incarnation, seen: self.incarnation });
+        }
+        if theirs.incarnation == self.incarnation && self.process != 0 && theirs.process != self.process {
+            return Err(Rejection::DuplicateNode { node, incarnation: theirs.incarnation });
+        }
+        Ok(())
+    }
+}
+
+/// The lives of a peer, as its connections show them.
+#[derive(Default)]
+pub struct PeerLifecycle(watch::Sender<PeerInstance>);
+
+impl PeerLifecycle {
+    /// Would a connection with this hello be taken?
+    pub fn check(&self, theirs: &Hello) -> Result<(), Rejection> {
+        self.0.borrow().check(theirs)
+    }
+
+    /// Takes a connection. A newer life of the peer ends all connections with the one before.
+    pub fn admit(
+        &self,
+        theirs: &Hello,
+        class: ConnectionClass,
+        side: Side,
+        secrets: Secrets,
+    ) -> Result<ConnectionGuard, Rejection> {
+        let mut checked = Ok((0, 0));
+        self.0.send_if_modified(|instance| {
+            checked = instance.check(theirs).map(|()| {
+                (instance.incarnation, instance.process) = (theirs.incarnation, theirs.process);
+                let serial = match (side, slot(class)) {
+                    (Side::Accepted, Some(slot)) => {
+                        instance.newest[slot] += 1;
+                        instance.newest[slot]
+                    }
+                    _ => 0,
+                };
+                (serial, instance.silences[side as usize])
+            });
+            checked.is_ok()
+        });
+        let (serial, silences) = checked?;
+        let opened_with = OpenedWith { incarnation: theirs.incarnation, class, side, serial, silences };
+        let until = EndCondition::PeerInstance(self.0.subscribe(), opened_with);
+        let grace = match (class, side) {
+            // What is lost here is said again.
+            (ConnectionClass::Raft, _) => Duration::ZERO,
+            (ConnectionClass::Calls | ConnectionClass::OneShot, Side::Dialled) => Duration::from_secs(5),
+            // Longer than its dialler, who sees to it that nothing is under way.
+            (ConnectionClass::Calls | ConnectionClass::OneShot, Side::Accepted) => Duration::from_secs(10),
+            (ConnectionClass::Snapshot, _) => Duration::from_secs(60),
+        };
+        Ok(ConnectionGuard { until, secrets, stale: None, grace })
+    }
+
+    /// Waits until the peer has left.
+    pub async fn left(&self) {
+        let _ = self.0.subscribe().wait_for(|instance| instance.left).await;
+    }
+
+    /// Ends all connections with it, for good.
+    pub fn leave(&self) {
+        self.0.send_modify(|instance| instance.left = true);
+    }
+
+    /// Lane 1 fell silent: what the same side opened on the other lanes is as dead.
+    pub fn silent(&self, side: Side) {
+        self.0.send_modify(|instance| instance.silences[side as usize] += 1);
+    }
+}
+
+fn slot(class: ConnectionClass) -> Option<usize> {
+    match class {
+        ConnectionClass::Raft => Some(0),
+        ConnectionClass::Calls => Some(1),
+        // Any number at a time.
+        ConnectionClass::OneShot | ConnectionClass::Snapshot => None,
+    }
+}
+
+/// Tells when the cluster's secrets were replaced: a connection is trusted under those it was made with.
+pub type Secrets = watch::Receiver<u64>;
+
+/// A connection's right to be.
+pub struct ConnectionGuard {
+    until: EndCondition,
+    secrets: Secrets,
+    /// Since when it is to end for its secret's sake.
+    stale: Option<Instant>,
+    grace: Duration,
+}
+
+enum EndCondition {
+    PeerInstance(watch::Receiver<PeerInstance>, OpenedWith),
+    /// For somebody who only asks.
+    Stopped(watch::Receiver<bool>),
+}
+
+/// What a connection was made with.
+struct OpenedWith {
+    incarnation: Incarnation,
+    class: ConnectionClass,
+    side: Side,
+    serial: u64,
+    silences: u64,
+}
+
+impl OpenedWith {
+    fn over(&self, instance: &PeerInstance) -> Option<&'static str> {
+        let replaced = |slot: usize| self.side == Side::Accepted && instance.newest[slot] > self.serial;
+        if instance.left {
+            Some("it left, or this node stops")
+        } else if instance.incarnation > self.incarnation {
+            Some("it was started again")
+        } else if slot(self.class).is_some_and(replaced) {
+            Some("it dialled anew")
+        } else if self.class != ConnectionClass::Raft && instance.silences[self.side as usize] > self.silences {
+            Some("it fell silent")
+        } else {
+            None
+        }
+    }
+}
+
+impl EndCondition {
+    async fn ended(&mut self) -> &'static str {
+        match self {
+            EndCondition::Stopped(stopped) => {
+                let _ = stopped.wait_for(|stopped| *stopped).await;
+                "this node stops"
+            }
+            EndCondition::PeerInstance(instance, opened_with) => {
+                let mut why = None;
+                let is_over = |instance: &PeerInstance| {
+                    why = opened_with.over(instance);
+                    why.is_some()
+                };
+                let _ = instance.wait_for(is_over).await;
+                why.unwrap_or("it is forgotten")
+            }
+        }
+    }
+}
+
+impl ConnectionGuard {
+    /// Of a stranger with a question: until this node stops.
+    pub fn asking(stopped: watch::Receiver<bool>, secrets: Secrets) -> ConnectionGuard {
+        ConnectionGuard { until: EndCondition::Stopped(stopped), secrets, stale: None, grace: Duration::from_secs(10) }
+    }
+
+    /// Waits until the connection has to end; says why. May be dropped at any time.
+    pub async fn ended(&mut self) -> &'static str {
+        let ConnectionGuard { until, secrets, stale, grace } = self;
+        let outlived = async {
+            if stale.is_none() {
+                if secrets.changed().await.is_err() {
+                    // Nobody can replace them any more.
+                    std::future::pending::<()>().await;
+                }
+                *stale = Some(Instant::now());
+            }
+            if let Some(since) = *stale {
+                sleep_until((since + *grace).into()).await;
+            }
+        };
+        tokio::select! {
+            biased;
+            why = until.ended() => why,
+            () = outlived => "the cluster's secrets were replaced",
+        }
+    }
+
+    /// Its secret was replaced: it should end as soon as nothing is under way.
+    pub fn is_stale(&self) -> bool {
+        self.stale.is_some() || self.secrets.has_changed().unwrap_or(false)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt;
+    use wire::ids::NodeId;
+
+    impl PeerLifecycle {
+        fn take(&self, theirs: &Hello, class: ConnectionClass, side: Side) -> Result<ConnectionGuard, Rejection> {
+            self.admit(theirs, class, side, watch::channel(0).1)
+        }
+    }
+
+    fn hello(incarnation: u64, process: u64) -> Hello {
+        let formats = wire::Formats::KNOWN;
+        Hello {
+            formats,
+            cluster: None,
+            node: NodeId(2),
+            incarnation: Incarnation(incarnation),
+            process,
+            class: ConnectionClass::Raft,
+        }
+    }
+
+    #[test]
+    fn a_newer_life_ends_the_older_and_an_older_one_is_refused() {
+        let lifecycle = PeerLifecycle::default();
+        let mut old = lifecycle.take(&hello(4, 1), ConnectionClass::Calls, Side::Dialled).unwrap();
+        assert_eq!(old.ended().now_or_never(), None);
+        let mut new = lifecycle.take(&hello(5, 2), ConnectionClass::Calls, Side::Dialled).unwrap();
+        assert_eq!(old.ended().now_or_never(), Some("it was started again"));
+        assert_eq!(new.ended().now_or_never(), None);
+        let refused = lifecycle.take(&hello(4, 1), ConnectionClass::Raft, Side::Accepted).err();
+        let (theirs, seen) = (Incarnation(4), Incarnation(5));
+        assert_eq!(refused, Some(Rejection::OlderIncarnation { node: NodeId(2), theirs, seen }));
+    }
+
+    #[test]
+    fn two_processes_of_one_life_are_told_apart() {
+        let lifecycle = PeerLifecycle::default();
+        lifecycle.take(&hello(4, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
+        assert_eq!(lifecycle.check(&hello(4, 1)), Ok(()));
+        let twin = Rejection::DuplicateNode { node: NodeId(2), incarnation: Incarnation(4) };
+        assert_eq!(lifecycle.check(&hello(4, 2)), Err(twin));
+    }
+
+    #[test]
+    fn what_a_peer_dials_anew_replaces_what_it_dialled_before_lane_by_lane() {
+        let lifecycle = PeerLifecycle::default();
+        let mut raft = lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
+        let mut dialled = lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Dialled).unwrap();
+        let mut calls = lifecycle.take(&hello(1, 1), ConnectionClass::Calls, Side::Accepted).unwrap();
+        lifecycle.take(&hello(1, 1), ConnectionClass::Raft, Side::Accepted).unwrap();
+        assert_eq!(raft.ended().now_or_never(), Some("it dialled anew"));
+        assert_eq!((dialled.ended().now_or_never(), calls.ended().now_or_never()), (None, None));
+        let mut first = lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
+        lifecycle.take(&hello(1, 1), ConnectionClass::Snapshot, Side::Accepted).unwrap();
+        assert_eq!(first.ended().now_or_never(), None, "snapshots have a connection each");
+    }
+
+    #[test]
+    fn a_silence_ends_what_the_same_side_opened() {
+        let lifecycle = PeerLifecycle::default();
+        let guard = |class, side| lifecycle.take(&hello(1, 1), class, side).unwrap();
+        let mut raft = guard(ConnectionClass::Raft, Side::Dialled);
+        let mut calls = guard(ConnectionClass::Calls, Side::Dialled);
+        let mut accepted = guard(ConnectionClass::Calls, Side::Accepted);
+        lifecycle.silent(Side::Dialled);
+        assert_eq!(calls.ended().now_or_never(), Some("it fell silent"));
+        assert_eq!((raft.ended().now_or_never(), accepted.ended().now_or_never()), (None, None));
+        let mut later = guard(ConnectionClass::Calls, Side::Dialled);
+        lifecycle.silent(Side::Accepted);
+        assert_eq!(later.ended().now_or_never(), None);
+        lifecycle.leave();
+        assert!([raft, later].iter_mut().all(|guard| guard.ended().now_or_never().is_some()));
+    }
+
+    #[test]
+    fn a_replaced_secret_ends_lane_1_at_once_and_the_others_once_they_had_time() {
+        let (lifecycle, secrets) = (PeerLifecycle::default(), watch::Sender::new(0));
+        let guard = |class| lifecycle.admit(&hello(1, 1), class, Side::Dialled, secrets.subscribe()).unwrap();
+        let (mut raft, mut calls) = (guard(ConnectionClass::Raft), guard(ConnectionClass::Calls));
+        assert!(raft.ended().now_or_never().is_none() && !calls.is_stale());
+        secrets.send_modify(|changes| *changes += 1);
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+        let why = runtime.block_on(async {
+            assert!(calls.is_stale() && calls.ended().now_or_never().is_none() && calls.is_stale());
+            raft.ended().await
+        });
+        assert_eq!(why, "the cluster's secrets were replaced");
+        assert!(!guard(ConnectionClass::Calls).is_stale(), "made under the new one");
+    }
+}

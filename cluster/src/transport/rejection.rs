@@ -1,0 +1,235 @@
+//! Why a node and another do not talk: named, told to the other side, logged once, counted.
+
+use super::frame::{Frame, Kind};
+use super::locked;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
+use wire::Formats;
+use wire::ids::{ClusterId, Incarnation, NodeId};
+
+/// Addresses and logged reasons remembered: strangers can invent as many as they like.
+const REMEMBERED: usize = 256;
+/// Of what the other side says.
+const TEXT_BYTES_MAX: usize = 512;
+
+/// How a [`Rejection::Trust`] begins: waiting does not end it.
+pub const OTHER_SECRET: &str = "it does not hold this cluster's secret";
+
+/// How a [`Rejection::Version`] begins: waiting does not end it.
+pub const OTHER_FORMAT: &str = "its program is of another release";
+
+/// What helps, said to either side.
+fn upgrade(theirs: Formats, ours: Formats) -> String {
+    let (which, wanted) =
+        if theirs.newest < ours.oldest { ("that one", ours.oldest) } else { ("this one", theirs.oldest) };
+    format!(
+        "Start {which} on the same folder with a program that knows {wanted} (`commons version` tells what a program knows): a rolling upgrade goes from release to release"
+    )
+}
+
+/// A connection that will not be, and why.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Rejection {
+    #[error("{OTHER_FORMAT}: it knows {theirs}, this node {ours}. {}", upgrade(*theirs, *ours))]
+    Version { theirs: Formats, ours: Formats },
+    #[error("{OTHER_SECRET}: {0}")]
+    Trust(String),
+    #[error("it belongs to cluster {theirs}, this node to {ours}")]
+    OtherCluster { theirs: ClusterId, ours: ClusterId },
+    #[error("it belongs to no cluster yet, and may only ask to join")]
+    NotJoined,
+    #[error("it answers for no cluster yet: it is joining one itself")]
+    Joining,
+    #[error("it goes by {0}, as this node does: this address leads back here, or the data folder was copied")]
+    OwnNode(NodeId),
+    #[error("it is {found}, not {wanted}")]
+    OtherNode { found: NodeId, wanted: NodeId },
+    #[error("{node} was started again since: it says {theirs}, {seen} was seen: a copied data folder?")]
+    OlderIncarnation { node: NodeId, theirs: Incarnation, seen: Incarnation },
+    #[error("two processes go by {node} {incarnation}: a copied data folder?")]
+    DuplicateNode { node: NodeId, incarnation: Incarnation },
+    #[error("too many are asking at once")]
+    Busy,
+    #[error("it is no node: {0}")]
+    NotANode(String),
+    /// The other side refuses this one.
+    #[error("refused there: {text}")]
+    ByPeer { label: &'static str, text: String },
+}
+
+/// By which a refusal is counted, and told; never used for another meaning.
+const LABELS: [&str; 11] = [
+    "version",
+    "trust",
+    "other_cluster",
+    "not_joined",
+    "joining",
+    "own_node",
+    "other_node",
+    "older_life",
+    "twin",
+    "busy",
+    "stranger",
+];
+/// What a newer program may say that this one has no word for.
+const UNKNOWN: &str = "unknown";
+
+impl Rejection {
+    /// A stable word for counters and scripts.
+    pub fn label(&self) -> &'static str {
+        match self {
+            Rejection::Version { .. } => "version",
+            Rejection::Trust(_) => "trust",
+            Rejection::OtherCluster { .. } => "other_cluster",
+            Rejection::NotJoined => "not_joined",
+            Rejection::Joining => "joining",
+            Rejection::OwnNode(_) => "own_node",
+            Rejection::OtherNode { .. } => "other_node",
+            Rejection::OlderIncarnation { .. } => "older_life",
+            Rejection::DuplicateNode { .. } => "twin",
+            Rejection::Busy => "busy",
+            Rejection::NotANode(_) => "stranger",
+            Rejection::ByPeer { label, .. } => label,
+        }
+    }
+
+    pub(super) fn frame(&self) -> Frame {
+        let what = LABELS.iter().position(|label| *label == self.label()).map_or(0, |at| at as u8 + 1);
+        Frame { what, ..Frame::new(Kind::Refused, 0, self.to_string()) }
+    }
+
+    pub(super) fn from_frame(frame: &Frame) -> Rejection {
+        let label = LABELS.get(usize::from(frame.what).wrapping_sub(1)).unwrap_or(&UNKNOWN);
+        let text = &frame.body[..frame.body.len().min(TEXT_BYTES_MAX)];
+        // Into a log and onto a terminal: nothing that moves a cursor.
+        let text = String::from_utf8_lossy(text).chars().filter(|c| !c.is_control()).collect();
+        Rejection::ByPeer { label, text }
+    }
+}
+
+/// The last refusal between this node and an address.
+#[derive(Clone, Debug)]
+pub struct RejectionRecord {
+    /// As dialled; of a caller, its host alone.
+    pub address: String,
+    pub rejection: Rejection,
+    pub ago: Duration,
+    /// How often in a row.
+    pub times: u64,
+}
+
+/// All refusals, by address and by reason.
+#[derive(Default)]
+pub(super) struct RejectionLog(Mutex<RejectionState>);
+
+#[derive(Default)]
+struct RejectionState {
+    last: BTreeMap<String, (Rejection, Instant, u64)>,
+    counted: BTreeMap<&'static str, u64>,
+    logged: BTreeSet<(String, &'static str)>,
+}
+
+impl RejectionLog {
+    pub(super) fn add(&self, address: String, rejection: &Rejection) {
+        let mut state = locked(&self.0);
+        *state.counted.entry(rejection.label()).or_default() += 1;
+        if state.logged.len() >= REMEMBERED {
+            state.logged.clear();
+        }
+        if state.logged.insert((address.clone(), rejection.label())) {
+            tracing::warn!(%address, reason = rejection.label(), "no connection with {address}: {rejection}");
+        }
+        if state.last.len() >= REMEMBERED && !state.last.contains_key(&address) {
+            let oldest = state.last.iter().min_by_key(|(_, (_, at, _))| *at).map(|(address, _)| address.clone());
+            oldest.and_then(|oldest| state.last.remove(&oldest));
+        }
+        let times = state.last.get(&address).map_or(0, |(.., times)| *times) + 1;
+        state.last.insert(address, (rejection.clone(), Instant::now(), times));
+    }
+
+    /// The address is fine now.
+    pub(super) fn forget(&self, address: &str) {
+        locked(&self.0).last.remove(address);
+    }
+
+    pub(super) fn last(&self) -> Vec<RejectionRecord> {
+        let state = locked(&self.0);
+        let shown = |(address, (rejection, at, times)): (&String, &(Rejection, Instant, u64))| RejectionRecord {
+            address: address.clone(),
+            rejection: rejection.clone(),
+            ago: at.elapsed(),
+            times: *times,
+        };
+        state.last.iter().map(shown).collect()
+    }
+
+    pub(super) fn counted(&self) -> BTreeMap<&'static str, u64> {
+        locked(&self.0).counted.clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use wire::Format;
+
+    fn all() -> Vec<Rejection> {
+        let node = NodeId(3);
+        vec![
+            Rejection::Version { theirs: Formats::only(Format(9)), ours: Formats::KNOWN },
+            Rejection::Trust("bad certificate".into()),
+            Rejection::OtherCluster { theirs: ClusterId([1; 16]), ours: ClusterId([2; 16]) },
+            Rejection::NotJoined,
+            Rejection::Joining,
+            Rejection::OwnNode(node),
+            Rejection::OtherNode { found: node, wanted: NodeId(4) },
+            Rejection::OlderIncarnation { node, theirs: Incarnation(1), seen: Incarnation(2) },
+            Rejection::DuplicateNode { node, incarnation: Incarnation(1) },
+            Rejection::Busy,
+            Rejection::NotANode("noise".into()),
+        ]
+    }
+
+    #[test]
+    fn every_refusal_is_told_by_its_word_and_its_text() {
+        assert_eq!(all().iter().map(Rejection::label).collect::<Vec<_>>(), LABELS);
+        for rejection in all() {
+            let told = Rejection::from_frame(&rejection.frame());
+            assert_eq!(told, Rejection::ByPeer { label: rejection.label(), text: rejection.to_string() });
+        }
+    }
+
+    #[test]
+    fn what_the_other_side_says_is_kept_short_and_plain() {
+        let text = format!("\u{1b}[2J{}", "x".repeat(4000));
+        let Rejection::ByPeer { label, text } =
+            Rejection::from_frame(&Frame { what: 200, ..Frame::new(Kind::Refused, 0, text) })
+        else {
+            unreachable!()
+        };
+        assert_eq!(label, UNKNOWN);
+        assert!(text.starts_with("[2Jxx") && text.len() < 600, "{text:?}");
+    }
+
+    #[test]
+    fn the_last_refusal_of_an_address_stands_until_it_is_fine() {
+        let rejections = RejectionLog::default();
+        rejections.add("a:1".into(), &Rejection::NotJoined);
+        rejections.add("a:1".into(), &Rejection::Busy);
+        rejections.add("b:1".into(), &Rejection::Busy);
+        let last = rejections.last();
+        assert_eq!((last.len(), &last[0].rejection, last[0].times), (2, &Rejection::Busy, 2));
+        rejections.forget("a:1");
+        assert_eq!(rejections.last().len(), 1);
+        assert_eq!(rejections.counted(), BTreeMap::from([("busy", 2), ("not_joined", 1)]));
+    }
+
+    #[test]
+    fn strangers_without_end_are_not_remembered_without_end() {
+        let rejections = RejectionLog::default();
+        (0..REMEMBERED * 3).for_each(|n| rejections.add(format!("s{n}"), &Rejection::Busy));
+        assert_eq!(rejections.last().len(), REMEMBERED);
+        assert!(rejections.last().iter().any(|last| last.address == format!("s{}", REMEMBERED * 3 - 1)));
+    }
+}

@@ -1,0 +1,173 @@
+use super::*;
+use crate::transport::one_shot::ask_over;
+use crate::transport::{CallError, OTHER_FORMAT, Rejection};
+use wire::Format;
+
+async fn other(testbed: &TestCluster, me: Me) -> Node {
+    Node::start(testbed, me, Limits::default()).await
+}
+
+fn joiner() -> Me {
+    Me::asking(None, me(1, 1).formats)
+}
+
+fn word_at(node: &Node, address: &str) -> Option<&'static str> {
+    node.network
+        .rejections()
+        .into_iter()
+        .find(|refused| refused.address == address)
+        .map(|refused| refused.rejection.label())
+}
+
+fn why(answer: Result<Bytes, CallError>) -> String {
+    match answer {
+        Err(CallError::NotSent(why)) => why,
+        other => panic!("{other:?}"),
+    }
+}
+
+#[tokio::test]
+async fn another_cluster_is_refused_by_name_on_both_sides() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, me(1, 1)).await;
+    let theirs = ClusterId([9; 16]);
+    let two = other(&testbed, Me { cluster: Some(theirs), ..me(2, 1) }).await;
+    let told = why(one.call(two.id, ECHO, "").await);
+    assert!(told.contains("refused there") && told.contains(&theirs.to_string()), "{told}");
+    let counted = |node: &Node| node.network.counters().refused.contains_key("other_cluster");
+    until("both count it", || counted(&one) && counted(&two)).await;
+    assert_eq!(word_at(&one, &testbed.address(2)), Some("other_cluster"));
+    let refused = two.network.rejections();
+    let ours = Rejection::OtherCluster { theirs: cluster(), ours: theirs };
+    assert_eq!((refused[0].address.as_str(), &refused[0].rejection), ("127.0.0.1", &ours));
+}
+
+#[tokio::test]
+async fn an_address_that_leads_home_or_to_another_node_is_refused() {
+    let (testbed, one, two) = pair().await;
+    testbed.set(3, testbed.address(1));
+    testbed.set(4, testbed.address(2));
+    let told = why(one.network.call(NodeId(3), ECHO, Bytes::new(), soon()).await);
+    assert!(told.contains("this address leads back here"), "{told}");
+    let told = why(one.network.call(NodeId(4), ECHO, Bytes::new(), soon()).await);
+    assert!(told.contains("it is n2, not n4"), "{told}");
+    until("told", || word_at(&two, "127.0.0.1") == Some("other_node")).await;
+    assert_eq!(one.call(two.id, ECHO, "fine").await.unwrap(), "fine", "and that node itself is none the worse");
+}
+
+#[tokio::test]
+async fn an_older_life_and_a_twin_are_refused() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, me(1, 1)).await;
+    let now = other(&testbed, me(2, 5)).await;
+    assert_eq!(one.call(now.id, ECHO, "5").await.unwrap(), "5");
+    let older = other(&testbed, me(2, 4)).await;
+    let told = why(older.call(one.id, ECHO, "").await);
+    assert!(told.contains("n2 was started again since") && told.contains("copied data folder"), "{told}");
+    let twin = other(&testbed, me(2, 5)).await;
+    let told = why(twin.call(one.id, ECHO, "").await);
+    assert!(told.contains("two processes go by n2"), "{told}");
+    assert_eq!(now.call(one.id, ECHO, "still").await.unwrap(), "still", "whom it was first stays connected");
+}
+
+#[tokio::test]
+async fn who_joins_may_ask_and_nothing_else() {
+    let testbed = TestCluster::default();
+    let mut one = other(&testbed, me(1, 1)).await;
+    let nobody = joiner();
+    let address = testbed.address(1);
+    let ask = |me, kind, body: &'static str| {
+        let address = address.clone();
+        async move { ask_over(&plain(), &address, me, kind, body.into(), soon()).await }
+    };
+    assert_eq!(ask(nobody, ECHO, "may I?").await.unwrap(), "may I?");
+    assert_eq!(one.event().await, Event::Called(NodeId(0), ECHO));
+    assert_eq!(ask(nobody, REFUSE, "").await, Err(CallError::Refused(NO.because("never").at("test.call"))));
+    assert_eq!(ask(me(2, 1), ECHO, "a member").await.unwrap(), "a member");
+    let told = why(ask(Me { cluster: Some(ClusterId([1; 16])), ..me(2, 1) }, ECHO, "").await);
+    assert!(told.contains("it belongs to cluster"), "{told}");
+    assert!(why(ask(me(1, 1), ECHO, "").await).contains("this address leads back here"));
+
+    let joining = other(&testbed, nobody).await;
+    assert!(why(joining.call(one.id, ECHO, "").await).contains("may only ask to join"));
+    let told = why(ask_over(&plain(), &testbed.address(0), me(1, 1), ECHO, Bytes::new(), soon()).await);
+    assert!(told.contains("it is joining one itself"), "{told}");
+}
+
+#[tokio::test]
+async fn two_without_a_cluster_may_ask_each_other_and_nothing_else() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, joiner()).await;
+    let address = testbed.address(0);
+    let asked = ask_over(&plain(), &address, joiner(), ECHO, "how do you wait?".into(), soon()).await;
+    assert_eq!(asked.unwrap(), "how do you wait?");
+    let member = other(&testbed, me(2, 1)).await;
+    let told = why(member.call(one.id, ECHO, "").await);
+    assert!(told.contains("it is joining one itself"), "{told}");
+}
+
+#[tokio::test]
+async fn only_so_many_ask_at_once() {
+    let testbed = TestCluster::default();
+    let mut one = Node::start(&testbed, me(1, 1), Limits { asking: 1, ..Limits::default() }).await;
+    let address = testbed.address(1);
+    let (dial, asks) = (plain(), address.clone());
+    let held = tokio::spawn(async move { ask_over(&dial, &asks, joiner(), GATE, "held".into(), soon()).await });
+    assert_eq!(one.event().await, Event::Called(NodeId(0), GATE));
+    let told = why(ask_over(&plain(), &address, joiner(), ECHO, Bytes::new(), soon()).await);
+    assert!(told.contains("too many are asking"), "{told}");
+    one.told.gate.add_permits(1);
+    assert_eq!(held.await.unwrap().unwrap(), "held");
+}
+
+fn knowing(formats: &str, node: u64) -> Me {
+    Me { formats: formats.parse().unwrap(), ..me(node, 1) }
+}
+
+#[tokio::test]
+async fn neighbouring_formats_talk_and_others_are_refused_by_name_on_both_sides() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, me(1, 1)).await;
+    for (formats, node) in [("6-7", 2), ("8-9", 3)] {
+        let neighbour = other(&testbed, knowing(formats, node)).await;
+        assert_eq!(one.call(neighbour.id, ECHO, "there").await.unwrap(), "there", "{formats}");
+        assert_eq!(neighbour.call(one.id, ECHO, "back").await.unwrap(), "back", "{formats}");
+    }
+    for (formats, node, helps) in [("5-6", 4, "Start that one"), ("9-10", 5, "Start this one")] {
+        let far = other(&testbed, knowing(formats, node)).await;
+        let told = why(one.call(far.id, ECHO, "").await);
+        // Whoever refuses says it of itself: the other's words are the other way round.
+        assert!(told.contains("refused there") && told.contains("knows formats 7 to 8"), "{told}");
+        let told = why(far.call(one.id, ECHO, "").await);
+        assert!(told.contains("refused there") && told.contains(helps) && told.contains(OTHER_FORMAT), "{told}");
+        let counted = |node: &Node| node.network.counters().refused.contains_key("version");
+        until("both count it", || counted(&one) && counted(&far)).await;
+        let (dial, address, joiner) = (plain(), testbed.address(1), Me { cluster: None, ..knowing(formats, 0) });
+        let asked = ask_over(&dial, &address, joiner, ECHO, Bytes::new(), soon()).await;
+        assert!(why(asked).contains(OTHER_FORMAT));
+    }
+}
+
+#[tokio::test]
+async fn what_a_cluster_has_left_behind_is_spoken_no_more() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, me(1, 1)).await;
+    one.network.set_active_format(Format(8));
+    one.network.set_active_format(Format(7));
+    let behind = other(&testbed, knowing("6-7", 2)).await;
+    let told = why(behind.call(one.id, ECHO, "").await);
+    assert!(told.contains("this node format 8") && told.contains("a program that knows format 8"), "{told}");
+    let ahead = other(&testbed, knowing("8-9", 3)).await;
+    assert_eq!(ahead.call(one.id, ECHO, "still").await.unwrap(), "still");
+}
+
+#[tokio::test]
+async fn frames_of_another_layout_are_told_so() {
+    let testbed = TestCluster::default();
+    let one = other(&testbed, me(1, 1)).await;
+    let mut tcp = tokio::net::TcpStream::connect(testbed.address(1)).await.unwrap();
+    // As programs before there were formats said hello.
+    let told = bad_peers::say(&mut tcp, &[6, 0, 0, 0, 1, 1, 2, 3, 4, 5]).await;
+    assert!(told.contains("it knows format 1,") && told.contains("Start that one"), "{told}");
+    assert_eq!(one.network.counters().refused["version"], 1);
+}
