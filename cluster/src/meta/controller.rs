@@ -147,131 +147,182 @@ pub fn forget(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String>
     Ok(())
 }
 
-/// What the nodes last said.
+/// The meta leader's in-memory view of the cluster, built from the nodes' reports.
+///
+/// All times are readings of one monotonic clock, which the caller supplies.
 #[derive(Default)]
 pub struct PlacementController {
-    heard: BTreeMap<NodeId, (Duration, Report)>,
-    /// Replicas that are out of their group's membership, and where its leader's log was when that was first seen in its term.
-    out: BTreeMap<ReplicaId, (Term, Index)>,
-    /// Replicas that leave, and meta's version when that was first seen here.
-    leaving: BTreeMap<ReplicaId, u64>,
-    /// Who leads, and since when nothing of that changed.
-    calm: (BTreeMap<GroupId, NodeId>, Duration),
-    /// When reports began to come here, after a time in which none did, and when the last one came.
-    hears: Option<(Duration, Duration)>,
+    /// The latest report of each node.
+    reports: BTreeMap<NodeId, ReceivedReport>,
+    /// For each leaving replica that is no longer in its group's membership, the log position that proves it.
+    removal_points: BTreeMap<ReplicaId, RemovalPoint>,
+    /// For each leaving replica, the version of meta at which this controller first saw it leaving.
+    leaving_since: BTreeMap<ReplicaId, u64>,
+    stable_leaders: StableLeaders,
+    /// `None` until the first report arrives.
+    reporting: Option<ReportingPeriod>,
+}
+
+/// A node's report and the time at which it arrived.
+struct ReceivedReport {
+    at: Duration,
+    report: Report,
+}
+
+impl ReceivedReport {
+    fn is_fresh(&self, now: Duration) -> bool {
+        is_fresh(self.at, now)
+    }
+}
+
+/// The end of a leader's log when that leader first reported a membership without the leaving replica.
+#[derive(Clone, Copy)]
+struct RemovalPoint {
+    term: Term,
+    index: Index,
+}
+
+/// The node that leads each group, and the time at which that last changed.
+#[derive(Default)]
+struct StableLeaders {
+    leaders: BTreeMap<GroupId, NodeId>,
+    since: Duration,
+}
+
+/// A period in which reports arrived without a gap longer than [`REPORT_MAX_AGE`].
+#[derive(Clone, Copy)]
+struct ReportingPeriod {
+    first_at: Duration,
+    last_at: Duration,
+}
+
+/// What the leader of a group last reported.
+struct LeaderReport {
+    /// The version of meta that the leader's node had.
+    meta_version: u64,
+    replica: GroupReport,
+    conf: Conf,
+}
+
+fn is_fresh(at: Duration, now: Duration) -> bool {
+    now.saturating_sub(at) <= REPORT_MAX_AGE
 }
 
 impl PlacementController {
-    /// A node's report, at a moment of any steady clock; the answer is for it.
+    /// Records a node's report and returns the directives for that node.
     pub fn hear(&mut self, report: Report, meta: &Meta, now: Duration) -> Directives {
         let (node, leads) = (report.node, led_groups(&report));
-        let began =
-            self.hears.filter(|(_, last)| now.saturating_sub(*last) <= REPORT_MAX_AGE).map_or(now, |(began, _)| began);
-        self.hears = Some((began, now));
-        self.heard.insert(node, (now, report));
+        let ongoing = self.reporting.filter(|period| is_fresh(period.last_at, now));
+        let first_at = ongoing.map_or(now, |period| period.first_at);
+        self.reporting = Some(ReportingPeriod { first_at, last_at: now });
+        self.reports.insert(node, ReceivedReport { at: now, report });
         let current = self.leaders(now);
-        if current != self.calm.0 {
-            self.calm = (current.clone(), now);
+        if current != self.stable_leaders.leaders {
+            self.stable_leaders = StableLeaders { leaders: current.clone(), since: now };
         }
-        let mut orders = Directives { version: meta.version(), hand_over: Vec::new(), full: self.full(now) };
-        if now < self.calm.1 + REBALANCE_DELAY {
-            return orders;
+        let mut directives = Directives { version: meta.version(), hand_over: Vec::new(), full: self.full_nodes(now) };
+        if now < self.stable_leaders.since + REBALANCE_DELAY {
+            return directives;
         }
         let plan = active_placement(meta);
         let excluded = plan.values().flatten().filter(|node| !self.may_lead(meta, **node, now)).copied().collect();
         let wanted = leaders(&plan, &current, &excluded);
-        orders.hand_over.extend(leads.into_iter().filter_map(|group| {
+        directives.hand_over.extend(leads.into_iter().filter_map(|group| {
             let to = wanted.get(&group).filter(|to| **to != node && self.may_lead(meta, **to, now))?;
             let replica =
                 meta.topology.of(group).find(|placed| placed.node == *to && placed.stage == ReplicaStage::Active)?;
             Some((group, replica.replica))
         }));
-        orders
+        directives
     }
 
-    /// Replicas that have left for good: a quorum of what their group is now has that on disk (RAFT §4).
+    /// Returns the leaving replicas that are safe to delete: a quorum of their group's new membership has flushed
+    /// their removal (Raft §4).
     pub fn gone(&mut self, meta: &Meta) -> BTreeSet<ReplicaId> {
-        self.heard.retain(|node, _| meta.nodes.iter().any(|row| row.node == *node));
+        self.reports.retain(|node, _| meta.nodes.iter().any(|row| row.node == *node));
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
         let mut gone = BTreeSet::new();
-        self.leaving.retain(|replica, _| leaving.clone().any(|placed| placed.replica == *replica));
-        self.out.retain(|replica, _| self.leaving.contains_key(replica));
+        self.leaving_since.retain(|replica, _| leaving.clone().any(|placed| placed.replica == *replica));
+        self.removal_points.retain(|replica, _| self.leaving_since.contains_key(replica));
         for placed in leaving {
-            let leaving_since_version = *self.leaving.entry(placed.replica).or_insert(meta.version());
-            // A leader that has not heard that it leaves may yet take it in, and let it vote.
-            let Some((version, leader, conf)) = self.leader_of(placed.group) else { continue };
-            if version < leaving_since_version {
+            let leaving_since = *self.leaving_since.entry(placed.replica).or_insert(meta.version());
+            let Some(LeaderReport { meta_version, replica: leader, conf }) = self.leader_of(placed.group) else {
+                continue;
+            };
+            // A leader that does not know yet that the replica is leaving may still add it and make it a voter.
+            if meta_version < leaving_since {
                 continue;
             }
             if conf.contains(placed.replica) || !conf.voters_outgoing.is_empty() {
-                self.out.remove(&placed.replica);
+                self.removal_points.remove(&placed.replica);
                 continue;
             }
-            // Another leader has another log: it may have cut what the one before had, and a quiet group never gets that far again.
-            let seen = self.out.get(&placed.replica).filter(|(term, _)| *term == leader.term);
-            let since = seen.map_or(leader.last, |(_, since)| *since);
-            self.out.insert(placed.replica, (leader.term, since));
-            if leader.applied < since {
-                // What it began before it heard may still be on its way into the membership.
+            // A removal point holds for one term only. A new leader may have truncated its predecessor's log, and an
+            // idle group would then never reach the old index again.
+            let known = self.removal_points.get(&placed.replica).filter(|point| point.term == leader.term);
+            let point = known.copied().unwrap_or(RemovalPoint { term: leader.term, index: leader.last });
+            self.removal_points.insert(placed.replica, point);
+            if leader.applied < point.index {
+                // A change that the leader proposed before it knew of the removal may not be applied yet.
                 continue;
             }
-            let has = |voter: &&ReplicaId| self.flushed(placed.group, **voter).is_some_and(|index| index >= since);
-            if conf.voters.iter().filter(has).count() > conf.voters.len() / 2 {
+            let has_flushed =
+                |voter: &&ReplicaId| self.flushed(placed.group, **voter).is_some_and(|index| index >= point.index);
+            if conf.voters.iter().filter(has_flushed).count() > conf.voters.len() / 2 {
                 gone.insert(placed.replica);
             }
         }
         gone
     }
 
-    /// Whoever has just begun to lead meta knows nothing of anybody: every node has reported, or has had the time to.
+    /// Whether every node has reported recently, or has had the time to. A new meta leader starts without reports.
     pub fn has_enough_reports(&self, meta: &Meta, now: Duration) -> bool {
-        let Some((began, last)) = self.hears else { return false };
-        let is_fresh = |at: Duration| now.saturating_sub(at) <= REPORT_MAX_AGE;
-        let all = meta.nodes.iter().all(|row| self.heard.get(&row.node).is_some_and(|(at, _)| is_fresh(*at)));
-        all || (is_fresh(last) && now.saturating_sub(began) >= REPORT_MAX_AGE)
+        let Some(ReportingPeriod { first_at, last_at }) = self.reporting else { return false };
+        let all = meta.nodes.iter().all(|row| self.reports.get(&row.node).is_some_and(|latest| latest.is_fresh(now)));
+        all || (is_fresh(last_at, now) && now.saturating_sub(first_at) >= REPORT_MAX_AGE)
     }
 
-    /// Everything there is to see, for a person.
+    /// Returns meta and the latest report of each node, for display to an operator.
     pub fn overview(&self, meta: &Meta, leader: NodeId, now: Duration) -> Overview {
-        let heard = self.heard.values().map(|(at, report)| AgedReport {
-            age_ms: u64::try_from(now.saturating_sub(*at).as_millis()).unwrap_or(u64::MAX),
-            report: report.clone(),
+        let reports = self.reports.values().map(|latest| AgedReport {
+            age_ms: u64::try_from(now.saturating_sub(latest.at).as_millis()).unwrap_or(u64::MAX),
+            report: latest.report.clone(),
         });
-        Overview { meta: meta.clone(), leader, heard: heard.collect() }
+        Overview { meta: meta.clone(), leader, heard: reports.collect() }
     }
 
-    /// Nodes that said just now that their disks are full.
-    fn full(&self, now: Duration) -> Vec<NodeId> {
-        let fresh = self.heard.values().filter(|(at, _)| now.saturating_sub(*at) <= REPORT_MAX_AGE);
-        fresh
-            .map(|(_, report)| report)
-            .filter(|r| r.yields.contains(&Exclusion::Full))
-            .map(|report| report.node)
-            .collect()
+    fn fresh_reports(&self, now: Duration) -> impl Iterator<Item = &Report> {
+        self.reports.values().filter(move |latest| latest.is_fresh(now)).map(|latest| &latest.report)
     }
 
-    /// It said something just now, nothing keeps it from it, and nobody wants it to go.
+    /// Returns the nodes that recently reported a full disk.
+    fn full_nodes(&self, now: Duration) -> Vec<NodeId> {
+        let full = self.fresh_reports(now).filter(|report| report.yields.contains(&Exclusion::Full));
+        full.map(|report| report.node).collect()
+    }
+
+    /// A node may lead if it reported recently, has no leadership exclusion, and is not being drained or removed.
     fn may_lead(&self, meta: &Meta, node: NodeId, now: Duration) -> bool {
-        let able =
-            |(at, report): &(Duration, Report)| now.saturating_sub(*at) <= REPORT_MAX_AGE && report.yields.is_empty();
-        self.heard.get(&node).is_some_and(able) && !meta.duties.contains_key(&node)
+        let able = |latest: &ReceivedReport| latest.is_fresh(now) && latest.report.yields.is_empty();
+        self.reports.get(&node).is_some_and(able) && !meta.duties.contains_key(&node)
     }
 
     fn leaders(&self, now: Duration) -> BTreeMap<GroupId, NodeId> {
-        let fresh = self.heard.values().filter(|(at, _)| now.saturating_sub(*at) <= REPORT_MAX_AGE);
-        fresh.flat_map(|(_, report)| led_groups(report).into_iter().map(|group| (group, report.node))).collect()
+        let reports = self.fresh_reports(now);
+        reports.flat_map(|report| led_groups(report).into_iter().map(|group| (group, report.node))).collect()
     }
 
-    /// Who leads the group, and by which version of meta it goes.
-    fn leader_of(&self, group: GroupId) -> Option<(u64, GroupReport, Conf)> {
-        let all = self.heard.values().flat_map(|(_, said)| said.groups.iter().map(|report| (said.version, report)));
+    /// Returns the report of the replica that leads `group` in the highest term.
+    fn leader_of(&self, group: GroupId) -> Option<LeaderReport> {
+        let nodes = self.reports.values().map(|latest| &latest.report);
+        let all = nodes.flat_map(|node| node.groups.iter().map(|report| (node.version, report)));
         let leaders = all.filter(|(_, report)| report.group == group && report.leads.is_some());
-        let (version, leader) = leaders.max_by_key(|(_, report)| report.term)?;
-        Some((version, leader.clone(), leader.leads.clone()?))
+        let (meta_version, leader) = leaders.max_by_key(|(_, report)| report.term)?;
+        Some(LeaderReport { meta_version, replica: leader.clone(), conf: leader.leads.clone()? })
     }
 
     fn flushed(&self, group: GroupId, replica: ReplicaId) -> Option<Index> {
-        let mut all = self.heard.values().flat_map(|(_, report)| &report.groups);
+        let mut all = self.reports.values().flat_map(|latest| &latest.report.groups);
         all.find(|report| report.group == group && report.replica == replica).map(|report| report.flushed)
     }
 }
@@ -284,182 +335,4 @@ pub use self::PlacementController as Steward; // TEMPORARY-ALIAS
 pub use self::reconcile as turn; // TEMPORARY-ALIAS
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::meta::tests::{meta, row};
-
-    #[test]
-    fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_time_to() {
-        let (meta, at) = (meta(3), Duration::from_millis);
-        let report = |node| Report { node: NodeId(node), version: 0, yields: vec![], groups: vec![], incoming: vec![] };
-        let hear = |controller: &mut PlacementController, nodes: &[u64], ms| {
-            nodes.iter().for_each(|node| _ = controller.hear(report(*node), &meta, at(ms)));
-        };
-        let mut controller = PlacementController::default();
-        assert!(!controller.has_enough_reports(&meta, at(60_000)), "it hears from nobody");
-        hear(&mut controller, &[1, 2], 100);
-        assert!(!controller.has_enough_reports(&meta, at(100)));
-        hear(&mut controller, &[3], 300);
-        assert!(controller.has_enough_reports(&meta, at(300)));
-        // The third is dead: it has had its time.
-        (1..=5).for_each(|n| hear(&mut controller, &[1, 2], 300 + 500 * n));
-        assert!(controller.has_enough_reports(&meta, at(2_800)));
-        // It led no more, and leads again.
-        hear(&mut controller, &[1], 10_000);
-        assert!(!controller.has_enough_reports(&meta, at(10_000)));
-        (1..=4).for_each(|n| hear(&mut controller, &[1, 2], 10_000 + 500 * n));
-        assert!(controller.has_enough_reports(&meta, at(12_000)));
-    }
-
-    #[test]
-    fn replication_follows_the_cluster_up_and_ids_are_used_once() {
-        for (nodes, replicas) in [(1, 1), (2, 2), (3, 3), (5, 3)] {
-            let meta = meta(nodes);
-            for group in meta.topology.all() {
-                let active: Vec<_> = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).collect();
-                let on: BTreeSet<NodeId> = active.iter().map(|placed| placed.node).collect();
-                assert_eq!((active.len(), on.len()), (replicas, replicas), "{group} on {nodes} nodes");
-            }
-            let ids: BTreeSet<ReplicaId> = meta.topology.placed.iter().map(|placed| placed.replica).collect();
-            assert_eq!(ids.len(), meta.topology.placed.len());
-            assert!(ids.iter().all(|id| *id < meta.topology.next_replica));
-        }
-    }
-
-    #[test]
-    fn what_all_nodes_know_is_used_and_who_does_not_know_it_is_kept_out() {
-        let (mut meta, now) = (meta(3), Formats::KNOWN.newest);
-        let next = wire::Format(now.0 + 1);
-        let restarted = |node, life, formats| NodeRow { formats, ..row(node, life) };
-        let (ahead, far) = (Formats { oldest: now, newest: next }, Formats { oldest: next, newest: next });
-        for node in 1..=3 {
-            reconcile(&mut meta, &BTreeSet::new()).unwrap();
-            assert_eq!(meta.active, now, "before {node} knows more");
-            register(&mut meta, restarted(node, 2, ahead)).unwrap();
-        }
-        // One of them goes back to the program it had: that is still possible.
-        register(&mut meta, restarted(2, 3, Formats::only(now))).unwrap();
-        assert!(register(&mut meta, restarted(3, 3, far)).unwrap_err().contains("it skips a release"));
-        reconcile(&mut meta, &BTreeSet::new()).unwrap();
-        assert_eq!(meta.active, now);
-        register(&mut meta, restarted(2, 4, ahead)).unwrap();
-        reconcile(&mut meta, &BTreeSet::new()).unwrap();
-        assert_eq!(meta.active, next);
-        let refused = register(&mut meta, restarted(2, 5, Formats::only(now))).unwrap_err();
-        assert!(refused.contains(&format!("this cluster works in {next}")) && refused.contains("too old"), "{refused}");
-        assert!(join(&mut meta, Formats::only(now)).is_err());
-        join(&mut meta, far).unwrap();
-    }
-
-    #[test]
-    fn an_older_life_is_refused_and_the_same_one_may_say_it_twice() {
-        let mut meta = meta(2);
-        register(&mut meta, row(2, 5)).unwrap();
-        register(&mut meta, row(2, 5)).unwrap();
-        let moved = NodeRow { listen: "elsewhere".into(), ..row(2, 5) };
-        assert!(register(&mut meta, moved).unwrap_err().contains("a copy"));
-        assert!(register(&mut meta, row(2, 4)).is_err());
-        assert!(register(&mut meta, row(9, 1)).unwrap_err().contains("never let in"));
-    }
-
-    #[test]
-    fn a_node_that_lost_everything_gets_new_replicas_and_the_old_ones_leave() {
-        let mut meta = meta(3);
-        let old: Vec<ReplicaId> =
-            meta.topology.placed.iter().filter(|p| p.node == NodeId(2)).map(|p| p.replica).collect();
-        lost(&mut meta, NodeId(2)).unwrap();
-        for placed in meta.topology.placed.iter().filter(|placed| placed.node == NodeId(2)) {
-            assert_eq!(placed.stage == ReplicaStage::Leaving, old.contains(&placed.replica), "{placed:?}");
-        }
-        assert_eq!(
-            meta.topology.placed.iter().filter(|p| p.node == NodeId(2) && p.stage == ReplicaStage::Active).count(),
-            5
-        );
-    }
-
-    #[test]
-    fn no_replica_is_placed_where_another_of_its_group_is_still_leaving() {
-        let mut meta = meta(2);
-        let stage = |meta: &Meta, node: u64| -> Vec<ReplicaStage> {
-            let on = |placed: &&Placement| placed.group == GroupId(1) && placed.node == NodeId(node);
-            meta.topology.placed.iter().filter(on).map(|placed| placed.stage).collect()
-        };
-        meta.topology.replication = 1;
-        plan(&mut meta).unwrap();
-        let leaver = (1..=2).find(|node| stage(&meta, *node) == [ReplicaStage::Leaving]).unwrap();
-        let old = meta.topology.of(GroupId(1)).find(|p| p.stage == ReplicaStage::Leaving).unwrap().replica;
-        meta.topology.replication = 2;
-        plan(&mut meta).unwrap();
-        assert_eq!(stage(&meta, leaver), [ReplicaStage::Leaving], "it waits for the old one");
-        assert_eq!(stage(&meta, 3 - leaver), [ReplicaStage::Active]);
-        forget(&mut meta, &BTreeSet::from([old])).unwrap();
-        plan(&mut meta).unwrap();
-        assert_eq!(stage(&meta, leaver), [ReplicaStage::Active]);
-    }
-
-    #[test]
-    fn what_left_is_forgotten_only_once_a_quorum_has_flushed_that() {
-        let mut meta = meta(3);
-        lost(&mut meta, NodeId(3)).unwrap();
-        let of = |node: u64, stage| {
-            let mut placed = meta.topology.placed.iter();
-            placed.find(|p| p.group == GroupId(1) && p.node == NodeId(node) && p.stage == stage).unwrap().replica
-        };
-        let (a, b, c, old) = (
-            of(1, ReplicaStage::Active),
-            of(2, ReplicaStage::Active),
-            of(3, ReplicaStage::Active),
-            of(3, ReplicaStage::Leaving),
-        );
-        let mut controller = PlacementController::default();
-        let mut say = |node: u64, replica, flushed, leads: Option<Vec<ReplicaId>>| {
-            let leads = leads.map(Conf::of_voters);
-            let one = GroupReport {
-                group: GroupId(1),
-                replica,
-                term: Term(3),
-                last: Index(9),
-                applied: Index(9),
-                flushed: Index(flushed),
-                leads,
-                peers: vec![],
-            };
-            let node = NodeId(node);
-            controller.hear(
-                Report { node, version: meta.version(), yields: vec![], groups: vec![one], incoming: vec![] },
-                &meta,
-                Duration::ZERO,
-            );
-            controller.gone(&meta)
-        };
-        assert!(say(1, a, 9, Some(vec![a, b, old])).is_empty(), "it still votes");
-        assert!(say(1, a, 9, Some(vec![a, b, c])).is_empty(), "only the leader has it on disk");
-        assert!(say(2, b, 8, None).is_empty());
-        assert_eq!(say(2, b, 9, None), BTreeSet::from([old]));
-        let before = meta.topology.placed.len();
-        forget(&mut meta, &BTreeSet::from([old, a])).unwrap();
-        assert_eq!(meta.topology.placed.len(), before - 1, "only what is leaving is ever forgotten");
-    }
-
-    #[test]
-    fn what_left_waits_for_the_log_of_who_leads_now() {
-        let mut meta = meta(3);
-        lost(&mut meta, NodeId(3)).unwrap();
-        let of = |stage| meta.topology.of(GroupId(1)).find(|placed| placed.stage == stage).unwrap().replica;
-        let (replica, old) = (of(ReplicaStage::Active), of(ReplicaStage::Leaving));
-        let is_gone = |controller: &mut PlacementController, term, last, applied| {
-            let (term, last, applied) = (Term(term), Index(last), Index(applied));
-            let (group, leads) = (GroupId(1), Some(Conf::of_voters(vec![replica])));
-            let groups =
-                vec![GroupReport { group, replica, term, last, applied, flushed: applied, leads, peers: vec![] }];
-            let report = Report { node: NodeId(1), version: meta.version(), yields: vec![], groups, incoming: vec![] };
-            controller.hear(report, &meta, Duration::ZERO);
-            controller.gone(&meta).contains(&old)
-        };
-        let (mut cut, mut longer) = (PlacementController::default(), PlacementController::default());
-        assert!(!is_gone(&mut cut, 3, 20, 9) && !is_gone(&mut longer, 3, 20, 9));
-        assert!(is_gone(&mut cut, 4, 10, 10), "entries up to 20 will never be");
-        assert!(!is_gone(&mut longer, 4, 30, 20), "what lies behind 20 may still take it in");
-        assert!(is_gone(&mut longer, 4, 40, 30), "what came since cannot");
-    }
-}
+mod tests;

@@ -1,0 +1,177 @@
+//! Tests of the placement controller's decisions.
+
+use super::*;
+use crate::meta::tests::{meta, row};
+
+#[test]
+fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_time_to() {
+    let (meta, at) = (meta(3), Duration::from_millis);
+    let report = |node| Report { node: NodeId(node), version: 0, yields: vec![], groups: vec![], incoming: vec![] };
+    let hear = |controller: &mut PlacementController, nodes: &[u64], ms| {
+        nodes.iter().for_each(|node| _ = controller.hear(report(*node), &meta, at(ms)));
+    };
+    let mut controller = PlacementController::default();
+    assert!(!controller.has_enough_reports(&meta, at(60_000)), "it hears from nobody");
+    hear(&mut controller, &[1, 2], 100);
+    assert!(!controller.has_enough_reports(&meta, at(100)));
+    hear(&mut controller, &[3], 300);
+    assert!(controller.has_enough_reports(&meta, at(300)));
+    // The third is dead: it has had its time.
+    (1..=5).for_each(|n| hear(&mut controller, &[1, 2], 300 + 500 * n));
+    assert!(controller.has_enough_reports(&meta, at(2_800)));
+    // It led no more, and leads again.
+    hear(&mut controller, &[1], 10_000);
+    assert!(!controller.has_enough_reports(&meta, at(10_000)));
+    (1..=4).for_each(|n| hear(&mut controller, &[1, 2], 10_000 + 500 * n));
+    assert!(controller.has_enough_reports(&meta, at(12_000)));
+}
+
+#[test]
+fn replication_follows_the_cluster_up_and_ids_are_used_once() {
+    for (nodes, replicas) in [(1, 1), (2, 2), (3, 3), (5, 3)] {
+        let meta = meta(nodes);
+        for group in meta.topology.all() {
+            let active: Vec<_> = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).collect();
+            let on: BTreeSet<NodeId> = active.iter().map(|placed| placed.node).collect();
+            assert_eq!((active.len(), on.len()), (replicas, replicas), "{group} on {nodes} nodes");
+        }
+        let ids: BTreeSet<ReplicaId> = meta.topology.placed.iter().map(|placed| placed.replica).collect();
+        assert_eq!(ids.len(), meta.topology.placed.len());
+        assert!(ids.iter().all(|id| *id < meta.topology.next_replica));
+    }
+}
+
+#[test]
+fn what_all_nodes_know_is_used_and_who_does_not_know_it_is_kept_out() {
+    let (mut meta, now) = (meta(3), Formats::KNOWN.newest);
+    let next = wire::Format(now.0 + 1);
+    let restarted = |node, life, formats| NodeRow { formats, ..row(node, life) };
+    let (ahead, far) = (Formats { oldest: now, newest: next }, Formats { oldest: next, newest: next });
+    for node in 1..=3 {
+        reconcile(&mut meta, &BTreeSet::new()).unwrap();
+        assert_eq!(meta.active, now, "before {node} knows more");
+        register(&mut meta, restarted(node, 2, ahead)).unwrap();
+    }
+    // One of them goes back to the program it had: that is still possible.
+    register(&mut meta, restarted(2, 3, Formats::only(now))).unwrap();
+    assert!(register(&mut meta, restarted(3, 3, far)).unwrap_err().contains("it skips a release"));
+    reconcile(&mut meta, &BTreeSet::new()).unwrap();
+    assert_eq!(meta.active, now);
+    register(&mut meta, restarted(2, 4, ahead)).unwrap();
+    reconcile(&mut meta, &BTreeSet::new()).unwrap();
+    assert_eq!(meta.active, next);
+    let refused = register(&mut meta, restarted(2, 5, Formats::only(now))).unwrap_err();
+    assert!(refused.contains(&format!("this cluster works in {next}")) && refused.contains("too old"), "{refused}");
+    assert!(join(&mut meta, Formats::only(now)).is_err());
+    join(&mut meta, far).unwrap();
+}
+
+#[test]
+fn an_older_life_is_refused_and_the_same_one_may_say_it_twice() {
+    let mut meta = meta(2);
+    register(&mut meta, row(2, 5)).unwrap();
+    register(&mut meta, row(2, 5)).unwrap();
+    let moved = NodeRow { listen: "elsewhere".into(), ..row(2, 5) };
+    assert!(register(&mut meta, moved).unwrap_err().contains("a copy"));
+    assert!(register(&mut meta, row(2, 4)).is_err());
+    assert!(register(&mut meta, row(9, 1)).unwrap_err().contains("never let in"));
+}
+
+#[test]
+fn a_node_that_lost_everything_gets_new_replicas_and_the_old_ones_leave() {
+    let mut meta = meta(3);
+    let old: Vec<ReplicaId> = meta.topology.placed.iter().filter(|p| p.node == NodeId(2)).map(|p| p.replica).collect();
+    lost(&mut meta, NodeId(2)).unwrap();
+    for placed in meta.topology.placed.iter().filter(|placed| placed.node == NodeId(2)) {
+        assert_eq!(placed.stage == ReplicaStage::Leaving, old.contains(&placed.replica), "{placed:?}");
+    }
+    assert_eq!(
+        meta.topology.placed.iter().filter(|p| p.node == NodeId(2) && p.stage == ReplicaStage::Active).count(),
+        5
+    );
+}
+
+#[test]
+fn no_replica_is_placed_where_another_of_its_group_is_still_leaving() {
+    let mut meta = meta(2);
+    let stage = |meta: &Meta, node: u64| -> Vec<ReplicaStage> {
+        let on = |placed: &&Placement| placed.group == GroupId(1) && placed.node == NodeId(node);
+        meta.topology.placed.iter().filter(on).map(|placed| placed.stage).collect()
+    };
+    meta.topology.replication = 1;
+    plan(&mut meta).unwrap();
+    let leaver = (1..=2).find(|node| stage(&meta, *node) == [ReplicaStage::Leaving]).unwrap();
+    let old = meta.topology.of(GroupId(1)).find(|p| p.stage == ReplicaStage::Leaving).unwrap().replica;
+    meta.topology.replication = 2;
+    plan(&mut meta).unwrap();
+    assert_eq!(stage(&meta, leaver), [ReplicaStage::Leaving], "it waits for the old one");
+    assert_eq!(stage(&meta, 3 - leaver), [ReplicaStage::Active]);
+    forget(&mut meta, &BTreeSet::from([old])).unwrap();
+    plan(&mut meta).unwrap();
+    assert_eq!(stage(&meta, leaver), [ReplicaStage::Active]);
+}
+
+#[test]
+fn what_left_is_forgotten_only_once_a_quorum_has_flushed_that() {
+    let mut meta = meta(3);
+    lost(&mut meta, NodeId(3)).unwrap();
+    let of = |node: u64, stage| {
+        let mut placed = meta.topology.placed.iter();
+        placed.find(|p| p.group == GroupId(1) && p.node == NodeId(node) && p.stage == stage).unwrap().replica
+    };
+    let (a, b, c, old) = (
+        of(1, ReplicaStage::Active),
+        of(2, ReplicaStage::Active),
+        of(3, ReplicaStage::Active),
+        of(3, ReplicaStage::Leaving),
+    );
+    let mut controller = PlacementController::default();
+    let mut say = |node: u64, replica, flushed, leads: Option<Vec<ReplicaId>>| {
+        let leads = leads.map(Conf::of_voters);
+        let one = GroupReport {
+            group: GroupId(1),
+            replica,
+            term: Term(3),
+            last: Index(9),
+            applied: Index(9),
+            flushed: Index(flushed),
+            leads,
+            peers: vec![],
+        };
+        let node = NodeId(node);
+        controller.hear(
+            Report { node, version: meta.version(), yields: vec![], groups: vec![one], incoming: vec![] },
+            &meta,
+            Duration::ZERO,
+        );
+        controller.gone(&meta)
+    };
+    assert!(say(1, a, 9, Some(vec![a, b, old])).is_empty(), "it still votes");
+    assert!(say(1, a, 9, Some(vec![a, b, c])).is_empty(), "only the leader has it on disk");
+    assert!(say(2, b, 8, None).is_empty());
+    assert_eq!(say(2, b, 9, None), BTreeSet::from([old]));
+    let before = meta.topology.placed.len();
+    forget(&mut meta, &BTreeSet::from([old, a])).unwrap();
+    assert_eq!(meta.topology.placed.len(), before - 1, "only what is leaving is ever forgotten");
+}
+
+#[test]
+fn what_left_waits_for_the_log_of_who_leads_now() {
+    let mut meta = meta(3);
+    lost(&mut meta, NodeId(3)).unwrap();
+    let of = |stage| meta.topology.of(GroupId(1)).find(|placed| placed.stage == stage).unwrap().replica;
+    let (replica, old) = (of(ReplicaStage::Active), of(ReplicaStage::Leaving));
+    let is_gone = |controller: &mut PlacementController, term, last, applied| {
+        let (term, last, applied) = (Term(term), Index(last), Index(applied));
+        let (group, leads) = (GroupId(1), Some(Conf::of_voters(vec![replica])));
+        let groups = vec![GroupReport { group, replica, term, last, applied, flushed: applied, leads, peers: vec![] }];
+        let report = Report { node: NodeId(1), version: meta.version(), yields: vec![], groups, incoming: vec![] };
+        controller.hear(report, &meta, Duration::ZERO);
+        controller.gone(&meta).contains(&old)
+    };
+    let (mut cut, mut longer) = (PlacementController::default(), PlacementController::default());
+    assert!(!is_gone(&mut cut, 3, 20, 9) && !is_gone(&mut longer, 3, 20, 9));
+    assert!(is_gone(&mut cut, 4, 10, 10), "entries up to 20 will never be");
+    assert!(!is_gone(&mut longer, 4, 30, 20), "what lies behind 20 may still take it in");
+    assert!(is_gone(&mut longer, 4, 40, 30), "what came since cannot");
+}
