@@ -307,11 +307,11 @@ impl Core {
     /// A replica comes to this node. Said twice it changes nothing; a damaged seed takes its seat and no part.
     fn open_replica(&mut self, seed: &ReplicaSeed, now: Duration) {
         if self.groups.contains_key(&seed.group) {
-            tracing::debug!(group = %seed.group, replica = %seed.replica, "already has a replica here");
+            tracing::debug!(group = %seed.group, replica = %seed.replica, "ignored a request to open a replica: the group already has one on this node");
             return;
         }
         if let Err(damage) = self.insert_replica(seed, now) {
-            tracing::error!(%damage, "replica takes no part");
+            tracing::error!(%damage, "the replica is damaged and will not take part in its group");
             self.groups.insert(seed.group, ReplicaEntry::Damaged(seed.replica));
         }
     }

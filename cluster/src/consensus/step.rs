@@ -34,7 +34,7 @@ impl Replica {
         settings: &Settings,
     ) -> Result<(), Damage> {
         let Ok(message) = pb::Message::parse_from_carllerche_bytes(bytes) else {
-            tracing::warn!(group = %self.group, "a peer's message does not decode");
+            tracing::warn!(group = %self.group, "dropped a Raft message that could not be decoded");
             return Ok(());
         };
         // §4: replica ids are used once; a message for another one is not for us.
@@ -75,7 +75,11 @@ impl Replica {
     fn is_of_second_leader(&self, message: &pb::Message) -> bool {
         let Some(known) = self.leader().filter(|_| message.term == self.node.raft.term) else { return false };
         let checked = one_leader(self.group, Term(message.term), known, ReplicaId(message.from));
-        checked.inspect_err(|violation| tracing::error!(violation, "a message is dropped")).is_err()
+        checked
+            .inspect_err(|violation| {
+                tracing::error!(violation, "dropped a Raft message from a second leader of the same term")
+            })
+            .is_err()
     }
 
     /// §3: between accepting a snapshot and applying it any campaign panics. §4: so does one of a follower left as sole

@@ -12,29 +12,31 @@ const SOURCES: usize = 256;
 /// Why a datagram is not taken. Nobody is told but our own log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum DropReason {
-    #[error("no gossip of ours: something else sends to this port")]
+    #[error("it is not Commons gossip: another program sends to this port")]
     Malformed,
-    #[error("another version of the gossip's frame: its binary is older or newer than this one")]
+    #[error("it uses another version of the gossip format: the sender runs an older or newer release")]
     WrongVersion,
-    #[error("another cluster's id: take one of the two off the other's --join")]
+    #[error("it belongs to another cluster: remove the address from one cluster's --join")]
     WrongCluster,
-    #[error("sealed under a secret that this node does not accept: give both the same one (`commons secret show`)")]
+    #[error(
+        "it is encrypted under a secret that this node does not accept: give both nodes the same one (`commons secret show`)"
+    )]
     WrongKey,
-    #[error("its seal does not fit: changed on the way, or made up")]
+    #[error("it failed authentication: it was corrupted or forged")]
     BadSeal,
     #[error(
-        "a life of a node that a later one has replaced: two processes with one data folder, or one restored from a copy"
+        "it comes from an old incarnation of a node: two processes share a data directory, or one was restored from a copy"
     )]
     Superseded,
-    #[error("too many senders in the same life of one node: copies of one data folder")]
+    #[error("too many processes use the same node id and incarnation: a data directory was copied")]
     TooManyDuplicates,
-    #[error("it was taken before, or is far older than what was")]
+    #[error("it was already received, or is too old")]
     Replayed,
-    #[error("sealed by a member, but no message that chitchat can read")]
+    #[error("it is authentic but holds no valid chitchat message")]
     BadMessage,
-    #[error("a member's state that does not follow the rules")]
+    #[error("a member's state is invalid")]
     BadState,
-    #[error("larger than a datagram: the cluster has more nodes than gossip can carry")]
+    #[error("the message does not fit in a datagram: the cluster has more nodes than gossip supports")]
     TooLarge,
 }
 
@@ -118,9 +120,9 @@ impl Stats {
         *self.count().of(refusal) += 1;
         let first = self.first(refusal, source);
         if first && refusal == DropReason::TooLarge {
-            tracing::error!(to = %source, "gossip not sent: {refusal} (counted from now on)");
+            tracing::error!(to = %source, reason = %refusal, "could not send a gossip datagram; repeats are only counted");
         } else if first {
-            tracing::warn!(from = %source, "gossip refused: {refusal} (counted from now on)");
+            tracing::warn!(from = %source, reason = %refusal, "dropped a gossip datagram; repeats are only counted");
         }
         first
     }

@@ -154,7 +154,7 @@ impl Gossip {
         let why = failed.clone();
         let work = move || {
             if let Err(error) = runtime.block_on(run(start, left)) {
-                tracing::error!("gossip has ended: {error}");
+                tracing::error!(%error, "gossip stopped unexpectedly");
                 *why.lock().unwrap_or_else(PoisonError::into_inner) = Some(error);
             }
             // A name server that does not answer must not hold up a stop.
@@ -212,7 +212,7 @@ impl Gossip {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("gossip's thread had panicked");
+            tracing::error!("the gossip thread panicked");
         }
     }
 }

@@ -213,7 +213,7 @@ impl GossipLoop {
             let (node, mine) = (self.member.node, self.member.incarnation);
             tracing::error!(
                 %node, at = %duplicate.address, listen = duplicate.listen,
-                "another process is {node} too, in its life {} (this one is {mine}): a copied data folder; stop one of them", duplicate.incarnation
+                "another process is running as this node (its incarnation is {}, ours is {mine}): the data directory was copied; stop one of them", duplicate.incarnation
             );
         }
         self.seen.send_if_modified(|before| {
@@ -248,7 +248,13 @@ fn log_changes(before: &[MemberStatus], now: &[MemberStatus]) {
         let is =
             |seen: &&MemberStatus| (seen.member.node, seen.member.incarnation) == (member.node, member.incarnation);
         if before.iter().find(is).map(|seen| seen.health) != Some(*health) {
-            tracing::info!(node = %member.node, life = %member.incarnation, listen = member.listen, "seems {health:?}");
+            let Member { node, incarnation, listen, .. } = member;
+            let is_new = before.iter().all(|seen| seen.member.node != *node);
+            match health {
+                Liveness::Alive if is_new => tracing::debug!(%node, %incarnation, listen, "gossip discovered a node"),
+                Liveness::Alive => tracing::info!(%node, %incarnation, listen, "a node is up again"),
+                Liveness::Dead => tracing::info!(%node, %incarnation, listen, "a node appears to be down"),
+            }
         }
     }
 }

@@ -64,7 +64,11 @@ pub async fn keep_resolving(
             let Err(why) = lookup(&name).await.and_then(|addresses| resolved.found(&name, addresses)) else { continue };
             stats.count().unresolved += 1;
             if stats.first(format!("seed {name}"), IpAddr::V4(Ipv4Addr::UNSPECIFIED)) {
-                tracing::warn!(seed = name, "cannot resolve a seed: {why} (tried again, and counted from now on)");
+                tracing::warn!(
+                    seed = name,
+                    error = why,
+                    "could not resolve a seed address; will retry, and repeats are only counted"
+                );
             }
         }
         let addresses = resolved.addresses();

@@ -79,7 +79,7 @@ impl EncryptedSocket {
             Err(error) => {
                 self.stats.count().send_errors += 1;
                 if self.stats.first(format!("sending: {}", error.kind()), to.ip()) {
-                    tracing::warn!(%to, "gossip cannot be sent: {error} (tried again, and counted from now on)");
+                    tracing::warn!(%to, %error, "could not send gossip; will retry, and repeats are only counted");
                 }
             }
         }
@@ -140,7 +140,7 @@ impl EncryptedSocket {
             Err(error) => {
                 self.stats.count().receive_errors += 1;
                 if self.stats.first(format!("receiving: {}", error.kind()), self.local_address.ip()) {
-                    tracing::warn!("gossip cannot be received: {error} (tried again, and counted from now on)");
+                    tracing::warn!(%error, "could not receive gossip; will retry, and repeats are only counted");
                 }
                 *errors = errors.saturating_add(1);
                 if *errors > ERRORS_BEFORE_PAUSE {

@@ -75,7 +75,7 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         let now = now_ns().saturating_sub(steady) / 1_000_000;
         let moved = now - apart.replace(now).unwrap_or(now);
         if moved.abs() > JUMP_MS {
-            tracing::warn!(by_ms = moved, "this machine's clock was set while the node runs");
+            tracing::warn!(by_ms = moved, "the system clock jumped while the node was running");
             inner.clock.lock().skew.jumped();
         }
         let others = inner.others(&inner.current_meta());
@@ -118,7 +118,7 @@ impl MemberState {
             match standing.says() {
                 Some(why) => tracing::warn!("{why}"),
                 None if [before, standing].contains(&SkewStatus::Unknown) => {}
-                None => tracing::info!("this node's clock is as its peers' again"),
+                None => tracing::info!("this node's clock agrees with its peers again"),
             }
         }
         standing

@@ -26,7 +26,7 @@ pub(super) async fn run(inner: Arc<MemberState>) {
         }
         let done = inner.update(move |meta| controller::reconcile(meta, &gone));
         if let Err(answer) = done.await {
-            tracing::debug!(?answer, "meta could not be changed just now");
+            tracing::debug!(?answer, "could not update meta; will retry");
         }
     }
 }

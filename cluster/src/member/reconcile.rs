@@ -62,8 +62,8 @@ async fn follow(inner: Arc<MemberState>) {
                 match meta::read(&store) {
                     Ok(meta) => inner.adopt_meta(&meta),
                     // A replica that has just come has nothing yet.
-                    Err(MetaError::Missing(_)) => tracing::debug!("the replica of meta here has no answer yet"),
-                    Err(error) => tracing::error!(%error, "the replica of meta here cannot be read"),
+                    Err(MetaError::Missing(_)) => tracing::debug!("the local meta replica is still empty"),
+                    Err(error) => tracing::error!(%error, "could not read the local meta replica"),
                 }
             }
         } else if fetched.elapsed() >= FETCH {
@@ -81,11 +81,11 @@ impl MemberState {
             return;
         }
         if let Err(error) = (self.parts.save)(meta) {
-            tracing::error!(%error, "the cluster's topology cannot be kept for the next start");
+            tracing::error!(%error, "could not save the cluster metadata for the next start");
             return;
         }
         if meta.active > self.current_meta().active {
-            tracing::info!("all nodes know {0}: the cluster works in {0} from now on", meta.active);
+            tracing::info!(active = %meta.active, "all nodes support a newer format; the cluster uses it from now on");
         }
         self.network.set_active_format(meta.active);
         self.meta.send_replace(Arc::new(meta.clone()));
@@ -179,13 +179,13 @@ impl MemberState {
         let request = match reconciler::next(view, &placed, wanted) {
             None => return,
             Some(MembershipAction::HandOver(to)) => {
-                tracing::info!(%group, %to, "leadership is handed over");
+                tracing::debug!(%group, %to, "transferring leadership");
                 self.lock_transfers().remove(&group);
                 runtime::LoopRequest::Input(Input::Transfer { group, to })
             }
             Some(MembershipAction::Change(change)) => {
-                tracing::info!(%group, ?change, "the group's membership changes");
-                let done = Box::new(move |outcome| tracing::debug!(%group, ?outcome, "a change of membership ended"));
+                tracing::debug!(%group, ?change, "proposing a membership change");
+                let done = Box::new(move |outcome| tracing::debug!(%group, ?outcome, "a membership change finished"));
                 runtime::LoopRequest::Change { group, change, done }
             }
         };

@@ -32,14 +32,14 @@ impl MemberState {
         let made = tokio::task::spawn_blocking(move || runtime::join(&engine, group, replica)).await;
         match made {
             Ok(Ok((seed, store))) => {
-                tracing::info!(%group, %replica, "a replica comes to this node");
+                tracing::debug!(%group, %replica, "created a replica on this node");
                 // Given back only if the node is stopping.
                 let _ = (self.send_request)(runtime::LoopRequest::Open { seed, store });
             }
             // Made by an earlier round, which the loop has not come to yet; or it was here once and is gone for good.
             Ok(Err(Error::Used(_))) => {}
-            Ok(Err(error)) => tracing::error!(%group, %replica, %error, "a replica cannot be made"),
-            Err(panic) => tracing::error!(%group, %replica, %panic, "a replica cannot be made"),
+            Ok(Err(error)) => tracing::error!(%group, %replica, %error, "could not create a replica"),
+            Err(panic) => tracing::error!(%group, %replica, %panic, "could not create a replica"),
         }
     }
 
@@ -48,12 +48,12 @@ impl MemberState {
         let receiver = self.receiver.clone();
         // Deletes rows: not on an async thread.
         if let Err(panic) = tokio::task::spawn_blocking(move || receiver.sweep()).await {
-            tracing::error!(%panic, "what was left of snapshots cannot be swept");
+            tracing::error!(%panic, "could not clean up interrupted snapshots");
         }
     }
 
     fn destroy(&self, group: GroupId, replica: ReplicaId) {
-        tracing::info!(%group, %replica, "a replica has left its group and is deleted");
+        tracing::debug!(%group, %replica, "deleting a replica that has left its group");
         let _ = (self.send_request)(runtime::LoopRequest::Destroy { group, replica });
     }
 }

@@ -22,7 +22,7 @@ const REJECTION_MAX_AGE: Duration = Duration::from_secs(10);
 enum RotationError {
     #[error("{0}")]
     Follow(#[from] FollowError),
-    #[error("keeping what is known of the cluster, sealed anew: {0}")]
+    #[error("could not save the cluster metadata under the new secret: {0}")]
     SaveMeta(#[from] io::Error),
 }
 
@@ -52,12 +52,12 @@ pub(super) async fn follow(inner: Arc<MemberState>) {
         match inner.step(&keyring, rotation, &meta) {
             Ok(true) => {
                 let (phase, current) = (rotation.phase, keyring.current().key_id());
-                tracing::info!(?phase, %current, "the cluster's secret changes");
+                tracing::info!(?phase, %current, "the secret rotation reached a new phase on this node");
             }
             Ok(false) => {}
             Err(why) => {
                 if logged_at != at {
-                    tracing::error!(%why, "this node does not follow the change of the cluster's secret");
+                    tracing::error!(%why, "this node cannot follow the secret rotation");
                 }
                 logged_at = at;
                 continue;
@@ -90,7 +90,7 @@ impl MemberState {
         // Said again at the next beat, for as long as meta does not show it.
         let answer = self.ask_leader(&MetaRequest::Followed { node, number, phase }).await;
         if let Ok(MetaResponse::Refused(why)) | Err(why) = answer {
-            tracing::debug!(why, "meta does not hear yet that this node follows the change of the secret");
+            tracing::debug!(why, "could not report progress of the secret rotation to the meta leader");
         }
     }
 
@@ -103,7 +103,7 @@ impl MemberState {
         }
         let done = self.update(|meta| advance_rotation(meta, keyring, now_s));
         if let Err(answer) = done.await {
-            tracing::debug!(?answer, "the change of the secret could not go on just now");
+            tracing::debug!(?answer, "could not advance the secret rotation; will retry");
         }
     }
 

@@ -157,7 +157,7 @@ impl Applier {
 /// A snapshot nobody wants any more. What stays behind is swept at the next flip or start.
 fn drop_staged(store: &ReplicaStore, staged: storage::replica::Staged) {
     if let Err(error) = store.abandon(staged) {
-        tracing::debug!(%error, "a staged snapshot was not deleted");
+        tracing::debug!(%error, "could not delete a staged snapshot");
     }
 }
 

@@ -51,7 +51,7 @@ impl Fences {
             && let Err(violation) = clock_never_falls(group, &fence.writer, before.now_ns, mark.now_ns)
         {
             // It is committed: to stop here would stop every replica, at every start.
-            tracing::error!(violation, "an entry is applied all the same");
+            tracing::error!(violation, "a committed entry violates an invariant; applying it anyway");
         }
         Ok(Some(Op::Put { key: key(&fence.writer), value: encode(mark) }))
     }

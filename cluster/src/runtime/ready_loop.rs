@@ -274,7 +274,10 @@ impl ReadyLoop {
         const TRIES: u64 = 7;
         let slow = self.slow_disk_detector.is_slow(now);
         if self.exclusions.set(Exclusion::Slow, slow) {
-            tracing::warn!(slow, "the log's disk is too slow to lead");
+            match slow {
+                true => tracing::warn!("the log's disk is too slow; this node gives up its leaderships"),
+                false => tracing::info!("the log's disk is no longer considered slow"),
+            }
         }
         if !self.exclusions.any() {
             self.transfers.1 = 0;

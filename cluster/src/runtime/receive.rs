@@ -307,6 +307,6 @@ fn abandon(partial: IncomingSnapshot) {
 fn give_up(staging: Staging) {
     // What is left of it goes with the next flip or start.
     if let Err(error) = staging.abandon() {
-        tracing::debug!(%error, "what a snapshot left was not deleted");
+        tracing::debug!(%error, "could not delete the rows of a partial snapshot");
     }
 }

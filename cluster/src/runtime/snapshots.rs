@@ -189,11 +189,11 @@ impl Snapshots {
             });
             if let Err(error) = held {
                 // The core asks again once its deadline has passed.
-                tracing::error!(%group, %error, "a snapshot cannot be built");
+                tracing::error!(%group, %error, "could not build a snapshot");
             }
         };
         if let Err(error) = thread::Builder::new().name(format!("snapshot-{group}")).spawn(hold) {
-            tracing::error!(%group, %error, "a snapshot needs a thread and got none");
+            tracing::error!(%group, %error, "could not start a thread to build a snapshot");
         }
     }
 
@@ -247,11 +247,11 @@ fn serve(rows: &Rows<'_>, group: GroupId, begun: &Receiver<StreamRequest>) {
                 };
                 if let Err(error) = rows.snapshot(CHUNK_BYTES, from, &mut pass_on) {
                     // The receiver misses the last chunk, and says so.
-                    tracing::error!(%group, %error, "a snapshot cannot be read");
+                    tracing::error!(%group, %error, "could not read a snapshot");
                 }
             };
             if let Err(error) = thread::Builder::new().name(format!("stream-{group}")).spawn_scoped(scope, read) {
-                tracing::error!(%group, %error, "a snapshot's stream needs a thread and got none");
+                tracing::error!(%group, %error, "could not start a thread to stream a snapshot");
             }
         }
     });

@@ -210,7 +210,9 @@ fn flush(
                 }
                 Err(error) if error.is_fatal() => return Err(error.into()),
                 // Nothing is lost: the log keeps what the state could not take, and the next round tries again.
-                Err(error) => tracing::error!(%error, "the state cannot be flushed; the log grows until it can"),
+                Err(error) => {
+                    tracing::error!(%error, "could not flush the state; the log grows until a flush succeeds")
+                }
             }
         }
         if gone {

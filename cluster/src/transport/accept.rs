@@ -44,7 +44,7 @@ pub async fn serve(shared: &Arc<NetworkState>, mut stream: Box<dyn Socket>, addr
         }
     };
     let ended = run(shared, link, &theirs, secrets).await?;
-    tracing::debug!(node = %theirs.node, class = ?theirs.class, "a connection ended: {ended}");
+    tracing::debug!(node = %theirs.node, class = ?theirs.class, reason = ended, "a connection from a peer ended");
     Ok(())
 }
 
@@ -73,7 +73,7 @@ async fn run(shared: &Arc<NetworkState>, mut link: Link, theirs: &Hello, secrets
             let shared = shared.clone();
             let class = shared.peers_runtime.clone().spawn(async move {
                 if let Err(error) = rehome(link.stream()) {
-                    tracing::warn!(%error, "lane 1 stays among user work");
+                    tracing::warn!(%error, "could not move a Raft connection to its own thread; requests may delay it");
                 }
                 control::serve(&shared, &peer, link, guard).await
             });

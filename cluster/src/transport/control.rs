@@ -24,6 +24,8 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 /// A connection that lasted shorter does not count as a success: it would be dialled in a tight loop.
 const STEADY: Duration = Duration::from_secs(2);
+/// A new peer may still be starting, so failures to reach it are logged at debug level for this long.
+const STARTUP_GRACE: Duration = Duration::from_secs(10);
 
 /// Writes or queues a frame for a peer, or drops and counts it. Never blocks.
 pub fn send(shared: &NetworkState, peer: Option<&Peer>, frame: Bytes) {
@@ -37,7 +39,7 @@ pub fn send(shared: &NetworkState, peer: Option<&Peer>, frame: Bytes) {
         Err(Dropped::Full) => count(&counters.raft_dropped_full),
         Err(Dropped::TooLong) => {
             count(&counters.raft_dropped_too_long);
-            tracing::error!("a consensus frame is longer than any frame may be, and was dropped");
+            tracing::error!("dropped a Raft frame that exceeds the maximum frame size");
         }
     }
 }
@@ -59,6 +61,7 @@ fn drop_waiting(shared: &NetworkState, peer: &Peer) {
 
 async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
     let mut backoff = Backoff::default();
+    let (started, mut logged) = (Instant::now(), false);
     loop {
         peer.raft.dialling();
         let dialled = tokio::select! {
@@ -73,7 +76,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                 peer.set_last_error(None);
                 peer.opened.fetch_add(1, Relaxed);
                 peer.record_activity();
-                tracing::info!(node = %peer.node, "connected");
+                tracing::info!(node = %peer.node, "connected to a peer");
                 let since = Instant::now();
                 let ended = run(shared, peer, link, guard, Side::Dialled).await;
                 if since.elapsed() >= STEADY {
@@ -81,7 +84,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                     if !ended.silent {
                         // Perhaps only this connection is over: other lanes need not hear of it before the next try fails.
                         drop_waiting(shared, peer);
-                        tracing::info!(node = %peer.node, "connection over, dialled anew: {}", ended.why);
+                        tracing::info!(node = %peer.node, reason = ended.why, "the connection to a peer ended; reconnecting");
                         continue;
                     }
                 }
@@ -90,8 +93,13 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
             Err(why) => why,
         };
         drop_waiting(shared, peer);
-        if peer.set_last_error(Some(why.clone())).as_ref() != Some(&why) {
-            tracing::info!(node = %peer.node, "not connected: {why}");
+        let changed = peer.set_last_error(Some(why.clone())).as_ref() != Some(&why);
+        if peer.opened.load(Relaxed) == 0 && started.elapsed() < STARTUP_GRACE {
+            if changed {
+                tracing::debug!(node = %peer.node, reason = why, "a peer is not reachable yet");
+            }
+        } else if !std::mem::replace(&mut logged, true) || changed {
+            tracing::info!(node = %peer.node, reason = why, "cannot connect to a peer; will retry");
         }
         let wait = backoff.next();
         // Or less, if it dials us: so it is there.

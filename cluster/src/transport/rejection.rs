@@ -138,7 +138,13 @@ impl RejectionLog {
             state.logged.clear();
         }
         if state.logged.insert((address.clone(), rejection.label())) {
-            tracing::warn!(%address, reason = rejection.label(), "no connection with {address}: {rejection}");
+            let reason = rejection.label();
+            // Nodes dial each other while one of them is still joining, so that rejection is routine.
+            if reason == Rejection::Joining.label() {
+                tracing::debug!(%address, reason, "a connection was rejected: {rejection}");
+            } else {
+                tracing::warn!(%address, reason, "a connection was rejected: {rejection}");
+            }
         }
         if state.last.len() >= REMEMBERED && !state.last.contains_key(&address) {
             let oldest = state.last.iter().min_by_key(|(_, (_, at, _))| *at).map(|(address, _)| address.clone());

@@ -184,7 +184,7 @@ impl NetworkState {
         let (shared, peer) = (self.clone(), peer.clone());
         runtime.spawn(async move {
             if AssertUnwindSafe(task).catch_unwind().await.is_err() {
-                tracing::error!(node = %peer.node, "a lane panicked; its message stands above");
+                tracing::error!(node = %peer.node, "a connection task panicked; see the panic message above");
                 let mut peers = shared.peers.write().unwrap_or_else(PoisonError::into_inner);
                 let known = peers.get(&peer.node).is_some_and(|known| Arc::ptr_eq(known, &peer));
                 if known {
