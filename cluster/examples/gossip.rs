@@ -1,5 +1,5 @@
-//! Measures gossip among processes of this machine, each with nothing else to do: how soon a killed one is seen dead and its next life
-//! alive, what a full processor does to the others, and what it costs to be idle.
+//! Measures gossip between otherwise idle processes on this machine: how soon a killed node is seen as dead and its
+//! next incarnation as alive, whether a saturated CPU causes false deaths, and how much CPU an idle node uses.
 //!
 //! ```text
 //! cargo run --release -p cluster --example gossip -- 3 20 10      nodes, kills, seconds

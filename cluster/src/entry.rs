@@ -1,9 +1,11 @@
-//! What a group's log holds: the effects of commands, fenced so that only the staged view they came from can land (P1).
+//! The format of a log entry. An entry holds the effects of commands, and a fencing token which ensures that they apply
+//! only to the state they were computed from (P1).
 //!
-//! A writer (one service's actor in one group) *opens* a view with an entry of its own, under an epoch nobody used
-//! before; its proposals then carry that epoch and n = 1, 2, 3 …. Applying an entry whose epoch is not the open one, or
-//! whose n is not last + 1, changes nothing. So after a lost term, a restarted actor or a dropped proposal, whatever was
-//! staged on a base that is gone stays without effect, whenever it turns up in the log.
+//! A *writer* is one service's actor in one group. It computes effects on a *view*, its speculative state. The writer
+//! *opens* a view with a special entry that carries an epoch never used before. Its proposals then carry that epoch and
+//! a sequence number n = 1, 2, 3 … Applying an entry changes nothing if its epoch is not the open one or its n is not
+//! the last plus one. So after a lost term, a restarted actor or a dropped proposal, effects that were computed on an
+//! outdated state are ignored, wherever they appear in the log.
 //!
 //! | bytes | field |
 //! |---|---|

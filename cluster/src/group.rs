@@ -1,4 +1,4 @@
-//! A consensus group as the writers and readers on its leader see it.
+//! The interface of a consensus group, as seen by the code that writes to it and reads from it.
 
 use crate::entry::Entry;
 use wire::ids::{GroupId, ReplicaId, Term};

@@ -1,5 +1,6 @@
-//! What one replica can check by itself. Every build checks these, and the simulations call the same functions on what all
-//! replicas saw. Each answers with the violation in words; what follows from it is its caller's business.
+//! Invariants that one replica can check by itself. Every build checks them, and the simulations apply the same
+//! functions to the history of all replicas. Each function returns a description of the violation, and the caller
+//! decides what to do about it.
 
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 

@@ -1,4 +1,18 @@
-//! Consensus groups of a node, what their logs hold, and who owns what.
+//! The cluster layer: the Raft groups of a node, the metadata that says which node holds what, and the network between
+//! nodes.
+//!
+//! Data is divided among a fixed number of *groups*. Each group is a Raft group with one *replica* on each of several
+//! nodes. The *meta* group holds the cluster's own metadata. An *incarnation* is one run of a node's process.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`consensus`] | The Raft state machines of one node, without I/O. |
+//! | [`runtime`] | Drives consensus with threads, the log and the state engine. |
+//! | [`group`], [`entry`] | The interface that services use to write to a group, and the format of what they write. |
+//! | [`meta`], [`topology`], [`placement`] | The cluster's metadata, and the decisions about where replicas and leaders go. |
+//! | [`member`] | The background tasks that keep a node in line with the metadata. |
+//! | [`transport`], [`gossip`], [`trust`] | Connections between nodes, liveness hints, and the cluster secret. |
+//! | [`skew`], [`invariants`] | Checks of the clock and of a replica's own state. |
 
 pub mod consensus;
 pub mod entry;

@@ -1,8 +1,9 @@
-//! How far this node's clock is from its peers' (P13), and whether it is this one that is wrong. Pure: whoever asks the peers
-//! and reads the clocks is [`crate::member`].
+//! Estimates how far this node's clock is from those of its peers, and decides whether this node's is the wrong one
+//! (P13). The module is pure: [`crate::member`] queries the peers and reads the clocks.
 //!
-//! An answer says when the other had the question; that lies somewhere between asking and hearing. So an offset is known up
-//! to half the way there and back, and only what is beyond that counts: no slow link and no paused process makes a clock wrong.
+//! A response says when the peer received the request, which is some time between our sending the request and receiving
+//! the response. So an offset is known to within half the round trip, and only the part beyond that counts as skew. A
+//! slow link or a paused process therefore never makes a clock look wrong.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;

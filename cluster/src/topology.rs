@@ -1,4 +1,5 @@
-//! Which group owns which slot, and where its replicas are. Versioned; meta's rows hold the truth.
+//! The topology says which group owns each hash slot and which nodes hold each group's replicas. It is versioned, and
+//! the authoritative copy is in meta.
 
 use serde::{Deserialize, Serialize};
 use wire::ids::{GroupId, NodeId, ReplicaId};
@@ -17,7 +18,7 @@ pub struct Topology {
     pub groups: u16,
     /// Where every group's replicas are, meta's too; always in order of group and replica.
     pub placed: Vec<Placement>,
-    /// The next replica id; none is ever used twice (RAFT §4).
+    /// The next replica id; none is ever used twice (Raft §4).
     pub next_replica: ReplicaId,
     /// The next node id; none is ever used twice either.
     pub next_node: NodeId,

@@ -1,8 +1,9 @@
-//! When followers hear of a commit.
+//! Decides when a leader announces a new commit index to its followers.
 //!
-//! Told at once, as the library would, each commit doubles the messages of its entry. So only a quiet node tells it at once.
-//! Else the news waits a little for the group's next entries, which carry it anyway, and what is left goes for all groups together:
-//! one frame, one round of applying. No caller waits for it: leaders reply, and a follower's read brings the commit index along.
+//! raft-rs would announce each commit at once, which doubles the messages per entry. Only an idle node does that here.
+//! A busy node waits briefly for the group's next entries, which carry the commit index anyway, and then announces what
+//! is left for all groups together, in one frame and one round of applying. No caller waits for an announcement:
+//! leaders send the replies, and a read on a follower fetches the commit index itself.
 
 use super::replica::Replica;
 use raft::StateRole;

@@ -1,4 +1,4 @@
-//! Between the library's types and ours. Entry bytes are shared, never copied.
+//! Converts between the types of raft-rs and ours. The bytes of an entry are shared, never copied.
 
 use super::seed::Conf;
 use raft::eraftpb as pb;

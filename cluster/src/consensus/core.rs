@@ -1,4 +1,4 @@
-//! All replicas of a node: inputs in, one turn, effects out.
+//! [`Core`] holds all replicas of a node. Each turn takes a batch of inputs and produces a list of effects.
 
 use super::commits::Commits;
 use super::effect::{BatchId, Effect, Outcome, Sync};
@@ -70,7 +70,7 @@ impl Core {
         self.destroyed.push(replica);
     }
 
-    /// One turn of the loop. `now` was read after `inputs` were drained (§1.1).
+    /// One turn of the loop. `now` was read after `inputs` were drained (Raft §1.1).
     pub fn turn(&mut self, inputs: Vec<Input>, now: Duration, out: &mut Vec<Effect>) {
         for input in inputs {
             self.handle_input(input, now, out);
@@ -110,7 +110,7 @@ impl Core {
     }
 
     /// The index at which a read may be served without a round, once it is applied: on a group of one always, else
-    /// only under a lease, which is off by default (§6). `now` was read after the read arrived. `None`: use `Read`.
+    /// only under a lease, which is off by default (Raft §6). `now` was read after the read arrived. `None`: use `Read`.
     pub fn lease(&self, group: GroupId, now: Duration) -> Option<Index> {
         self.live(group)?.lease(now, &self.settings)
     }
@@ -250,7 +250,7 @@ impl Core {
         }
     }
 
-    /// §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so two never fall into one turn.
+    /// Raft §1.3: missed ticks are dropped (`next = now + tick`, never `next += tick`), so two never fall into one turn.
     fn tick(&mut self, now: Duration, out: &mut Vec<Effect>) {
         if now < self.next_tick {
             return;
@@ -265,7 +265,7 @@ impl Core {
         }
     }
 
-    /// §1.6: in queue order, hard state first, then the readies and only then their messages.
+    /// Raft §1.6: in queue order, hard state first, then the readies and only then their messages.
     fn synced(&mut self, id: BatchId, now: Duration, out: &mut Vec<Effect>) {
         let later = self.batches.split_off(&BatchId(id.0 + 1));
         for (batch, members) in std::mem::replace(&mut self.batches, later) {

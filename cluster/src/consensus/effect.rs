@@ -1,4 +1,4 @@
-//! What the core wants to happen.
+//! The outputs of the core: effects that the driver must carry out, and the outcomes of requests.
 
 use super::input::{Generation, SnapshotId, Ticket};
 use super::seed::Conf;
@@ -16,7 +16,7 @@ pub struct BatchId(pub u64);
 pub enum Sync {
     /// Say `Synced` only after an fsync.
     Disk,
-    /// Nothing in it was promised to anyone: written in order is enough (§1.5). An fsync does no harm.
+    /// Nothing in it was promised to anyone: written in order is enough (Raft §1.5). An fsync does no harm.
     Order,
 }
 
@@ -64,7 +64,7 @@ pub enum EntryPayload {
     Nothing,
     /// The bytes that were proposed.
     Entry(Bytes),
-    /// The membership from this entry on; goes into the same state batch (§1.7).
+    /// The membership from this entry on; goes into the same state batch (Raft §1.7).
     Members(Conf),
 }
 

@@ -1,4 +1,4 @@
-//! What the world tells the core.
+//! The inputs of the core: messages, requests, ticks, and notices that an effect has completed.
 
 use super::effect::BatchId;
 use super::seed::{Conf, ReplicaSeed};
@@ -20,7 +20,7 @@ pub struct SnapshotId(pub u64);
 /// One thing that happened.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// The timer rang. Ignored before [`super::Core::next_tick`]; missed ticks are dropped, never made up (§1.3).
+    /// The timer rang. Ignored before [`super::Core::next_tick`]; missed ticks are dropped, never made up (Raft §1.3).
     Tick,
     /// A peer's message, as the peer's [`super::Effect::Send`] had it.
     Message { group: GroupId, to: ReplicaId, bytes: Bytes },
@@ -34,7 +34,7 @@ pub enum Input {
     Applied { group: GroupId, index: Index },
     /// The state up to `index` is on disk.
     Flushed { group: GroupId, index: Index },
-    /// All chunks of a peer's snapshot lie in a new generation here (§3: stage first, then step).
+    /// All chunks of a peer's snapshot lie in a new generation here (Raft §3: stage first, then step).
     Staged(StagedSnapshot),
     /// The generation of [`super::Effect::Flip`] is the live one, on disk.
     Flipped { group: GroupId, generation: Generation },
@@ -46,13 +46,13 @@ pub enum Input {
     SnapshotBuilt(SnapshotHandle),
     /// Change the membership; see [`Change`].
     Change { group: GroupId, ticket: Ticket, change: Change },
-    /// Hand leadership to `to`. Giving up is silent; watch [`super::Effect::Role`] (§4).
+    /// Hand leadership to `to`. Giving up is silent; watch [`super::Effect::Role`] (Raft §4).
     Transfer { group: GroupId, to: ReplicaId },
     /// Stop leading, if leading (P13: a leader whose clock cannot be trusted).
     StepDown { group: GroupId },
     /// A replica is placed on this node.
     Open(ReplicaSeed),
-    /// The replica is gone for good. Only meta says so, once a quorum of the new members has flushed its removal (§4).
+    /// The replica is gone for good. Only meta says so, once a quorum of the new members has flushed its removal (Raft §4).
     Destroy { group: GroupId, replica: ReplicaId },
 }
 
@@ -61,7 +61,7 @@ pub enum Input {
 pub struct SnapshotHandle {
     pub group: GroupId,
     pub id: SnapshotId,
-    /// Index, term and membership of the *applied* state it was taken from, in one view (§3).
+    /// Index, term and membership of the *applied* state it was taken from, in one view (Raft §3).
     pub index: Index,
     pub term: Term,
     pub conf: Conf,
@@ -79,7 +79,7 @@ pub struct StagedSnapshot {
     pub message: Bytes,
 }
 
-/// One change of membership; the next only when it is applied (§4). The leader itself is never removed or demoted:
+/// One change of membership; the next only when it is applied (Raft §4). The leader itself is never removed or demoted:
 /// hand leadership over first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
@@ -91,6 +91,6 @@ pub enum Change {
     Swap { into: ReplicaId, out: ReplicaId },
     /// A voter only follows from now on.
     Demote(ReplicaId),
-    /// A voter or learner leaves. It goes on voting until [`Input::Destroy`] (§4).
+    /// A voter or learner leaves. It goes on voting until [`Input::Destroy`] (Raft §4).
     Remove(ReplicaId),
 }

@@ -1,4 +1,7 @@
-//! The receiver's side of snapshots: stage first, then step; flip the state first, reset the log second (§3, P16).
+//! Installs a snapshot on the replica that receives it (Raft §3, P16).
+//!
+//! The order matters. All chunks are *staged* in a new generation of rows before raft-rs sees the snapshot message.
+//! Then the state engine *flips* to that generation, and only after that is the log reset.
 
 use super::convert::conf_from_raft;
 use super::effect::{BatchId, Effect};
@@ -37,7 +40,7 @@ impl Replica {
     /// All chunks lie here: now the message may be stepped. What the library does not take is thrown away.
     pub(super) fn staged(&mut self, staged: StagedSnapshot, settings: &Settings, out: &mut Vec<Effect>) {
         let discard = Effect::Discard { group: self.group, generation: staged.generation };
-        // §3: no second snapshot while one installs.
+        // Raft §3: no second snapshot while one installs.
         let busy = self.installing() && !settings.mutants.has(Mutant::TickInstalling);
         let message = pb::Message::parse_from_carllerche_bytes(&staged.message).ok();
         let fits =

@@ -1,4 +1,5 @@
-//! What a replica knows beyond its rows, for whoever goes on without the others of its group.
+//! Reads the part of a replica's log that is not applied to its rows yet. Recovery after the loss of a quorum needs it,
+//! because the replica then continues without the rest of its group.
 
 use super::convert::entry_from_log;
 use super::replica::Replica;

@@ -1,4 +1,5 @@
-//! The library's logger: its warnings go to `tracing`, the rest (a line for each election step) nowhere.
+//! Forwards the log of raft-rs to `tracing`. Its errors stay errors, its warnings become debug lines, and the rest (a
+//! line for each election step) is dropped.
 
 use slog::{Drain, Level, Logger, OwnedKVList, Record};
 

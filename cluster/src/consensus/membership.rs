@@ -1,4 +1,4 @@
-//! Changes of membership: what may be proposed, and what follows when one is committed (§4).
+//! Membership changes: which ones a leader may propose, and what happens when one is committed (Raft §4).
 
 use super::convert::conf_from_raft;
 use super::effect::{ChangeRejection, Outcome};
@@ -63,7 +63,7 @@ impl Replica {
         Ok(())
     }
 
-    /// §4: the library says `Ok` and silently turns a change it refuses into an empty entry, so all is checked before.
+    /// Raft §4: the library says `Ok` and silently turns a change it refuses into an empty entry, so all is checked before.
     pub(super) fn check(&self, change: &Change, settings: &Settings) -> Result<(), Outcome> {
         let raft = &self.node.raft;
         if raft.state != StateRole::Leader {
@@ -90,7 +90,7 @@ impl Replica {
         if !sensible || !possible {
             return Err(Outcome::Refused(ChangeRejection::Impossible));
         }
-        // §4: never remove or demote the leader (but survive it).
+        // Raft §4: never remove or demote the leader (but survive it).
         let leaver = match *change {
             Change::Swap { out, .. } => Some(out),
             Change::Demote(replica) | Change::Remove(replica) => Some(replica),
@@ -99,7 +99,7 @@ impl Replica {
         if leaver == Some(self.id) && !settings.leader_may_leave {
             return Err(Outcome::Refused(ChangeRejection::Leader));
         }
-        // §4: promote only when near the end of the log.
+        // Raft §4: promote only when near the end of the log.
         let (Change::Promote(newcomer) | Change::Swap { into: newcomer, .. }) = *change else { return Ok(()) };
         let near = raft.prs().get(newcomer.0).is_some_and(|peer| {
             let lag = raft.raft_log.last_index().saturating_sub(peer.matched);
@@ -111,10 +111,10 @@ impl Replica {
     }
 
     /// A change is committed and on our disk: it is in force from here on, before anything behind it is handed out and
-    /// before `advance_apply_to` of its index, so that a joint configuration can leave by itself (§1.7). Its
-    /// membership goes to the driver with the entry, into the same state batch (§2).
+    /// before `advance_apply_to` of its index, so that a joint configuration can leave by itself (Raft §1.7). Its
+    /// membership goes to the driver with the entry, into the same state batch (Raft §2).
     pub(super) fn apply_change(&mut self, entry: &pb::Entry, settings: &Settings) -> Conf {
-        // §2: an error here means that membership and log disagree; going on would be luck.
+        // Raft §2: an error here means that membership and log disagree; going on would be luck.
         let conf = self.changed(entry).expect("a committed change fits the membership before it");
         if (&conf.voters, &conf.voters_outgoing) != (&self.conf.voters, &self.conf.voters_outgoing) {
             self.unflushed_voter_change = Some(entry.index);
@@ -140,7 +140,7 @@ impl Replica {
         Ok(conf_from_raft(&conf.map_err(|why| why.to_string())?))
     }
 
-    /// §4: a leader that is no voter (it was elected before it applied its own removal) panics at its next commit, or
+    /// Raft §4: a leader that is no voter (it was elected before it applied its own removal) panics at its next commit, or
     /// answers reads without a quorum. It stops leading at once.
     fn step_down_unless_voter(&mut self, settings: &Settings) {
         if self.node.raft.state == StateRole::Leader && !self.may_lead(settings) {
@@ -155,7 +155,7 @@ impl Replica {
         }
     }
 
-    /// Hands leadership to a voter. Proposals are refused meanwhile; giving up is silent (§4), after an election time-out
+    /// Hands leadership to a voter. Proposals are refused meanwhile; giving up is silent (Raft §4), after an election time-out
     /// from the first word of it: said again, it is not begun anew.
     pub(super) fn transfer(&mut self, to: ReplicaId) {
         let raft = &mut self.node.raft;
@@ -170,7 +170,7 @@ impl Replica {
             }
             return;
         }
-        // §6: before the library may send `MsgTimeoutNow`.
+        // Raft §6: before the library may send `MsgTimeoutNow`.
         self.forfeit_lease();
         self.node.transfer_leader(to.0);
     }

@@ -1,4 +1,5 @@
-//! The library's `Storage`: a replica's live log entries, whole, in memory. The log engine behind it is read at open only.
+//! The `Storage` of raft-rs. It keeps all live log entries of a replica in memory, so the log engine is read only when
+//! the replica opens.
 
 use super::convert::{conf_to_raft, entry_to_log};
 use super::seed::Conf;
@@ -13,9 +14,9 @@ use wire::ids::{Index, ReplicaId, Term};
 /// What an entry costs beside its bytes.
 const ENTRY_OVERHEAD: usize = 128;
 
-/// The window of entries after `cut`. It answers for everything handed to the log, synced or not (§1.4h).
+/// The window of entries after `cut`. It answers for everything handed to the log, synced or not (Raft §1.4h).
 pub(super) struct Memory {
-    /// The point before the first entry; its term stays answerable for ever (§1, `Storage`).
+    /// The point before the first entry; its term stays answerable for ever (Raft §1, `Storage`).
     cut: Start,
     entries: VecDeque<pb::Entry>,
     bytes: usize,
@@ -48,7 +49,7 @@ impl Memory {
         (index - self.cut.index.0 - 1) as usize
     }
 
-    /// Cuts everything at or behind the first of `entries`, then appends them (§1.4f).
+    /// Cuts everything at or behind the first of `entries`, then appends them (Raft §1.4f).
     pub(super) fn append(&mut self, entries: &[pb::Entry]) {
         let Some(first) = entries.first() else { return };
         assert!(
@@ -65,7 +66,7 @@ impl Memory {
         self.entries.extend(entries.iter().cloned());
     }
 
-    /// Forgets everything and begins again behind `start` (§3, a snapshot).
+    /// Forgets everything and begins again behind `start` (Raft §3, a snapshot).
     pub(super) fn reset(&mut self, start: Start) {
         self.cut = start;
         self.entries.clear();
@@ -106,7 +107,7 @@ impl Storage for Memory {
         Ok(self.initial.clone())
     }
 
-    /// At least one entry, however small `max_size` (§1, `Storage`). Never "temporarily unavailable": all is here.
+    /// At least one entry, however small `max_size` (Raft §1, `Storage`). Never "temporarily unavailable": all is here.
     fn entries(
         &self,
         low: u64,
@@ -152,7 +153,7 @@ impl Storage for Memory {
         Ok(self.last())
     }
 
-    /// Answers with the snapshot on the shelf if it fits, else notes the wish (§3). The library asks again.
+    /// Answers with the snapshot on the shelf if it fits, else notes the wish (Raft §3). The library asks again.
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<pb::Snapshot> {
         let needed = request_index.max(self.cut.index.0);
         let found = self.snapshot_cache.borrow_mut().take_for(ReplicaId(to), needed);

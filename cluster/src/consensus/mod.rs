@@ -1,18 +1,19 @@
-//! Consensus: the Raft state machines of all replicas of one node, as one pure [`Core`].
+//! The Raft state machines of all replicas of one node, combined in one pure [`Core`].
 //!
-//! No I/O, no clock, no threads, no randomness but a seed. The driver (and the simulation) hands it [`Input`]s and the
-//! time, and carries out the [`Effect`]s it returns. Every rule of `RAFT.md` is a line in here, cited by its paragraph;
-//! nothing outside this module names the library underneath (`raft` 0.7.0). A panic in here must end the process: the
-//! library panics rather than going on with a state it does not understand.
+//! The core has no I/O, clock or threads, and its only randomness comes from a seed. A *driver* (the runtime or the
+//! simulator) passes it [`Input`]s and the current time, and carries out the [`Effect`]s that it returns. One such call
+//! is a *turn*. The rules of `docs/internals/raft.md` are implemented here and cited by section. No code outside this
+//! module names the underlying library, raft-rs 0.7.0. A panic in this module must end the process, because the library
+//! panics instead of continuing in a state that it does not understand.
 //!
-//! What a driver owes the core, in one place:
-//! - `turn` gets the inputs first and the clock read after them (§1.1).
-//! - [`Effect`]s of one kind are carried out in order. `Append`s go through one queue for all groups; `Synced(id)` is
-//!   said in that order and only after the batch (and all before it) is on disk.
-//! - `Apply` of a group is carried out in order, rows together with applied index, its term and the [`Conf`] an entry
-//!   brings; then `Applied`. `Flushed` only when that state is on disk.
-//! - `Flip` waits for the group's applies before it, makes the generation the live one, syncs, then `Flipped`.
-//! - [`Core::rolled_back`] after a turn ends the node.
+//! A driver must keep this contract:
+//! - It collects the inputs of a turn first and reads the clock afterwards (Raft §1.1).
+//! - It carries out effects of the same kind in order. The `Append`s of all groups go through one queue. It reports
+//!   `Synced(id)` in that order, and only when that batch and all earlier ones are on disk.
+//! - It carries out a group's `Apply`s in order, and writes the rows in one batch with the applied index, its term and
+//!   any new [`Conf`]. Then it reports `Applied`. It reports `Flushed` only when that state is on disk.
+//! - For a `Flip`, it waits for the group's earlier applies, makes the generation live, syncs, and reports `Flipped`.
+//! - It stops the node if [`Core::rolled_back`] returns a value after a turn.
 
 mod commits;
 mod convert;

@@ -1,43 +1,45 @@
-//! Wrong turns that the simulation must find (§10). Without the feature `mutants` (never on in the shipped binary, nor
-//! by default) a [`Mutants`] is empty and every question costs nothing.
+//! Mutants are deliberate bugs, each of which disables one rule, and the simulator must find them all (Raft §10).
+//!
+//! Without the feature `mutants`, a [`Mutants`] set is always empty and checking it costs nothing. The feature is off
+//! by default and in the released binary.
 
 /// One rule left out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Mutant {
-    /// `on_persist_ready` and its messages before the fsync (§1.6).
+    /// `on_persist_ready` and its messages before the fsync (Raft §1.6).
     AckBeforeSync,
-    /// Only the persisted messages before the fsync (§1.4g).
+    /// Only the persisted messages before the fsync (Raft §1.4g).
     MessagesBeforeSync,
-    /// An empty ready is reported at once whatever is outstanding (§1.6).
+    /// An empty ready is reported at once whatever is outstanding (Raft §1.6).
     EmptyShortcut,
-    /// Ticks, time-outs-now and second snapshots while one installs (§3).
+    /// Ticks, time-outs-now and second snapshots while one installs (Raft §3).
     TickInstalling,
-    /// A lost snapshot is never reported (§3).
+    /// A lost snapshot is never reported (Raft §3).
     NoSnapshotDeadline,
-    /// The log is purged up to the applied index (§3).
+    /// The log is purged up to the applied index (Raft §3).
     PurgeToApplied,
-    /// A leader that is no voter leads on (§4).
+    /// A leader that is no voter leads on (Raft §4).
     NonVoterLeads,
-    /// A sole voter sends before its vote is durable (§4).
+    /// A sole voter sends before its vote is durable (Raft §4).
     SoleVoterSends,
-    /// A sole voter ticks with an unsynced tail (§4).
+    /// A sole voter ticks with an unsynced tail (Raft §4).
     SoleVoterTicks,
-    /// Proposals from peers are taken (§1.2).
+    /// Proposals from peers are taken (Raft §1.2).
     PeersPropose,
-    /// Read contexts repeat over restarts (§5).
+    /// Read contexts repeat over restarts (Raft §5).
     RepeatedContexts,
-    /// Votes right after a start (§6).
+    /// Votes right after a start (Raft §6).
     NoRefusal,
-    /// A lease goes on after a transfer (§6).
+    /// A lease goes on after a transfer (Raft §6).
     LeaseAfterTransfer,
-    /// Missed ticks are made up in a burst (§6).
+    /// Missed ticks are made up in a burst (Raft §6).
     TickDebt,
-    /// Leases half again as long (§6).
+    /// Leases half again as long (Raft §6).
     LeaseTooLong,
     /// The library's `batch_append`, which loses entries.
     BatchAppend,
-    /// Elections draw from the thread's own randomness (§7).
+    /// Elections draw from the thread's own randomness (Raft §7).
     RandomTimeouts,
     /// A group shrinks without asking whether those who stay are alive.
     ShrinkUnasked,

@@ -1,4 +1,5 @@
-//! Who waits for which log entry (§5). No bytes travel in the entry: (index, term) is the name.
+//! Tracks which ticket waits for which log entry (Raft §5). A proposal is identified by its index and term, so the
+//! entry carries no extra bytes.
 
 use super::effect::{Effect, Outcome};
 use super::input::Ticket;
@@ -54,7 +55,7 @@ impl Proposals {
         }
     }
 
-    /// A snapshot covers everything up to `index`: what was undecided there stays unknown (§5).
+    /// A snapshot covers everything up to `index`: what was undecided there stays unknown (Raft §5).
     pub(super) fn skipped(&mut self, index: u64, out: &mut Vec<Effect>) {
         self.open.retain(|(at, _), ticket| {
             let keep = *at > index;

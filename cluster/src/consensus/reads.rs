@@ -1,4 +1,5 @@
-//! Linearizable reads by ReadIndex, one round a group at a time, and the leases they earn (§5, §6).
+//! Linearizable reads through ReadIndex, and the leases that a completed round grants (Raft §5, §6). Each group has at
+//! most one round in flight, which serves all reads that were waiting when it began.
 
 use super::effect::{Effect, Outcome};
 use super::input::Ticket;
@@ -19,7 +20,7 @@ struct ReadRound {
     context: Vec<u8>,
     reads: Vec<PendingRead>,
     started: Duration,
-    /// Role and term it began under: any change of them may have dropped it silently (§5).
+    /// Role and term it began under: any change of them may have dropped it silently (Raft §5).
     term: u64,
     role: StateRole,
 }
@@ -39,7 +40,7 @@ pub(super) struct Reads {
 pub(super) struct Lease {
     term: u64,
     until: Duration,
-    /// No lease in this term: leadership was, or may be, handed on (§6).
+    /// No lease in this term: leadership was, or may be, handed on (Raft §6).
     pub(super) forfeited_in: Option<u64>,
 }
 
@@ -78,7 +79,7 @@ impl Reads {
         }
     }
 
-    /// §5: there is no notice of loss, so a deadline of our own; whoever waited too long hears that nothing was read.
+    /// Raft §5: there is no notice of loss, so a deadline of our own; whoever waited too long hears that nothing was read.
     pub(super) fn expire(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         if self.round.as_ref().is_some_and(|round| now >= round.started + settings.read_round_max) {
             self.return_round();
@@ -158,13 +159,13 @@ impl Replica {
         holds.then_some(Index(raft.raft_log.committed))
     }
 
-    /// §6: after a transfer or a time-out-now a vote may pass every lease; none for the rest of this term.
+    /// Raft §6: after a transfer or a time-out-now a vote may pass every lease; none for the rest of this term.
     pub(super) fn forfeit_lease(&mut self) {
         self.lease.forfeited_in = Some(self.node.raft.term);
     }
 }
 
-/// §6: a voter's first tick may come at once, hence one tick less; clocks drift.
+/// Raft §6: a voter's first tick may come at once, hence one tick less; clocks drift.
 fn lease_length(settings: &Settings) -> Duration {
     let length = settings.tick * (settings.election_ticks as u32 - 1);
     let length = length.saturating_sub(settings.lease_drift.unwrap_or_default());

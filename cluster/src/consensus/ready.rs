@@ -1,4 +1,20 @@
-//! The ready loop of one replica, in exactly the order of RAFT §1.4.
+//! The ready loop of one replica. A *ready* is a batch of work that raft-rs hands out: messages to send, entries to
+//! write and entries to apply.
+//!
+//! Each ready is processed in this order, which safety depends on (Raft §1.4):
+//!
+//! 1. Report a change of role or term.
+//! 2. Send the leader's messages. If the hard state of this term is not durable yet, hold them until it is (P27).
+//! 3. Take the results of ReadIndex rounds.
+//! 4. Begin to install the snapshot, if there is one.
+//! 5. Take the committed entries.
+//! 6. Add the new entries, any truncation and the hard state to this turn's batch, as one atomic write.
+//! 7. Hold the messages that may be sent only after that write is on disk.
+//! 8. Add the new entries to the in-memory log, and only then let raft-rs advance.
+//! 9. Record which batch the ready waits for, and emit the committed entries of step 5 for applying.
+//!
+//! When the batch is on disk, the replica first reports the ready as persisted and then sends the held messages
+//! (Raft §1.6, P28).
 
 use super::convert::hard_state_to_log;
 use super::effect::{BatchId, Committed, Effect, EntryPayload};
@@ -15,7 +31,7 @@ use std::time::Duration;
 use wire::ids::{Index, ReplicaId, Term};
 
 impl Replica {
-    /// Runs until nothing is ready (§1.8). What it has to write gathers in `append`, to go with batch `forming`.
+    /// Runs until nothing is ready (Raft §1.8). What it has to write gathers in `append`, to go with batch `forming`.
     pub(super) fn process_ready(
         &mut self,
         now: Duration,
@@ -43,7 +59,7 @@ impl Replica {
         // a. Note role and term.
         self.emit_role(out);
         // b. A leader's messages leave at once, unless the hard state of this term is not durable here: a sole voter
-        //    wins and speaks in the same ready, and after a crash it would lead the same term again (§4, P27).
+        //    wins and speaks in the same ready, and after a crash it would lead the same term again (Raft §4, P27).
         let mut held = Vec::new();
         let messages = ready.take_messages();
         let term_is_durable = self.durable_term >= self.node.raft.term;
@@ -55,7 +71,7 @@ impl Replica {
         // c.
         let states = ready.take_read_states();
         self.take_read_states(states, settings, out);
-        // d. to f. One atomic write: entries, cut and hard state, the hard state also when only `commit` moved (§2).
+        // d. to f. One atomic write: entries, cut and hard state, the hard state also when only `commit` moved (Raft §2).
         if !ready.snapshot().is_empty() {
             let metadata = ready.snapshot().get_metadata().clone();
             self.begin_install(&metadata, next_batch, out);
@@ -63,7 +79,7 @@ impl Replica {
         let committed = ready.take_committed_entries();
         let entries = ready.take_entries();
         self.write(&entries, ready.hs(), ready.must_sync());
-        // g. These leave only after the write is on disk (§1.6).
+        // g. These leave only after the write is on disk (Raft §1.6).
         held.append(&mut ready.take_persisted_messages());
         // h. Memory answers for all of it; only now the library may go on.
         self.node.mut_store().append(&entries);
@@ -121,7 +137,7 @@ impl Replica {
         }
     }
 
-    /// On disk: tell the library, and only then let the messages go (§1.6).
+    /// On disk: tell the library, and only then let the messages go (Raft §1.6).
     fn report(&mut self, pending: Pending, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         self.node.on_persist_ready(pending.number);
         self.send(pending.messages, now, settings, out);

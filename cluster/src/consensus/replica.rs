@@ -1,4 +1,4 @@
-//! One replica: the library's node and everything the rules keep beside it.
+//! One replica: the `RawNode` of raft-rs, and the state that our rules keep beside it.
 
 use super::effect::{Effect, Outcome};
 use super::input::{Generation, Ticket};
@@ -37,7 +37,7 @@ pub(super) struct Replica {
     pub(super) conf: Conf,
     pub(super) shrink: Option<Shrink>,
     pub(super) outgoing: Outgoing,
-    /// A snapshot being made live: no tick, no time-out-now, no second one (§3).
+    /// A snapshot being made live: no tick, no time-out-now, no second one (Raft §3).
     pub(super) install: Option<Install>,
     /// Where the rows of a snapshot lie that was stepped and not yet taken from the library.
     pub(super) staged_generation: Option<Generation>,
@@ -59,7 +59,7 @@ pub(super) struct Replica {
     pub(super) unflushed_voter_change: Option<u64>,
     /// Until then votes are refused (P25).
     pub(super) refuse_votes_until: Duration,
-    /// Elections this replica's time-outs began: they vary its next time-out (§7).
+    /// Elections this replica's time-outs began: they vary its next time-out (Raft §7).
     pub(super) campaigns: u64,
     /// Not ticked yet in this life.
     pub(super) fresh: bool,
@@ -69,7 +69,7 @@ pub(super) struct Replica {
 }
 
 impl Replica {
-    /// §2: checked and repaired first; what the repair has to write goes with the first turn.
+    /// Raft §2: checked and repaired first; what the repair has to write goes with the first turn.
     pub(super) fn open(seed: &ReplicaSeed, now: Duration, settings: &Settings) -> Result<Replica, Damage> {
         let recovered = recover(seed)?;
         let applied = seed.state.applied.0;
@@ -79,7 +79,7 @@ impl Replica {
             min_election_tick: settings.election_ticks,
             max_election_tick: 2 * settings.election_ticks,
             heartbeat_tick: settings.heartbeat_ticks,
-            // §2: the *flushed* applied index, with the membership of the same batch.
+            // Raft §2: the *flushed* applied index, with the membership of the same batch.
             applied,
             max_size_per_msg: settings.message_bytes_max,
             max_inflight_msgs: settings.messages_in_flight_max,
@@ -173,7 +173,7 @@ impl Replica {
         self.flush_requested = false;
     }
 
-    /// Takes this turn's write, unless a flip holds it back (§3).
+    /// Takes this turn's write, unless a flip holds it back (Raft §3).
     pub(super) fn take_append(&mut self) -> Option<(ReplicaAppend, bool)> {
         if self.install.as_ref().is_some_and(|install| install.holds_writes()) {
             return None;
@@ -182,7 +182,7 @@ impl Replica {
         Some((append, std::mem::take(&mut self.append_must_sync)))
     }
 
-    /// §3: the log is purged by bytes, only below what is *flushed* (else a crash leaves a log that begins behind the
+    /// Raft §3: the log is purged by bytes, only below what is *flushed* (else a crash leaves a log that begins behind the
     /// state), and not under whoever catches up by a snapshot and needs what follows it, up to a limit.
     pub(super) fn trim(&mut self, settings: &Settings, out: &mut Vec<Effect>) {
         if self.node.store().bytes() <= settings.window_bytes_max || self.installing() {

@@ -1,4 +1,5 @@
-//! Opening a replica: what its two disks say is checked against each other, and one crash is repaired (RAFT §2).
+//! Opens a replica. The log and the state are checked against each other, and a crash between a snapshot's flip and the
+//! reset of the log is repaired (Raft §2).
 
 use super::convert::{entry_from_log, hard_state_from_log, hard_state_to_log};
 use super::memory::Memory;
@@ -25,7 +26,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
         if entry.index.0 != before.index.0 + 1 {
             return Err(damaged(format!("entry {} follows {}", entry.index, before.index)));
         }
-        // §1.4f: a tail left behind a cut shows as a term that falls.
+        // Raft §1.4f: a tail left behind a cut shows as a term that falls.
         if entry.term < before.term {
             return Err(damaged(format!("at {} the term falls from {} to {}", entry.index, before.term, entry.term)));
         }
@@ -34,7 +35,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     if !log.entries.is_empty() && before.term > log.hard_state.term {
         return Err(damaged(format!("an entry of {} under a hard state of {}", before.term, log.hard_state.term)));
     }
-    // §2: the library would panic; a log that lost what was known to be committed is a replaced replica.
+    // Raft §2: the library would panic; a log that lost what was known to be committed is a replaced replica.
     if log.hard_state.commit > before.index {
         return Err(damaged(format!("commit {} lies behind the last entry {}", log.hard_state.commit, before.index)));
     }
@@ -45,7 +46,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     let mut hard_state = hard_state_from_log(&log.hard_state);
     let log_term = term_at(seed, applied.index);
     if log_term == Some(applied.term) {
-        // §2: `applied` may be ahead of the kept commit; never clamp downwards.
+        // Raft §2: `applied` may be ahead of the kept commit; never clamp downwards.
         hard_state.commit = hard_state.commit.max(applied.index.0);
         let entries = log.entries.iter().cloned().map(entry_from_log).collect();
         let memory = Memory::new(log.start, entries, hard_state, &seed.state.conf);
@@ -60,7 +61,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     Ok(reset_to_state(seed, applied, hard_state))
 }
 
-/// The flip is on disk and the log's reset is not (§2): the log begins again at the state; term and vote stay.
+/// The flip is on disk and the log's reset is not (Raft §2): the log begins again at the state; term and vote stay.
 fn reset_to_state(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
     // The snapshot's message may have brought a newer term, held back with the reset: no vote was given in it.
     if hard_state.term < applied.term.0 {

@@ -1,8 +1,10 @@
-//! A replica that has lost what it acknowledged: an old copy of its disk was put back, or the disk lied about an fsync.
+//! Detects a replica that has lost entries it acknowledged, because an old copy of its disk was restored or the disk
+//! ignored an fsync.
 //!
-//! A heartbeat's `commit` is never beyond what its receiver acknowledged to that leader, and a committed entry is never cut. So a
-//! log without that entry has gone back in time. The library would panic if the log is shorter, and apply the wrong entries if it
-//! has an older leader's there. A leader elected since knows of no acknowledgement, and takes the replica for one that lags.
+//! The `commit` of a heartbeat never exceeds what the receiver acknowledged to that leader, and a committed entry is
+//! never truncated. So a log that lacks that entry has been rolled back. raft-rs would panic if the log is shorter, and
+//! would apply the wrong entries if the log holds an older leader's entries there. The check has a limit: a leader
+//! elected since the rollback knows of no acknowledgement, and treats the replica as one that lags.
 
 use super::replica::Replica;
 use super::seed::Damage;

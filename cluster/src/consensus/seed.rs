@@ -1,4 +1,4 @@
-//! What is known of a replica when it is opened.
+//! A *seed* is the stored data from which a replica is opened: its log, its applied state and its membership.
 
 use serde::{Deserialize, Serialize};
 use storage::log::{Entry, HardState, Start};
@@ -63,7 +63,7 @@ pub struct LogSeed {
     pub hard_state: HardState,
 }
 
-/// What the state engine recovered: all three from one batch (§2).
+/// What the state engine recovered: all three from one batch (Raft §2).
 #[derive(Clone, Debug, Default)]
 pub struct StateSeed {
     /// The flushed applied index.
@@ -73,7 +73,7 @@ pub struct StateSeed {
 }
 
 impl ReplicaSeed {
-    /// A founding member of a new group: state at (1, 1) and an empty log that the core cuts there (§2, bootstrap).
+    /// A founding member of a new group: state at (1, 1) and an empty log that the core cuts there (Raft §2, bootstrap).
     /// The driver writes the same `state` durably before it opens the replica.
     pub fn founder(group: GroupId, replica: ReplicaId, voters: impl IntoIterator<Item = ReplicaId>) -> ReplicaSeed {
         let state = StateSeed { applied: Index(1), applied_term: Term(1), conf: Conf::of_voters(voters) };

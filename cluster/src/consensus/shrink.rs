@@ -1,8 +1,9 @@
-//! A group shrinks only to voters that are known to live.
+//! Removes a voter only when the remaining voters are known to be alive.
 //!
-//! The old voters commit the change, the one that goes among them: nothing in Raft asks whether those who stay still have a quorum.
-//! And a replica that has just died counts as heard for an election time-out. So an empty entry goes ahead of the change, and a
-//! quorum of those who stay has to acknowledge it.
+//! The old voters, including the one that leaves, commit the change, and Raft never checks that the remaining ones
+//! still form a quorum. A replica that has just died also counts as active for an election timeout. So the leader first
+//! proposes an empty entry, and proposes the change only when a quorum of the remaining voters has acknowledged that
+//! entry.
 
 use super::effect::{ChangeRejection, Effect, Outcome};
 use super::input::{Change, Ticket};

@@ -1,4 +1,5 @@
-//! The leader's side of snapshots: build on demand, stream, hold the log meanwhile, give up by deadline (§3, P16).
+//! The leader's side of snapshots (Raft §3, P16). The leader has a snapshot built on demand, has it streamed, retains
+//! the log that follows it in the meantime, and gives up at a deadline.
 
 use super::convert::conf_to_raft;
 use super::effect::Effect;
@@ -24,7 +25,7 @@ pub(super) struct SnapshotCache {
 }
 
 impl SnapshotCache {
-    /// A snapshot for `to` that reaches `needed`; it must contain `to`, else the receiver would ignore it (§3).
+    /// A snapshot for `to` that reaches `needed`; it must contain `to`, else the receiver would ignore it (Raft §3).
     pub(super) fn take_for(&mut self, to: ReplicaId, needed: u64) -> Option<pb::Snapshot> {
         let fits = |handle: &&SnapshotHandle| handle.index.0 >= needed && handle.conf.contains(to);
         let Some(handle) = self.built.as_ref().filter(fits) else {
@@ -165,7 +166,7 @@ impl Replica {
         }
     }
 
-    /// §3: the library never leaves `Snapshot` by itself if the message is lost, so a deadline is mandatory.
+    /// Raft §3: the library never leaves `Snapshot` by itself if the message is lost, so a deadline is mandatory.
     pub(super) fn expire_snapshots(&mut self, now: Duration, settings: &Settings) {
         self.outgoing.building.take_if(|(_, deadline)| now >= *deadline);
         let leads = self.node.raft.state == StateRole::Leader;

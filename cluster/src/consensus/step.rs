@@ -1,4 +1,5 @@
-//! What comes in: peers' messages, proposals, ticks. Dropped *before* the library sees it: everything in §1.2.
+//! Passes peers' messages, proposals and ticks to raft-rs. The messages listed in Raft §1.2 are dropped before the
+//! library sees them.
 
 use super::effect::{Effect, Outcome};
 use super::input::Ticket;
@@ -37,25 +38,25 @@ impl Replica {
             tracing::warn!(group = %self.group, "dropped a Raft message that could not be decoded");
             return Ok(());
         };
-        // §4: replica ids are used once; a message for another one is not for us.
+        // Raft §4: replica ids are used once; a message for another one is not for us.
         if to != self.id || message.to != self.id.0 || message.from == raft::INVALID_ID {
             return Ok(());
         }
         let mutants = settings.mutants;
         let dropped = match message.get_msg_type() {
-            // A follower would forward it silently, `Ok(())` without an index (§1.2).
+            // A follower would forward it silently, `Ok(())` without an index (Raft §1.2).
             MsgPropose => !mutants.has(Mutant::PeersPropose),
             // Only our own side asks for a transfer.
             MsgTransferLeader => true,
-            // Comes through `Staged`, with its rows (§3).
+            // Comes through `Staged`, with its rows (Raft §3).
             MsgSnapshot => true,
             // P25: whoever just started may have granted a lease in the life before. Not that of a leader that hands
-            // over: it has none any more (§6), and such votes pass every lease anyway.
+            // over: it has none any more (Raft §6), and such votes pass every lease anyway.
             MsgRequestVote | MsgRequestPreVote => {
                 let handed_over = message.context == *raft::CAMPAIGN_TRANSFER;
                 now < self.refuse_votes_until && !handed_over && !mutants.has(Mutant::NoRefusal)
             }
-            // §3, §4: it would campaign.
+            // Raft §3, §4: it would campaign.
             MsgTimeoutNow => self.must_not_campaign(settings),
             MsgAppend | MsgHeartbeat => self.is_of_second_leader(&message),
             _ => false,
@@ -82,7 +83,7 @@ impl Replica {
             .is_err()
     }
 
-    /// §3: between accepting a snapshot and applying it any campaign panics. §4: so does one of a follower left as sole
+    /// Raft §3: between accepting a snapshot and applying it any campaign panics. Raft §4: so does one of a follower left as sole
     /// voter before its tail is synced. A *leader* with an unsynced tail ticks on: its learners need its heartbeats.
     fn must_not_campaign(&self, settings: &Settings) -> bool {
         if self.installing() && !settings.mutants.has(Mutant::TickInstalling) {
@@ -93,7 +94,7 @@ impl Replica {
         sole && raft.raft_log.persisted < raft.raft_log.last_index() && !settings.mutants.has(Mutant::SoleVoterTicks)
     }
 
-    /// At most one a turn (§1.3).
+    /// At most one a turn (Raft §1.3).
     pub(super) fn tick(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         self.reads.expire(now, settings, out);
         self.expire_snapshots(now, settings);
@@ -120,14 +121,14 @@ impl Replica {
         }
     }
 
-    /// §7: the library's only random number, replaced by one that a seed decides. Set before every tick.
+    /// Raft §7: the library's only random number, replaced by one that a seed decides. Set before every tick.
     fn election_timeout(&self, settings: &Settings) -> usize {
         let ticks = settings.election_ticks as u64;
         let parts = [settings.seed, self.id.0, self.node.raft.term, self.campaigns];
         (ticks + parts.into_iter().fold(0, mix) % ticks) as usize
     }
 
-    /// This turn's proposals, as one message to each peer. Refused unless leader in exactly their term (§5).
+    /// This turn's proposals, as one message to each peer. Refused unless leader in exactly their term (Raft §5).
     pub(super) fn propose_all(&mut self, out: &mut Vec<Effect>) {
         let (leads, term) = (self.node.raft.state == StateRole::Leader, Term(self.node.raft.term));
         let mut entries = Vec::with_capacity(self.queued_proposals.len());
@@ -148,7 +149,7 @@ impl Replica {
         message.from = self.id.0;
         message.set_entries(entries.into());
         let first = self.node.raft.raft_log.last_index() + 1;
-        // §4, §5: dropped during a transfer or beyond the uncommitted bytes; then none of it is in any log.
+        // Raft §4, §5: dropped during a transfer or beyond the uncommitted bytes; then none of it is in any log.
         let taken = self.node.raft.step(message).is_ok();
         if taken {
             self.announced_commit = self.node.raft.raft_log.committed;
@@ -162,7 +163,7 @@ impl Replica {
         }
     }
 
-    /// §5: what was just proposed lies at the end of the log, in this term.
+    /// Raft §5: what was just proposed lies at the end of the log, in this term.
     pub(super) fn remember_last(&mut self, ticket: Ticket) {
         let raft = &self.node.raft;
         self.proposals.remember(raft.raft_log.last_index(), raft.term, ticket);

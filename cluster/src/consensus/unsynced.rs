@@ -1,4 +1,4 @@
-//! Readies whose write is under way, and the messages that may leave only after it (§1.6).
+//! The queue of readies whose write is in flight, with the messages that may be sent only after that write (Raft §1.6).
 
 use super::effect::BatchId;
 use raft::eraftpb as pb;
@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 /// One ready handed out and not yet reported as persisted.
 pub(super) struct Pending {
-    /// The batch it waits for; `None` while its group's writes are held for a flip (§3).
+    /// The batch it waits for; `None` while its group's writes are held for a flip (Raft §3).
     pub(super) batch: Option<BatchId>,
     /// The library's number of the ready.
     pub(super) number: u64,

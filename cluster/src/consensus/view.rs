@@ -1,4 +1,4 @@
-//! What the core shows of a group.
+//! Read-only views of a replica and its peers, for status reports and membership decisions.
 
 use super::replica::Replica;
 use super::seed::Conf;

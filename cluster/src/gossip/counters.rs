@@ -1,4 +1,5 @@
-//! What came, went and was refused: counted always, told once for each kind and source.
+//! Counts the datagrams that were sent, received and dropped. Every drop is counted, but only the first of each reason
+//! and source is logged.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;

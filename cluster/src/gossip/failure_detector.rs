@@ -1,10 +1,11 @@
-//! Who is alive: heartbeats that chitchat carries, timed by this node's own waking hours.
+//! The failure detector. It decides which nodes are alive from the heartbeats that chitchat carries.
 //!
-//! chitchat's own detector divides a silence by the mean time between heartbeats, so what it calls long changes with the number of
-//! nodes; and it counts time in which this process did not run as the others' silence. Here a node is dead after a fixed silence,
-//! counted only while this node's own looks come on time: after a late one everybody gets half that time anew.
+//! chitchat's own detector divides a silence by the mean interval between heartbeats, so its threshold changes with the
+//! number of nodes. It also counts time in which this process was paused as silence of the others. Here a node is dead
+//! after a fixed silence, which is counted only while this node's own polls are on time. After a late poll, every node
+//! gets at least half of that time again.
 //!
-//! Pure: looks come in by [`FailureDetector::look`] together with the time since the last, so a test needs no clock.
+//! The detector is pure. [`FailureDetector::poll`] is given the time since the previous poll, so tests need no clock.
 
 use super::Tuning;
 use super::member::{Liveness, Member, MemberStatus};

@@ -1,6 +1,6 @@
-//! A gossip datagram: a head in the clear, which the seal vouches for, and what is sealed.
+//! The format of a gossip datagram: a plaintext header, which is authenticated, and an encrypted payload.
 //!
-//! | bytes | |
+//! | bytes | field |
 //! |---|---|
 //! | 0–1 | `CG` |
 //! | 2 | version of this layout |
@@ -9,13 +9,13 @@
 //! | 8–23 | cluster id |
 //! | 24–31 | sender's node id |
 //! | 32–39 | sender's incarnation |
-//! | 40–47 | sender's token: drawn at random for each life |
-//! | 48–55 | number of the datagram in the sender's life |
-//! | 56–63 | receiver's token, as the sender heard it last; 0 if never |
-//! | 64– | sealed, ending in a tag of 16 bytes |
+//! | 40–47 | sender's token, drawn at random for each incarnation |
+//! | 48–55 | sequence number of the datagram within the sender's incarnation |
+//! | 56–63 | receiver's token as the sender last received it, or 0 |
+//! | 64– | encrypted payload, ending in a 16-byte tag |
 //!
-//! Numbers are big-endian. The head is in the clear so that a stranger's datagram is told apart (another version, cluster or
-//! secret) before anything is computed for it.
+//! Numbers are big-endian. The header is plaintext so that a datagram of another version, cluster or secret is
+//! recognised before any cryptography is done for it.
 
 use super::counters::DropReason;
 use wire::ids::{ClusterId, Incarnation, NodeId};

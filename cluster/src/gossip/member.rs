@@ -1,4 +1,4 @@
-//! What a node tells of itself, and the rules on it.
+//! The state that a node publishes about itself through gossip, and the limits on its fields.
 
 use super::GossipError;
 use std::collections::BTreeMap;

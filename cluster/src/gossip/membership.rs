@@ -1,4 +1,5 @@
-//! What the rest of a node asks of gossip; and a stand-in that says what a script tells it to.
+//! [`Membership`] is the interface through which the rest of a node uses gossip. [`Scripted`] implements it for
+//! simulations.
 
 use super::member::{Liveness, Member, MemberStatus};
 use std::collections::BTreeMap;
@@ -7,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wire::ids::NodeId;
 
-/// Who seems alive. Hints: they may cause a proposal and never change an owner (LESSONS §2).
+/// Who seems alive. Hints: they may cause a proposal and never change an owner (LESSONS Raft §2).
 pub trait Membership: Send + Sync {
     /// This node, and everybody it has heard from in this life, by node id.
     fn seen(&self) -> Vec<MemberStatus>;

@@ -1,24 +1,35 @@
-//! Who is there: chitchat over sealed UDP, on a thread of its own. Hints only; nothing is owned by what is said here (LESSONS §2).
+//! Gossip tells a node which other nodes appear to be alive. It runs chitchat over encrypted UDP on a thread of its
+//! own. Its results are only hints: ownership of data never depends on them.
 //!
-//! | file | decides |
+//! | module | job |
 //! |---|---|
-//! | [`frame`], [`session`], [`window`] | what is on the wire, and which datagrams are believed |
-//! | [`socket`] | chitchat's transport over them |
-//! | [`judge`] | who is alive |
-//! | [`seeds`] | whom to greet beside those that chitchat knows |
-//! | [`member`] | what a node tells of itself: under 1 KiB |
-//! | [`starts`] | how long a node that dies again and again waits before it gossips |
-//! | [`membership`] | the shape of it all, and its stand-in for simulations |
+//! | `frame`, `session`, `window` | The datagram format, encryption and replay protection. |
+//! | `socket` | The chitchat transport built on them. |
+//! | `failure_detector` | Decides which nodes are alive. |
+//! | `seeds` | Chooses the addresses to contact beside those that chitchat knows. |
+//! | `member` | The state that a node publishes, which is under 1 KiB. |
+//! | [`starts`] | Delays the gossip of a node that is in a crash loop. |
+//! | `membership` | The interface, and its stand-in for simulations. |
 //!
-//! **Figures** (`cargo run --release -p cluster --example gossip -- 3 30 10`; 2026-11-25, two cores that other builds kept busy, load 4–5;
-//! one process a node, loopback). Killed until seen dead by all: 3 nodes p50 1.31 s, most 1.52 s of 30; 24 nodes 1.69 s, most 1.72 s
-//! of 8. Started until seen alive by all: 0.40 s, most 0.60 s. With 8 threads burning for 10 s on the two cores nobody died, in 5 runs of 3 nodes
-//! and one of 24; the longest that a living node was silent was 0.40 s (3 nodes) and 0.60 s (24; the same without burners), a
-//! third and a half of what makes it dead; one look was late (0.33 s). A process stopped for 10 s called nobody dead, and was back after
-//! 0.15 s. Idle: 0.2 % of a core a node with 3 nodes, 0.3 % with 24.
+//! # Measurements
 //!
-//! **Limits.** A datagram carries a digest of every node, 44 bytes each with IPv4, and to a newcomer their states: a few hundred nodes.
-//! Beyond, messages are refused and counted as `too_large`. One node's clock is never compared with another's.
+//! These figures come from `cargo run --release -p cluster --example gossip -- 3 30 10`, with one process per node on
+//! loopback, on two cores under a load average of 4–5.
+//!
+//! - A killed node was seen as dead by all others after 1.31 s (median; at most 1.52 s in 30 kills) with 3 nodes, and
+//!   after 1.69 s (at most 1.72 s in 8 kills) with 24 nodes.
+//! - A started node was seen as alive by all others after 0.40 s (at most 0.60 s).
+//! - With 8 busy threads on the two cores for 10 s, no node was declared dead in 5 runs of 3 nodes and one of 24. The
+//!   longest silence of a live node was 0.40 s with 3 nodes and 0.60 s with 24 (the same as without the busy threads),
+//!   which is a third and a half of the threshold. One poll was late (0.33 s).
+//! - A process that was stopped for 10 s declared no node dead, and was seen again after 0.15 s.
+//! - An idle node used 0.2 % of a core with 3 nodes, and 0.3 % with 24.
+//!
+//! # Limits
+//!
+//! A datagram carries a digest of every node (44 bytes each with IPv4) and, for a new node, their states. That allows a
+//! few hundred nodes. Larger messages are dropped and counted as `too_large`. Gossip never compares the clocks of two
+//! nodes.
 
 mod counters;
 mod failure_detector;

@@ -1,4 +1,5 @@
-//! The gossip thread: chitchat, and a look at what it knows every tick.
+//! The gossip thread. It runs chitchat, and on every tick passes chitchat's state to the failure detector and publishes
+//! the result.
 
 use super::counters::{DropReason, Stats};
 use super::failure_detector::{DuplicateNode, FailureDetector, InstanceId, Observation};

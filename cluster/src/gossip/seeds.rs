@@ -1,8 +1,9 @@
-//! Whom to talk to beside those that chitchat talks to: seeds, whose names are resolved again and again, and the dead.
+//! Chooses the addresses to contact beside those that chitchat contacts itself: the seeds and the dead nodes.
 //!
-//! chitchat resolves a name only if it was given at the start, and forgets the dead for good. Here the list itself is asked again,
-//! so a registry can stand behind it, and a name that moved is found at its new address. What a name had before is kept
-//! until it resolves to something else: a name server that is down must not cut anybody off.
+//! chitchat resolves only the names that it was given at the start, and forgets dead nodes for good. This module
+//! fetches and resolves the list of seeds repeatedly, so the list can come from the node registry and a name that moves
+//! is found at its new address. A name keeps its old addresses until it resolves to new ones, so an outage of the name
+//! server disconnects no node.
 
 use super::counters::Stats;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,17 +1,22 @@
-//! Seals what leaves and proves what comes: who sent it, that it is whole, and that it was said to *this* life of ours.
+//! Encrypts outgoing datagrams and authenticates incoming ones. A datagram is accepted only if it comes from a cluster
+//! member, is unmodified, and was addressed to the current incarnation of this node.
 //!
-//! Each life of a node draws a random *token*, which stands in the head of each of its datagrams, and derives its own sealing key
-//! from the cluster's gossip key, its node id, its incarnation and its token. So no two lives ever seal under the same key with
-//! the same number, copied data folders included.
+//! Each incarnation of a node draws a random *token* and puts it in the header of its datagrams. It derives its
+//! encryption key from the cluster's gossip key, its node id, its incarnation and its token. So no two processes use
+//! the same key with the same sequence number, even if a data directory was copied.
 //!
-//! A datagram is taken only if it names the receiver's token: its sender has then heard from this life of the receiver, and
-//! sealed it after that. One that does not, from a sender whose seal is good, is answered with a *hello* (smaller than itself), upon
-//! which the sender says the same again. Within a life of both, a window of numbers keeps each datagram from being taken twice.
+//! A datagram must also carry the receiver's token, which proves that it was created after the sender received
+//! something from this incarnation of the receiver. An authentic datagram without that token is answered with a
+//! *hello*, which is smaller than the datagram, and the sender then resends it with the token. While both incarnations
+//! last, a window of sequence numbers prevents a datagram from being accepted twice.
 //!
-//! - **Covered, without any clock**: a datagram played back to the same life, to a later life, or to another node.
-//! - **Not covered**: one that never arrived and is held back. Whoever can stop a sender's datagrams can deliver them later, each once, while
-//!   receiver and sender's record live. It makes a dead node look alive for as long as there are numbers left over. Gossip is hints.
-//! - A played back datagram to a later life costs one hello, which tells no more than its head: that we run.
+//! - This rejects, without any clock, a datagram that is replayed to the same incarnation, to a later one or to another
+//!   node.
+//! - It does not reject a datagram that was withheld. An attacker who can intercept a sender's datagrams can deliver
+//!   each of them once, as long as the receiver runs and remembers that sender. A dead node then looks alive until
+//!   those datagrams run out, which is tolerable because gossip only gives hints.
+//! - A datagram that is replayed to a later incarnation costs one hello, whose header reveals only that this node is
+//!   running.
 
 use super::counters::DropReason;
 use super::frame::{HEADER_BYTES, Header, Kind, PAYLOAD_BYTES_MAX};

@@ -1,6 +1,7 @@
-//! chitchat's transport: its messages over UDP, sealed.
+//! The transport of chitchat, which sends its messages over UDP in encrypted datagrams.
 //!
-//! No error of the network ends the loop: chitchat takes an error of `recv` as the end. What cannot be received or sent is counted.
+//! chitchat stops when `recv` returns an error, so this transport never returns one. It counts failed sends and
+//! receives instead.
 
 use super::counters::{DropReason, Stats};
 use super::session::{Incoming, Session};

@@ -1,14 +1,17 @@
-//! When this node was started lately, and how long it waits before it gossips if it keeps dying.
+//! Records the recent starts of this node, and delays its gossip if it is in a crash loop.
 //!
-//! Each life of a node is a new entry in everybody's table (LESSONS §2). A node that dies again and again within seconds would fill
-//! them; so it waits, longer each time, *before* it gossips. The times are in the data folder:
+//! Each incarnation of a node adds an entry to the gossip table of every other node, so a node that crashes every few
+//! seconds would fill those tables. Such a node therefore waits, longer each time, before it starts to gossip. The
+//! starts are stored in a file in the data directory:
 //!
 //! ```text
 //! commons starts 1
 //! 1764028800000 0
 //! 1764028803000 1000
 //! ```
-//! A line is a start: its time in ms since 1970, and how long it waited. Damage or loss of the file costs a few quick restarts.
+//!
+//! Each line after the first is one start: its time in milliseconds since 1970, and how long it waited. If the file is
+//! lost or damaged, the only cost is a few undelayed restarts.
 
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};

@@ -1,4 +1,4 @@
-//! Which numbered datagrams of one sender's life were taken already.
+//! The replay window. It records which sequence numbers of one sender have been accepted.
 
 const WORDS: usize = 32;
 

@@ -1,4 +1,5 @@
-//! This node's clock against its peers' (P13): asked for over and over, and a node that is off leads nothing.
+//! Compares this node's clock with those of its peers at regular intervals. A node whose clock is off leads no group
+//! (P13).
 
 use super::{Member, MemberState, now_ns};
 use crate::meta::request::{MetaRequest, MetaResponse};

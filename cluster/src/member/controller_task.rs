@@ -1,4 +1,5 @@
-//! What the node that leads meta does for all: it places what is missing, and forgets what has left.
+//! Runs the placement controller while this node leads meta. The task places missing replicas and drops those that have
+//! left their groups.
 
 use super::MemberState;
 use crate::meta::controller;

@@ -1,4 +1,4 @@
-//! Which nodes' disks are full, and what follows for the groups here.
+//! Tracks which nodes have full disks, and passes that to the local groups.
 
 use super::{Member, MemberState};
 use crate::meta::Meta;

@@ -1,4 +1,5 @@
-//! Asking whoever leads meta: here, at the node it is believed to be, or at the next that holds a replica of it.
+//! Sends a request to the meta leader. It tries the node that is believed to lead first, which may be this one, and
+//! then the other nodes that hold a meta replica.
 
 use super::{MemberState, kind};
 use crate::group::Group;

@@ -1,4 +1,4 @@
-//! Answering what other nodes ask about meta.
+//! Answers the meta requests of other nodes.
 
 use super::{Member, MemberState, decode, encode, epoch, now_ns};
 use crate::group::Group;

@@ -1,8 +1,9 @@
-//! A node's life as a member: it follows meta, has the replicas it is to have, looks after the groups it leads, and says how
-//! they are. Whoever leads meta decides for all.
+//! The background work of a cluster member. A member follows the cluster metadata (*meta*), creates and deletes the
+//! replicas that meta places on it, reconciles the membership of the groups that it leads, and reports their state. The
+//! meta leader also runs the placement controller for the whole cluster.
 //!
-//! One loop, [`Member::run`], a few times a second; everything it does is done again until it is done, and nothing it knows
-//! is needed after a restart.
+//! [`Member::run`] performs each of these tasks a few times a second. Every step is repeated until it has taken effect,
+//! so nothing that a member holds in memory is needed after a restart.
 
 mod clock;
 mod controller_task;

@@ -1,4 +1,5 @@
-//! The loop of a member, and what it does each time.
+//! The periodic tasks of a member: following meta, reconciling replicas and group memberships, reporting, and
+//! registering.
 
 use super::{Member, MemberState, RegistrationBlocker};
 use crate::consensus::{GroupView, Input, Role};

@@ -1,4 +1,4 @@
-//! The replicas this node is to have, and those it is not: made, opened and destroyed as meta says.
+//! Creates, opens and destroys this node's replicas so that they match the placement in meta.
 
 use super::MemberState;
 use crate::meta::Meta;

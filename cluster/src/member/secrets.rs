@@ -1,4 +1,5 @@
-//! Following a change of the cluster's secret, and, where meta is led, taking it from step to step (P19).
+//! Follows a rotation of the cluster secret. On the meta leader it also advances the rotation from phase to phase
+//! (P19).
 
 use super::{MemberState, now_ns};
 use crate::meta::request::{MetaRequest, MetaResponse};

@@ -1,4 +1,4 @@
-//! Before a node stops: what it leads goes to others, while they and it still answer.
+//! Transfers this node's leaderships before it shuts down, while it can still vote and answer.
 
 use super::Member;
 use crate::group::Group;

@@ -1,7 +1,8 @@
-//! What the leader of meta decides: who joins, what is placed where, what has left for good, who should lead.
+//! The placement controller makes the meta leader's decisions: which nodes may join, where replicas go, when a removed
+//! replica may be deleted, and which node should lead each group.
 //!
-//! Changes of meta are plain functions over it, run by [`super::amend`]; what nodes report is kept in memory alone, for the
-//! next leader hears it all again within a second.
+//! Changes to meta are plain functions, which the caller runs through [`super::update()`]. The nodes' reports are kept
+//! only in memory, in [`PlacementController`], because a new leader receives them all again within a second.
 
 use super::request::{AgedReport, Directives, GroupReport, Overview, Report};
 use super::{Meta, NodeRow, desired_state};

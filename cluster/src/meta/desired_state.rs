@@ -1,5 +1,7 @@
-//! What operators want of nodes: that one holds nothing any more, or leaves for good. Plain changes of meta; what follows from
-//! them is [`super::steward::plan`]'s, which places nothing on such a node and lets its replicas leave once others have come.
+//! Records an operator's request to drain or remove a node.
+//!
+//! These functions only change meta. [`super::controller::plan`] acts on the change: it places nothing on such a node,
+//! and moves the node's replicas to others.
 
 use super::{DesiredState, Meta};
 use wire::ids::NodeId;

@@ -1,4 +1,5 @@
-//! The cluster's key, as meta keeps it: under the secret, so that a copied disk alone opens nothing (P19).
+//! The cluster's data key as meta stores it. The key is encrypted under the cluster secret, so a copy of a disk alone
+//! cannot be decrypted (P19).
 
 use super::Meta;
 use crate::trust::rotation::Phase;

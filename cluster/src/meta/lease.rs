@@ -1,4 +1,5 @@
-//! Small numbers for nodes (worker numbers of ids): each leased by one life of a node, never given out again too early.
+//! Leases worker numbers, the small per-node numbers that go into generated ids. Each is leased to one incarnation of a
+//! node, and is not reused until well after the lease has ended.
 
 use super::rows::{row, value};
 use super::update::FencedWriter;

@@ -1,4 +1,5 @@
-//! What the meta group holds: the node registry, the topology, the cluster's keys. Written like any other rows.
+//! *Meta* is the cluster's metadata: the node registry, the topology and the cluster's keys. It is stored as ordinary
+//! rows in a Raft group of its own, the meta group.
 
 pub mod controller;
 pub mod desired_state;

@@ -1,7 +1,9 @@
-//! What the leader of a group does about its membership: towards what meta has placed, one change at a time.
+//! The membership reconciler. It tells a group's leader the next change that brings the group's Raft membership closer
+//! to the placement in meta.
 //!
-//! Pure. Meta says who belongs to a group; the group's leader brings that about by itself, from its own log and the newest
-//! topology it has. So a change half made is finished by whoever leads next, and nothing of it is kept anywhere else.
+//! The reconciler is pure. Meta says which replicas belong to a group, and the leader works out each step from its own
+//! log and the newest topology that it has. No progress is stored anywhere else, so the next leader finishes a move
+//! that was interrupted.
 
 use super::Meta;
 use crate::consensus::{Change, GroupView, PeerState, PeerView, Role};
@@ -16,7 +18,7 @@ pub enum MembershipAction {
     HandOver(ReplicaId),
 }
 
-/// Only what meta has dropped goes: whoever leaves its group votes on until then (RAFT §4). A meta older than the replica, as a
+/// Only what meta has dropped goes: whoever leaves its group votes on until then (Raft §4). A meta older than the replica, as a
 /// node may have kept it, does not list it either, and has not given out its number yet.
 pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
@@ -50,7 +52,7 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     let stays = |replica: &ReplicaId| is_placed(replica) && *replica != view.replica && is_caught_up(view, *replica);
     let transferee = view.conf.voters.iter().copied().find(stays);
     if !is_placed(&view.replica) {
-        // Never removed while it leads: whoever takes over does it (RAFT §4).
+        // Never removed while it leads: whoever takes over does it (Raft §4).
         return transferee.map(MembershipAction::HandOver);
     }
     // Only once all that should vote do: nobody leaves before somebody has come.

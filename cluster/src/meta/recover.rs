@@ -1,4 +1,4 @@
-//! What becomes of meta when one node goes on without all others, which are lost.
+//! Rewrites meta for a node that continues alone after all other nodes were lost.
 
 use super::{Meta, MetaError, NodeRow, Services};
 use crate::topology::Topology;

@@ -1,7 +1,7 @@
-//! What nodes ask whoever leads meta, and what they hear.
+//! The requests that nodes send to the meta leader, and its responses.
 //!
-//! Both are told apart by their place in the list: new ones go to its end, and are said once the cluster's format has them
-//! ([`wire::format`]). What is there keeps its fields.
+//! Variants are encoded by position, so new ones go at the end and are sent only when the cluster's active format
+//! includes them ([`wire::format`]). Existing variants keep their fields.
 
 use super::{DesiredState, Meta, NodeRow};
 use crate::consensus::{Conf, GroupView, PeerState, Role};

@@ -1,8 +1,9 @@
-//! Meta as rows: so its group keeps it, so nodes tell each other, so a folder remembers it.
+//! Encodes meta as rows. The same encoding is used in the meta group, between nodes and in the data directory.
 //!
-//! A row is the version of its own layout, one byte, and its value. A row that this program does not know is left alone; one
-//! of a version that it does not know is refused by name. New rows and versions are written only in the format they came with
-//! ([`wire::format`]): so nobody meets what he cannot read, and what is missing has its default.
+//! A row is one byte with the version of its layout, followed by the value. A row with an unknown name is ignored, and
+//! one with an unknown version is an error that names the row. New rows and versions are written only when the format
+//! that introduced them is active ([`wire::format`]), so no node meets a row that it cannot read. A missing optional
+//! row has its default value.
 
 use super::{DataKey, Meta, MetaError, NodeRow, key, put};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, de::DeserializeOwned, ser};

@@ -1,4 +1,4 @@
-//! A registry to try decisions on.
+//! Test fixtures that build node rows and metadata.
 
 use super::controller::{join, plan, register};
 use super::{DataKey, Meta, NodeRow, Services};

@@ -1,4 +1,4 @@
-//! How meta is changed: read, change, write, with nobody else's change between.
+//! Updates meta by a read-modify-write that no other update can interleave with.
 
 use super::rows::Rows;
 use super::{Meta, MetaError, WRITER, caught_up, key, put, read, send_reply};

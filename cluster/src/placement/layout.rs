@@ -1,4 +1,4 @@
-//! Replicas on nodes, and moving them until every node holds its number.
+//! Assigns replicas to nodes, and moves them until every node holds its quota.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};

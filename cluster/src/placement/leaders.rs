@@ -1,4 +1,4 @@
-//! Which replica leads each group.
+//! Chooses the leader of each group so that leaders are spread evenly over the nodes.
 
 use super::{Plan, rank};
 use std::cmp::Reverse;

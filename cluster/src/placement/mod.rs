@@ -1,21 +1,26 @@
-//! Which nodes hold a group's replicas, and which of them leads it: consistent hashing with bounded loads (Mirrokni, Thorup
-//! and Zadimoghaddam, 2016), zones first, least movement.
+//! Decides which nodes hold the replicas of each group, and which of them leads it. The method is consistent hashing
+//! with bounded loads (Mirrokni, Thorup and Zadimoghaddam, 2016). It spreads replicas over zones first, and moves as
+//! few as it can.
 //!
-//! Pure: a plan is a function of its arguments, in integers, the same on every node that makes it, and can be shown before it is
-//! carried out. How it comes about:
+//! A plan is a pure function of its arguments and uses only integers, so every node computes the same plan, and a plan
+//! can be shown before it is carried out. It is computed in three steps:
 //!
-//! 1. [`share`]: every node's fair share of all replicas, by weight, as far as zones leave a choice; then whole numbers, each its
-//!    share rounded down or up. Who already holds more gets the odd one.
-//! 2. [`layout`]: what is there stays, as long as zones and those numbers allow it. What is missing goes to the node with room
-//!    that ranks highest for the group (XXH3 of group and node: rendezvous order), the rest is taken from who has too much.
-//! 3. Where that ends with a replica no node with room may take, replicas make way for each other along the shortest chain, those
-//!    that are on the move anyway first. Such a chain always exists: the shares themselves are a plan in fractions.
+//! 1. `share` computes each node's fair share of all replicas by weight, as far as the zones allow, and rounds it down
+//!    or up to a *quota*. Nodes that already hold more are rounded up first.
+//! 2. `layout` keeps existing replicas where the zones and quotas allow it. A missing replica goes to the node with
+//!    spare quota that ranks highest for the group (rendezvous order, by XXH3 of group and node). Nodes that are still
+//!    below their quota take replicas from nodes above theirs.
+//! 3. If no node with spare quota may take a replica, other replicas move along the shortest chain that frees a place,
+//!    preferring those that are moving anyway. Such a chain always exists, because the shares themselves are a valid
+//!    fractional plan.
 //!
-//! [`leaders`] moves leaders along the same kind of chains until no node leads two groups more than another that could take one.
+//! [`leaders()`] moves leaders along the same kind of chain, until no node leads two groups more than another node that
+//! could take one of them.
 //!
-//! Cost, on one core of a two-core cloud machine with the checks of our release profile on: 1,000 nodes in 7 zones, 16,384 groups of
-//! three replicas: 0.28 s from nothing, 8 ms for a node more or less, 0.18 s after all weights changed; leaders 8 ms
-//! (`PLACEMENT_NODES=1000 PLACEMENT_GROUPS=16384 cargo test --release -p cluster cost -- --nocapture`).
+//! For 1,000 nodes in 7 zones and 16,384 groups of three replicas, a plan takes 0.28 s from scratch, 8 ms after a node
+//! is added or removed, and 0.18 s after all weights change. Choosing leaders takes 8 ms. This was measured on one core
+//! of a two-core cloud machine, with the checks of the release profile on, by `PLACEMENT_NODES=1000
+//! PLACEMENT_GROUPS=16384 cargo test --release -p cluster cost -- --nocapture`.
 
 mod layout;
 mod leaders;

@@ -1,4 +1,4 @@
-//! Fair shares, and whole numbers of them.
+//! Computes each node's fair share of the replicas, and rounds the shares to whole quotas.
 
 use super::layout::Rule;
 use std::cmp::Reverse;

@@ -1,4 +1,4 @@
-//! What a plan promises, on clusters drawn at random.
+//! Tests the guarantees of a placement plan on randomly generated clusters.
 
 use super::*;
 use proptest::prelude::*;

@@ -1,5 +1,5 @@
-//! Brings committed entries into rows: one batch a round over all groups, then the callers hear of it. Replicas come,
-//! install snapshots and go here too, between rounds.
+//! Applies committed entries to the rows. Each round writes one batch for all groups and then notifies the callers.
+//! Between rounds, the applier also opens and destroys replicas and installs snapshots.
 
 use super::fence::Fences;
 use super::receive::Received;

@@ -1,8 +1,8 @@
-//! How much room this node's disk has left, and which nodes have none: what may still grow, and who goes on without whom.
+//! Tracks the free space on this node's disk and which nodes are full, and decides from that which writes are accepted.
 //!
-//! A full disk must never lock itself. So what only grows is refused by name while there is still room to delete; a node
-//! whose disk is full takes no entries as long as its groups can do without it: to consensus those are lost messages, and
-//! it catches up once there is room.
+//! It must always be possible to free a full disk. So writes that only add data are rejected with a specific error
+//! while there is still space for deletes. A node whose disk is full also drops incoming entries, as long as its groups
+//! have a quorum without it. To Raft those are lost messages, and the node catches up when it has space again.
 
 use crate::topology::{ReplicaStage, Topology};
 use std::collections::BTreeSet;

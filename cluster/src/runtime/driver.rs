@@ -1,7 +1,9 @@
-//! Who turns the loop: the thread that has news for it, under a lock. Waking another thread costs more than a turn.
+//! Runs turns of the ready loop. The thread that has an input runs the turn itself, under a lock, because waking
+//! another thread costs more than a turn.
 //!
-//! The log's thread turns after an fsync, the applier's after a round, the network's after a frame. Async tasks never do: they
-//! leave their asks in the inbox and ring. A turn waits for no I/O, so a disk that hangs holds up no tick.
+//! The log thread runs a turn after an fsync, the applier after a round, and the network thread after a frame. Async
+//! tasks never do: they put their requests in the inbox and wake a thread. A turn waits for no I/O, so a hung disk
+//! delays no tick.
 
 use super::notify::Notify;
 use super::outbox::Outbox;

@@ -1,4 +1,5 @@
-//! Why a node should lead nothing just now. Whoever has a reason hands over what it leads, and is given nothing to lead.
+//! A *leadership exclusion* is a reason why a node should lead no group at present. A node that has one transfers its
+//! leaderships, and the placement controller gives it no new ones.
 
 use serde::{Deserialize, Serialize};
 use std::sync::Arc;

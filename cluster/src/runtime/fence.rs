@@ -1,7 +1,8 @@
-//! Which view of each writer is open in a group, as applying its log says (P1).
+//! Enforces the fencing tokens of log entries (P1). For each writer, a *mark* records the epoch and sequence number of
+//! the last entry that was applied.
 //!
-//! The marks are rows (`0 writer` → epoch, n, clock) of the same batch as the effects they admit, so that they roll
-//! back, move and are copied together with them.
+//! A mark is a row (key `0 writer`; value epoch, n and clock) that is written in the same batch as the effects it
+//! admits. So marks are rolled back, moved and copied together with those effects.
 
 use crate::entry::Entry;
 use crate::invariants::clock_never_falls;

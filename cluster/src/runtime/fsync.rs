@@ -1,4 +1,4 @@
-//! What the log writer tells an observer about each durable write.
+//! Describes each durable write of the log to an observer, such as the metrics and traces.
 
 use super::LogJob;
 use crate::consensus::Sync as Durability;

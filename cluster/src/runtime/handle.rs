@@ -1,4 +1,5 @@
-//! A group as writers and readers hold it: asks go to the loop, leadership is read on the spot.
+//! [`GroupHandle`] implements [`Group`] for a running node. It sends proposals and reads to the ready loop, and reads
+//! the leadership directly.
 
 use super::leadership::Leadership;
 use super::ready_loop::LoopRequest;

@@ -1,4 +1,4 @@
-//! Who leads what here, readable from any thread without asking the loop.
+//! The leadership of each local group, which any thread can read without going through the ready loop.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

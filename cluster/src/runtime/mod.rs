@@ -1,7 +1,11 @@
-//! One node's consensus, driven: three parts that pass messages, and the threads that run them.
+//! The runtime drives the consensus core of one node. It has three parts that exchange messages:
 //!
-//! [`ReadyLoop`] turns the core, [`LogWriter`] makes its batches durable, [`Applier`] brings committed entries into rows. None
-//! of them owns a thread, a channel or a clock: [`threads`] does, and the simulation steps the same three by hand.
+//! - [`ReadyLoop`] runs turns of the core.
+//! - [`LogWriter`] makes the log batches durable.
+//! - [`Applier`] applies committed entries to the rows.
+//!
+//! None of them owns a thread, a channel or a clock. The [`threads`] module supplies those, and the simulator steps the
+//! same three parts itself.
 
 mod applier;
 mod disk;

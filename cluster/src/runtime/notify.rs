@@ -1,4 +1,5 @@
-//! Wakes one thread. A channel would do, but it spins and yields before it sleeps: up to a tenth of all writes on two busy cores.
+//! Wakes one thread. A channel could do the same, but it spins and yields before it sleeps, which cost up to a tenth of
+//! the write throughput on two busy cores.
 
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;

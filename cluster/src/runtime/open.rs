@@ -1,4 +1,5 @@
-//! From two engines to a node that can turn: bootstrap, recovery, and the checks between the two (P17, P18).
+//! Opens the runtime on the log engine and the state engine. It bootstraps a new cluster or recovers the existing
+//! replicas, and checks the two engines against each other (P17, P18).
 
 use super::ReplicaCell;
 use super::applier::{Applier, encode_members, members};

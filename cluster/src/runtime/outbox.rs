@@ -1,6 +1,7 @@
-//! What one turn says to other nodes: one frame a node, whatever the number of groups.
+//! Batches the Raft messages of one turn into one frame per node, however many groups there are.
 //!
-//! A frame is any number of messages: group (8 bytes), replica (8), length (4), all little endian, then the message.
+//! A frame is a sequence of messages. Each is preceded by its group (8 bytes), its target replica (8) and its length
+//! (4), all little-endian.
 
 use crate::consensus::Input;
 use bytes::{Buf, BufMut, Bytes, BytesMut};

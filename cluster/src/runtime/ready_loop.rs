@@ -1,4 +1,5 @@
-//! The ready loop: messages in, one turn of the core, jobs out.
+//! The ready loop. Each turn converts requests into inputs, runs the consensus core once, and converts its effects into
+//! jobs for the other threads.
 
 use super::applier::ApplyJob;
 use super::disk::DiskPressure;
@@ -133,7 +134,7 @@ impl ReadyLoop {
         &self.core
     }
 
-    /// One turn. `now` was read after `asks` were drained (RAFT §1.1).
+    /// One turn. `now` was read after `asks` were drained (Raft §1.1).
     pub fn turn(&mut self, requests: Vec<LoopRequest>, now: Duration) -> Vec<LoopJob> {
         let (mut jobs, mut view_requests) = (Vec::new(), Vec::new());
         // Ticks come every 50 ms, whatever the disk does.

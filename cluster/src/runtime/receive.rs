@@ -1,5 +1,6 @@
-//! Snapshots of other nodes, coming in: every chunk is staged beside the rows that go on working (P16), and only a whole
-//! one is told to the loop. One that breaks off is kept for a while: the same moment, sent again, goes on where it was.
+//! Receives snapshots from other nodes. Chunks are staged beside the live rows (P16), and the ready loop learns of a
+//! snapshot only when it is complete. An interrupted snapshot is kept for a while, so that the transfer resumes if the
+//! same snapshot is sent again.
 
 #[cfg(test)]
 mod tests;

@@ -1,8 +1,9 @@
-//! Replicas whose groups have lost their quorum for good: each becomes the only replica of its group, elsewhere and under an
-//! id of its own, as if it had been elected with the log it has.
+//! Recovers replicas whose groups have lost their quorum for good. Each is copied to another engine under a new id and
+//! becomes the only replica of its group, as if it had been elected with the log that it has.
 //!
-//! The whole log counts, also what lies above `commit`: any of it may have been answered. What the lost ones had beyond it is
-//! gone with them. Nothing here writes to the engines that are read.
+//! The whole log is applied, including entries above `commit`, because any of them may have been acknowledged to a
+//! client. Entries that only the lost replicas had are lost with them. This module never writes to the engines that it
+//! reads from.
 
 use super::Fatal;
 use super::applier::{ReplicaApplier, encode_members};

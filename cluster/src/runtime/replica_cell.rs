@@ -1,4 +1,5 @@
-//! Where a group's rows are on this node: replicas come and go while it runs, and readers hold the place, not the replica.
+//! [`ReplicaCell`] holds the local replica of one group, if there is one. Replicas are created and destroyed while the
+//! node runs, so readers keep the cell instead of the replica.
 
 use bytes::Bytes;
 use std::sync::atomic::{AtomicUsize, Ordering};

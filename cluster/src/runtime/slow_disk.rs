@@ -1,4 +1,5 @@
-//! A slow disk is no dead node: its leaders answer late for as long as it lasts, unless they hand over (LESSONS §5).
+//! Detects a slow log disk. A node with a slow disk still sends heartbeats, so Raft does not replace its leaders, and
+//! they would answer late until they transfer leadership themselves.
 
 use crate::consensus::BatchId;
 use std::collections::VecDeque;

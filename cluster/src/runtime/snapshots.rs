@@ -1,10 +1,13 @@
-//! Snapshots for other nodes: once the receiver has room a moment of the rows is held, and streamed as often as asked.
+//! Builds snapshots for other nodes. When the receiver is ready, a point-in-time view of the rows is held open, and it
+//! is streamed as often as needed.
 //!
-//! Each moment has a thread of its own, which holds the engine's view; each stream from it another, which blocks as the
-//! receiver does. There are few: a node takes two at a time, and what waits in line for that is not built yet.
+//! Each snapshot has a thread that holds the engine's view, and each stream has another that blocks while the receiver
+//! is busy. There are few such threads, because a node receives two snapshots at a time and a queued snapshot is not
+//! built yet.
 //!
-//! Of two on their way to one replica the newer one counts: the receiver lets the older one go, and what becomes of that says
-//! nothing about the newer. Taken for its end, it would have a third sent, which ends the second, and so on for ever.
+//! If two transfers to one replica overlap, only the result of the newer one is reported. The receiver aborts the older
+//! one, and if that were reported as a failure, Raft would start a third transfer, which would abort the second, and so
+//! on for ever.
 
 use super::receive::{SnapshotHead, SnapshotName};
 use super::{LoopRequest, PeerSenderCell, ReplicaCell, SendRequest, members};

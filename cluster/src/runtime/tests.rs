@@ -1,4 +1,4 @@
-//! The three parts stepped by hand.
+//! Tests that step the ready loop, the log writer and the applier without threads.
 
 use super::{ApplyJob, LogJob, LoopJob, LoopRequest, RuntimeParts};
 use crate::consensus::{Input, Settings};

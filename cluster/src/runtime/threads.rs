@@ -1,7 +1,7 @@
-//! The parts of a node on threads of their own, so that no async task and no read ever holds up consensus.
+//! Runs the parts of the runtime on dedicated threads, so that no async task or read can delay consensus.
 //!
-//! Inboxes are unbounded on purpose: what goes in is bounded where it is admitted (shards, doors), and a part that
-//! blocked on another's full inbox could stop the clock of every group.
+//! The queues between the threads are unbounded on purpose. Work is limited where it is admitted, at the ingress and in
+//! the shards, and a thread that blocked on a full queue could stop the ticks of every group.
 
 use super::driver::{JobQueues, LoopDriver, RequestSender};
 use super::open::RuntimeParts;

@@ -1,4 +1,4 @@
-//! Makes the loop's batches durable: everything that waits goes with one write and one fsync.
+//! Makes the ready loop's batches durable. All waiting batches share one write and one fsync.
 
 use super::Fatal;
 use crate::consensus::{BatchId, Sync};

@@ -1,4 +1,5 @@
-//! A connection another node has dialled: who it is, then its lane.
+//! Serves a connection that another node has dialled: it performs the handshake and then runs the protocol of the
+//! connection's class.
 
 use super::connection_guard::{ConnectionGuard, Secrets, Side};
 use super::hello::{self, ConnectError, ConnectionClass, Hello};

@@ -1,4 +1,4 @@
-//! How long to wait before a peer is dialled again.
+//! Computes how long to wait before a peer is dialled again.
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};

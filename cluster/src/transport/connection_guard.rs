@@ -1,4 +1,5 @@
-//! Which connections with a peer may go on.
+//! Decides when the connections with a peer must end: when the peer restarts, leaves, redials or falls silent, or when
+//! the cluster secret is replaced.
 
 use super::hello::{ConnectionClass, Hello};
 use super::rejection::Rejection;

@@ -1,8 +1,8 @@
-//! Lane 1: consensus and keep-alives, on a thread of their own.
+//! The Raft connections, which carry consensus frames and keep-alives on a dedicated thread.
 //!
-//! One connection is dialled to every known node and kept; frames go the way it was dialled. The other side only tells
-//! that it lives, so that the dialler notices a link that is half open. Small frames are written by whoever sends them, if the
-//! connection takes them at once.
+//! A node keeps one such connection open to every known node, and frames flow only from the side that dialled. The
+//! other side sends only keep-alives, so that the dialler notices a half-open connection. A small frame is written
+//! directly by the thread that sends it, if the connection can take it at once.
 
 use super::backoff::Backoff;
 use super::connection_guard::{ConnectionGuard, Side};

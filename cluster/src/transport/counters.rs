@@ -1,4 +1,4 @@
-//! What went over the connections, and what did not.
+//! Counters of the frames, calls and snapshots that were sent, received or dropped.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};

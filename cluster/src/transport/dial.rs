@@ -1,4 +1,4 @@
-//! From an address to a connection whose two ends have agreed on each other.
+//! Opens a connection to an address: name resolution, TCP, TLS and the handshake.
 
 use super::Me;
 use super::connection_guard::{ConnectionGuard, Side};

@@ -1,4 +1,4 @@
-//! Frames between nodes.
+//! The format of a frame between nodes.
 //!
 //! | bytes | field |
 //! |---|---|
@@ -10,9 +10,9 @@
 //! | 4 | time left in milliseconds (P14: each hop makes its own instant of it) |
 //! | rest | body |
 //!
-//! Length, layout and kind stand where they stand in every format there will be, so that any two programs can tell each
-//! other apart. Kinds are added without another layout, and sent only in the format they came with. There is no checksum:
-//! TLS has one.
+//! The length, layout and kind keep their positions in every future format, so that any two releases can detect that
+//! they differ. A new kind needs no new layout, and is sent only when the format that introduced it is active. There is
+//! no checksum, because TLS has one.
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 

@@ -1,7 +1,7 @@
-//! The first words of a connection: each side says who it is, then whether it takes the other.
+//! The handshake of a connection. Each side identifies itself in a *hello*, and then accepts or rejects the other.
 //!
-//! The dialler says hello. The other side answers with its own hello and a welcome in one write, or with why not. Then
-//! the dialler says welcome or why not, and the connection is open.
+//! The dialler sends its hello. The other side answers either with its own hello and a welcome, in one write, or with a
+//! rejection. The dialler then sends a welcome or a rejection. After both welcomes the connection is open.
 
 use super::frame::{Frame, FrameError, Kind};
 use super::link::{Link, LinkError};

@@ -1,4 +1,4 @@
-//! One connection: frames in, frames out, moved by whichever task holds it.
+//! One framed connection. It has no task of its own: the task that holds it drives its reads and writes.
 
 use super::frame::{Frame, FrameError};
 use super::socket::Socket;

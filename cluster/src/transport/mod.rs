@@ -1,16 +1,19 @@
-//! Between nodes: consensus frames, calls and snapshots, each on connections of its own.
+//! The network between nodes. Consensus frames, calls and snapshots each use their own *class* of connection.
 //!
-//! | lane | what | thread |
+//! | class | carries | runs on |
 //! |---|---|---|
-//! | 1 | consensus and keep-alives; dialled to every known node and kept | "peers", its own |
-//! | 2 | calls, many at a time; dialled when there is one and kept | the runtime of [`Network::start`] |
-//! | 3 | snapshots, a connection each | the same |
+//! | Raft | Consensus frames and keep-alives. It is kept open to every known node. | the dedicated thread "peers" |
+//! | calls | Many calls at a time. It is dialled for the first call and kept open. | the runtime of [`Network::start`] |
+//! | snapshot | One snapshot per connection. | the same runtime |
+//! | one-shot | One call from a node that need not be a member. | the same runtime |
 //!
-//! So an election waits for no user work, and a call for no snapshot (LESSONS §11). Whoever has something to say dials;
-//! a connection carries what its dialler says. It begins with a hello both ways ([`hello`]): another cluster, a
-//! format that is too old or too new, this node's own id or an older life of a node is refused by name ([`Rejection`]).
+//! So an election never waits for user requests, and a call never waits for a snapshot. The node that has something to
+//! send dials the connection. Each connection begins with a handshake, which rejects a peer with a specific
+//! [`Rejection`] if it belongs to another cluster, uses a format that is too old or too new, has this node's own id, or
+//! is an old incarnation.
 //!
-//! Absent: names of groups, replicas and services. Addresses come from the [`AddressLookup`] at each dial, trust from the keyring.
+//! This module knows nothing of groups, replicas or services. It gets addresses from the [`AddressLookup`] at each
+//! dial, and its certificates from the keyring.
 
 mod accept;
 mod backoff;

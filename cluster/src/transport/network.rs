@@ -1,4 +1,4 @@
-//! The whole of it, as a node holds it.
+//! [`Network`] is the public handle to all connections between this node and the others.
 
 use super::connection_guard::Secrets;
 use super::counters::{AtomicCounters, Counters, count};

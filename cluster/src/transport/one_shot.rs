@@ -1,4 +1,4 @@
-//! One call to an address, by whoever is not a member yet.
+//! Makes a single call to an address. The caller need not be a member of the cluster.
 
 use super::calls::answer_in;
 use super::dial::{self, Dial};

@@ -1,4 +1,4 @@
-//! Another node, as this one knows it: what waits for it, when it was last heard.
+//! The state kept for one peer: what is queued for it, and when something last arrived from it.
 
 use super::calls::Calls;
 use super::connection_guard::PeerLifecycle;

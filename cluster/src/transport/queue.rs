@@ -1,4 +1,5 @@
-//! Consensus frames that wait for a peer: bounded by bytes, and dropped where they would only grow old.
+//! The queue of consensus frames for one peer. It is bounded by bytes, and drops frames while the peer is unreachable,
+//! because they would be outdated by the time they arrive.
 
 use super::frame::{BODY_BYTES_MAX, Frame, Kind};
 use super::link::Link;

@@ -1,4 +1,5 @@
-//! Why a node and another do not talk: named, told to the other side, logged once, counted.
+//! The reasons for rejecting a connection between nodes. A rejection is sent to the other side, counted, and logged
+//! once per address and reason.
 
 use super::frame::{Frame, Kind};
 use super::locked;

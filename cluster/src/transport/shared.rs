@@ -1,4 +1,4 @@
-//! What all connections of a node share: who it is, whom it knows, what it counts.
+//! The state that all connections of a node share: its identity, its peers, its limits and its counters.
 
 use super::calls::{self, Calls};
 use super::connection_guard::Secrets;

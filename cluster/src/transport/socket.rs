@@ -1,4 +1,4 @@
-//! What a connection runs over: TCP under TLS; in tests, plain TCP or a pipe in memory.
+//! The byte stream under a connection. It is TLS over TCP in production, and plain TCP or an in-memory pipe in tests.
 
 use std::io;
 use std::os::fd::AsFd;

@@ -1,10 +1,10 @@
-//! How much of the path snapshots take that this node sends, all together: catching up must not crowd out the work, and has
-//! to get through however much is written meanwhile (LESSONS §3).
+//! Limits the combined rate of the snapshots that this node sends. A replica that catches up must not starve normal
+//! requests, but it must also finish however much is written in the meantime.
 //!
-//! A share of the *time* the path takes, from this disk to the rows over there: whatever the machines can do, some of it is
-//! left, and what slows them down slows this down. Beside that a number of bytes a second, for networks that others use as
-//! well. Both rise with the pressure of the log that waits for whoever catches up, and end well before that log may grow no
-//! more: else no move would end on a busy group.
+//! There are two limits. The first is a share of the *time* that a transfer takes from this disk to the receiver's
+//! rows, so some capacity is always left and transfers slow down with the machines. The second is a number of bytes per
+//! second, for shared networks. Both are relaxed as the log retained for the receiver grows (the *pressure*), and are
+//! lifted well before that log reaches its limit. Otherwise a move would never finish in a busy group.
 
 use super::locked;
 use std::sync::Mutex;

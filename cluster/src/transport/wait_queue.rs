@@ -1,4 +1,4 @@
-//! A few at a time; the others wait in line, the urgent ones in front.
+//! A semaphore whose waiters are served in order, with urgent waiters ahead of the others.
 
 use super::locked;
 use std::collections::VecDeque;

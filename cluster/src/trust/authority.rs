@@ -1,4 +1,5 @@
-//! The certificate authority that every node of a cluster derives alike, and the certificates it mints.
+//! The cluster's certificate authority, which every node derives identically from the secret, and the node certificates
+//! that it issues.
 
 use super::secret::{Purpose, Secret};
 use super::{SERVER_NAME, TrustError};

@@ -1,4 +1,5 @@
-//! The secret's file: the current one in the first line, accepted ones in the lines below.
+//! Reads and writes the secret file. Its first line is the current secret, and any further lines are secrets that are
+//! also accepted.
 
 use super::{Keyring, Secret, SecretError, TrustError};
 use std::fs;

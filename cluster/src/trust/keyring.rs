@@ -1,4 +1,4 @@
-//! The secrets a node works under just now.
+//! The secrets that a node currently holds, and the keys and TLS configurations derived from them.
 
 use super::authority::Authority;
 use super::file::{self, Secrets};

@@ -1,10 +1,11 @@
-//! Who is of this cluster: one secret, and all that follows from it (P19, DESIGN §4.15).
+//! Authentication within a cluster, all of which derives from one shared secret (P19).
 //!
-//! Every node derives the same certificate authority from the secret and mints itself a certificate at each start. So
-//! whoever holds the secret can be a node, whoever holds the authority's certificate can tell a node from a stranger, and
-//! nothing has to be handed out, renewed or revoked. Names of hosts prove nothing here: every node is [`SERVER_NAME`].
+//! Every node derives the same certificate authority from the secret, and issues itself a certificate at each start. So
+//! anyone who holds the secret can act as a node, anyone who holds the authority's certificate can verify a node, and
+//! no certificate has to be distributed, renewed or revoked. Host names are not checked: every node's certificate has
+//! the name [`SERVER_NAME`].
 //!
-//! Absent on purpose: a revocation list, and end dates that matter. Trust ends when the secret is replaced.
+//! There is deliberately no revocation list and no meaningful expiry date. Trust ends when the secret is replaced.
 
 mod authority;
 pub mod file;

@@ -1,12 +1,13 @@
-//! How a cluster changes its secret while it runs (P19).
+//! Rotates the cluster secret while the cluster runs (P19).
 //!
-//! Two steps, because nobody is spoken to under a secret he does not know: first every node *accepts* the new one, then all
-//! *use* it and still accept the old one for a while: for nodes that were down, and clients with the old certificate. What
-//! is under way is a row of meta, so it goes on under the next leader; nodes say there how far they are. All of it is plain
-//! functions over that row: the leader of meta runs [`begin`], [`confirm`] and [`advance`], every node [`Rotation::wants`].
+//! A rotation has two steps, so that no node is addressed under a secret that it does not know. First every node
+//! *accepts* the new secret. Then all nodes *use* it, and still accept the old one for a while, for nodes that were
+//! down and clients that have the old certificate. The rotation in progress is a row in meta, where nodes also record
+//! their progress, so it survives a change of leader. This module is plain functions over that row: the meta leader
+//! runs [`begin`], [`confirm`] and [`advance`], and every node runs [`Rotation::wants`].
 //!
-//! The new secret travels sealed under the old one. So it keeps out who finds the old secret after the change; against who
-//! has it already a cluster needs new nodes, not a new secret.
+//! The new secret is distributed encrypted under the old one. A rotation therefore locks out someone who finds the old
+//! secret afterwards, but not someone who already has it. In that case the cluster needs new nodes.
 
 use super::file::Secrets;
 use super::{KeyId, Keyring, Secret, TrustError};

@@ -1,6 +1,6 @@
-//! Keys at rest (P19): what meta keeps is sealed under the secret, so that a copied disk alone opens nothing.
+//! Encrypts keys at rest under the cluster secret, so that a copy of a disk alone cannot be decrypted (P19).
 //!
-//! `key id (4, big endian) · nonce (12) · sealed bytes · tag (16)`
+//! The format is `key id (4 bytes, big-endian) · nonce (12) · ciphertext · tag (16)`.
 
 use super::TrustError;
 use super::secret::{KeyId, Purpose, Secret};

@@ -1,4 +1,4 @@
-//! The one secret of a cluster, and the keys that come of it.
+//! The cluster secret, its text form, and the keys that are derived from it.
 
 use rand::TryRngCore;
 use ring::hkdf;

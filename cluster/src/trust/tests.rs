@@ -1,4 +1,4 @@
-//! Who gets a connection and who does not.
+//! Tests which peers can complete a TLS connection.
 
 use super::*;
 use rustls::pki_types::pem::PemObject;

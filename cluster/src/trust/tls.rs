@@ -1,8 +1,8 @@
-//! TLS as nodes and clients speak it: version 1.3 only, and nothing of one connection is of use to the next.
+//! The TLS configurations of nodes and clients. Only TLS 1.3 is allowed, and sessions are never resumed.
 //!
-//! While a cluster changes its secret a node has a certificate under each it holds. Both sides of a handshake say which
-//! authorities they trust, and are shown one of those, if there is one: so nodes and clients that know only the old secret,
-//! or already only the new one, are spoken to as well.
+//! During a secret rotation, a node has one certificate for each secret that it holds. Each side of a handshake lists
+//! the authorities that it trusts, and the other presents a matching certificate if it has one. So nodes and clients
+//! that know only the old secret, or only the new one, can still connect.
 
 use super::authority::NodeCertificate;
 use super::{TrustError, alpn};

@@ -1,4 +1,4 @@
-//! Cores side by side. Nothing moves unless a test says so.
+//! A test harness that runs several cores side by side. No message, fsync or tick happens unless the test asks for it.
 
 use crate::consensus::*;
 use bytes::Bytes;

@@ -1,4 +1,4 @@
-//! RAFT §1.2: what is dropped before the library sees it.
+//! Tests which messages are dropped before raft-rs sees them (Raft §1.2).
 
 use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;

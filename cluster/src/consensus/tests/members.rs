@@ -1,4 +1,4 @@
-//! RAFT §4: changes of membership.
+//! Tests of membership changes (Raft §4).
 
 use super::harness::Harness;
 use crate::consensus::*;
@@ -168,7 +168,7 @@ fn leadership_is_handed_over() {
     assert_eq!(harness.view(1).leader, Some(ReplicaId(3)));
 }
 
-/// §4: a removed replica goes on voting until it is destroyed.
+/// Raft §4: a removed replica goes on voting until it is destroyed.
 #[test]
 fn a_removed_replica_still_votes() {
     let mut harness = Harness::of(2);

@@ -1,4 +1,5 @@
-//! Rules that need no world: a few cores on a bench, every message and every fsync by hand.
+//! Tests of the consensus rules that need no simulator. Each test drives a few cores, and delivers every message and
+//! fsync itself.
 
 mod harness;
 mod incoming;

@@ -1,4 +1,4 @@
-//! RAFT §1: the order of one turn.
+//! Tests of the order of steps within one turn (Raft §1).
 
 use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;
@@ -22,7 +22,7 @@ fn three_replicas_elect_and_commit() {
     assert_eq!(carried.map(|(id, _)| *id).collect::<Vec<_>>(), [2], "only the proposer knows the ticket");
 }
 
-/// §1.4g, §1.6: an acknowledgement leaves after the fsync of what it acknowledges.
+/// Raft §1.4g, Raft §1.6: an acknowledgement leaves after the fsync of what it acknowledges.
 #[test]
 fn an_acknowledgement_waits_for_its_fsync() {
     let mut harness = Harness::of(3);
@@ -36,7 +36,7 @@ fn an_acknowledgement_waits_for_its_fsync() {
     assert!(harness.kinds(2).contains(&MsgAppendResponse));
 }
 
-/// §1.6, P28: a ready with nothing to write waits with the one that is outstanding, since reporting it reports all.
+/// Raft §1.6, P28: a ready with nothing to write waits with the one that is outstanding, since reporting it reports all.
 #[test]
 fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     let mut harness = Harness::of(3);
@@ -62,7 +62,7 @@ fn an_empty_ready_is_not_reported_over_an_outstanding_one() {
     assert!(harness.at(2).written.is_empty());
 }
 
-/// §1.4e: what a follower hands to the state is on its own disk.
+/// Raft §1.4e: what a follower hands to the state is on its own disk.
 #[test]
 fn nothing_is_applied_before_it_is_on_our_disk() {
     let mut harness = Harness::of(3);
@@ -78,7 +78,7 @@ fn nothing_is_applied_before_it_is_on_our_disk() {
     assert_eq!(harness.answer(ticket), Some(&Outcome::Committed(view.last)));
 }
 
-/// §2: the commit index is kept like the vote, also when only it moved; then order is enough, no fsync (§1.5).
+/// Raft §2: the commit index is kept like the vote, also when only it moved; then order is enough, no fsync (Raft §1.5).
 #[test]
 fn a_commit_that_moves_alone_is_written_too() {
     let mut harness = Harness::of(3);
@@ -94,7 +94,7 @@ fn a_commit_that_moves_alone_is_written_too() {
     assert_eq!(batch.appends[0].hard_state.map(|hard_state| hard_state.commit), Some(commit));
 }
 
-/// §1.3: missed ticks are dropped.
+/// Raft §1.3: missed ticks are dropped.
 #[test]
 fn missed_ticks_are_not_made_up() {
     let mut harness = Harness::of(3);
@@ -109,7 +109,7 @@ fn missed_ticks_are_not_made_up() {
     assert_eq!(next, harness.now + harness.settings.tick);
 }
 
-/// §5 of the paper, §1.6 here: a vote is on disk before it leaves, and holds after a restart.
+/// Raft §5 of the paper, Raft §1.6 here: a vote is on disk before it leaves, and holds after a restart.
 #[test]
 fn a_vote_is_durable_before_it_leaves() {
     let mut harness = Harness::of(3);

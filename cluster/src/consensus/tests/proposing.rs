@@ -1,4 +1,4 @@
-//! RAFT §5: what becomes of a proposal.
+//! Tests of the outcomes of a proposal (Raft §5).
 
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;

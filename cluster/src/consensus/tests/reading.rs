@@ -1,4 +1,4 @@
-//! RAFT §5, §6: reads and leases.
+//! Tests of reads and leases (Raft §5, §6).
 
 use super::harness::{Harness, decode};
 use crate::consensus::*;
@@ -92,7 +92,7 @@ fn contexts_are_never_the_same_twice() {
     }
 }
 
-/// §5: a leader that has not committed in its term would drop the round silently; it waits instead.
+/// Raft §5: a leader that has not committed in its term would drop the round silently; it waits instead.
 #[test]
 fn a_new_leader_reads_only_after_its_first_commit() {
     let mut harness = Harness::of(3);
@@ -160,7 +160,7 @@ fn a_lease_ends_when_it_should() {
     assert_eq!(lease(&harness, 540), None);
 }
 
-/// §6: none for the rest of the term after a transfer.
+/// Raft §6: none for the rest of the term after a transfer.
 #[test]
 fn a_transfer_forfeits_the_lease() {
     let mut harness = with_leases();

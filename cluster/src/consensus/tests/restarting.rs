@@ -1,4 +1,4 @@
-//! RAFT §2: what the two disks may say, and what they may not.
+//! Tests which combinations of log and state a replica accepts when it opens (Raft §2).
 
 use super::harness::{GROUP, Harness, at};
 use crate::consensus::*;
@@ -135,7 +135,7 @@ fn nobody_campaigns_over_a_committed_change_it_has_not_applied() {
     assert_eq!(harness.view(1).conf.learners, [ReplicaId(2)]);
 }
 
-/// §2: rows and membership roll back together, and entries apply again.
+/// Raft §2: rows and membership roll back together, and entries apply again.
 #[test]
 fn what_was_not_flushed_is_applied_again() {
     let mut harness = Harness::of(1);

@@ -1,4 +1,4 @@
-//! An old copy of a replica's disks is put back.
+//! Tests in which an old copy of a replica's disks is restored.
 
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;

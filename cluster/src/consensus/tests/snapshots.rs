@@ -1,4 +1,4 @@
-//! RAFT §3, P16: snapshots, purge, and the one crash between two disks.
+//! Tests of snapshots, of log purging, and of a crash between the flip and the log reset (Raft §3, P16).
 
 use super::harness::{GROUP, Harness, encode, message};
 use crate::consensus::*;
@@ -86,7 +86,7 @@ fn a_wish_beside_its_snapshot_asks_for_no_other() {
     assert_eq!(builds(&mut harness), 0);
 }
 
-/// §3: purged by bytes, only below what is flushed; if the state is not flushed, a flush is asked for, once.
+/// Raft §3: purged by bytes, only below what is flushed; if the state is not flushed, a flush is asked for, once.
 #[test]
 fn the_log_is_purged_only_below_what_is_flushed() {
     let mut harness = Harness::with(1, small());
@@ -115,7 +115,7 @@ fn the_log_is_purged_only_below_what_is_flushed() {
     assert!(harness.at(1).disk.entries.first().is_none_or(|first| first.index.0 == start.0 + 1));
 }
 
-/// §3: state first, log second: no write of the group leaves before the flip, and the reset is the first that does.
+/// Raft §3: state first, log second: no write of the group leaves before the flip, and the reset is the first that does.
 #[test]
 fn the_flip_comes_before_the_reset_and_holds_every_write() {
     let (mut harness, staged) = third_behind();
@@ -143,7 +143,7 @@ fn the_flip_comes_before_the_reset_and_holds_every_write() {
     assert_eq!(harness.view(3).applied, harness.view(3).commit);
 }
 
-/// §3: between accepting a snapshot and standing on it any campaign panics: no tick, no time-out-now, no second one.
+/// Raft §3: between accepting a snapshot and standing on it any campaign panics: no tick, no time-out-now, no second one.
 #[test]
 fn nothing_campaigns_while_a_snapshot_installs() {
     let (mut harness, staged) = third_behind();
@@ -190,7 +190,7 @@ fn discarded(harness: &Harness) -> Vec<u64> {
     harness.stands[&3].effects.iter().filter_map(generation).collect()
 }
 
-/// §3: the library never leaves `Snapshot` by itself; our deadline does.
+/// Raft §3: the library never leaves `Snapshot` by itself; our deadline does.
 #[test]
 fn a_lost_snapshot_is_given_up_by_deadline() {
     let (mut harness, _) = third_behind();
@@ -306,7 +306,7 @@ fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
     assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "and no longer");
 }
 
-/// §3, LESSONS §3: a stream that is slower than the writes presses more and more, and ends by beginning anew.
+/// Raft §3, LESSONS Raft §3: a stream that is slower than the writes presses more and more, and ends by beginning anew.
 #[test]
 fn what_is_held_has_a_limit_and_presses_on_the_way_there() {
     let (mut harness, _) = third_behind();
@@ -354,7 +354,7 @@ fn what_waits_in_line_is_asked_for_once_while_it_is_alive() {
     assert!(wait(&mut harness, false) > 1);
 }
 
-/// §5: a proposal that a snapshot skipped stays unknown.
+/// Raft §5: a proposal that a snapshot skipped stays unknown.
 #[test]
 fn a_proposal_skipped_by_a_snapshot_is_unknown() {
     let mut harness = Harness::with(3, small());

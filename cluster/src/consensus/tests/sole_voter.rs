@@ -1,4 +1,4 @@
-//! RAFT §4, P27: a group of one.
+//! Tests of a group with a single voter (Raft §4, P27).
 
 use super::harness::Harness;
 use crate::consensus::*;

@@ -1,4 +1,4 @@
-//! RAFT §4, §6: leadership goes to another at the first try, and at the next one if that was lost.
+//! Tests that a leadership transfer succeeds at the first attempt, or at the next if a message was lost (Raft §4, §6).
 
 use super::harness::{GROUP, Harness};
 use crate::consensus::*;

@@ -1,4 +1,4 @@
-//! Who is judged alive, without a clock.
+//! Tests of the failure detector. They use no clock.
 
 use super::super::failure_detector::{FailureDetector, InstanceId, Observation};
 use super::super::member::{Liveness, Member};

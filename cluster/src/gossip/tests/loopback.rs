@@ -1,4 +1,4 @@
-//! Whole nodes' gossip, on loopback.
+//! Tests that run complete gossip instances on loopback.
 
 use super::super::{Counters, Gossip, GossipError, Liveness, Member, Options, Seeds, TUNING, Tuning};
 use crate::trust::{Keyring, Secret};

@@ -1,3 +1,5 @@
+//! Tests of gossip.
+
 mod liveness;
 mod loopback;
 mod sessions;

@@ -1,4 +1,4 @@
-//! What is believed of what comes, without a network.
+//! Tests which datagrams a session accepts. They use no network.
 
 use super::super::counters::DropReason;
 use super::super::frame::{HEADER_BYTES, PAYLOAD_BYTES_MAX, TAG, VERSION};

@@ -1,4 +1,4 @@
-//! Snapshots that break off, go on, are overtaken and are given up.
+//! Tests of incoming snapshots that are interrupted, resumed, superseded or abandoned.
 
 use super::*;
 use crate::consensus::Conf;

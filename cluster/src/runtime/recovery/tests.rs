@@ -1,4 +1,4 @@
-//! One replica of three goes on alone: over engines in memory, then as a node that leads.
+//! Tests in which one replica of three is recovered, first over in-memory engines and then as a node that leads.
 
 use super::*;
 use crate::consensus::{Input, Settings};

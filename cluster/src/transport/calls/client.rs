@@ -1,4 +1,4 @@
-//! The task that holds the connection for calls to one peer.
+//! The task that owns the call connection to one peer. It sends calls and matches the responses to them.
 
 use super::{Call, CallCommand, CallPermits, late};
 use crate::transport::CallError;

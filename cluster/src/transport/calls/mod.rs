@@ -1,4 +1,4 @@
-//! Lane 2: calls of one node to another, many at a time over one connection, answered in any order.
+//! Calls from one node to another. Many calls share one connection, and they are answered in any order.
 
 mod client;
 mod serve;

@@ -1,4 +1,4 @@
-//! Calls from other nodes: each runs as a task, so that none holds up the reading of the next.
+//! Serves calls from other nodes. Each call runs as a task, so that none delays the reading of the next.
 
 use crate::transport::connection_guard::ConnectionGuard;
 use crate::transport::counters::count;

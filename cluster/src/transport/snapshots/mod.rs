@@ -1,16 +1,17 @@
-//! Lane 3: snapshots, each over a connection of its own.
+//! Transfers snapshots, each over its own connection.
 //!
-//! So one that is slow holds up no other, TCP itself pushes back, and one that is broken off is told by its closing.
+//! With separate connections a slow transfer delays no other, TCP provides the backpressure, and a closed connection
+//! signals an interrupted transfer.
 //!
 //! | sender | receiver |
 //! |---|---|
-//! | `Offer` | `Go` once it is this snapshot's turn: only now it is built, else it would grow old in line |
-//! | `Head` | `Have`: the chunk to begin with. What it kept of one that broke off need not come again |
-//! | `Chunk`… `End` | `Have` after each: they are in its rows |
-//! | | `Done`, or `Failed` and why |
+//! | `Offer` | `Go`, when it has capacity. The snapshot is built only then, so that it does not age in the queue. |
+//! | `Head` | `Have`, with the first chunk it needs. Chunks kept from an interrupted transfer are not sent again. |
+//! | `Chunk`… `End` | `Have` after each chunk that it has staged. |
+//! | | `Done`, or `Failed` with the reason. |
 //!
-//! A round of chunks leaves, is taken in, and then the sender rests as long as its [throttle](super::throttle) says. While
-//! one side waits the other says now and then that it lives.
+//! The sender sends a round of chunks, waits until they are acknowledged, and then pauses for as long as its
+//! [throttle](super::throttle) says. Both sides send keep-alives while the other waits.
 
 mod send;
 mod serve;

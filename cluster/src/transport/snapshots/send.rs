@@ -1,4 +1,4 @@
-//! A snapshot, sent.
+//! The sending side of a snapshot transfer.
 
 use super::{OutgoingSnapshot, QUIET_TICKS_MAX, SnapshotData, URGENT};
 use crate::transport::CallError;

@@ -1,4 +1,4 @@
-//! A snapshot, coming in.
+//! The receiving side of a snapshot transfer.
 
 use super::{QUIET_TICKS_MAX, URGENT};
 use crate::transport::connection_guard::ConnectionGuard;

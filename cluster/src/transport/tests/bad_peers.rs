@@ -1,3 +1,5 @@
+//! Tests with peers that send garbage, nothing, or frames that break the protocol.
+
 use super::*;
 use crate::transport::OTHER_FORMAT;
 use crate::transport::frame::{Frame, Kind};

@@ -1,3 +1,5 @@
+//! Tests of calls between nodes: concurrency, cancellation, limits and shutdown.
+
 use super::*;
 use crate::transport::{BODY_BYTES_MAX, CallError};
 use futures::future::join_all;

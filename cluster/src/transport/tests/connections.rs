@@ -1,3 +1,5 @@
+//! Tests of the Raft connections: ordering, queue limits, and reconnecting after a restart or a silence.
+
 use super::*;
 
 fn raft(from: u64, frame: impl Into<Bytes>) -> Event {

@@ -1,4 +1,5 @@
-//! Nodes on loopback: real sockets, ports chosen by the system, and nobody watches a clock.
+//! Tests of the transport, and their shared fixtures. Nodes use real loopback sockets on ports that the system chooses,
+//! and no test asserts on time.
 
 mod bad_peers;
 mod calls;

@@ -1,3 +1,5 @@
+//! Tests that the handshake rejects the wrong peers with the right reason.
+
 use super::*;
 use crate::transport::one_shot::ask_over;
 use crate::transport::{CallError, OTHER_FORMAT, Rejection};

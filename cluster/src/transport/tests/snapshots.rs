@@ -1,3 +1,5 @@
+//! Tests of snapshot transfers: queueing, resuming, backpressure and failures.
+
 use super::*;
 use crate::transport::{CallError, NOT_TAKEN, OutgoingSnapshot, SnapshotData};
 use std::sync::atomic::{AtomicU64, Ordering::SeqCst};

@@ -1,3 +1,5 @@
+//! Tests of the transport over TLS, with matching and mismatched secrets.
+
 use super::*;
 use crate::transport::{CallError, OutgoingSnapshot, SnapshotData, ask};
 use crate::trust::{Keyring, SERVER_NAME, Secret, alpn};
