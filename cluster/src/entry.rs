@@ -28,31 +28,31 @@ const EFFECTS: u8 = 1;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Entry {
     pub fence: Fence,
-    /// Never goes back within a writer.
+    /// The group's clock, which never decreases for one writer.
     pub now_ns: i64,
-    /// Keys are relative to the replica; empty in an opening.
+    /// The operations, with keys relative to the replica. An entry that opens a view has none.
     pub ops: Vec<Op>,
 }
 
-/// Which view an entry comes from, and its place there.
+/// The fencing token of an entry: the view that it comes from, and its position in that view.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fence {
     /// The service's name.
     pub writer: String,
     /// Unique among all openings of this writer in this group, ever.
     pub epoch: u64,
-    /// 0 opens the view.
+    /// The sequence number within the view. Entry 0 opens it.
     pub n: u64,
 }
 
-/// Names a proposal on every replica, whatever place it gets in the log: epochs are random.
+/// Identifies a proposal on every replica, independently of its log index. It is unique because epochs are random.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub struct ProposalId {
     pub epoch: u64,
     pub n: u64,
 }
 
-/// An entry that does not decode. It was written by this program or a newer one: stop, never skip it.
+/// An entry could not be decoded. The node must stop, and must never skip the entry.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum EntryError {
     #[error("entry of version {0}; this program reads {VERSION}: upgrade it")]
@@ -82,7 +82,7 @@ impl Entry {
         out.freeze()
     }
 
-    /// Reads just that of an encoded entry.
+    /// Reads only the proposal id of an encoded entry.
     pub fn proposal_id(encoded: &[u8]) -> Option<ProposalId> {
         let [VERSION, _kind, writer, rest @ ..] = encoded else { return None };
         let mut rest = rest.get(usize::from(*writer)..)?;

@@ -3,25 +3,25 @@
 use crate::entry::Entry;
 use wire::ids::{GroupId, ReplicaId, Term};
 
-/// How a proposal ended. Told exactly once, after it is applied here or can no longer be.
+/// The outcome of a proposal. It is reported exactly once.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Settled {
-    /// On a quorum's disks, and in this node's rows.
+    /// The entry is on a quorum's disks and applied to this node's rows.
     Applied,
-    /// Without effect, now and for ever: refused, overwritten in the log, or fenced off (P1).
+    /// The entry has no effect and never will: it was rejected, overwritten in the log or fenced off (P1).
     NotRun,
-    /// Leadership went before the log could tell; it may yet be applied.
+    /// Leadership was lost before the outcome was known. The entry may still be applied.
     Unknown,
 }
 
-/// Nobody here can say what the group holds: not the leader, or cut off from the quorum.
+/// This node cannot confirm the group's state, because it does not lead or is cut off from the quorum.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotLeading;
 
 pub type Done = Box<dyn FnOnce(Settled) + Send>;
 pub type ReadDone = Box<dyn FnOnce(Result<(), NotLeading>) + Send>;
 
-/// One group's replicated log. Nothing here blocks; the callbacks run on the node's own threads and must not either.
+/// One group's replicated log. No method blocks. The callbacks run on the runtime's threads and must not block either.
 pub trait Group: Send + Sync + 'static {
     fn id(&self) -> GroupId;
 
@@ -31,7 +31,8 @@ pub trait Group: Send + Sync + 'static {
     /// The replica that leads, here or elsewhere, as far as this node's replica knows.
     fn leader(&self) -> Option<ReplicaId>;
 
-    /// The same as [`Group::leading`], if this node is also the only voter: then rows viewed before this is asked are linearizable.
+    /// Like [`Group::leading`], but only if this node is also the only voter. Rows read before the call are then
+    /// linearizable.
     fn sole(&self) -> Option<Term>;
 
     /// Appends `entry` if this node still leads in `term`. Proposals of one caller keep their order.

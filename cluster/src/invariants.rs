@@ -4,7 +4,7 @@
 
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// Two that lead a group in one term are the same replica.
+/// Checks that a group has at most one leader in a term.
 pub fn one_leader(group: GroupId, term: Term, known: ReplicaId, claims: ReplicaId) -> Result<(), String> {
     if known == claims {
         return Ok(());
@@ -12,7 +12,7 @@ pub fn one_leader(group: GroupId, term: Term, known: ReplicaId, claims: ReplicaI
     Err(format!("election safety: {group} in {term} is led by {known} and by {claims}"))
 }
 
-/// Only what is applied is flushed, only what is committed is applied, only what is in the log is committed.
+/// Checks that flushed ≤ applied ≤ committed ≤ last.
 pub fn indexes_in_order(flushed: Index, applied: Index, commit: Index, last: Index) -> Result<(), String> {
     if [flushed, applied, commit, last].is_sorted() {
         return Ok(());
@@ -20,7 +20,7 @@ pub fn indexes_in_order(flushed: Index, applied: Index, commit: Index, last: Ind
     Err(format!("out of order: flushed {flushed}, applied {applied}, committed {commit}, last {last}"))
 }
 
-/// A writer's clock never goes back from one entry to the next (P13). Nothing in meta lives by its marks.
+/// Checks that a writer's clock never decreases between entries (P13). Meta is exempt, because nothing there uses it.
 pub fn clock_never_falls(group: GroupId, writer: &str, before_ns: i64, now_ns: i64) -> Result<(), String> {
     if group == GroupId::META || before_ns <= now_ns {
         return Ok(());

@@ -9,19 +9,20 @@ use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 use wire::ids::NodeId;
 
-/// A node further from the median of the cluster's clocks serves nothing it leads.
+/// A node whose clock is further than this from the cluster's median does not serve the groups that it leads.
 pub const OFF_MS: i64 = 500;
-/// And one that was is back within this.
+/// A clock that was off counts as correct again within this distance.
 const BACK_MS: i64 = 250;
-/// So far from half of the nodes, ahead or behind, a start does not serve: half of the time for which a session is remembered.
+/// A starting node does not serve if it is this far from half of the nodes. It is half the time for which a session is
+/// remembered.
 const FAR_MS: i64 = 300_000;
-/// Samples kept of a peer: the one with the shortest way counts.
+/// The number of samples kept for each peer. The one with the shortest round trip is used.
 const SAMPLES_MAX: usize = 8;
-/// Clocks drift, and are set: what was measured before is of no use.
+/// Older samples are ignored, because clocks drift and are adjusted.
 const SAMPLE_MAX_AGE: Duration = Duration::from_secs(8);
 
-/// Four readings: of our clock when asking and hearing, of the peer's when asked and answering. Nanoseconds of wall time, but
-/// for `away`, which is measured by a clock that nobody sets.
+/// The readings of one request and its response. `asked` is our wall time, and `received` and `answered` are the
+/// peer's, all in nanoseconds. `away` is the round trip, measured with the monotonic clock.
 #[derive(Clone, Copy, Debug)]
 pub struct Exchange {
     pub asked: i64,
@@ -33,21 +34,21 @@ pub struct Exchange {
 #[derive(Clone, Copy, Debug)]
 struct Sample {
     at: Duration,
-    /// The peer's clock, less ours.
+    /// The peer's clock minus ours.
     offset: i64,
-    /// Up to so much more or less.
+    /// The uncertainty of `offset`, in either direction.
     within: i64,
 }
 
-/// How a node's clock stands among the others.
+/// How a node's clock compares with those of its peers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SkewStatus {
-    /// It has just started, and has heard of no other clock yet.
+    /// The node has just started and has not read another clock yet.
     Unknown,
     Fine,
-    /// This node's clock is so many milliseconds ahead of the median (behind, if less than 0).
+    /// The clock is this many milliseconds ahead of the median, or behind it if the value is negative.
     Off(i64),
-    /// Half of the nodes say something else by so much, and nobody can tell who is right.
+    /// Half of the nodes differ by this many milliseconds, and it is unknown which half is right.
     Unclear(i64),
 }
 
@@ -55,17 +56,17 @@ pub enum SkewStatus {
 pub struct Skew {
     peers: BTreeMap<NodeId, VecDeque<Sample>>,
     off: bool,
-    /// The clock it started on has passed [`Skew::standing`].
+    /// [`Skew::standing`] has accepted the clock since the start.
     agreed: bool,
 }
 
 impl Skew {
-    /// A peer answered; `now` is monotonic.
+    /// Records a peer's response. `now` is monotonic time.
     pub fn heard(&mut self, peer: NodeId, exchange: Exchange, now: Duration) {
         let Exchange { asked, received, answered, away } = exchange;
         let processing = answered.saturating_sub(received).max(0);
         let round_trip = i64::try_from(away.as_nanos()).unwrap_or(i64::MAX).saturating_sub(processing).max(0);
-        // Ours in the middle of the way, less theirs in the middle of their work.
+        // Compare our clock in the middle of the round trip with theirs in the middle of their processing.
         let ours = asked.saturating_add(i64::try_from(away.as_nanos()).unwrap_or(i64::MAX) / 2);
         let offset = (received / 2 + answered / 2).saturating_sub(ours);
         let samples = self.peers.entry(peer).or_default();
@@ -75,7 +76,7 @@ impl Skew {
         }
     }
 
-    /// Our own clock was set: what was measured against it is of no use.
+    /// Discards all samples, because our own clock has jumped.
     pub fn jumped(&mut self) {
         self.peers.clear();
     }
@@ -85,14 +86,17 @@ impl Skew {
         self.best(peer, now).map(|sample| sample.offset / 1_000_000)
     }
 
-    /// Whether any peer's clock is as ours.
+    /// Whether any peer's clock agrees with ours.
     pub fn has_match(&self, now: Duration) -> bool {
         self.peers.keys().filter_map(|peer| self.offset_ms(*peer, now)).any(|ms| ms.abs() <= BACK_MS)
     }
 
-    /// How ours stands among the clocks of `others`. A start has to be agreed with first: a running node follows a leap slowly, while one that began a
-    /// day ahead would end request ids and ring timers at once, and one a day behind would write ends that are over for all others.
-    /// `alone`: it is a group's only voter, which waits for nobody, but heeds what it hears.
+    /// Compares our clock with those of `others`.
+    ///
+    /// A node that has just started needs a peer's agreement first. A running node follows a jump slowly, but one that
+    /// starts a day ahead would expire request ids and fire timers at once, and one that starts a day behind would
+    /// write expiry times that have already passed for the others. If `alone` is set, the node is a group's only voter,
+    /// and then waits for no peer but still uses the samples that it has.
     pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
         let is_new = !self.agreed;
@@ -100,7 +104,7 @@ impl Skew {
         match self.compare_with_median(others, now) {
             SkewStatus::Off(ms) => SkewStatus::Off(ms),
             _ if waits && heard == 0 => SkewStatus::Unknown,
-            // Those a little behind it go on.
+            // Of two halves that differ slightly, the one that is behind keeps serving.
             SkewStatus::Unclear(ms) if (waits && ms > 0) || (is_new && ms.abs() > FAR_MS) => SkewStatus::Off(ms),
             standing => {
                 self.agreed = true;
@@ -109,27 +113,27 @@ impl Skew {
         }
     }
 
-    /// What the clocks of `others` make of ours. With as many on either side nobody yields: two that both stop are worse
-    /// than one that is wrong.
+    /// Compares our clock with the median. If the nodes are split evenly, neither half stops, because two stopped nodes
+    /// are worse than one wrong clock.
     fn compare_with_median(&mut self, others: &[NodeId], now: Duration) -> SkewStatus {
         self.peers.retain(|peer, _| others.contains(peer));
         if others.is_empty() {
             self.off = false;
             return SkewStatus::Fine;
         }
-        // Only what is certain: the part of each offset beyond what its way may have added.
+        // Use only the part of each offset that the round trip cannot explain.
         let certain =
             |sample: Sample| sample.offset.signum() * (sample.offset.abs() - sample.within).max(0) / 1_000_000;
         let mut apart: Vec<i64> = others.iter().filter_map(|peer| self.best(*peer, now)).map(certain).collect();
         if apart.is_empty() {
-            // Nobody is heard: nothing new is known.
+            // There are no samples, so the previous verdict stands.
             return if self.off { SkewStatus::Off(0) } else { SkewStatus::Fine };
         }
         apart.push(0);
         apart.sort_unstable();
         let (low, high) = (apart[(apart.len() - 1) / 2], apart[apart.len() / 2]);
         let (near, far) = if low.abs() <= high.abs() { (low, high) } else { (high, low) };
-        // Who was off needs to be back for certain.
+        // A clock that was off has to meet a stricter limit to count as correct again.
         self.off = if self.off { far.abs() > BACK_MS } else { near.abs() > OFF_MS };
         if self.off {
             return SkewStatus::Off(-far);
@@ -152,7 +156,7 @@ impl SkewStatus {
         matches!(self, SkewStatus::Fine | SkewStatus::Unclear(_))
     }
 
-    /// What an operator reads; `None`: nothing to say.
+    /// Returns a description for the operator, or `None` if there is no problem.
     pub fn says(self) -> Option<String> {
         let describe =
             |ms: i64| format!("{:.1} s {}", ms.abs() as f64 / 1000.0, if ms < 0 { "behind" } else { "ahead of" });

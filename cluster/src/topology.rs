@@ -4,17 +4,17 @@
 use serde::{Deserialize, Serialize};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// Groups of a new cluster, meta aside.
+/// The default number of groups in a new cluster, not counting meta.
 pub const GROUPS_DEFAULT: u16 = 16;
-/// The most a cluster can be made with.
+/// The most groups that a cluster can be created with.
 pub const GROUPS_MAX: u16 = 1024;
 
-/// Slot → group → replicas.
+/// Maps hash slots to groups, and groups to replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Topology {
-    /// One higher with every change.
+    /// Every change increments the version.
     pub version: u64,
-    /// Groups that own slots: ids 1 to this. Fixed when the cluster is made.
+    /// The number of groups that own slots. Their ids start at 1, and the number is fixed when the cluster is created.
     pub groups: u16,
     /// Where every group's replicas are, meta's too; always in order of group and replica.
     pub placed: Vec<Placement>,
@@ -22,25 +22,25 @@ pub struct Topology {
     pub next_replica: ReplicaId,
     /// The next node id; none is ever used twice either.
     pub next_node: NodeId,
-    /// How many replicas of each group there are, once there are as many nodes.
+    /// The number of replicas of each group, once there are enough nodes.
     pub replication: u8,
 }
 
-/// Replicas of each group, unless the founder was told otherwise.
+/// The default number of replicas of each group.
 pub const REPLICATION_DEFAULT: u8 = 3;
 
-/// What a replica is there for.
+/// Whether a replica is meant to stay in its group.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum ReplicaStage {
     /// It belongs to its group, or is about to.
     #[default]
     #[serde(rename = "Here")]
     Active,
-    /// It is about to leave its group, and goes once it has.
+    /// It is being removed from its group, and is deleted afterwards.
     Leaving,
 }
 
-/// One replica's place.
+/// The placement of one replica on a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Placement {
     pub group: GroupId,
@@ -79,7 +79,7 @@ impl Topology {
         self.placed[from..].iter().take_while(move |placed| placed.group == group)
     }
 
-    /// The node a group's replica is on. Asked for every message to another node.
+    /// Returns the node that holds a replica. It is called for every message to another node.
     pub fn node_of(&self, group: GroupId, replica: ReplicaId) -> Option<NodeId> {
         self.of(group).find(|placed| placed.replica == replica).map(|placed| placed.node)
     }

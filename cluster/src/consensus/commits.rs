@@ -11,21 +11,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::ids::GroupId;
 
-/// The longest that it waits, and the least between two times of telling.
+/// The longest that an announcement is delayed, and the shortest interval between two announcements.
 const WAIT: Duration = Duration::from_millis(10);
 
-/// Of the groups that are led here.
+/// The unannounced commits of the groups that this node leads.
 #[derive(Default)]
 pub(super) struct Commits {
-    /// Since when the followers' commit index is behind.
+    /// For each group, the time since which the followers' commit index has been out of date.
     unannounced: BTreeMap<GroupId, Duration>,
     proposing: BTreeSet<GroupId>,
-    /// Until then the node is not quiet: it has just told of commits.
+    /// Until this time the node does not count as idle, because it has just announced commits.
     quiet_from: Duration,
 }
 
 impl Commits {
-    /// After each turn of a replica.
+    /// Records the replica's state. The core calls this after each turn of the replica.
     pub(super) fn note(&mut self, replica: &Replica, now: Duration) {
         let (raft, group) = (&replica.node.raft, replica.group);
         if raft.state != StateRole::Leader || raft.prs().iter().len() == 1 {
@@ -48,13 +48,13 @@ impl Commits {
         self.proposing.remove(&group);
     }
 
-    /// When followers are told, unless entries do it first.
+    /// Returns when the next announcement is due, unless new entries make it unnecessary.
     pub(super) fn due(&self) -> Option<Duration> {
         let latest = *self.unannounced.values().min()? + WAIT;
         Some(if self.proposing.is_empty() { latest.min(self.quiet_from) } else { latest })
     }
 
-    /// The groups that wait no longer.
+    /// Removes and returns the groups whose announcement is due.
     pub(super) fn take_due(&mut self, now: Duration) -> Vec<GroupId> {
         if self.due().is_none_or(|due| now < due) {
             return Vec::new();

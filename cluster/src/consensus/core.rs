@@ -14,39 +14,40 @@ use std::time::Duration;
 use storage::log::LogBatch;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// A group's place on this node.
+/// The replica that this node has of a group.
 enum ReplicaEntry {
     Live(Box<Replica>),
-    /// Takes no part until it is destroyed (P17).
+    /// The replica takes no part in its group until it is destroyed (P17).
     Damaged(ReplicaId),
 }
 
-/// What a batch on its way carries of one replica.
+/// One replica's part of a log batch that is in flight.
 struct BatchMember {
     group: GroupId,
     replica: ReplicaId,
-    /// The term of the hard state in it.
+    /// The term of the hard state in the batch, if it has one.
     term: Option<Term>,
 }
 
-/// The consensus of one node. Pure: time is a [`Duration`] since any fixed moment, handed in, never going back.
+/// The consensus state of one node. The caller passes in the time, as a [`Duration`] since any fixed instant, and it
+/// must never decrease.
 pub struct Core {
     settings: Arc<Settings>,
     groups: BTreeMap<GroupId, ReplicaEntry>,
     touched: BTreeSet<GroupId>,
     commits: Commits,
-    /// Batches on their way to the disk, in order.
+    /// The log batches in flight, in order.
     batches: BTreeMap<BatchId, Vec<BatchMember>>,
     next_batch: BatchId,
-    /// Farewells of destroyed replicas, to go with this turn's batch.
+    /// Destroyed replicas whose logs this turn's batch will delete.
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
     rolled_back: Option<Damage>,
 }
 
 impl Core {
-    /// Opens all replicas of the node. A seed that contradicts itself is an error that names it: open that one as
-    /// [`LogHealth::Damaged`], or refuse to start (P17).
+    /// Opens all replicas of the node. An inconsistent seed is an error that names the replica. The caller must then
+    /// open that replica as [`LogHealth::Damaged`] or refuse to start (P17).
     pub fn open(settings: Settings, seeds: Vec<ReplicaSeed>, now: Duration) -> Result<Core, Damage> {
         let mut core = Core {
             next_tick: now + settings.tick,
@@ -65,12 +66,12 @@ impl Core {
         Ok(core)
     }
 
-    /// The log still knows a replica whose rows are gone for good: it is to forget it too.
+    /// Deletes the log of a replica whose rows have already been destroyed.
     pub fn forget(&mut self, replica: ReplicaId) {
         self.destroyed.push(replica);
     }
 
-    /// One turn of the loop. `now` was read after `inputs` were drained (Raft §1.1).
+    /// Runs one turn. The caller must read `now` after it has collected `inputs` (Raft §1.1).
     pub fn turn(&mut self, inputs: Vec<Input>, now: Duration, out: &mut Vec<Effect>) {
         for input in inputs {
             self.handle_input(input, now, out);
@@ -93,29 +94,30 @@ impl Core {
         self.append(&touched, out);
     }
 
-    /// A replica was found to have lost what it acknowledged, and takes no part any more. The others are on the same disk: the
-    /// node has to end, and all of them be replaced (P17).
+    /// Returns the damage if a replica has lost entries that it acknowledged. The other replicas share its disk, so the
+    /// node must stop and all of them must be replaced (P17).
     pub fn rolled_back(&self) -> Option<&Damage> {
         self.rolled_back.as_ref()
     }
 
-    /// When the next [`Input::Tick`] will count.
+    /// Returns the earliest time at which an [`Input::Tick`] takes effect.
     pub fn next_tick(&self) -> Duration {
         self.next_tick
     }
 
-    /// When a turn has something to do though nothing came in: at the next tick, or earlier.
+    /// Returns when a turn is needed even without input, which is at the next tick or earlier.
     pub fn next_turn(&self) -> Duration {
         self.commits.due().map_or(self.next_tick, |due| due.min(self.next_tick))
     }
 
-    /// The index at which a read may be served without a round, once it is applied: on a group of one always, else
-    /// only under a lease, which is off by default (Raft §6). `now` was read after the read arrived. `None`: use `Read`.
+    /// Returns the index at which a read may be served without a ReadIndex round, once that index is applied. A sole
+    /// voter needs no lease for this. Other leaders do, and leases are off by default (Raft §6). The caller must read
+    /// `now` after the read arrived, and use [`Input::Read`] if the result is `None`.
     pub fn lease(&self, group: GroupId, now: Duration) -> Option<Index> {
         self.live(group)?.lease(now, &self.settings)
     }
 
-    /// What this node's replica of the group looks like.
+    /// Returns the state of this node's replica of the group.
     pub fn view(&self, group: GroupId) -> Option<GroupView> {
         match self.groups.get(&group)? {
             ReplicaEntry::Live(replica) => Some(replica.view(&self.settings)),
@@ -151,7 +153,7 @@ impl Core {
         }
     }
 
-    /// The group's replica, which this turn will run the ready loop for.
+    /// Returns the group's replica, and marks it so that this turn runs its ready loop.
     fn touch(&mut self, group: GroupId) -> Option<&mut Replica> {
         match self.groups.get_mut(&group)? {
             ReplicaEntry::Live(replica) => {
@@ -265,7 +267,7 @@ impl Core {
         }
     }
 
-    /// Raft §1.6: in queue order, hard state first, then the readies and only then their messages.
+    /// Handles synced batches in queue order: first the hard state, then the readies, then their messages (Raft §1.6).
     fn synced(&mut self, id: BatchId, now: Duration, out: &mut Vec<Effect>) {
         let later = self.batches.split_off(&BatchId(id.0 + 1));
         for (batch, members) in std::mem::replace(&mut self.batches, later) {
@@ -280,7 +282,7 @@ impl Core {
         }
     }
 
-    /// One batch for all that this turn has to write.
+    /// Combines all writes of this turn into one batch.
     fn append(&mut self, touched: &BTreeSet<GroupId>, out: &mut Vec<Effect>) {
         let mut batch = LogBatch::default();
         let mut members = Vec::new();
@@ -304,7 +306,7 @@ impl Core {
         out.push(Effect::Append { id, batch, sync: if must_sync { Sync::Disk } else { Sync::Order } });
     }
 
-    /// A replica comes to this node. Said twice it changes nothing; a damaged seed takes its seat and no part.
+    /// Adds a replica to this node, unless its group already has one. A damaged replica is recorded but not run.
     fn open_replica(&mut self, seed: &ReplicaSeed, now: Duration) {
         if self.groups.contains_key(&seed.group) {
             tracing::debug!(group = %seed.group, replica = %seed.replica, "ignored a request to open a replica: the group already has one on this node");

@@ -7,43 +7,43 @@ use bytes::Bytes;
 use storage::log::{LogBatch, Start};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// Number of a log batch, dense from 1 in each life of the core.
+/// The sequence number of a log batch. It starts at 1 each time the core opens, and has no gaps.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct BatchId(pub u64);
 
 /// Whether a batch needs its own fsync.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sync {
-    /// Say `Synced` only after an fsync.
+    /// The driver reports `Synced` only after an fsync.
     Disk,
-    /// Nothing in it was promised to anyone: written in order is enough (Raft §1.5). An fsync does no harm.
+    /// No message depends on the batch, so it only has to be written in order (Raft §1.5). An fsync does no harm.
     Order,
 }
 
-/// One thing to do. Effects of one kind keep their order; different kinds may overlap.
+/// An action for the driver. Effects of the same kind must keep their order, but different kinds may overlap.
 #[derive(Clone, Debug)]
 pub enum Effect {
-    /// To the node that holds replica `to`. May be lost.
+    /// Send a message to the node that holds replica `to`. The message may be lost.
     Send { group: GroupId, to: ReplicaId, bytes: Bytes },
-    /// Write to the log; at most one a turn, over all replicas.
+    /// Write a batch to the log. A turn produces at most one, for all replicas together.
     Append { id: BatchId, batch: LogBatch, sync: Sync },
-    /// Committed and on our disk: bring it into the state, in order.
+    /// Apply these entries in order. They are committed and on this node's disk.
     Apply { group: GroupId, entries: Vec<Committed> },
     /// Make a staged generation the live one at `applied` with `conf`, sync, then delete the old one.
     Flip { group: GroupId, replica: ReplicaId, generation: Generation, applied: Start, conf: Conf },
     /// A staged snapshot came too late or twice: delete its rows.
     Discard { group: GroupId, generation: Generation },
-    /// Build a snapshot of the applied state as soon as `to`'s node has room for one, then say `SnapshotBuilt`.
+    /// Build a snapshot of the applied state when `to`'s node can receive it, then report `SnapshotBuilt`.
     Build { group: GroupId, to: ReplicaId },
-    /// Stream snapshot `snapshot` and `message` to `to`'s node; there it becomes `Staged`. Here say `SnapshotSent`.
+    /// Stream the snapshot and `message` to `to`'s node, where it arrives as `Staged`. Then report `SnapshotSent`.
     Stream { group: GroupId, to: ReplicaId, snapshot: SnapshotId, message: Bytes },
-    /// This snapshot is not asked for any more; streams under way may still read it.
+    /// The snapshot is no longer needed, although streams in flight may still read it.
     Release { group: GroupId, snapshot: SnapshotId },
-    /// The log in memory has grown past its bytes and only a flush of this group's state lets it shrink.
+    /// Flush this group's state, so that its log can be purged or a change of voters is durable.
     Flush { group: GroupId },
-    /// What became of a ticket.
+    /// Deliver the outcome of a request.
     Answer { ticket: Ticket, outcome: Outcome },
-    /// Role, term, leader or membership changed. Comes before the first `Apply` under it.
+    /// The role, term, leader or membership changed. This precedes the first `Apply` after the change.
     Role { group: GroupId, role: Role, term: Term, leader: Option<ReplicaId>, conf: Conf },
 }
 
@@ -53,35 +53,35 @@ pub struct Committed {
     pub index: Index,
     pub term: Term,
     pub what: EntryPayload,
-    /// The ticket under which it was proposed here, in this life, in this term. Answered when `Applied` covers it.
+    /// The ticket of the proposal, if this process proposed the entry. It is answered when `Applied` covers the entry.
     pub ticket: Option<Ticket>,
 }
 
-/// What a committed entry means.
+/// The content of a committed entry.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum EntryPayload {
-    /// A leader's first entry: only the index moves.
+    /// An empty entry, such as a leader's first. Only the applied index advances.
     Nothing,
     /// The bytes that were proposed.
     Entry(Bytes),
-    /// The membership from this entry on; goes into the same state batch (Raft §1.7).
+    /// The membership from this entry on. It must be written in the same state batch (Raft §1.7).
     Members(Conf),
 }
 
-/// What became of a ticket.
+/// The outcome of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// On a quorum's disk and applied here.
+    /// The entry is on a quorum's disks and applied on this node.
     Committed(Index),
-    /// Definitely not, and never will be.
+    /// The request did not take effect and never will.
     NotRun,
-    /// Nobody here can say: a snapshot skipped it, or the replica is gone.
+    /// This node cannot know the outcome, because a snapshot skipped the entry or the replica is gone.
     Unknown,
-    /// Read now: this index is applied here and no older than when the read came.
+    /// The read may proceed. This index is applied locally and covers all that was committed when the read arrived.
     ReadAt(Index),
-    /// Not this replica (in this term); definitely not run.
+    /// This replica does not lead in the given term, and the request did not take effect.
     NotLeader(Option<ReplicaId>),
-    /// A change of membership that may not be made (now); definitely not run.
+    /// The membership change is not allowed at present, and did not take effect.
     Refused(ChangeRejection),
 }
 
@@ -96,6 +96,6 @@ pub enum ChangeRejection {
     Behind,
     /// Too few of the voters that would stay have answered.
     NoQuorum,
-    /// It makes no sense in this membership (no such replica, already there, nobody left to vote).
+    /// The change is invalid in this membership: the replica is unknown or already present, or no voter would remain.
     Impossible,
 }

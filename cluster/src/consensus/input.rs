@@ -5,24 +5,24 @@ use super::seed::{Conf, ReplicaSeed};
 use bytes::Bytes;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// The caller's name for something it waits for; answered exactly once. Chosen by the driver, unique while open.
+/// Identifies a request, which is answered exactly once. The driver chooses it, and keeps it unique while it is open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Ticket(pub u64);
 
-/// One life of a replica's rows in the state engine (P16): rows live under (replica, generation).
+/// One version of a replica's rows in the state engine (P16). Rows are stored under (replica, generation).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Generation(pub u64);
 
-/// The driver's name for a snapshot it has built.
+/// The driver's id for a snapshot that it has built.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SnapshotId(pub u64);
 
-/// One thing that happened.
+/// An event or a request for the core.
 #[derive(Clone, Debug)]
 pub enum Input {
-    /// The timer rang. Ignored before [`super::Core::next_tick`]; missed ticks are dropped, never made up (Raft §1.3).
+    /// The timer fired. It is ignored before [`super::Core::next_tick`], and missed ticks are dropped (Raft §1.3).
     Tick,
-    /// A peer's message, as the peer's [`super::Effect::Send`] had it.
+    /// A message from a peer's [`super::Effect::Send`].
     Message { group: GroupId, to: ReplicaId, bytes: Bytes },
     /// Append `entry`, if this replica leads in exactly `term`; else [`super::Outcome::NotLeader`].
     Propose { group: GroupId, ticket: Ticket, entry: Bytes, term: Term },
@@ -30,29 +30,29 @@ pub enum Input {
     Read { group: GroupId, ticket: Ticket },
     /// This batch and all before it are on disk (or only written, for [`super::Sync::Order`]).
     Synced(BatchId),
-    /// The state shows everything up to `index`.
+    /// All entries up to `index` are applied.
     Applied { group: GroupId, index: Index },
     /// The state up to `index` is on disk.
     Flushed { group: GroupId, index: Index },
-    /// All chunks of a peer's snapshot lie in a new generation here (Raft §3: stage first, then step).
+    /// All chunks of a peer's snapshot are stored in a new generation (Raft §3).
     Staged(StagedSnapshot),
     /// The generation of [`super::Effect::Flip`] is the live one, on disk.
     Flipped { group: GroupId, generation: Generation },
-    /// A [`super::Effect::Stream`] ended: delivered and staged over there, or not.
+    /// A [`super::Effect::Stream`] ended. `ok` is true if the receiver staged the whole snapshot.
     SnapshotSent { group: GroupId, to: ReplicaId, ok: bool },
-    /// A snapshot for `to`, or its place in line, is alive: something of it was heard.
+    /// The snapshot transfer to `to`, whether queued or running, showed a sign of life.
     SnapshotMoved { group: GroupId, to: ReplicaId },
     /// The snapshot [`super::Effect::Build`] asked for.
     SnapshotBuilt(SnapshotHandle),
     /// Change the membership; see [`Change`].
     Change { group: GroupId, ticket: Ticket, change: Change },
-    /// Hand leadership to `to`. Giving up is silent; watch [`super::Effect::Role`] (Raft §4).
+    /// Transfer leadership to `to`. A failure is not reported, so watch [`super::Effect::Role`] (Raft §4).
     Transfer { group: GroupId, to: ReplicaId },
     /// Stop leading, if leading (P13: a leader whose clock cannot be trusted).
     StepDown { group: GroupId },
     /// A replica is placed on this node.
     Open(ReplicaSeed),
-    /// The replica is gone for good. Only meta says so, once a quorum of the new members has flushed its removal (Raft §4).
+    /// Destroy the replica. Meta orders this only after a quorum of the new members has flushed its removal (Raft §4).
     Destroy { group: GroupId, replica: ReplicaId },
 }
 
@@ -67,29 +67,29 @@ pub struct SnapshotHandle {
     pub conf: Conf,
 }
 
-/// A snapshot received whole and not yet live.
+/// A snapshot that has been received completely but is not live yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StagedSnapshot {
     pub group: GroupId,
     /// The replica it was sent to.
     pub replica: ReplicaId,
-    /// Where its rows lie.
+    /// The generation that holds its rows.
     pub generation: Generation,
     /// The message of [`super::Effect::Stream`].
     pub message: Bytes,
 }
 
-/// One change of membership; the next only when it is applied (Raft §4). The leader itself is never removed or demoted:
-/// hand leadership over first.
+/// A membership change. The next one is allowed only when this one is applied (Raft §4). The leader cannot be removed
+/// or demoted, so it must transfer leadership first.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Change {
-    /// A new replica begins to follow. The id must never have been used before.
+    /// Adds a learner. Its id must never have been used before.
     AddLearner(ReplicaId),
     /// A learner that has nearly caught up becomes a voter.
     Promote(ReplicaId),
     /// `out` leaves and the learner `into` votes in its place, through a joint configuration that ends by itself.
     Swap { into: ReplicaId, out: ReplicaId },
-    /// A voter only follows from now on.
+    /// A voter becomes a learner.
     Demote(ReplicaId),
     /// A voter or learner leaves. It goes on voting until [`Input::Destroy`] (Raft §4).
     Remove(ReplicaId),

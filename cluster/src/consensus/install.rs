@@ -15,7 +15,7 @@ use raft::eraftpb as pb;
 use storage::log::Start;
 use wire::ids::{Index, Term};
 
-/// A snapshot between the library's acceptance and its first durable log.
+/// A snapshot that raft-rs has accepted and whose log reset is not durable yet.
 pub(super) struct Install {
     pub(super) start: Start,
     generation: Generation,
@@ -24,9 +24,9 @@ pub(super) struct Install {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum InstallPhase {
-    /// The driver makes the generation live; every write of this group is held.
+    /// The driver is making the generation live. All writes of this group are held.
     Flipping,
-    /// The log's reset is under way in this batch.
+    /// The log reset is in flight in this batch.
     Resetting(BatchId),
 }
 
@@ -37,7 +37,7 @@ impl Install {
 }
 
 impl Replica {
-    /// All chunks lie here: now the message may be stepped. What the library does not take is thrown away.
+    /// Passes the message of a fully staged snapshot to raft-rs. If the library rejects it, its rows are discarded.
     pub(super) fn staged(&mut self, staged: StagedSnapshot, settings: &Settings, out: &mut Vec<Effect>) {
         let discard = Effect::Discard { group: self.group, generation: staged.generation };
         // Raft §3: no second snapshot while one installs.
@@ -57,7 +57,8 @@ impl Replica {
         }
     }
 
-    /// The ready that carries the snapshot: memory is the new log, the disks follow one after the other.
+    /// Handles the ready that carries a snapshot. The in-memory log is reset at once, and the two disks follow in
+    /// order.
     pub(super) fn begin_install(
         &mut self,
         metadata: &pb::SnapshotMetadata,
@@ -67,7 +68,7 @@ impl Replica {
         let start = Start { index: Index(metadata.index), term: Term(metadata.term) };
         let generation = self.staged_generation.take().expect("a snapshot is stepped only when staged");
         self.node.mut_store().reset(start);
-        // What this turn had to write before it goes after the reset or with it: never ahead of the flip.
+        // Earlier writes of this turn must go with the reset or after it, never before the flip.
         self.unsynced.hold(next_batch);
         let append = self.append.get_or_insert_with(|| empty_append(self.id));
         append.entries.clear();
@@ -79,7 +80,7 @@ impl Replica {
         out.push(Effect::Flip { group: self.group, replica: self.id, generation, applied: start, conf });
     }
 
-    /// The state engine has the new generation on disk: the held writes may go, the reset first.
+    /// Releases the held writes, with the reset first, now that the new generation is on disk.
     pub(super) fn flipped(&mut self, generation: Generation, next_batch: BatchId) {
         let Some(install) = self.install.as_mut().filter(|install| install.generation == generation) else { return };
         if install.phase == InstallPhase::Flipping {
@@ -88,7 +89,7 @@ impl Replica {
         }
     }
 
-    /// The log's reset is on disk too: the replica stands at the snapshot and may tick again.
+    /// Completes the installation once the log reset is on disk. The replica may then tick again.
     pub(super) fn finish_install(&mut self, synced: BatchId, out: &mut Vec<Effect>) {
         let done = |install: &mut Install| matches!(install.phase, InstallPhase::Resetting(batch) if batch <= synced);
         let Some(install) = self.install.take_if(done) else { return };

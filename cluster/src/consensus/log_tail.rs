@@ -9,16 +9,16 @@ use super::settings::Settings;
 use std::time::Duration;
 use storage::log::{Entry, EntryKind};
 
-/// What its log adds to its rows.
+/// The part of a replica's log that comes after its applied state.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogTail {
-    /// All of it, committed or not.
+    /// The unapplied entries, whether committed or not.
     pub entries: Vec<Entry>,
-    /// Who decides, from what is known to be committed on: more than one if a change may or may not have been.
+    /// The memberships that may be in force. There are several if it is unknown whether a change was committed.
     pub memberships: Vec<Conf>,
 }
 
-/// Checked, and repaired, as when the replica opens.
+/// Returns the unapplied tail of the log, after the same checks and repair as when a replica opens.
 pub fn unapplied_tail(seed: &ReplicaSeed) -> Result<LogTail, Damage> {
     let mut tail = LogTail { entries: Vec::new(), memberships: vec![seed.state.conf.clone()] };
     if recover(seed)?.repair.is_some() {
@@ -26,7 +26,7 @@ pub fn unapplied_tail(seed: &ReplicaSeed) -> Result<LogTail, Damage> {
     }
     let entries = seed.log.entries.iter().filter(|entry| entry.index > seed.state.applied);
     tail.entries = entries.cloned().collect();
-    // Never driven: it only works out what the changes make of the membership.
+    // This replica is never run. It only computes the membership after each change.
     let mut replica = Replica::open(seed, Duration::ZERO, &Settings::default())?;
     for entry in tail.entries.iter().filter(|entry| entry.kind != EntryKind::Normal) {
         let conf = replica.changed(&entry_from_log(entry.clone())).map_err(|why| Damage {

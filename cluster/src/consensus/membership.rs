@@ -19,7 +19,7 @@ fn single(replica: ReplicaId, kind: pb::ConfChangeType) -> pb::ConfChangeSingle 
     single
 }
 
-/// One step is a simple change; two go through a joint configuration that ends by itself (`Implicit`).
+/// One step is a simple change. Two go through a joint configuration that ends by itself (`Implicit`).
 fn to_raft(change: &Change) -> pb::ConfChangeV2 {
     use pb::ConfChangeType::{AddLearnerNode, AddNode, RemoveNode};
     let steps = match *change {
@@ -37,12 +37,12 @@ fn to_raft(change: &Change) -> pb::ConfChangeV2 {
 }
 
 impl Replica {
-    /// Votes, in either half of a joint membership: only a voter may lead or read (P26).
+    /// Whether this replica votes, in either half of a joint membership. Only a voter may lead or serve reads (P26).
     pub(super) fn may_lead(&self, settings: &Settings) -> bool {
         self.node.raft.promotable() || settings.mutants.has(Mutant::NonVoterLeads)
     }
 
-    /// `Err`: it is in no log.
+    /// Starts a membership change. After an error the change is in no log.
     pub(super) fn change(
         &mut self,
         ticket: Ticket,
@@ -63,7 +63,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Raft §4: the library says `Ok` and silently turns a change it refuses into an empty entry, so all is checked before.
+    /// Validates a change in advance, because raft-rs returns `Ok` for a change that it rejects and silently turns it
+    /// into an empty entry (Raft §4).
     pub(super) fn check(&self, change: &Change, settings: &Settings) -> Result<(), Outcome> {
         let raft = &self.node.raft;
         if raft.state != StateRole::Leader {
@@ -103,18 +104,18 @@ impl Replica {
         let (Change::Promote(newcomer) | Change::Swap { into: newcomer, .. }) = *change else { return Ok(()) };
         let near = raft.prs().get(newcomer.0).is_some_and(|peer| {
             let lag = raft.raft_log.last_index().saturating_sub(peer.matched);
-            // Whoever still needs a snapshot is not near, however short the log.
+            // A learner that still needs a snapshot has not caught up, however short the log is.
             let follows = peer.state != ProgressState::Snapshot && peer.matched + 1 >= raft.raft_log.first_index();
             follows && lag <= settings.promote_lag_max
         });
         if near { Ok(()) } else { Err(Outcome::Refused(ChangeRejection::Behind)) }
     }
 
-    /// A change is committed and on our disk: it is in force from here on, before anything behind it is handed out and
-    /// before `advance_apply_to` of its index, so that a joint configuration can leave by itself (Raft §1.7). Its
-    /// membership goes to the driver with the entry, into the same state batch (Raft §2).
+    /// Applies a committed membership change. This must happen before any later entry is emitted and before
+    /// `advance_apply_to` reaches its index, so that a joint configuration can end by itself (Raft §1.7). The driver
+    /// gets the new membership with the entry and writes both in one state batch (Raft §2).
     pub(super) fn apply_change(&mut self, entry: &pb::Entry, settings: &Settings) -> Conf {
-        // Raft §2: an error here means that membership and log disagree; going on would be luck.
+        // Raft §2: an error here means that the membership and the log disagree, and it is unsafe to continue.
         let conf = self.changed(entry).expect("a committed change fits the membership before it");
         if (&conf.voters, &conf.voters_outgoing) != (&self.conf.voters, &self.conf.voters_outgoing) {
             self.unflushed_voter_change = Some(entry.index);
@@ -124,7 +125,7 @@ impl Replica {
         conf
     }
 
-    /// What a change makes of the membership before it.
+    /// Applies a change to the membership in raft-rs and returns the result.
     pub(super) fn changed(&mut self, entry: &pb::Entry) -> Result<Conf, String> {
         let unread = |why: protobuf::ProtobufError| format!("it does not decode: {why}");
         let conf = match entry.get_entry_type() {
@@ -140,8 +141,8 @@ impl Replica {
         Ok(conf_from_raft(&conf.map_err(|why| why.to_string())?))
     }
 
-    /// Raft §4: a leader that is no voter (it was elected before it applied its own removal) panics at its next commit, or
-    /// answers reads without a quorum. It stops leading at once.
+    /// Steps down if this leader is no longer a voter, which happens when it was elected before it applied its own
+    /// removal. It would otherwise panic at its next commit, or answer reads without a quorum (Raft §4).
     fn step_down_unless_voter(&mut self, settings: &Settings) {
         if self.node.raft.state == StateRole::Leader && !self.may_lead(settings) {
             self.step_down();
@@ -155,8 +156,8 @@ impl Replica {
         }
     }
 
-    /// Hands leadership to a voter. Proposals are refused meanwhile; giving up is silent (Raft §4), after an election time-out
-    /// from the first word of it: said again, it is not begun anew.
+    /// Transfers leadership to a voter. Proposals are rejected in the meantime. The transfer is silently abandoned one
+    /// election timeout after the first request, and repeating the request does not restart it (Raft §4).
     pub(super) fn transfer(&mut self, to: ReplicaId) {
         let raft = &mut self.node.raft;
         if raft.state != StateRole::Leader || to == self.id || !raft.prs().conf().voters().contains(to.0) {
@@ -165,12 +166,12 @@ impl Replica {
         if raft.lead_transferee == Some(to.0) {
             let last = raft.raft_log.last_index();
             if raft.prs().get(to.0).is_some_and(|peer| peer.matched == last) {
-                // The word to begin was lost, or came when it could not.
+                // The earlier `MsgTimeoutNow` was lost, or arrived when the peer could not campaign.
                 raft.send_timeout_now(to.0);
             }
             return;
         }
-        // Raft §6: before the library may send `MsgTimeoutNow`.
+        // Raft §6: the lease must end before the library can send `MsgTimeoutNow`.
         self.forfeit_lease();
         self.node.transfer_leader(to.0);
     }

@@ -11,18 +11,18 @@ use std::collections::VecDeque;
 use storage::log::{Entry, Start};
 use wire::ids::{Index, ReplicaId, Term};
 
-/// What an entry costs beside its bytes.
+/// The memory that an entry uses in addition to its data.
 const ENTRY_OVERHEAD: usize = 128;
 
-/// The window of entries after `cut`. It answers for everything handed to the log, synced or not (Raft §1.4h).
+/// The entries after `cut`. They include everything that was handed to the log, synced or not (Raft §1.4).
 pub(super) struct Memory {
-    /// The point before the first entry; its term stays answerable for ever (Raft §1, `Storage`).
+    /// The position before the first entry. raft-rs may ask for its term at any time (Raft §1, `Storage`).
     cut: Start,
     entries: VecDeque<pb::Entry>,
     bytes: usize,
-    /// Asked for once, when the replica opens.
+    /// raft-rs reads this once, when the replica opens.
     initial: RaftState,
-    /// What a snapshot may be answered with; the library asks through `&self`.
+    /// The snapshot to answer with. It is in a `RefCell` because raft-rs asks through `&self`.
     pub(super) snapshot_cache: RefCell<SnapshotCache>,
 }
 
@@ -49,7 +49,7 @@ impl Memory {
         (index - self.cut.index.0 - 1) as usize
     }
 
-    /// Cuts everything at or behind the first of `entries`, then appends them (Raft §1.4f).
+    /// Truncates the log from the index of the first of `entries`, then appends them (Raft §1.4).
     pub(super) fn append(&mut self, entries: &[pb::Entry]) {
         let Some(first) = entries.first() else { return };
         assert!(
@@ -66,7 +66,7 @@ impl Memory {
         self.entries.extend(entries.iter().cloned());
     }
 
-    /// Forgets everything and begins again behind `start` (Raft §3, a snapshot).
+    /// Drops all entries and restarts the log after `start`, when a snapshot is installed (Raft §3).
     pub(super) fn reset(&mut self, start: Start) {
         self.cut = start;
         self.entries.clear();
@@ -87,7 +87,7 @@ impl Memory {
         point
     }
 
-    /// Forgets the entries up to and with `point`.
+    /// Drops the entries up to and including `point`.
     pub(super) fn purge(&mut self, point: Start) {
         while self.entries.front().is_some_and(|entry| entry.index <= point.index.0) {
             if let Some(entry) = self.entries.pop_front() {
@@ -107,7 +107,8 @@ impl Storage for Memory {
         Ok(self.initial.clone())
     }
 
-    /// At least one entry, however small `max_size` (Raft §1, `Storage`). Never "temporarily unavailable": all is here.
+    /// Returns at least one entry, however small `max_size` is (Raft §1, `Storage`). All entries are in memory, so none
+    /// is ever temporarily unavailable.
     fn entries(
         &self,
         low: u64,
@@ -153,7 +154,8 @@ impl Storage for Memory {
         Ok(self.last())
     }
 
-    /// Answers with the snapshot on the shelf if it fits, else notes the wish (Raft §3). The library asks again.
+    /// Returns the cached snapshot if it is suitable, and otherwise records the request. raft-rs will ask again
+    /// (Raft §3).
     fn snapshot(&self, request_index: u64, to: u64) -> raft::Result<pb::Snapshot> {
         let needed = request_index.max(self.cut.index.0);
         let found = self.snapshot_cache.borrow_mut().take_for(ReplicaId(to), needed);

@@ -3,23 +3,23 @@
 //! Without the feature `mutants`, a [`Mutants`] set is always empty and checking it costs nothing. The feature is off
 //! by default and in the released binary.
 
-/// One rule left out.
+/// A deliberate bug that disables one rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[repr(u8)]
 pub enum Mutant {
-    /// `on_persist_ready` and its messages before the fsync (Raft §1.6).
+    /// Calls `on_persist_ready` and sends its messages before the fsync (Raft §1.6).
     AckBeforeSync,
-    /// Only the persisted messages before the fsync (Raft §1.4g).
+    /// Sends the persisted messages before the fsync (Raft §1.4).
     MessagesBeforeSync,
     /// An empty ready is reported at once whatever is outstanding (Raft §1.6).
     EmptyShortcut,
-    /// Ticks, time-outs-now and second snapshots while one installs (Raft §3).
+    /// Allows ticks, `MsgTimeoutNow` and a second snapshot during an installation (Raft §3).
     TickInstalling,
     /// A lost snapshot is never reported (Raft §3).
     NoSnapshotDeadline,
     /// The log is purged up to the applied index (Raft §3).
     PurgeToApplied,
-    /// A leader that is no voter leads on (Raft §4).
+    /// A leader that is no longer a voter keeps leading (Raft §4).
     NonVoterLeads,
     /// A sole voter sends before its vote is durable (Raft §4).
     SoleVoterSends,
@@ -29,13 +29,13 @@ pub enum Mutant {
     PeersPropose,
     /// Read contexts repeat over restarts (Raft §5).
     RepeatedContexts,
-    /// Votes right after a start (Raft §6).
+    /// Grants votes immediately after a start (Raft §6).
     NoRefusal,
     /// A lease goes on after a transfer (Raft §6).
     LeaseAfterTransfer,
     /// Missed ticks are made up in a burst (Raft §6).
     TickDebt,
-    /// Leases half again as long (Raft §6).
+    /// Leases last 50 % too long (Raft §6).
     LeaseTooLong,
     /// The library's `batch_append`, which loses entries.
     BatchAppend,
@@ -53,7 +53,7 @@ pub struct Mutants {
 }
 
 impl Mutants {
-    /// Adds one; without the feature it changes nothing.
+    /// Enables a mutant. Without the feature `mutants` this does nothing.
     #[cfg_attr(not(feature = "mutants"), allow(unused_mut))]
     pub fn with(mut self, mutant: Mutant) -> Mutants {
         #[cfg(feature = "mutants")]
@@ -64,7 +64,7 @@ impl Mutants {
         self
     }
 
-    /// Whether the rule is left out.
+    /// Whether the mutant is enabled.
     #[inline]
     pub fn has(self, mutant: Mutant) -> bool {
         let _ = mutant;

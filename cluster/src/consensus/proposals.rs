@@ -9,11 +9,11 @@ use wire::ids::Index;
 /// A replica's tickets, from proposal to answer.
 #[derive(Default)]
 pub(super) struct Proposals {
-    /// In the log, not decided: (index, term).
+    /// Proposals that are in the log but not decided, by (index, term).
     open: BTreeMap<(u64, u64), Ticket>,
-    /// Committed and handed to the driver; answered when applied, in order of index.
+    /// Proposals that are committed and emitted, in index order. They are answered when applied.
     applying: VecDeque<(u64, Ticket)>,
-    /// The newest committed term: only a new one can refute proposals beyond its own index.
+    /// The newest committed term. Only a newer term can rule out proposals at later indexes.
     seen_term: u64,
 }
 
@@ -26,8 +26,8 @@ impl Proposals {
         self.open.insert((index, term), ticket);
     }
 
-    /// Entry (`index`, `term`) is committed. Ours if we proposed exactly it; any other proposal at this index, and any
-    /// of an older term behind it, can never be (log matching), so it is told `NotRun`.
+    /// Records that entry (`index`, `term`) is committed, and returns its ticket if this replica proposed it. By log
+    /// matching, another proposal at this index or a later one of an older term can never commit, and gets `NotRun`.
     pub(super) fn committed(&mut self, index: u64, term: u64, out: &mut Vec<Effect>) -> Option<Ticket> {
         let mine = self.open.remove(&(index, term));
         if let Some(ticket) = mine {
@@ -46,7 +46,7 @@ impl Proposals {
         mine
     }
 
-    /// The state shows everything up to `index`.
+    /// Answers the proposals up to `index`, which are now applied.
     pub(super) fn applied(&mut self, index: u64, out: &mut Vec<Effect>) {
         while self.applying.front().is_some_and(|(at, _)| *at <= index) {
             if let Some((at, ticket)) = self.applying.pop_front() {
@@ -55,7 +55,7 @@ impl Proposals {
         }
     }
 
-    /// A snapshot covers everything up to `index`: what was undecided there stays unknown (Raft §5).
+    /// Answers `Unknown` to the undecided proposals up to `index`, which a snapshot has skipped (Raft §5).
     pub(super) fn skipped(&mut self, index: u64, out: &mut Vec<Effect>) {
         self.open.retain(|(at, _), ticket| {
             let keep = *at > index;
@@ -66,7 +66,7 @@ impl Proposals {
         });
     }
 
-    /// The replica is gone.
+    /// Answers `Unknown` to all proposals, because the replica is gone.
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
         for ticket in std::mem::take(&mut self.open).into_values() {
             out.push(answer(ticket, Outcome::Unknown));

@@ -20,7 +20,7 @@ struct ReadRound {
     context: Vec<u8>,
     reads: Vec<PendingRead>,
     started: Duration,
-    /// Role and term it began under: any change of them may have dropped it silently (Raft §5).
+    /// The term and role in which the round began. A change of either may have dropped it silently (Raft §5).
     term: u64,
     role: StateRole,
 }
@@ -30,17 +30,17 @@ struct ReadRound {
 pub(super) struct Reads {
     waiting: Vec<PendingRead>,
     round: Option<ReadRound>,
-    /// Their index is known and not applied yet.
+    /// Reads whose index is known but not applied yet.
     confirmed: BTreeMap<u64, Vec<Ticket>>,
     rounds: u64,
 }
 
-/// Time in which no other replica leads, proven by a round of reads.
+/// A period in which no other replica can lead, as proven by a ReadIndex round.
 #[derive(Default)]
 pub(super) struct Lease {
     term: u64,
     until: Duration,
-    /// No lease in this term: leadership was, or may be, handed on (Raft §6).
+    /// No lease is valid in this term, because leadership was or may be transferred (Raft §6).
     pub(super) forfeited_in: Option<u64>,
 }
 
@@ -49,7 +49,7 @@ impl Reads {
         self.waiting.push(PendingRead { ticket, since: now });
     }
 
-    /// The state shows everything up to `index`.
+    /// Answers the confirmed reads up to `index`, which is now applied.
     pub(super) fn applied(&mut self, index: u64, out: &mut Vec<Effect>) {
         while let Some(entry) = self.confirmed.first_entry() {
             let at = *entry.key();
@@ -62,7 +62,7 @@ impl Reads {
         }
     }
 
-    /// The replica is gone: nothing was read.
+    /// Answers `NotRun` to all reads, because the replica is gone.
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
         let round = self.round.take().map(|round| round.reads).unwrap_or_default();
         let waiting = std::mem::take(&mut self.waiting);
@@ -79,7 +79,8 @@ impl Reads {
         }
     }
 
-    /// Raft §5: there is no notice of loss, so a deadline of our own; whoever waited too long hears that nothing was read.
+    /// Retries a round that is overdue, and answers `NotRun` to reads that have waited too long. raft-rs never reports
+    /// a lost round (Raft §5).
     pub(super) fn expire(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         if self.round.as_ref().is_some_and(|round| now >= round.started + settings.read_round_max) {
             self.return_round();
@@ -94,14 +95,15 @@ impl Reads {
     }
 }
 
-/// Unique over replicas and over restarts: a repeated one lets a late answer serve a stale read (P26).
+/// Returns a read context that is unique across replicas and restarts. A repeated context would let a late response
+/// serve a stale read (P26).
 fn context(replica: ReplicaId, boot: u64, round: u64, settings: &Settings) -> Vec<u8> {
     let boot = if settings.mutants.has(Mutant::RepeatedContexts) { 0 } else { boot };
     [replica.0, boot, round].iter().flat_map(|part| part.to_be_bytes()).collect()
 }
 
 impl Replica {
-    /// Begins a round for everything that waits, if none is under way and the library would not drop it.
+    /// Begins a round for all waiting reads, unless one is in flight or raft-rs would drop it.
     pub(super) fn start_round(&mut self, now: Duration, settings: &Settings) {
         let raft = &self.node.raft;
         let (term, role) = (raft.term, raft.state);
@@ -117,8 +119,9 @@ impl Replica {
             StateRole::Follower => raft.leader_id != raft::INVALID_ID,
             StateRole::Candidate | StateRole::PreCandidate => false,
         };
-        // A leader that has committed nothing of its term drops the question silently: whoever follows waits until it
-        // hears of a commit of that term, else it would wait for the round's deadline after every change of leaders.
+        // A leader that has committed nothing in its term drops the request silently. So a follower waits until it
+        // knows of a commit in that term. Otherwise reads would wait for the round's deadline after every change of
+        // leader.
         if !can_read || !raft.commit_to_current_term() {
             return;
         }
@@ -129,7 +132,7 @@ impl Replica {
         self.reads.round = Some(ReadRound { context, reads, started: now, term, role });
     }
 
-    /// An answer of the library; only the round under way is asked for, by its context.
+    /// Handles ReadIndex results. Only the one whose context matches the round in flight counts.
     pub(super) fn take_read_states(&mut self, states: Vec<ReadState>, settings: &Settings, out: &mut Vec<Effect>) {
         for state in states {
             let Some(round) = self.reads.round.take_if(|round| round.context == state.request_ctx) else { continue };
@@ -149,7 +152,7 @@ impl Replica {
         if raft.state != StateRole::Leader || !raft.commit_to_current_term() || !self.may_lead(settings) {
             return None;
         }
-        // A group of one: nobody else can lead, no time is trusted.
+        // A sole voter needs no lease, because no other replica can be elected.
         if raft.prs().is_singleton() {
             return Some(Index(raft.raft_log.committed));
         }
@@ -159,13 +162,15 @@ impl Replica {
         holds.then_some(Index(raft.raft_log.committed))
     }
 
-    /// Raft §6: after a transfer or a time-out-now a vote may pass every lease; none for the rest of this term.
+    /// Gives up the lease for the rest of this term. After a transfer or a `MsgTimeoutNow`, voters may grant a vote in
+    /// spite of a lease (Raft §6).
     pub(super) fn forfeit_lease(&mut self) {
         self.lease.forfeited_in = Some(self.node.raft.term);
     }
 }
 
-/// Raft §6: a voter's first tick may come at once, hence one tick less; clocks drift.
+/// The lease is one tick shorter than the election timeout, because a voter's first tick may come at once, and shorter
+/// again by the allowed clock drift (Raft §6).
 fn lease_length(settings: &Settings) -> Duration {
     let length = settings.tick * (settings.election_ticks as u32 - 1);
     let length = length.saturating_sub(settings.lease_drift.unwrap_or_default());

@@ -31,7 +31,7 @@ use std::time::Duration;
 use wire::ids::{Index, ReplicaId, Term};
 
 impl Replica {
-    /// Runs until nothing is ready (Raft §1.8). What it has to write gathers in `append`, to go with batch `forming`.
+    /// Processes readies until none is left (Raft §1.8). The writes collect in `append`, for batch `next_batch`.
     pub(super) fn process_ready(
         &mut self,
         now: Duration,
@@ -56,10 +56,10 @@ impl Replica {
     fn process_one_ready(&mut self, now: Duration, next_batch: BatchId, settings: &Settings, out: &mut Vec<Effect>) {
         let mut ready = self.node.ready();
         let number = ready.number();
-        // a. Note role and term.
+        // The steps are numbered as in the module header. Step 1.
         self.emit_role(out);
-        // b. A leader's messages leave at once, unless the hard state of this term is not durable here: a sole voter
-        //    wins and speaks in the same ready, and after a crash it would lead the same term again (Raft §4, P27).
+        // Step 2. A sole voter wins and sends in the same ready. If its messages left before its hard state is durable,
+        // it could lead the same term again after a crash (Raft §4, P27).
         let mut held = Vec::new();
         let messages = ready.take_messages();
         let term_is_durable = self.durable_term >= self.node.raft.term;
@@ -68,10 +68,10 @@ impl Replica {
         } else {
             held = messages;
         }
-        // c.
+        // Step 3.
         let states = ready.take_read_states();
         self.take_read_states(states, settings, out);
-        // d. to f. One atomic write: entries, cut and hard state, the hard state also when only `commit` moved (Raft §2).
+        // Steps 4 to 6. The hard state is written even if only `commit` changed (Raft §2).
         if !ready.snapshot().is_empty() {
             let metadata = ready.snapshot().get_metadata().clone();
             self.begin_install(&metadata, next_batch, out);
@@ -79,9 +79,9 @@ impl Replica {
         let committed = ready.take_committed_entries();
         let entries = ready.take_entries();
         self.write(&entries, ready.hs(), ready.must_sync());
-        // g. These leave only after the write is on disk (Raft §1.6).
+        // Step 7. These messages may be sent only after the write is on disk (Raft §1.6).
         held.append(&mut ready.take_persisted_messages());
-        // h. Memory answers for all of it; only now the library may go on.
+        // Step 8. raft-rs may advance only when the in-memory log has all new entries.
         self.node.mut_store().append(&entries);
         self.node.advance_append_async(ready);
         self.wait_for_sync(Pending { batch: None, number, messages: held }, now, next_batch, settings, out);
@@ -105,8 +105,9 @@ impl Replica {
         self.append_must_sync |= must_sync;
     }
 
-    /// Which write a ready waits for. P28: reporting one reports all before it, so one with nothing to write is
-    /// reported at once only if none is outstanding; else it waits with the newest.
+    /// Decides which batch a ready waits for. Reporting a ready as persisted also reports all earlier ones (P28). So a
+    /// ready with nothing to write is reported at once only if none is outstanding, and otherwise waits with the
+    /// newest.
     fn wait_for_sync(
         &mut self,
         mut pending: Pending,
@@ -137,13 +138,13 @@ impl Replica {
         }
     }
 
-    /// On disk: tell the library, and only then let the messages go (Raft §1.6).
+    /// Reports a ready as persisted, and only then sends its messages (Raft §1.6).
     fn report(&mut self, pending: Pending, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         self.node.on_persist_ready(pending.number);
         self.send(pending.messages, now, settings, out);
     }
 
-    /// Everything up to and with batch `id` is on disk.
+    /// Handles the notice that all batches up to and including `id` are on disk.
     pub(super) fn synced(&mut self, id: BatchId, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         for pending in self.unsynced.take_until(id) {
             self.report(pending, now, settings, out);
@@ -166,7 +167,7 @@ impl Replica {
         }
     }
 
-    /// e. Committed *and* persisted here (the library takes the minimum): to the state, in order.
+    /// Emits entries for applying, in order. raft-rs returns only entries that are committed and persisted locally.
     fn emit_committed(&mut self, committed: Vec<pb::Entry>, settings: &Settings, out: &mut Vec<Effect>) {
         let Some(last) = committed.last() else { return };
         assert!(

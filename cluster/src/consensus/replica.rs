@@ -29,7 +29,7 @@ pub(super) struct Replica {
     pub(super) node: RawNode<Memory>,
     pub(super) unsynced: Unsynced,
     pub(super) proposals: Proposals,
-    /// Asked for in this turn; they go into the log together when it settles.
+    /// The proposals of this turn. They are appended together when the ready loop runs.
     pub(super) queued_proposals: Vec<(Ticket, Term, Bytes)>,
     pub(super) reads: Reads,
     pub(super) lease: Lease,
@@ -37,39 +37,39 @@ pub(super) struct Replica {
     pub(super) conf: Conf,
     pub(super) shrink: Option<Shrink>,
     pub(super) outgoing: Outgoing,
-    /// A snapshot being made live: no tick, no time-out-now, no second one (Raft §3).
+    /// The snapshot being installed. Meanwhile ticks, `MsgTimeoutNow` and other snapshots are ignored (Raft §3).
     pub(super) install: Option<Install>,
-    /// Where the rows of a snapshot lie that was stepped and not yet taken from the library.
+    /// The generation of a snapshot that raft-rs has accepted but not yet returned in a ready.
     pub(super) staged_generation: Option<Generation>,
-    /// What is to be written; leaves with the turn's batch, or is held for a flip.
+    /// The pending write. It goes into this turn's batch, unless it is held for a flip.
     pub(super) append: Option<ReplicaAppend>,
     pub(super) append_must_sync: bool,
     /// The newest term whose hard state is on disk (P27).
     pub(super) durable_term: u64,
-    /// The commit index that its last entries, or `announce_commit`, took to the followers.
+    /// The commit index that was last sent to the followers, with entries or by `announce_commit`.
     pub(super) announced_commit: u64,
-    /// Handed to the driver.
+    /// The last index that was emitted to the driver for applying.
     pub(super) emitted: u64,
-    /// Shown by the state.
+    /// The last index that is applied.
     pub(super) applied: u64,
-    /// On the state's disk.
+    /// The last applied index that is on disk.
     pub(super) flushed: u64,
     flush_requested: bool,
-    /// Where the newest change of voters stands that the state has not been asked to keep.
+    /// The index of the newest change of voters for which no flush has been requested yet.
     pub(super) unflushed_voter_change: Option<u64>,
     /// Until then votes are refused (P25).
     pub(super) refuse_votes_until: Duration,
-    /// Elections this replica's time-outs began: they vary its next time-out (Raft §7).
+    /// The number of elections that this replica's timeouts began. It varies the next timeout (Raft §7).
     pub(super) campaigns: u64,
-    /// Not ticked yet in this life.
+    /// True until the first tick after opening.
     pub(super) fresh: bool,
-    /// Whom it had heard of, as leader, when the library last forgot that.
+    /// The peers that were active when raft-rs last reset its activity flags.
     pub(super) active_before: BTreeSet<u64>,
     emitted_role: Option<(Role, Term, Option<ReplicaId>, Conf)>,
 }
 
 impl Replica {
-    /// Raft §2: checked and repaired first; what the repair has to write goes with the first turn.
+    /// Checks and repairs the seed, then opens the replica. The first turn writes the repair (Raft §2).
     pub(super) fn open(seed: &ReplicaSeed, now: Duration, settings: &Settings) -> Result<Replica, Damage> {
         let recovered = recover(seed)?;
         let applied = seed.state.applied.0;
@@ -86,11 +86,11 @@ impl Replica {
             check_quorum: true,
             pre_vote: true,
             read_only_option: ReadOnlyOption::Safe,
-            // `commits` says when.
+            // The `commits` module decides when to announce a commit.
             skip_bcast_commit: true,
-            // The library merges entries into an empty append with another index: a follower then acknowledges what it
-            // does not have (found by seed 8; 0.7.0, `try_batching` with `is_continuous_ents`). So a turn's proposals are one message
-            // instead (`propose_all`).
+            // With batching, raft-rs 0.7.0 merges entries into an empty append that has another index (`try_batching`
+            // with `is_continuous_ents`), and a follower then acknowledges entries that it lacks. So `propose_all`
+            // combines a turn's proposals into one message instead.
             batch_append: settings.mutants.has(Mutant::BatchAppend),
             priority: 0,
             max_uncommitted_size: settings.uncommitted_bytes_max,
@@ -133,7 +133,7 @@ impl Replica {
         Some(ReplicaId(self.node.raft.leader_id)).filter(|leader| leader.0 != raft::INVALID_ID)
     }
 
-    /// These are this process's own counters: if they disagree, nothing it would answer can be trusted.
+    /// Panics if the replica's own indexes are out of order, because none of its answers could be trusted then.
     pub(super) fn assert_indexes(&self) {
         let log = &self.node.raft.raft_log;
         let (commit, last) = (Index(log.committed), Index(log.last_index()));
@@ -142,7 +142,7 @@ impl Replica {
         }
     }
 
-    /// The driver's word that the state shows everything up to `index`.
+    /// Handles the driver's notice that all entries up to `index` are applied.
     pub(super) fn applied(&mut self, index: Index, out: &mut Vec<Effect>) {
         // A flip may have overtaken it.
         if index.0 <= self.applied {
@@ -160,8 +160,9 @@ impl Replica {
         self.flush_voter_change(out);
     }
 
-    /// Who votes is kept as soon as the state shows it. A follower's log has the entry, but learns with its *next* write that
-    /// it is committed: killed in a quiet group, all would come back under the voters before, whose quorum may be gone for good.
+    /// Requests a flush as soon as a change of voters is applied. A follower's log records that the entry is committed
+    /// only with its next write. If an idle group were killed before that, all replicas would restart with the old
+    /// voters, whose quorum may be gone for good.
     fn flush_voter_change(&mut self, out: &mut Vec<Effect>) {
         if self.unflushed_voter_change.take_if(|index| *index <= self.applied).is_some() {
             out.push(Effect::Flush { group: self.group });
@@ -182,8 +183,8 @@ impl Replica {
         Some((append, std::mem::take(&mut self.append_must_sync)))
     }
 
-    /// Raft §3: the log is purged by bytes, only below what is *flushed* (else a crash leaves a log that begins behind the
-    /// state), and not under whoever catches up by a snapshot and needs what follows it, up to a limit.
+    /// Purges the log when it exceeds its byte limit (Raft §3). Only flushed entries are purged, or a crash would leave
+    /// a gap between the state and the log. Entries that a peer needs after a snapshot are retained, up to a limit.
     pub(super) fn trim(&mut self, settings: &Settings, out: &mut Vec<Effect>) {
         if self.node.store().bytes() <= settings.window_bytes_max || self.installing() {
             return;
@@ -204,7 +205,7 @@ impl Replica {
         }
     }
 
-    /// Tells the driver when role, term, leader or membership are not what it heard last.
+    /// Emits [`Effect::Role`] if the role, term, leader or membership has changed since the last one.
     pub(super) fn emit_role(&mut self, out: &mut Vec<Effect>) {
         let raft = &self.node.raft;
         let now = (role_of(raft.state), Term(raft.term), self.leader());
@@ -221,7 +222,7 @@ impl Replica {
         out.push(Effect::Role { group: self.group, role, term, leader, conf });
     }
 
-    /// Everything anyone waits for here is answered: the replica is gone.
+    /// Answers every pending request, because the replica is gone.
     pub(super) fn abandon(&mut self, out: &mut Vec<Effect>) {
         for ticket in self
             .queued_proposals
@@ -236,7 +237,7 @@ impl Replica {
         self.release_snapshots(out);
     }
 
-    /// The write that forgets the replica's log.
+    /// Returns the write that deletes the replica's log.
     pub(super) fn last_append(id: ReplicaId) -> ReplicaAppend {
         ReplicaAppend { destroy: true, ..empty_append(id) }
     }
@@ -246,7 +247,7 @@ impl Replica {
         self.durable_term = self.durable_term.max(term.map_or(0, |term| term.0));
     }
 
-    /// A snapshot is between its acceptance and its first durable log.
+    /// Whether a snapshot has been accepted and its log reset is not durable yet.
     pub(super) fn installing(&self) -> bool {
         self.install.is_some() || self.staged_generation.is_some()
     }

@@ -8,7 +8,7 @@ use raft::eraftpb as pb;
 use storage::log::{ReplicaAppend, Start};
 use wire::ids::{Index, ReplicaId, Term};
 
-/// A replica's log, ready to run on.
+/// A replica's log after it has been checked and repaired.
 pub(super) struct Recovered {
     pub(super) memory: Memory,
     /// What the repair still has to write, before anything else.
@@ -26,7 +26,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
         if entry.index.0 != before.index.0 + 1 {
             return Err(damaged(format!("entry {} follows {}", entry.index, before.index)));
         }
-        // Raft §1.4f: a tail left behind a cut shows as a term that falls.
+        // Raft §1.4: a stale tail that survived a truncation shows as a decreasing term.
         if entry.term < before.term {
             return Err(damaged(format!("at {} the term falls from {} to {}", entry.index, before.term, entry.term)));
         }
@@ -35,7 +35,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     if !log.entries.is_empty() && before.term > log.hard_state.term {
         return Err(damaged(format!("an entry of {} under a hard state of {}", before.term, log.hard_state.term)));
     }
-    // Raft §2: the library would panic; a log that lost what was known to be committed is a replaced replica.
+    // Raft §2: raft-rs would panic. A replica whose log lost committed entries must be replaced.
     if log.hard_state.commit > before.index {
         return Err(damaged(format!("commit {} lies behind the last entry {}", log.hard_state.commit, before.index)));
     }
@@ -46,7 +46,7 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     let mut hard_state = hard_state_from_log(&log.hard_state);
     let log_term = term_at(seed, applied.index);
     if log_term == Some(applied.term) {
-        // Raft §2: `applied` may be ahead of the kept commit; never clamp downwards.
+        // Raft §2: `applied` may be ahead of the stored commit index, which must never be lowered.
         hard_state.commit = hard_state.commit.max(applied.index.0);
         let entries = log.entries.iter().cloned().map(entry_from_log).collect();
         let memory = Memory::new(log.start, entries, hard_state, &seed.state.conf);
@@ -61,9 +61,10 @@ pub(super) fn recover(seed: &ReplicaSeed) -> Result<Recovered, Damage> {
     Ok(reset_to_state(seed, applied, hard_state))
 }
 
-/// The flip is on disk and the log's reset is not (Raft §2): the log begins again at the state; term and vote stay.
+/// Restarts the log at the applied state, after a crash between a flip and its log reset. The term and vote are
+/// preserved (Raft §2).
 fn reset_to_state(seed: &ReplicaSeed, applied: Start, mut hard_state: pb::HardState) -> Recovered {
-    // The snapshot's message may have brought a newer term, held back with the reset: no vote was given in it.
+    // The snapshot may have brought a newer term that was held back with the reset. No vote was given in that term.
     if hard_state.term < applied.term.0 {
         hard_state.term = applied.term.0;
         hard_state.vote = 0;
@@ -90,7 +91,7 @@ fn term_at(seed: &ReplicaSeed, index: Index) -> Option<Term> {
     seed.log.entries.get(offset as usize).map(|entry| entry.term)
 }
 
-/// A write of nothing, to be filled.
+/// Returns an empty write for the caller to fill.
 pub(super) fn empty_append(replica: ReplicaId) -> ReplicaAppend {
     ReplicaAppend { replica, reset: None, entries: Vec::new(), hard_state: None, purge: None, destroy: false }
 }

@@ -19,13 +19,13 @@ impl Replica {
         }
     }
 
-    /// `Err`: the message proves that this replica has lost an entry (P17).
+    /// Returns an error if the message proves that this replica has lost an entry (P17).
     pub(super) fn check_rollback(&self, message: &pb::Message) -> Result<(), Damage> {
         let (raft, commit) = (&self.node.raft, message.commit);
         if message.get_msg_type() != MsgHeartbeat || message.term < raft.term || commit <= raft.raft_log.committed {
             return Ok(());
         }
-        // 0: the leader has purged that entry, or is an older program.
+        // A term of 0 means that the leader has purged the entry or runs an older release.
         let same = message.log_term == 0 || raft.raft_log.match_term(commit, message.log_term);
         if commit <= raft.raft_log.last_index() && same {
             return Ok(());

@@ -9,16 +9,16 @@ use wire::ids::{GroupId, Index, ReplicaId, Term};
 pub struct Conf {
     pub voters: Vec<ReplicaId>,
     pub learners: Vec<ReplicaId>,
-    /// The voters being left behind, while two memberships decide together.
+    /// The old voters during a joint configuration.
     pub voters_outgoing: Vec<ReplicaId>,
-    /// Who becomes a learner when the outgoing voters are let go.
+    /// The replicas that become learners when the joint configuration ends.
     pub learners_next: Vec<ReplicaId>,
     /// The joint phase ends by itself.
     pub auto_leave: bool,
 }
 
 impl Conf {
-    /// The membership a group is founded with.
+    /// Returns a membership that has only these voters.
     pub fn of_voters(voters: impl IntoIterator<Item = ReplicaId>) -> Conf {
         let mut voters: Vec<_> = voters.into_iter().collect();
         voters.sort_unstable();
@@ -40,7 +40,8 @@ impl Conf {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LogHealth {
     Whole,
-    /// Something it had promised may be gone: it never votes, acknowledges or leads again; meta replaces it.
+    /// The log may have lost acknowledged data. The replica never votes, acknowledges or leads again, and meta replaces
+    /// it.
     Damaged,
 }
 
@@ -63,7 +64,7 @@ pub struct LogSeed {
     pub hard_state: HardState,
 }
 
-/// What the state engine recovered: all three from one batch (Raft §2).
+/// What the state engine recovered. All three fields come from one batch (Raft §2).
 #[derive(Clone, Debug, Default)]
 pub struct StateSeed {
     /// The flushed applied index.
@@ -73,20 +74,20 @@ pub struct StateSeed {
 }
 
 impl ReplicaSeed {
-    /// A founding member of a new group: state at (1, 1) and an empty log that the core cuts there (Raft §2, bootstrap).
-    /// The driver writes the same `state` durably before it opens the replica.
+    /// Returns the seed of an initial member of a new group. Its state is at index 1 and term 1, and the core starts
+    /// its empty log there (Raft §2). The driver must write the same `state` durably before it opens the replica.
     pub fn founder(group: GroupId, replica: ReplicaId, voters: impl IntoIterator<Item = ReplicaId>) -> ReplicaSeed {
         let state = StateSeed { applied: Index(1), applied_term: Term(1), conf: Conf::of_voters(voters) };
         ReplicaSeed { group, replica, log: LogSeed::default(), state, health: LogHealth::Whole }
     }
 
-    /// A replica that joins a group: it knows nothing, not even the members, until a snapshot comes.
+    /// Returns the seed of a replica that joins a group. It does not even know the members until a snapshot arrives.
     pub fn joiner(group: GroupId, replica: ReplicaId) -> ReplicaSeed {
         ReplicaSeed { group, replica, log: LogSeed::default(), state: StateSeed::default(), health: LogHealth::Whole }
     }
 }
 
-/// A replica whose log and state cannot both be true. It must not vote: open it as [`LogHealth::Damaged`].
+/// A replica whose log and state contradict each other. It must not vote, so open it as [`LogHealth::Damaged`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("group {group}, replica {replica}: {what}")]
 pub struct Damage {

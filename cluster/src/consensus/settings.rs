@@ -3,46 +3,47 @@
 use super::mutants::Mutants;
 use std::time::Duration;
 
-/// Settings of a node's core. The defaults are Raft §1's; tests make them smaller.
+/// The settings of a node's core. The defaults are those of Raft §1, and tests use smaller values.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Which life of the node this is; never the same twice (its incarnation). Makes read contexts unique (P26).
+    /// The node's incarnation, which is never reused. It makes read contexts unique (P26).
     pub boot: u64,
-    /// Spreads election time-outs; replicas differ under the same seed.
+    /// The seed of the election timeouts. Replicas get different timeouts from the same seed.
     pub seed: u64,
     pub tick: Duration,
     /// Shortest election time-out, in ticks; the longest is twice that.
     pub election_ticks: usize,
     pub heartbeat_ticks: usize,
-    /// A ReadIndex round that has not answered by then is asked again under a new context (Raft §5).
+    /// A ReadIndex round that takes longer is retried with a new context (Raft §5).
     pub read_round_max: Duration,
     /// A read that found no index by then is answered `NotRun`.
     pub read_max: Duration,
-    /// A snapshot of which nothing was heard for so long, be it in line or on its way, is reported as failed (Raft §3); for so
-    /// long the log waits for one that broke off to be gone on with.
+    /// A queued or running snapshot transfer that shows no progress for this long is reported as failed (Raft §3). The
+    /// log is also retained this long for an interrupted transfer to resume.
     pub snapshot_max: Duration,
-    /// The same for one that was delivered: its rows are there, and to stand on them takes a flip and an fsync. Its
-    /// receiver may have been killed in between.
+    /// The same limit for a delivered snapshot, which only needs a flip and an fsync to be installed. Its receiver may
+    /// have been killed in between.
     pub install_max: Duration,
-    /// Whether a leader may propose its own removal. Never in the product (Raft §4); the simulation hunts what follows.
+    /// Whether a leader may propose its own removal. Only the simulator enables this, to test the consequences
+    /// (Raft §4).
     pub leader_may_leave: bool,
     /// How far behind a learner may be and still be promoted, in entries (Raft §4).
     pub promote_lag_max: u64,
-    /// Log bytes kept in memory for one replica before it asks to purge; it keeps half.
+    /// When a replica's in-memory log exceeds this many bytes, it is purged down to half of that.
     pub window_bytes_max: usize,
-    /// Log bytes kept for one replica's sake of peers that catch up by a snapshot. Beyond them they begin again.
+    /// The most log bytes that a replica retains for peers that catch up from a snapshot. Beyond that they start over.
     pub held_bytes_max: usize,
     /// Entry bytes in one message to a peer.
     pub message_bytes_max: u64,
     pub messages_in_flight_max: usize,
     /// Entry bytes handed to one `Apply` (finite, Raft §1).
     pub apply_bytes_max: u64,
-    /// Proposed and not committed bytes; beyond them a proposal is `NotRun`.
+    /// The most bytes that may be proposed but uncommitted. Further proposals get `NotRun`.
     pub uncommitted_bytes_max: u64,
-    /// `Some(drift over one lease)` answers [`super::Core::lease`]; `None` (the default) never does on a group of
-    /// several voters: leases stay off until the directed hunts run in CI (Raft §6).
+    /// The allowed clock drift over one lease. `None`, the default, disables leases in groups with several voters. They
+    /// stay off until the directed lease simulations run in CI (Raft §6).
     pub lease_drift: Option<Duration>,
-    /// Wrong turns, for the harness alone.
+    /// Deliberate bugs, for tests only.
     pub mutants: Mutants,
 }
 

@@ -12,12 +12,12 @@ use super::settings::Settings;
 use std::time::Duration;
 use wire::ids::ReplicaId;
 
-/// A change that waits for those who stay.
+/// A change that waits until a quorum of the remaining voters has responded.
 pub(super) struct Shrink {
     pub ticket: Ticket,
     change: Change,
     leaver: ReplicaId,
-    /// Of the empty entry.
+    /// The index of the empty entry.
     index: u64,
     until: Duration,
 }
@@ -41,7 +41,7 @@ impl Replica {
         Ok(())
     }
 
-    /// Proposes the change once enough have answered. Gives up when its time is over, or this replica leads no more.
+    /// Proposes the change once enough voters have responded. Gives up at the deadline, or when leadership is lost.
     pub(super) fn finish_shrink(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         let Some(shrink) = self.shrink.take() else { return };
         let done = match self.check(&shrink.change, settings) {

@@ -15,17 +15,18 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::ReplicaId;
 
-/// The one snapshot kept for whoever needs it.
+/// The one built snapshot that is kept for any peer that needs it.
 #[derive(Default)]
 pub(super) struct SnapshotCache {
     built: Option<SnapshotHandle>,
-    /// Who asked last, when nothing on the shelf fitted.
+    /// The peer that last needed a snapshot when the cached one was unsuitable.
     wanted: Option<ReplicaId>,
     retired: Vec<SnapshotId>,
 }
 
 impl SnapshotCache {
-    /// A snapshot for `to` that reaches `needed`; it must contain `to`, else the receiver would ignore it (Raft §3).
+    /// Returns a snapshot that reaches index `needed`. Its membership must contain `to`, or the receiver would ignore
+    /// it (Raft §3).
     pub(super) fn take_for(&mut self, to: ReplicaId, needed: u64) -> Option<pb::Snapshot> {
         let fits = |handle: &&SnapshotHandle| handle.index.0 >= needed && handle.conf.contains(to);
         let Some(handle) = self.built.as_ref().filter(fits) else {
@@ -37,7 +38,7 @@ impl SnapshotCache {
         metadata.index = handle.index.0;
         metadata.term = handle.term.0;
         metadata.set_conf_state(conf_to_raft(&handle.conf));
-        // Travels inside this process only: it names the snapshot to stream and is cut out before sending.
+        // The data is only the id of the snapshot to stream, and is removed before the message is sent.
         snapshot.data = Bytes::copy_from_slice(&handle.id.0.to_be_bytes());
         Some(snapshot)
     }
@@ -47,36 +48,37 @@ impl SnapshotCache {
     }
 }
 
-/// A peer that catches up by a snapshot: until it lacks next to nothing.
+/// A peer that is catching up from a snapshot. It is tracked until it has nearly the whole log.
 struct PeerTransfer {
-    /// The log behind this is kept for it: where its snapshot ends, later how far it has come. `None`: no longer.
+    /// The log after this index is retained for the peer. It starts at the snapshot's index and follows the peer's
+    /// progress. It is `None` once the log has grown too long to retain.
     hold: Option<u64>,
     index: u64,
-    /// Something has to be heard of it by then.
+    /// The transfer must show progress by this time.
     deadline: Duration,
-    /// It was delivered: the peer has to stand on it by then.
+    /// Once the snapshot is delivered, the peer must have installed it by this time.
     install_deadline: Option<Duration>,
 }
 
-/// A replica's snapshots on their way out.
+/// A replica's outgoing snapshots.
 #[derive(Default)]
 pub(super) struct Outgoing {
-    /// One is to be built for this peer, which has to be heard of by then.
+    /// The peer for which a snapshot is being built, and the deadline for progress.
     building: Option<(ReplicaId, Duration)>,
-    /// When the snapshot on the shelf came.
+    /// When the cached snapshot was built.
     built_at: Duration,
     streams: BTreeMap<ReplicaId, PeerTransfer>,
-    /// The log outgrew what may be kept before those it was kept for had caught up.
+    /// The log exceeded its retention limit before the peers had caught up.
     outrun: bool,
 }
 
 impl Outgoing {
-    /// The log must not be purged beyond this: somebody needs what follows.
+    /// Returns the index beyond which the log must not be purged, because a peer needs the later entries.
     pub(super) fn hold(&self) -> Option<u64> {
         self.streams.values().filter_map(|stream| stream.hold).min()
     }
 
-    /// The log is too long to be kept any longer.
+    /// Stops retaining the log for peers, because it has grown too long.
     pub(super) fn release_holds(&mut self) {
         for stream in self.streams.values_mut() {
             self.outrun |= stream.hold.take().is_some();
@@ -92,8 +94,8 @@ impl Outgoing {
         }
     }
 
-    /// See [`super::GroupView::pressure`]. Once outrun it is greatest until everybody has caught up: otherwise the next
-    /// snapshot would be outrun as well.
+    /// See [`super::GroupView::pressure`]. After the retention limit was exceeded, the pressure stays at its maximum
+    /// until all peers have caught up. Otherwise the writes would outrun the next snapshot too.
     pub(super) fn pressure(&self, log_bytes: usize, settings: &Settings) -> u8 {
         match (self.streams.is_empty(), self.outrun) {
             (true, _) => 0,
@@ -104,7 +106,7 @@ impl Outgoing {
 }
 
 impl Replica {
-    /// The library's message becomes a stream: its data is the name of the snapshot, which stays here.
+    /// Turns a snapshot message of raft-rs into an [`Effect::Stream`]. The message's data holds the snapshot's id.
     pub(super) fn stream(
         &mut self,
         mut message: pb::Message,
@@ -124,7 +126,7 @@ impl Replica {
         out.push(Effect::Stream { group: self.group, to, snapshot: SnapshotId(u64::from_be_bytes(name)), message });
     }
 
-    /// Asks for a build if the library wished for one.
+    /// Emits [`Effect::Build`] if raft-rs asked for a snapshot that is not cached.
     pub(super) fn request_snapshot_build(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
         if let Some(to) = snapshot_cache.wanted.take()
@@ -139,7 +141,7 @@ impl Replica {
 
     pub(super) fn snapshot_built(&mut self, handle: SnapshotHandle, now: Duration, settings: &Settings) {
         if let Some((to, _)) = self.outgoing.building.take() {
-            // The log waits already while the library makes up its mind to send it.
+            // Retain the log already, although raft-rs has not decided to send the snapshot yet.
             let (index, deadline) = (handle.index.0, now + settings.snapshot_max);
             let stream = PeerTransfer { hold: Some(index), index, deadline, install_deadline: None };
             self.outgoing.streams.entry(to).or_insert(stream);
@@ -148,13 +150,14 @@ impl Replica {
         let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();
         snapshot_cache.retire();
         snapshot_cache.built = Some(handle);
-        // A wish of this very turn was for this one. Asked for again, its place in line would be taken up by the stream, nothing
-        // would be built, and everybody else's wishes would wait for the deadline.
+        // This snapshot satisfies any request made in this turn. If it were requested again, the stream would take the
+        // request's place in the queue, nothing would be built, and other peers' requests would wait for the deadline.
         snapshot_cache.wanted = None;
     }
 
-    /// The stream ended. Delivered is not installed: the peer's own acknowledgement ends it, or a shorter deadline. Broken off
-    /// is not lost: the snapshot and the log behind it are kept a while, to go on with.
+    /// Handles the end of a stream. A delivered snapshot is not installed yet: the peer's acknowledgement or a shorter
+    /// deadline ends the transfer. After an interruption, the snapshot and the log after it are kept for a while so
+    /// that the transfer can resume.
     pub(super) fn snapshot_sent(&mut self, to: ReplicaId, ok: bool, now: Duration, settings: &Settings) {
         self.outgoing.building.take_if(|(of, _)| *of == to);
         self.outgoing.moved(to, now + settings.snapshot_max);
@@ -175,7 +178,7 @@ impl Replica {
         self.outgoing.streams.retain(|to, stream| {
             let Some(peer) = progress.get(to.0).filter(|_| leads) else { return false };
             let waits = peer.state == ProgressState::Snapshot;
-            // It stands on the snapshot: what it needs is what comes behind.
+            // The peer has installed the snapshot, and now needs only the entries after its matched index.
             if !waits && peer.matched > stream.index {
                 stream.hold = stream.hold.map(|_| peer.matched);
                 stream.index = peer.matched;
@@ -185,7 +188,7 @@ impl Replica {
             if !waits {
                 stream.install_deadline = None;
             } else if peer.committed_index >= peer.pending_snapshot {
-                // Its acknowledgement was lost; its answers to heartbeats tell as much.
+                // The peer's acknowledgement was lost, but its heartbeat responses show that it has the snapshot.
                 installed.push(*to);
             } else if over || stream.install_deadline.take_if(|by| now >= *by).is_some() {
                 late.push(*to);
@@ -208,7 +211,7 @@ impl Replica {
         }
     }
 
-    /// The replica is gone: so are its snapshots.
+    /// Releases all snapshots, because the replica is gone.
     pub(super) fn release_snapshots(&mut self, out: &mut Vec<Effect>) {
         let group = self.group;
         let mut snapshot_cache = self.node.store().snapshot_cache.borrow_mut();

@@ -26,7 +26,8 @@ pub fn brings_entries(bytes: &Bytes) -> bool {
 }
 
 impl Replica {
-    /// A peer's message. Errors of the library are not failures: a late answer of a removed replica, a local kind.
+    /// Handles a peer's message. Errors from raft-rs are ignored: they mean a late response from a removed replica, or
+    /// a message type that is only valid locally.
     pub(super) fn step(
         &mut self,
         to: ReplicaId,
@@ -46,17 +47,18 @@ impl Replica {
         let dropped = match message.get_msg_type() {
             // A follower would forward it silently, `Ok(())` without an index (Raft §1.2).
             MsgPropose => !mutants.has(Mutant::PeersPropose),
-            // Only our own side asks for a transfer.
+            // Only this node may request a transfer of its leadership.
             MsgTransferLeader => true,
-            // Comes through `Staged`, with its rows (Raft §3).
+            // A snapshot arrives through `Staged`, together with its rows (Raft §3).
             MsgSnapshot => true,
-            // P25: whoever just started may have granted a lease in the life before. Not that of a leader that hands
-            // over: it has none any more (Raft §6), and such votes pass every lease anyway.
+            // P25: a replica that has just started may have granted a lease before its restart. A vote for a leadership
+            // transfer is exempt, because that leader has given up its lease (Raft §6) and such votes bypass leases
+            // anyway.
             MsgRequestVote | MsgRequestPreVote => {
                 let handed_over = message.context == *raft::CAMPAIGN_TRANSFER;
                 now < self.refuse_votes_until && !handed_over && !mutants.has(Mutant::NoRefusal)
             }
-            // Raft §3, §4: it would campaign.
+            // Raft §3, §4: this message starts a campaign.
             MsgTimeoutNow => self.must_not_campaign(settings),
             MsgAppend | MsgHeartbeat => self.is_of_second_leader(&message),
             _ => false,
@@ -72,7 +74,8 @@ impl Replica {
         Ok(())
     }
 
-    /// Somebody has forgotten a vote. It need not be this replica, which goes on with the leader it has.
+    /// Whether the message comes from a second leader of this term. Then some replica has forgotten a vote. It need not
+    /// be this one, which keeps following the leader that it knows.
     fn is_of_second_leader(&self, message: &pb::Message) -> bool {
         let Some(known) = self.leader().filter(|_| message.term == self.node.raft.term) else { return false };
         let checked = one_leader(self.group, Term(message.term), known, ReplicaId(message.from));
@@ -83,8 +86,9 @@ impl Replica {
             .is_err()
     }
 
-    /// Raft §3: between accepting a snapshot and applying it any campaign panics. Raft §4: so does one of a follower left as sole
-    /// voter before its tail is synced. A *leader* with an unsynced tail ticks on: its learners need its heartbeats.
+    /// Whether a campaign would panic in raft-rs. It would during a snapshot installation (Raft §3), and in a follower
+    /// that became the sole voter before its log was synced (Raft §4). A leader with an unsynced log keeps ticking,
+    /// because its learners need heartbeats.
     fn must_not_campaign(&self, settings: &Settings) -> bool {
         if self.installing() && !settings.mutants.has(Mutant::TickInstalling) {
             return true;
@@ -94,14 +98,14 @@ impl Replica {
         sole && raft.raft_log.persisted < raft.raft_log.last_index() && !settings.mutants.has(Mutant::SoleVoterTicks)
     }
 
-    /// At most one a turn (Raft §1.3).
+    /// Advances the replica's timers. This runs at most once per turn (Raft §1.3).
     pub(super) fn tick(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         self.reads.expire(now, settings, out);
         self.expire_snapshots(now, settings);
         if self.must_not_campaign(settings) {
             return;
         }
-        // A group of one need not wait for anybody's silence.
+        // A sole voter need not wait for an election timeout.
         let raft = &self.node.raft;
         if std::mem::take(&mut self.fresh) && raft.prs().is_singleton() && raft.promotable() {
             let _ = self.node.campaign();
@@ -112,7 +116,8 @@ impl Replica {
             self.node.raft.set_randomized_election_timeout(timeout);
         }
         self.note_activity();
-        // Until it is taken up, or given up: who is to lead may have had something to apply first.
+        // Repeat the transfer until it succeeds or is abandoned, because the target may have had entries to apply
+        // first.
         if let Some(to) = self.node.raft.lead_transferee {
             self.transfer(ReplicaId(to));
         }
@@ -121,14 +126,16 @@ impl Replica {
         }
     }
 
-    /// Raft §7: the library's only random number, replaced by one that a seed decides. Set before every tick.
+    /// Derives the election timeout from the seed. It replaces the only random number in raft-rs, and is set before
+    /// every tick (Raft §7).
     fn election_timeout(&self, settings: &Settings) -> usize {
         let ticks = settings.election_ticks as u64;
         let parts = [settings.seed, self.id.0, self.node.raft.term, self.campaigns];
         (ticks + parts.into_iter().fold(0, mix) % ticks) as usize
     }
 
-    /// This turn's proposals, as one message to each peer. Refused unless leader in exactly their term (Raft §5).
+    /// Appends this turn's proposals, so that each peer gets them in one message. A proposal is rejected unless this
+    /// replica leads in exactly its term (Raft §5).
     pub(super) fn propose_all(&mut self, out: &mut Vec<Effect>) {
         let (leads, term) = (self.node.raft.state == StateRole::Leader, Term(self.node.raft.term));
         let mut entries = Vec::with_capacity(self.queued_proposals.len());
@@ -149,7 +156,7 @@ impl Replica {
         message.from = self.id.0;
         message.set_entries(entries.into());
         let first = self.node.raft.raft_log.last_index() + 1;
-        // Raft §4, §5: dropped during a transfer or beyond the uncommitted bytes; then none of it is in any log.
+        // Raft §4, §5: raft-rs drops the whole message during a transfer or above the limit of uncommitted bytes.
         let taken = self.node.raft.step(message).is_ok();
         if taken {
             self.announced_commit = self.node.raft.raft_log.committed;
@@ -163,7 +170,7 @@ impl Replica {
         }
     }
 
-    /// Raft §5: what was just proposed lies at the end of the log, in this term.
+    /// Records the ticket of the entry that was just proposed, which is the last in the log (Raft §5).
     pub(super) fn remember_last(&mut self, ticket: Ticket) {
         let raft = &self.node.raft;
         self.proposals.remember(raft.raft_log.last_index(), raft.term, ticket);

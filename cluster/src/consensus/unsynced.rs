@@ -24,7 +24,7 @@ impl Unsynced {
         self.queue.push_back(pending);
     }
 
-    /// The newest ready that waits; one with nothing to write joins it.
+    /// Returns the newest waiting ready. A ready with nothing to write waits for the same batch.
     pub(super) fn last(&self) -> Option<&Pending> {
         self.queue.back()
     }
@@ -35,14 +35,14 @@ impl Unsynced {
         self.queue.drain(..done).collect()
     }
 
-    /// Whatever was to go with `forming` (or is held already) is held for the flip now.
+    /// Holds the readies that waited for `next_batch` until the flip is done.
     pub(super) fn hold(&mut self, next_batch: BatchId) {
         for pending in self.queue.iter_mut().filter(|pending| pending.batch == Some(next_batch)) {
             pending.batch = None;
         }
     }
 
-    /// What was held goes with `forming`.
+    /// Assigns the held readies to `next_batch`.
     pub(super) fn release(&mut self, next_batch: BatchId) {
         for pending in self.queue.iter_mut().filter(|pending| pending.batch.is_none()) {
             pending.batch = Some(next_batch);

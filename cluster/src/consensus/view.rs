@@ -10,14 +10,14 @@ use wire::ids::{GroupId, Index, ReplicaId, Term};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     Follower,
-    /// Asks, or asks whether to ask, to lead.
+    /// The replica is in a pre-vote or an election.
     Candidate,
     Leader,
     /// Its log is damaged: it takes no part (P17).
     Damaged,
 }
 
-/// One replica, seen from inside.
+/// The state of a local replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GroupView {
     pub group: GroupId,
@@ -26,7 +26,8 @@ pub struct GroupView {
     pub term: Term,
     /// Who leads, as far as known.
     pub leader: Option<ReplicaId>,
-    /// Leads, and has applied an entry of its own term: a staged view may open (P1), changes may be proposed.
+    /// The replica leads and has applied an entry of its own term, so writers may open a view (P1) and membership
+    /// changes may be proposed.
     pub serving: bool,
     pub last: Index,
     pub commit: Index,
@@ -37,23 +38,23 @@ pub struct GroupView {
     pub installing: bool,
     /// Bytes of log held in memory.
     pub log_bytes: usize,
-    /// How badly those who catch up by a snapshot have to hurry: eighths of the log that may be held for them.
+    /// How urgently peers must catch up from a snapshot: the retained log, in eighths of its limit.
     pub pressure: u8,
-    /// How far the others are; only on a leader, sorted by id.
+    /// The progress of the other replicas, sorted by id. It is empty except on a leader.
     pub peers: Vec<PeerView>,
 }
 
-/// How far a peer is, as its leader knows it.
+/// A peer's progress, as its leader knows it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerView {
     pub replica: ReplicaId,
     pub matched: Index,
     pub state: PeerState,
-    /// Heard of within about one election time-out.
+    /// The peer responded within about one election timeout.
     pub active: bool,
 }
 
-/// How a leader feeds a peer.
+/// How a leader replicates to a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerState {
     Probe,
@@ -70,7 +71,7 @@ pub(super) fn role_of(state: StateRole) -> Role {
 }
 
 impl Replica {
-    /// The library forgets all at once, at every election time-out, whom it has heard of.
+    /// Saves the peers' activity flags, which raft-rs clears at every election timeout.
     pub(super) fn note_activity(&mut self) {
         let raft = &self.node.raft;
         if raft.state == StateRole::Leader && raft.election_elapsed + 1 >= raft.election_timeout() {
@@ -83,7 +84,7 @@ impl Replica {
         let raft = &self.node.raft;
         let leads = raft.state == StateRole::Leader;
         let mut peers: Vec<PeerView> = Vec::new();
-        // Until the next heartbeat can have been answered: who is heard of regularly is not silent in between.
+        // Use the saved flags until a heartbeat can have been answered, so that a healthy peer never looks inactive.
         let counts_on_before = raft.election_elapsed <= settings.heartbeat_ticks + 1;
         if leads {
             let others = raft.prs().iter().filter(|(id, _)| **id != self.id.0);
@@ -120,10 +121,10 @@ impl Replica {
 }
 
 impl GroupView {
-    /// Entries that are on their way to anybody under load: who lacks no more keeps up.
+    /// The number of entries that are normally in flight under load. A peer that lacks no more is keeping up.
     pub const IN_FLIGHT: u64 = 256;
 
-    /// Of a leader: voters that answer and have nearly all of its log, itself among them.
+    /// On a leader, returns the number of voters, itself included, that are active and have nearly all of its log.
     pub fn copies(&self) -> usize {
         let voters = self.peers.iter().filter(|peer| peer.replica != self.replica && self.conf.votes(peer.replica));
         1 + voters.filter(|peer| peer.active && peer.matched.0 + GroupView::IN_FLIGHT >= self.commit.0).count()

@@ -7,10 +7,10 @@ use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-/// Sources that are told apart in the log. Addresses of datagrams can be made up; the log must not grow with them.
+/// The most sources that are logged separately. Source addresses can be forged, and must not make the log grow.
 const SOURCES: usize = 256;
 
-/// Why a datagram is not taken. Nobody is told but our own log.
+/// Why a datagram was dropped. The reason is only logged, never sent back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, thiserror::Error)]
 pub enum DropReason {
     #[error("it is not Commons gossip: another program sends to this port")]
@@ -41,18 +41,19 @@ pub enum DropReason {
     TooLarge,
 }
 
-/// All of it since the start.
+/// The totals since the start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Counters {
     /// Datagrams that were handed to the system.
     pub sent: u64,
-    /// Bytes of the largest of them. A datagram holds 65,507.
+    /// The size of the largest datagram sent. The limit is 65,507 bytes.
     pub largest: u64,
-    /// Datagrams that were taken.
+    /// Datagrams that were accepted.
     pub received: u64,
-    /// Well sealed, but without our token: answered with a hello. One or two for each life of a peer; many mean replays.
+    /// Authentic datagrams without our token, which were answered with a hello. Each incarnation of a peer causes one
+    /// or two, and many suggest replays.
     pub introduced: u64,
-    /// Well sealed, but nothing follows from it: a hello or a good-bye to a former life of this node, or played back.
+    /// Authentic datagrams that had no effect: a hello or bye to an earlier incarnation of this node, or a replay.
     pub stale: u64,
     pub malformed: u64,
     pub wrong_version: u64,
@@ -66,19 +67,19 @@ pub struct Counters {
     pub bad_state: u64,
     /// Messages that were not sent, since they fit in no datagram.
     pub too_large: u64,
-    /// Our own datagrams, come back.
+    /// Our own datagrams that came back.
     pub own: u64,
     pub send_errors: u64,
     pub receive_errors: u64,
     /// Names of seeds that could not be resolved, counted at each try.
     pub unresolved: u64,
-    /// Looks at the members that came so late that nobody was judged.
+    /// Polls that were too late to declare any node dead.
     pub late: u64,
-    /// The latest of them: what the longest gap between two looks was.
+    /// The longest gap between two polls.
     pub longest_gap: Duration,
-    /// The longest that a living member was silent; at most what makes it dead.
+    /// The longest silence of a live member.
     pub longest_silence: Duration,
-    /// Lives that chitchat's table holds, dead ones included.
+    /// The incarnations in chitchat's table, including dead ones.
     pub entries: u64,
 }
 
@@ -100,7 +101,7 @@ impl Counters {
     }
 }
 
-/// Counts, and knows what was told already.
+/// The counters, and the record of what has been logged.
 #[derive(Debug, Default)]
 pub struct Stats {
     counters: Mutex<Counters>,
@@ -116,7 +117,7 @@ impl Stats {
         self.counters.lock().expect("nothing panics while it counts")
     }
 
-    /// Counts a refusal; whether this is the first of its kind from there, which was logged.
+    /// Counts a dropped datagram. The first of each reason and source is logged, and returns true.
     pub fn refuse(&self, refusal: DropReason, source: IpAddr) -> bool {
         *self.count().of(refusal) += 1;
         let first = self.first(refusal, source);
@@ -128,7 +129,7 @@ impl Stats {
         first
     }
 
-    /// Whether this was never asked before of the two.
+    /// Whether this kind and source occur together for the first time.
     pub fn first(&self, kind: impl Display, source: IpAddr) -> bool {
         let mut logged = self.logged.lock().expect("nothing panics while it remembers");
         logged.len() < SOURCES && logged.insert((kind.to_string(), source))

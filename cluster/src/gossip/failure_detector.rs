@@ -14,16 +14,16 @@ use std::net::SocketAddr;
 use std::time::Duration;
 use wire::ids::{Incarnation, NodeId};
 
-/// One life of a node. Copies of a data folder are told apart by their addresses.
+/// Identifies one process of a node. Processes that run on copies of one data directory differ in their addresses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct InstanceId {
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Where it gossips.
+    /// The address at which it gossips.
     pub address: SocketAddr,
 }
 
-/// A life as chitchat knows it just now.
+/// What chitchat currently knows about one process.
 #[derive(Clone, Debug)]
 pub struct Observation {
     pub id: InstanceId,
@@ -32,7 +32,7 @@ pub struct Observation {
     pub topology_version: u64,
 }
 
-/// Another life under this node's own id, at work right now.
+/// Another running process that has this node's id.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DuplicateNode {
     pub incarnation: Incarnation,
@@ -47,13 +47,13 @@ struct Instance {
     heartbeat: u64,
     /// When the heartbeat last rose.
     last_heartbeat_at: Duration,
-    /// It rose so soon before that as well. One alone may be old news that a third node brings.
+    /// The previous rise was recent too. A single rise may be old news relayed by a third node.
     rose_twice: bool,
-    /// It was alive once: only then is it told of.
+    /// It has been seen alive. Only such instances are reported.
     met: bool,
     health: Liveness,
     since: Duration,
-    /// It said good-bye.
+    /// It announced its shutdown.
     left: bool,
     /// chitchat still knows it.
     known: bool,
@@ -63,7 +63,7 @@ struct Instance {
 pub struct FailureDetector {
     me: InstanceId,
     tuning: Tuning,
-    /// How long this node has been awake: no more than a tick for each late look.
+    /// How long this node has been running. A late poll adds only one tick.
     awake: Duration,
     instances: BTreeMap<InstanceId, Instance>,
     longest_silence: Duration,
@@ -80,7 +80,7 @@ impl FailureDetector {
         }
     }
 
-    /// Takes in what chitchat knows now, so long after the last look. Whether the look was late.
+    /// Updates the verdicts from chitchat's state, `after` the previous poll. Returns whether this poll was late.
     pub fn poll(&mut self, after: Duration, observation: impl IntoIterator<Item = Observation>) -> bool {
         let late = after > self.tuning.late;
         self.awake += if late { self.tuning.tick } else { after };
@@ -144,7 +144,7 @@ impl FailureDetector {
         }
     }
 
-    /// The dead after their time; a life that was replaced, or never met, as soon as chitchat has dropped it.
+    /// Drops dead instances after the retention time, or as soon as chitchat does if they were replaced or never alive.
     fn forget(&mut self) {
         let latest = self.latest();
         let (awake, forget) = (self.awake, self.tuning.forget);
@@ -158,7 +158,7 @@ impl FailureDetector {
         });
     }
 
-    /// The life that stands for each node: the highest incarnation that was met, of copies a living one.
+    /// Picks the instance that represents each node: the highest incarnation seen alive, preferring a live duplicate.
     fn latest(&self) -> BTreeMap<NodeId, InstanceId> {
         let mut latest: BTreeMap<NodeId, (InstanceId, Liveness)> = BTreeMap::new();
         for (id, instance) in self.instances.iter().filter(|(_, instance)| instance.met) {
@@ -172,14 +172,14 @@ impl FailureDetector {
         latest.into_iter().map(|(node, (id, _))| (node, id)).collect()
     }
 
-    /// A life said good-bye: it is dead from the next look on, whatever heartbeats of it still come around.
+    /// Records an announced shutdown. The instance is dead from the next poll on, even if old heartbeats still arrive.
     pub fn left(&mut self, node: NodeId, incarnation: Incarnation) {
         for (id, instance) in &mut self.instances {
             instance.left |= id.node == node && id.incarnation <= incarnation;
         }
     }
 
-    /// The others, each once, in the order of their ids.
+    /// Returns the status of each other node, in order of id.
     pub fn others(&self) -> Vec<MemberStatus> {
         let latest = self.latest();
         let others = latest.values().filter(|id| id.node != self.me.node);
@@ -196,7 +196,7 @@ impl FailureDetector {
             .collect()
     }
 
-    /// Somebody else lives under our id, as long as we or longer.
+    /// Returns another live process that has our node id and the same or a later incarnation.
     pub fn duplicate(&self) -> Option<DuplicateNode> {
         let duplicate = |id: &InstanceId, instance: &Instance| {
             id.node == self.me.node
@@ -208,7 +208,7 @@ impl FailureDetector {
         Some(DuplicateNode { incarnation: id.incarnation, address: id.address, listen: instance.member.listen.clone() })
     }
 
-    /// Where those of a health gossip. What stands where this node does is left out.
+    /// Returns the gossip addresses of the nodes with this liveness, except this node's own address.
     pub fn addresses(&self, health: Liveness) -> Vec<SocketAddr> {
         let wanted = self.latest().into_values().filter(|id| self.instances[id].health == health);
         wanted.map(|id| id.address).filter(|address| *address != self.me.address).collect()

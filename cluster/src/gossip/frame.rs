@@ -22,29 +22,29 @@ use wire::ids::{ClusterId, Incarnation, NodeId};
 
 const MAGIC: [u8; 2] = *b"CG";
 
-/// Of the layout in this file. Another one is refused by name.
+/// The version of this layout. Datagrams of other versions are dropped.
 pub const VERSION: u8 = 1;
 
-/// Bytes in front of what is sealed.
+/// The size of the plaintext header.
 pub const HEADER_BYTES: usize = 64;
 
 /// Bytes of ChaCha20-Poly1305's tag.
 pub const TAG: usize = 16;
 
-/// The largest datagram of IPv4: 65,535 less the heads of IP and UDP.
+/// The largest IPv4 datagram: 65,535 bytes minus the IP and UDP headers.
 pub const DATAGRAM: usize = 65_507;
 
-/// The most that fits in a datagram once it is sealed.
+/// The largest payload that fits in a datagram.
 pub const PAYLOAD_BYTES_MAX: usize = DATAGRAM - HEADER_BYTES - TAG;
 
 /// What a datagram is for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// A message of chitchat's.
+    /// A chitchat message.
     Gossip = 0,
-    /// "Say it again with my token": carries the number of what it answers.
+    /// Asks for a datagram to be resent with the sender's token. It carries that datagram's sequence number.
     Hello = 1,
-    /// The sender stops now.
+    /// The sender is shutting down.
     Bye = 2,
 }
 
@@ -75,7 +75,7 @@ impl Header {
         bytes
     }
 
-    /// Reads what came in front of the sealed part. Nothing of it is proven yet.
+    /// Parses the header, which is not authenticated yet.
     pub fn read(datagram: &[u8]) -> Result<Header, DropReason> {
         let (head, sealed) = datagram.split_first_chunk::<HEADER_BYTES>().ok_or(DropReason::Malformed)?;
         if head[..2] != MAGIC || sealed.len() < TAG {

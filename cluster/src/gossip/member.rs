@@ -12,15 +12,15 @@ pub struct Member {
     pub incarnation: Incarnation,
     /// host:port where nodes and Rust clients reach it.
     pub listen: String,
-    /// host:port of its HTTP door.
+    /// host:port of its HTTP listener.
     pub http: String,
-    /// Of its binary.
+    /// The version of its binary.
     pub version: String,
-    /// Where it stands; "" if nobody said.
+    /// Its zone, or an empty string if none was given.
     pub zone: String,
 }
 
-/// Whether a node seems to live. A hint, never a proof.
+/// Whether a node appears to be alive. This is only a hint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Liveness {
     Alive,
@@ -32,14 +32,14 @@ pub enum Liveness {
 pub struct MemberStatus {
     pub member: Member,
     pub health: Liveness,
-    /// How long it has been so, in this node's own waking time.
+    /// How long it has had this liveness, not counting time in which this process was paused.
     pub since: Duration,
-    /// The version of the topology that it knew when it was last heard.
+    /// The topology version that it last announced.
     pub topology_version: u64,
 }
 
 impl MemberStatus {
-    /// The same but for the time that went by.
+    /// Whether the two are equal apart from `since`.
     pub(super) fn same(&self, other: &MemberStatus) -> bool {
         (&self.member, self.health, self.topology_version) == (&other.member, other.health, other.topology_version)
     }
@@ -55,7 +55,7 @@ pub(super) const TOPOLOGY: &str = "topology";
 /// Digits of the largest u64.
 const NUMBER: usize = 20;
 
-/// What one node's state may take: keys, values, and around 30 bytes that chitchat names it by.
+/// The size limit of one node's state: keys, values, and about 30 bytes for chitchat's id.
 const STATE: usize = 1024;
 const _: () = {
     let (fields, mut at, mut total) = ([LISTEN, HTTP, VERSION, ZONE, (TOPOLOGY, NUMBER)], 0, 2 * NUMBER + 19);
@@ -71,7 +71,7 @@ impl Member {
         [(LISTEN, &self.listen), (HTTP, &self.http), (VERSION, &self.version), (ZONE, &self.zone)]
     }
 
-    /// Refuses what would not fit, naming the field.
+    /// Checks that every field is valid and fits. The error names the field.
     pub(super) fn check(&self) -> Result<(), GossipError> {
         for ((field, most), value) in self.fields() {
             if value.len() > most {
@@ -92,7 +92,7 @@ impl Member {
         fields.into_iter().chain([(TOPOLOGY.to_string(), "0".to_string())]).collect()
     }
 
-    /// A node as chitchat knows it: `None` as long as a field is missing, an error if one breaks the rules.
+    /// Parses a node's state in chitchat. Returns `None` while a field is missing, and an error if one is invalid.
     pub(super) fn read<'a>(
         node: NodeId,
         incarnation: Incarnation,

@@ -8,17 +8,17 @@ use std::time::Duration;
 use tokio::sync::watch;
 use wire::ids::NodeId;
 
-/// Who seems alive. Hints: they may cause a proposal and never change an owner (LESSONS Raft §2).
+/// Reports which nodes appear to be alive. These hints may trigger a proposal, but never change ownership themselves.
 pub trait Membership: Send + Sync {
-    /// This node, and everybody it has heard from in this life, by node id.
+    /// Returns this node and all nodes seen alive since it started, in order of id.
     fn seen(&self) -> Vec<MemberStatus>;
-    /// The same, whenever somebody comes, goes or changes. `since` is of that moment.
+    /// Watches the same list for changes. Each `since` is as of the time of the change.
     fn watch(&self) -> watch::Receiver<Vec<MemberStatus>>;
     /// Tells the others which topology this node knows.
     fn set_topology_version(&self, version: u64);
 }
 
-/// Nodes as a simulation wants them seen. Clones are the same.
+/// A [`Membership`] whose state a simulation sets. Clones share the state.
 #[derive(Clone, Debug)]
 pub struct Scripted(Arc<Mutex<Script>>);
 
@@ -30,7 +30,7 @@ struct Script {
 }
 
 impl Scripted {
-    /// Sees nobody but itself.
+    /// Starts with only `me` alive.
     pub fn new(me: Member) -> Scripted {
         let script = Script { me: me.node, seen: BTreeMap::new(), published: watch::Sender::new(Vec::new()) };
         let scripted = Scripted(Arc::new(Mutex::new(script)));
@@ -38,7 +38,7 @@ impl Scripted {
         scripted
     }
 
-    /// That member is seen alive from now on, unless a later life of the node was seen.
+    /// Marks the member alive, unless a later incarnation of the node has been seen.
     pub fn alive(&self, member: Member) {
         self.change(|seen| {
             let before = seen.get(&member.node);
@@ -68,7 +68,7 @@ impl Scripted {
         });
     }
 
-    /// The node was heard with that topology.
+    /// Sets the topology version that the node announces.
     pub fn topology(&self, node: NodeId, version: u64) {
         self.change(|seen| {
             if let Some(seen) = seen.get_mut(&node) {
@@ -77,7 +77,7 @@ impl Scripted {
         });
     }
 
-    /// Time goes by.
+    /// Advances the time.
     pub fn pass(&self, time: Duration) {
         self.script().seen.values_mut().for_each(|seen| seen.since += time);
     }

@@ -64,7 +64,7 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 use wire::ids::ClusterId;
 
-/// With whom, as whom and where to gossip.
+/// The identity, addresses and seeds of a gossip instance.
 pub struct Options {
     pub cluster: ClusterId,
     pub member: Member,
@@ -72,27 +72,28 @@ pub struct Options {
     pub bind: SocketAddr,
     /// host:port that others send to, if it is not where this node binds; resolved once, at the start. Port 0 stands for the bound one.
     pub advertise: Option<String>,
-    /// Asked for its keys at each datagram, so that rotating the secret needs no restart.
+    /// The keys are fetched for each datagram, so rotating the secret needs no restart.
     pub keyring: Keyring,
     pub seeds: Seeds,
 }
 
-/// The times of the detector.
+/// The intervals and timeouts of gossip.
 #[derive(Clone, Copy, Debug)]
 struct Tuning {
-    /// How often chitchat talks to three of the living.
+    /// How often chitchat gossips with three live nodes.
     round: Duration,
-    /// How often we look at what it knows.
+    /// How often the failure detector polls chitchat.
     tick: Duration,
-    /// A look that comes after more than this judges nobody.
+    /// A poll after a longer gap than this is late.
     late: Duration,
-    /// Silence that makes a node dead.
+    /// A node that is silent for longer than this is dead.
     suspect: Duration,
-    /// How long chitchat keeps the dead. Short, so that restarts do not fill its datagrams; it recognises them for long after.
+    /// How long chitchat keeps dead nodes. It is short so that restarts do not fill the datagrams. chitchat still
+    /// recognises those nodes long afterwards.
     drop: Duration,
-    /// How long we keep them.
+    /// How long the failure detector keeps dead nodes.
     forget: Duration,
-    /// How often seeds are asked and resolved again.
+    /// How often the seeds are fetched and resolved again.
     resolve: Duration,
 }
 
@@ -131,7 +132,7 @@ pub enum GossipError {
     Thread(io::Error),
 }
 
-/// Gossip under way. Dropping it stops it without a word, as a kill would.
+/// A running gossip instance. Dropping it stops it without notifying the other nodes, as a kill would.
 pub struct Gossip {
     address: SocketAddr,
     stats: Arc<Stats>,
@@ -144,7 +145,7 @@ pub struct Gossip {
 }
 
 impl Gossip {
-    /// Binds, and starts the thread. Nobody needs to be there.
+    /// Binds the socket and starts the thread. No other node needs to be reachable.
     pub fn start(options: Options) -> Result<Gossip, GossipError> {
         Gossip::tuned(options, TUNING)
     }
@@ -175,25 +176,27 @@ impl Gossip {
         Ok(Gossip { address, stats, topology, view, seen, failed, leave: Some(leave), thread: Some(thread) })
     }
 
-    /// Where others send to.
+    /// Returns the address to which other nodes send.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// This node, and everybody heard from in this life of it, by node id; the dead for 15 minutes. Of two lives the later, of
-    /// copies of one a living one. Who was only heard of through others is not in it.
+    /// Returns this node and all nodes seen alive since it started, in order of id. Dead nodes stay for 15 minutes.
+    /// Each node is represented by its latest incarnation, and among duplicates by a live one. A node that is only
+    /// known through others is not included.
     pub fn seen(&self) -> Vec<MemberStatus> {
         let view = self.view.borrow().clone();
         let age = view.at.elapsed();
         view.seen.into_iter().map(|seen| MemberStatus { since: seen.since + age, ..seen }).collect()
     }
 
-    /// The same at each change, but with `since` as it was then. Its sender is gone once gossip has ended.
+    /// Watches the same list for changes, with each `since` as of the change. The channel closes when gossip ends.
     pub fn watch(&self) -> watch::Receiver<Vec<MemberStatus>> {
         self.seen.clone()
     }
 
-    /// Another process that is at work under this node's id: a copied data folder. One of the two must stop.
+    /// Returns another running process with this node's id, which means a copied data directory. One of the two must
+    /// stop.
     pub fn duplicate(&self) -> Option<DuplicateNode> {
         self.view.borrow().duplicate.clone()
     }
@@ -207,15 +210,16 @@ impl Gossip {
         self.stats.counters()
     }
 
-    /// Why gossip ended although nobody stopped it: a fault in it or in chitchat. It cannot go on in the same life of the node, since
-    /// the others have heard higher heartbeats of it; what [`Gossip::seen`] says is then the past. The sender of [`Gossip::watch`] is gone.
+    /// Returns why gossip ended, if a fault here or in chitchat ended it. It cannot restart within this incarnation,
+    /// because the other nodes have seen higher heartbeats. [`Gossip::seen`] is out of date from then on, and the
+    /// channel of [`Gossip::watch`] is closed.
     pub fn failed(&self) -> Option<String> {
         let failed = self.failed.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let panicked = || self.thread.as_ref().is_some_and(|thread| thread.is_finished());
         failed.or_else(|| panicked().then(|| "its thread has panicked".into()))
     }
 
-    /// Says good-bye, so that nobody waits for this node's silence, and ends within a tick.
+    /// Announces the shutdown, so that the other nodes need not wait for a timeout, and ends within a tick.
     pub fn stop(mut self) {
         if let Some(leave) = self.leave.take() {
             let _ = leave.send(Leave);
@@ -242,7 +246,7 @@ impl Membership for Gossip {
     }
 }
 
-/// Bound here, so that an address in use is the answer of `start`.
+/// Binds the socket before the thread starts, so that `start` can report an address in use.
 fn bind(options: &Options) -> Result<(UdpSocket, SocketAddr), GossipError> {
     let bind = options.bind;
     let refused = |error: io::Error| match error.kind() {

@@ -17,10 +17,10 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, MissedTickBehavior, interval};
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// The living that are greeted in one round.
+/// The most newly live nodes that are contacted in one round.
 const NEW_CONTACTS_MAX: usize = 3;
 
-/// All that a thread starts with.
+/// Everything that the gossip thread needs.
 pub struct ThreadConfig {
     pub cluster: ClusterId,
     pub member: Member,
@@ -54,7 +54,7 @@ pub struct Channels {
     pub seen: watch::Sender<Vec<MemberStatus>>,
 }
 
-/// What the thread last knew, with the moment, so that ages can be told at any time.
+/// The thread's latest view and the time at which it was taken, from which current ages are computed.
 #[derive(Clone, Debug)]
 pub struct View {
     pub at: Instant,
@@ -62,10 +62,10 @@ pub struct View {
     pub duplicate: Option<DuplicateNode>,
 }
 
-/// How a thread ends. To be dropped without a word is to be killed.
+/// Asks the thread to announce the shutdown and end. If the sender is dropped instead, it ends silently.
 pub struct Leave;
 
-/// Runs until it is told to leave, or chitchat fails: then why.
+/// Runs until it is asked to leave or chitchat fails.
 pub async fn run(start: ThreadConfig, leave: oneshot::Receiver<Leave>) -> Result<(), String> {
     let ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, topology, view, seen } = start;
     let token = OsRng.try_next_u64().map_err(|error| error.to_string())?.max(1);
@@ -106,7 +106,7 @@ fn config(cluster: ClusterId, member: &Member, advertise: SocketAddr, tuning: &T
         gossip_interval: tuning.round,
         listen_addr: advertise,
         seed_nodes: Vec::new(),
-        // Decides whom chitchat talks to and when it drops an entry. Who is dead is `judge`'s.
+        // This only decides whom chitchat contacts and when it drops an entry. Our own detector decides who is dead.
         failure_detector_config: FailureDetectorConfig {
             phi_threshold: 50.0,
             sampling_window_size: 100,
@@ -129,7 +129,8 @@ struct GossipLoop {
     topology: watch::Receiver<u64>,
     member: Member,
     advertise: SocketAddr,
-    /// Whom chitchat talks to by itself. It needs a heartbeat more than the judge to count somebody in: until then we greet.
+    /// The nodes that chitchat contacts by itself. It needs one heartbeat more than our detector to count a node as
+    /// live, and until then we contact that node.
     live: Vec<SocketAddr>,
     tuning: Tuning,
     stats: Arc<Stats>,
@@ -228,7 +229,7 @@ impl GossipLoop {
         self.view.send_replace(View { at: Instant::now(), seen, duplicate });
     }
 
-    /// Seeds and the dead are talked to by us: chitchat knows neither. So are the living until chitchat counts them in.
+    /// Contacts the nodes that chitchat does not: seeds, dead nodes, and live nodes that it does not count as live yet.
     fn contact_others(&mut self) -> Result<(), String> {
         let mut contacts = self.contacts.borrow_and_update().clone();
         contacts.extend(self.detector.addresses(Liveness::Dead));
@@ -260,7 +261,7 @@ fn log_changes(before: &[MemberStatus], now: &[MemberStatus]) {
     }
 }
 
-/// Everybody but ourselves, whose state has come in whole.
+/// Returns an observation of every other process whose state has arrived completely.
 fn observations(chitchat: &Chitchat, stats: &Stats) -> Vec<Observation> {
     let me = chitchat.self_chitchat_id();
     let others = chitchat.node_states().iter().filter(|(id, _)| *id != me);

@@ -14,13 +14,13 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// host:port of nodes that may be there. Asked every few seconds on the gossip thread: it must not block.
+/// Returns the host:port of possible peers. The gossip thread calls it every few seconds, so it must not block.
 pub type Seeds = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
-/// How long one name may take.
+/// The timeout for resolving one name.
 const LOOKUP: Duration = Duration::from_secs(4);
 
-/// Contacts a round as long as nobody is alive.
+/// The number of addresses contacted per round while no other node is alive.
 const CONTACTS_WHEN_ALONE: usize = 3;
 
 /// The addresses of each seed, as they were last found.
@@ -28,12 +28,12 @@ const CONTACTS_WHEN_ALONE: usize = 3;
 pub struct SeedAddresses(BTreeMap<String, BTreeSet<SocketAddr>>);
 
 impl SeedAddresses {
-    /// Only these are seeds from now on.
+    /// Forgets all names that are not in `seeds`.
     pub fn keep(&mut self, seeds: &[String]) {
         self.0.retain(|name, _| seeds.contains(name));
     }
 
-    /// What was found for a name. To find nothing is an error.
+    /// Records the addresses of a name. An empty set is an error.
     pub fn found(&mut self, name: &str, addresses: BTreeSet<SocketAddr>) -> Result<(), String> {
         if addresses.is_empty() {
             return Err("it has no address".into());
@@ -47,7 +47,7 @@ impl SeedAddresses {
     }
 }
 
-/// Asks and resolves for ever.
+/// Fetches and resolves the seeds periodically, for ever.
 pub async fn keep_resolving(
     seeds: Seeds,
     every: Duration,
@@ -91,7 +91,7 @@ async fn lookup(name: &str) -> Result<BTreeSet<SocketAddr>, String> {
     }
 }
 
-/// Takes its contacts in turn.
+/// Rotates through the addresses to contact.
 #[derive(Debug, Default)]
 pub struct ContactRotation {
     next: usize,
@@ -99,7 +99,7 @@ pub struct ContactRotation {
 }
 
 impl ContactRotation {
-    /// Whom to greet in this round: a few while nobody is alive, else one a second that seems absent.
+    /// Chooses this round's contacts: a few while no other node is alive, and otherwise one absent node per second.
     pub fn round(
         &mut self,
         contacts: &BTreeSet<SocketAddr>,
@@ -119,7 +119,7 @@ impl ContactRotation {
     }
 }
 
-/// The first address of a name, of the family that the socket speaks. Blocks; for the start only.
+/// Resolves a name, preferring the address family of the socket. It blocks, so it is only used at the start.
 pub fn resolve(name: &str, bound: SocketAddr) -> io::Result<SocketAddr> {
     let addresses: Vec<SocketAddr> = std::net::ToSocketAddrs::to_socket_addrs(name)?.collect();
     let of_family = addresses.iter().find(|address| address.is_ipv4() == bound.is_ipv4());

@@ -28,39 +28,40 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// The keys that are accepted, by their id; the one to seal under first. Asked for each datagram.
+/// Returns the accepted keys with their ids, the encryption key first. It is called for each datagram.
 pub type Keys = Arc<dyn Fn() -> Vec<(u32, [u8; 32])> + Send + Sync>;
 
-/// Senders in one life of a node that are listened to. More than one is a copied folder, which meta ends.
+/// The most processes accepted for one incarnation of a node. More than one means a copied data directory.
 const DUPLICATES_MAX: usize = 4;
-/// Messages kept for being said again after a hello.
+/// The number of sent messages that are kept for resending after a hello.
 const REMEMBERED: usize = 32;
-/// Addresses whose tokens are known. Beyond, they are asked anew.
+/// The most addresses whose tokens are cached. Beyond that, the cache is cleared and the tokens are learnt again.
 const ADDRESSES: usize = 4096;
 
-/// What became of a datagram that was not refused.
+/// The result of opening a datagram that was not dropped.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Incoming {
-    /// Proven: a message of chitchat's.
+    /// An authenticated chitchat message.
     Gossip(Vec<u8>),
-    /// Proven: that life of a node has ended.
+    /// An authenticated notice that this incarnation of a node has ended.
     Bye(NodeId, Incarnation),
-    /// Well sealed, but not said to this life of ours: a hello, to be sent now.
+    /// The datagram was authentic but lacked our token. The caller must send this hello.
     Introduce(SocketAddr, Vec<u8>),
-    /// What a hello asked to hear again, to be sent now.
+    /// A hello asked for a message again. The caller must send this datagram.
     Resend(SocketAddr, Vec<u8>),
-    /// Well sealed, but nothing follows: said to a former life of ours, or a hello to what is forgotten.
+    /// The datagram was authentic but has no effect. It was for an earlier incarnation, or is a hello for a forgotten
+    /// message.
     Stale,
-    /// Our own, come back.
+    /// Our own datagram came back.
     Own,
 }
 
-/// Who seals here.
+/// The identity of the local process.
 pub struct Identity {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Random for each life, never 0.
+    /// Random for each incarnation, and never 0.
     pub token: u64,
 }
 
@@ -74,7 +75,7 @@ pub struct Session {
     sent: VecDeque<SentMessage>,
 }
 
-/// The latest life of a node that was heard.
+/// The senders of the latest known incarnation of a node.
 #[derive(Default)]
 struct PeerSessions {
     incarnation: Incarnation,
@@ -106,7 +107,7 @@ impl Session {
         }
     }
 
-    /// Seals a message of chitchat's, and keeps it for a hello.
+    /// Encrypts a chitchat message, and keeps it in case a hello asks for it again.
     pub fn gossip(&mut self, to: SocketAddr, message: Vec<u8>) -> Result<Vec<u8>, DropReason> {
         let sealed = self.seal(Kind::Gossip, self.token_of(to), &message)?;
         if self.sent.len() == REMEMBERED {
@@ -116,13 +117,13 @@ impl Session {
         Ok(sealed)
     }
 
-    /// A farewell to everybody who would believe it.
+    /// Returns a bye datagram for every peer whose token is known.
     pub fn byes(&mut self) -> Vec<(SocketAddr, Vec<u8>)> {
         let peers: Vec<_> = self.tokens.iter().map(|(to, token)| (*to, *token)).collect();
         peers.into_iter().filter_map(|(to, token)| Some((to, self.seal(Kind::Bye, token, &[]).ok()?))).collect()
     }
 
-    /// Opens what came from there.
+    /// Authenticates and decrypts a datagram.
     pub fn open(&mut self, from: SocketAddr, datagram: &mut [u8]) -> Result<Incoming, DropReason> {
         let head = Header::read(datagram)?;
         if head.cluster != self.me.cluster {
@@ -137,7 +138,7 @@ impl Session {
             Some(sender) if sender.opening.0 == head.key => unseal(&sender.opening.1, &head, datagram)?,
             _ => unseal(&derive(key, head.node, head.incarnation, head.token), &head, datagram)?,
         };
-        // From here on a member of the cluster speaks, though perhaps long ago and to somebody else.
+        // The datagram is from a cluster member, but it may be old or meant for another receiver.
         if self.peers.get(&head.node).is_some_and(|peer| head.incarnation < peer.incarnation) {
             return Err(DropReason::Superseded);
         }
@@ -158,7 +159,7 @@ impl Session {
         peer.senders.iter().find(|sender| sender.token == head.token)
     }
 
-    /// Only for what names our token: anything else could be a record of former days.
+    /// Records a datagram in its sender's replay window. It must carry our token, or it could be an old recording.
     fn take(&mut self, head: &Header, key: &[u8; 32]) -> Result<(), DropReason> {
         let peer = self.peers.entry(head.node).or_default();
         if head.incarnation > peer.incarnation {
@@ -166,7 +167,7 @@ impl Session {
         }
         let at = match peer.senders.iter().position(|sender| sender.token == head.token) {
             Some(at) => at,
-            // None of the others may be forgotten for it: what they said could be played back.
+            // No other sender may be evicted for this one, because its datagrams could then be replayed.
             None if peer.senders.len() == DUPLICATES_MAX => return Err(DropReason::TooManyDuplicates),
             None => {
                 let opening = (head.key, derive(key, head.node, head.incarnation, head.token));
@@ -181,7 +182,7 @@ impl Session {
         if sender.window.take(head.number) { Ok(()) } else { Err(DropReason::Replayed) }
     }
 
-    /// Nothing is learnt from what may be a record; its sender, if it lives, says it again.
+    /// Answers with a hello and learns nothing, since the datagram may be a replay. A live sender will resend it.
     fn introduce(&mut self, head: &Header, from: SocketAddr) -> Incoming {
         if head.kind != Kind::Gossip {
             return Incoming::Stale;
@@ -192,7 +193,7 @@ impl Session {
         }
     }
 
-    /// What the hello answers went to an address that may not be the one it came from.
+    /// Resends a message to its original address, which may differ from the source address of the hello.
     fn resend(&mut self, hello: &[u8], token: u64) -> Incoming {
         let number = hello.try_into().map(u64::from_be_bytes).unwrap_or_default();
         let Some(at) = self.sent.iter().position(|sent| sent.number == number) else { return Incoming::Stale };
@@ -250,7 +251,7 @@ fn unseal<'a>(key: &LessSafeKey, head: &Header, datagram: &'a mut [u8]) -> Resul
     opened.map(|message| &*message).map_err(|_| DropReason::BadSeal)
 }
 
-/// The number is used once in a life, and each life has a key of its own.
+/// The sequence number is a safe nonce, because it is used once per process and each process has its own key.
 fn nonce(number: u64) -> Nonce {
     let mut bytes = [0; NONCE_LEN];
     bytes[NONCE_LEN - 8..].copy_from_slice(&number.to_be_bytes());

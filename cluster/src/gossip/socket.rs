@@ -15,13 +15,13 @@ use std::time::Duration;
 use tokio::net::UdpSocket;
 use wire::ids::{Incarnation, NodeId};
 
-/// More than any datagram of UDP.
+/// Larger than any UDP datagram.
 const BUFFER: usize = 1 << 16;
-/// After so many errors without a datagram in between, each is followed by a pause.
+/// After this many consecutive receive errors, each further one is followed by a pause.
 const ERRORS_BEFORE_PAUSE: u32 = 8;
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// The socket and all that is known of its peers; chitchat's loop and ours share it, both on the gossip thread.
+/// The socket and its session. chitchat's loop and ours share it, both on the gossip thread.
 pub struct EncryptedSocket {
     socket: UdpSocket,
     session: Mutex<Session>,
@@ -42,13 +42,13 @@ impl EncryptedSocket {
         }))
     }
 
-    /// Says good-bye to everybody who ever answered. Not waited for.
+    /// Sends a bye to every known peer, without waiting.
     pub fn bye(&self) {
         let byes = self.session().byes();
         byes.into_iter().for_each(|(to, bye)| self.send_now(to, &bye));
     }
 
-    /// Who said good-bye since this was asked last.
+    /// Returns the nodes that announced their shutdown since the previous call.
     pub fn departures(&self) -> Vec<(NodeId, Incarnation)> {
         std::mem::take(&mut *self.departures.lock().expect("nothing panics while it takes these"))
     }
@@ -57,7 +57,7 @@ impl EncryptedSocket {
         self.session.lock().expect("sealing and opening do not panic")
     }
 
-    /// What a socket of this family calls that address.
+    /// Maps an address to this socket's address family.
     fn reach(&self, to: SocketAddr) -> SocketAddr {
         match to.ip() {
             IpAddr::V4(ip) if self.local_address.is_ipv6() => (ip.to_ipv6_mapped(), to.port()).into(),
@@ -65,7 +65,7 @@ impl EncryptedSocket {
         }
     }
 
-    /// If the system has no room for it, it is lost, as datagrams are.
+    /// Sends without waiting. The datagram is lost if the socket's buffer is full.
     fn send_now(&self, to: SocketAddr, datagram: &[u8]) {
         self.sent(to, self.socket.try_send_to(datagram, self.reach(to)));
     }
@@ -181,7 +181,7 @@ impl Socket for ChitchatSocket {
                 let result = self.encrypted.socket.send_to(&datagram, self.encrypted.reach(to)).await;
                 self.encrypted.sent(to, result);
             }
-            // Not an error to chitchat, which would log it at each round.
+            // No error is returned, because chitchat would log it in every round.
             Err(refusal) => {
                 self.encrypted.stats.refuse(refusal, to.ip());
             }

@@ -19,33 +19,33 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::{Duration, SystemTime};
 
-/// The file's name in the data folder.
+/// The file's name in the data directory.
 pub const FILE: &str = "starts";
 const FIRST: &str = "commons starts 1";
 
 /// Starts that are remembered.
 const STARTS_MAX: usize = 8;
-/// A life shorter than this, after it began to gossip, is a crash.
+/// A run that ends sooner than this after gossip began counts as a crash.
 const SHORT: Duration = Duration::from_secs(10);
-/// So many short lives in a row are let pass: somebody restarts it by hand.
+/// This many consecutive short runs cause no delay, so that manual restarts are not slowed down.
 const FREE: u32 = 2;
 const FIRST_WAIT: Duration = Duration::from_secs(1);
-/// Below chitchat's memory of the dead, so that there is never more than one old entry.
+/// This is shorter than the time for which chitchat keeps dead nodes.
 const LONGEST_WAIT: Duration = Duration::from_secs(16);
 
 /// One start of this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Started {
     pub at: SystemTime,
-    /// Before it gossiped.
+    /// How long it waited before it began to gossip.
     pub waited: Duration,
 }
 
-/// How long to wait before gossiping: the starts before this one, oldest first, and now.
+/// Returns how long to wait before gossiping, given the earlier starts (oldest first) and the current time.
 pub fn backoff(before: &[Started], now: SystemTime) -> Duration {
     let next = before.iter().skip(1).map(|started| started.at).chain([now]);
     let uptimes = before.iter().zip(next).map(|(started, next)| {
-        // A clock that was set back says nothing about the life.
+        // If the clock was set back, the length of the run is unknown.
         next.duration_since(started.at).ok().map(|time| time.saturating_sub(started.waited))
     });
     let uptimes: Vec<Option<Duration>> = uptimes.collect();
@@ -56,8 +56,8 @@ pub fn backoff(before: &[Started], now: SystemTime) -> Duration {
     }
 }
 
-/// Notes this start in the data folder, in which a node has settled, and says how long to wait before gossip is started. Not to be able to write is an error
-/// that need not end the start; what cannot be read counts as no start.
+/// Records this start in an initialised data directory, and returns how long to wait before gossiping. A write error
+/// need not abort the start, and an unreadable file counts as empty.
 pub fn record(dir: &Path, now: SystemTime) -> io::Result<Duration> {
     let path = dir.join(FILE);
     let mut starts = read(&path);
@@ -82,7 +82,7 @@ fn read(path: &Path) -> Vec<Started> {
     lines.filter_map(started).collect()
 }
 
-/// Whole or not at all. Not synced: what a power cut takes is not missed.
+/// Replaces the file atomically. It is not synced, because losing it in a power cut does no harm.
 fn write(path: &Path, starts: &[Started]) -> io::Result<()> {
     let mut text = format!("{FIRST}\n");
     for started in starts {

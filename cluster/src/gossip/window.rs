@@ -2,10 +2,10 @@
 
 const WORDS: usize = 32;
 
-/// How far behind the newest a datagram may come. UDP reorders by a handful.
+/// How far a sequence number may lag the highest one. UDP reorders by only a few datagrams.
 pub const WINDOW: u64 = WORDS as u64 * 64;
 
-/// A bit for each of the last [`WINDOW`] numbers. What is older counts as taken.
+/// One bit for each of the last [`WINDOW`] sequence numbers. Older numbers count as already accepted.
 #[derive(Debug, Default)]
 pub struct Window {
     highest: u64,
@@ -13,7 +13,7 @@ pub struct Window {
 }
 
 impl Window {
-    /// Whether this number is new; from then on it is not.
+    /// Marks the number as accepted, and returns whether it was new.
     pub fn take(&mut self, number: u64) -> bool {
         if number > self.highest {
             self.forget_up_to(number);
@@ -27,7 +27,7 @@ impl Window {
         new
     }
 
-    /// The places of numbers above the highest still hold what was [`WINDOW`] before them.
+    /// Clears the bits up to `number`, which still hold the state of the numbers [`WINDOW`] before them.
     fn forget_up_to(&mut self, number: u64) {
         if number - self.highest >= WINDOW {
             self.taken = [0; WORDS];

@@ -12,22 +12,22 @@ use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, timeout};
 use wire::ids::NodeId;
 
-/// How often peers are asked.
+/// How often the peers' clocks are read.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
-/// And until the first has answered.
+/// How often they are read until the first peer has answered.
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
-/// An answer that takes longer says too little.
+/// A slower response is too imprecise to use.
 const WITHIN: Duration = Duration::from_millis(900);
-/// The wall clock and the one nobody sets may go apart so far between two looks.
+/// If the wall clock and the monotonic clock diverge by more than this between two polls, the wall clock has jumped.
 const JUMP_MS: i64 = 100;
 
-/// What is known of it. Clones of a member share it.
+/// What this node knows about its clock. Clones of a member share it.
 pub(super) struct ClockMonitor(Mutex<ClockState>);
 
 struct ClockState {
     skew: Skew,
     standing: SkewStatus,
-    /// When this node started, by the first wall clock that served.
+    /// When this node started, according to the first wall clock that was fit to serve.
     started_ms: Option<i64>,
 }
 
@@ -44,12 +44,12 @@ impl ClockMonitor {
 }
 
 impl Member {
-    /// How this node's clock stands among its peers'.
+    /// Returns how this node's clock compares with its peers'.
     pub fn clock(&self) -> SkewStatus {
         self.inner.clock.lock().standing
     }
 
-    /// Now, in nanoseconds, by the wall clock as it went when the peers first agreed with it.
+    /// Returns the time in nanoseconds, extrapolated from the wall clock at the time the peers first agreed with it.
     pub fn clock_agreed(&self) -> Option<i64> {
         let started_ms = self.inner.clock.lock().started_ms?;
         Some(started_ms * 1_000_000 + self.inner.started.elapsed().as_nanos() as i64)
@@ -64,7 +64,7 @@ impl Member {
     }
 }
 
-/// Compares clocks for as long as it lives.
+/// Compares clocks periodically until it is dropped.
 pub(super) async fn keep(inner: Arc<MemberState>) {
     let mut ticker = tokio::time::interval(POLL_INTERVAL);
     ticker.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -84,7 +84,7 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         let alone = is_new() && inner.group_views().await.iter().any(|view| view.conf.voters == [view.replica]);
         let mut answers: FuturesUnordered<_> = others.iter().map(|node| inner.compare(*node, &body)).collect();
         while answers.next().await.is_some() {
-            // Callers wait meanwhile: not for a node that is down.
+            // Requests are waiting for the verdict, so do not wait for a node that is down.
             let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
             if has_match && is_new() {
                 inner.update_skew_status(&others, false, now);

@@ -21,7 +21,7 @@ pub(super) async fn run(inner: Arc<MemberState>) {
         let gone = inner.lock_controller().gone(&meta);
         let mut after = (*meta).clone();
         let changed = controller::reconcile(&mut after, &gone);
-        // Looked at a copy first: most of the time there is nothing to write.
+        // The change was tried on a copy first, because there is usually nothing to write.
         if changed.is_err() || after == *meta {
             continue;
         }

@@ -5,18 +5,18 @@ use crate::meta::Meta;
 use crate::runtime::{DiskLevel, DiskPressure};
 use std::time::Duration;
 
-/// A node heard of within this time is counted on.
+/// A node counts as up if something arrived from it within this time.
 const UP: Duration = Duration::from_secs(2);
 
 impl Member {
-    /// How much room this node's disk has, and who has none.
+    /// Returns the state of this node's disk, and which nodes are full.
     pub fn room(&self) -> DiskPressure {
         self.inner.disk.clone()
     }
 }
 
 impl MemberState {
-    /// Looked at with every beat: this node knows of itself at once, of others by what the leader of meta last said.
+    /// Updates the set of full nodes on every tick, from the local disk and the meta leader's last directives.
     pub(super) fn update_disk_pressure(&self, meta: &Meta) {
         let mut full = self.lock_full_nodes().clone();
         match self.disk.level() >= DiskLevel::Full {

@@ -8,13 +8,13 @@ use bytes::Bytes;
 use std::time::{Duration, Instant};
 use wire::ids::{GroupId, NodeId};
 
-/// One node gets this long to answer.
+/// How long each node gets to answer.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
-/// Nodes asked before giving up for now.
+/// The most nodes that are tried for one request.
 const TRIES: usize = 5;
 
 impl MemberState {
-    /// The answer of whoever leads meta; an error says what was in the way.
+    /// Sends a request to the meta leader. An error describes the last failure.
     pub(super) async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
         let body = Bytes::from(wire::codec::encode(request).map_err(|why| why.to_string())?);
         let mut next = self.leader_candidates();
@@ -40,14 +40,14 @@ impl MemberState {
         Err(why)
     }
 
-    /// One node's answer.
+    /// Sends an encoded request to one node.
     pub(super) async fn call(&self, node: NodeId, body: &Bytes) -> Result<MetaResponse, String> {
         let called = self.network.call(node, kind::META, body.clone(), Instant::now() + REQUEST_TIMEOUT);
         let answer = called.await.map_err(|error| error.to_string())?;
         wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))
     }
 
-    /// Who may lead meta, likeliest first.
+    /// Returns the nodes that may lead meta, the likeliest first.
     fn leader_candidates(&self) -> Vec<NodeId> {
         let meta = self.current_meta();
         let leader = self.handles.get(&GroupId::META).and_then(|handle| handle.leader());
@@ -56,7 +56,7 @@ impl MemberState {
         let mut leader_candidates: Vec<NodeId> = leader.into_iter().chain(holders).collect();
         let mut seen = std::collections::BTreeSet::new();
         leader_candidates.retain(|node| seen.insert(*node));
-        // Whoever was heard of last answers soonest.
+        // Nodes that have been silent go last.
         let silent =
             |node: &NodeId| *node != self.me() && self.network.heard(*node).is_none_or(|s| s > REQUEST_TIMEOUT);
         leader_candidates.sort_by_key(|node| (Some(*node) != leader, silent(node)));

@@ -8,11 +8,11 @@ use bytes::Bytes;
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId};
 
-/// A node heard of within this time lives.
+/// A node counts as alive if something arrived from it within this time.
 const ALIVE_WITHIN: Duration = Duration::from_secs(2);
 
 impl Member {
-    /// What a node answers to a call of kind META.
+    /// Answers a call of kind `META`.
     pub async fn answer(&self, body: &[u8]) -> Result<Bytes, wire::Error> {
         match decode(body) {
             Ok(request) => Ok(encode(&self.inner.serve(request).await)),
@@ -79,7 +79,7 @@ impl MemberState {
         }
     }
 
-    /// Changes meta, if it is led here.
+    /// Updates meta if this node leads it.
     pub(super) async fn update<T>(
         &self,
         change: impl FnOnce(&mut Meta) -> Result<T, String>,
@@ -106,7 +106,7 @@ impl MemberState {
         MetaResponse::Elsewhere(node.and_then(|node| Some((node, meta.node(node)?.listen.clone()))))
     }
 
-    /// Where a node lives that was heard of just now.
+    /// Returns the node's address if something arrived from it recently.
     fn address_if_alive(&self, node: NodeId) -> Option<String> {
         let heard = node == self.me() || self.network.heard(node).is_some_and(|silent| silent < ALIVE_WITHIN);
         self.current_meta().node(node).filter(|_| heard).map(|row| row.listen.clone())

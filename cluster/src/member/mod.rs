@@ -33,37 +33,37 @@ use storage::state::Engine;
 use tokio::sync::{oneshot, watch};
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
-/// What calls between nodes are about: the byte in front.
+/// The kinds of call between nodes, as sent in a frame's header.
 pub mod kind {
     /// A call of a service, from router to router.
     pub const ROUTER: u8 = 1;
     /// [`crate::meta::request::MetaRequest`].
     pub const META: u8 = 2;
-    /// Between nodes that have no cluster yet, which is to be formed.
+    /// A bootstrap call between nodes that have no cluster yet.
     pub const FORM: u8 = 3;
-    /// About what a node has seen: its spans, log lines and counters.
+    /// A request for a node's spans, log lines or counters.
     pub const OBSERVE: u8 = 9;
 }
 
-/// Puts meta on disk.
+/// Writes meta to the data directory.
 pub type Save = Box<dyn Fn(&Meta) -> io::Result<()> + Send + Sync>;
 
 /// What a member is made from.
 pub struct MemberParts {
     pub cluster: ClusterId,
     pub me: NodeRow,
-    /// Replicas below it were never this folder's, or are lost.
+    /// The lowest replica id that this data directory may open. Lower ones were never its own, or were lost.
     pub floor: ReplicaId,
     pub engine: Arc<dyn Engine>,
-    /// What callers show at every door of the cluster; told to nodes that join.
+    /// The token that callers present to any node of the cluster. It is sent to nodes that join.
     pub token: String,
     /// Meta as this node last knew it.
     pub meta: Arc<Meta>,
-    /// Keeps meta for the next start: on disk when it returns.
+    /// Saves meta for the next start. The data is on disk when it returns.
     pub save: Save,
 }
 
-/// Clones are the same member.
+/// A handle to this node's membership of the cluster. Clones share the state.
 #[derive(Clone)]
 pub struct Member {
     inner: Arc<MemberState>,
@@ -77,32 +77,32 @@ struct MemberState {
     exclusions: Exclusions,
     disk: DiskPressure,
     clock: clock::ClockMonitor,
-    /// Nodes whose disks are full, as the steward last said.
+    /// The nodes with full disks, according to the placement controller's last directives.
     full: Mutex<BTreeSet<NodeId>>,
     receiver: runtime::Receiver,
     network: Network,
     meta: watch::Sender<Arc<Meta>>,
-    /// Held while a newer meta goes to the disk: an older one must not come behind it.
+    /// Held while meta is saved, so that an older version cannot overwrite a newer one.
     adopting: Mutex<()>,
     started: Instant,
     controller: Mutex<PlacementController>,
-    /// Who should lead, as the steward last said.
+    /// The leadership transfers in the placement controller's last directives.
     transfers: Mutex<BTreeMap<GroupId, ReplicaId>>,
-    /// Registered in this life, or why not yet.
+    /// Whether this incarnation is registered in meta, or why it is not.
     registered: watch::Sender<Result<(), RegistrationBlocker>>,
 }
 
-/// What a node waits for before it belongs.
+/// Why a node is not registered yet.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegistrationBlocker {
-    /// Try again: this is in the way just now.
+    /// A temporary obstacle. Registration is retried.
     For(String),
-    /// It will never be let in like this.
+    /// Registration was rejected for good.
     Refused(String),
 }
 
 impl Member {
-    /// A member over running consensus and a network; [`Member::run`] brings it to life.
+    /// Creates a member on a running consensus runtime and a network. [`Member::run`] starts its tasks.
     pub fn new(parts: MemberParts, running: &Running, network: Network) -> Member {
         network.set_active_format(parts.meta.active);
         let (meta, _) = watch::channel(parts.meta.clone());
@@ -134,32 +134,32 @@ impl Member {
         self.inner.meta.subscribe()
     }
 
-    /// Whether meta knows this life of the node.
+    /// Watches whether this incarnation is registered in meta.
     pub fn registered(&self) -> watch::Receiver<Result<(), RegistrationBlocker>> {
         self.inner.registered.subscribe()
     }
 
-    /// Why this node should lead nothing just now: add a reason, or take it back.
+    /// Returns this node's leadership exclusions, which the caller may set or clear.
     pub fn yields(&self) -> Exclusions {
         self.inner.exclusions.clone()
     }
 
-    /// The answer of whoever leads meta; an error says what was in the way.
+    /// Sends a request to the meta leader. An error describes the last failure.
     pub async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
         self.inner.ask_leader(request).await
     }
 
-    /// Cut off: heard from fewer than a majority of those who hold meta, itself counted, for longer than that.
+    /// Whether this node has had no contact with a majority of the meta replicas, counting its own, for `longer_than`.
     pub fn cut_off(&self, longer_than: Duration) -> bool {
         let meta = self.inner.current_meta();
         let me = self.inner.parts.me.node;
         let holders: Vec<NodeId> = meta.topology.of(GroupId::META).map(|placed| placed.node).collect();
         let heard = |node: &&NodeId| {
-            // Who was never heard of has been silent since the start.
+            // A node that has never sent anything has been silent since the start.
             let silent = self.inner.network.heard(**node).unwrap_or_else(|| self.inner.started.elapsed());
             **node == me || silent <= longer_than
         };
-        // Whoever holds no replica of meta needs a majority of the others; a holder counts for itself.
+        // This node counts towards the majority only if it holds a meta replica.
         holders.iter().filter(heard).count() * 2 <= holders.len()
     }
 }
@@ -183,14 +183,14 @@ impl MemberState {
         self.handles.get(&GroupId::META).is_some_and(|handle| handle.leading().is_some())
     }
 
-    /// Whether reports are for this node.
+    /// Whether nodes may send their reports to this node.
     fn accepts_reports(&self) -> bool {
         self.meta_replica().is_some_and(|(handle, store)| meta::accepts_reports(handle, &store))
     }
 
     async fn group_views(&self) -> Vec<GroupView> {
         let (done, response) = oneshot::channel();
-        // The node is stopping, or whoever asked is gone: then there is nothing to see.
+        // If the node is stopping, the result is empty.
         let done = Box::new(move |views| drop(done.send(views)));
         if (self.send_request)(runtime::LoopRequest::Look { done }).is_some() {
             return Vec::new();
@@ -211,13 +211,13 @@ impl MemberState {
     }
 }
 
-/// Wall time, for rows that say when.
+/// Returns the wall time, for timestamps in rows.
 fn now_ns() -> i64 {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     i64::try_from(since.as_nanos()).unwrap_or(i64::MAX)
 }
 
-/// Random, used once.
+/// Returns a random epoch for a single update of meta.
 fn epoch() -> u64 {
     rand::random()
 }

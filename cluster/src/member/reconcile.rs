@@ -16,21 +16,21 @@ use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 use wire::ids::{GroupId, NodeId};
 
-/// How often a member looks after everything.
+/// How often replicas and group memberships are reconciled.
 const TICK: Duration = Duration::from_millis(100);
-/// How often rows are flushed for the sake of replicas that leave.
+/// How often the state is flushed while a replica's removal waits for that.
 const FLUSH: Duration = Duration::from_secs(1);
-/// How often it looks after snapshots that broke off.
+/// How often interrupted snapshots are swept.
 const SWEEP: Duration = Duration::from_secs(1);
-/// How often it says how it is.
+/// How often the node reports to the meta leader.
 const REPORT: Duration = Duration::from_millis(500);
-/// How often it asks for a newer meta, without a replica of it.
+/// How often a node without a meta replica asks for a newer version.
 const FETCH: Duration = Duration::from_millis(500);
-/// How often it tries to register.
+/// How often registration is retried.
 const REGISTER: Duration = Duration::from_millis(300);
 
 impl Member {
-    /// Lives until dropped.
+    /// Runs the member's tasks until the future is dropped.
     pub async fn run(self) {
         let inner = self.inner;
         let followed = follow(inner.clone());
@@ -50,7 +50,7 @@ fn every(period: Duration) -> tokio::time::Interval {
     every
 }
 
-/// Keeps meta as new as can be: from the replica here, else from those who have one.
+/// Keeps meta up to date, from the local replica if there is one and otherwise from other nodes.
 async fn follow(inner: Arc<MemberState>) {
     let (mut ticker, mut applied, mut fetched) = (every(TICK), None, Instant::now());
     loop {
@@ -62,7 +62,7 @@ async fn follow(inner: Arc<MemberState>) {
                 applied = now;
                 match meta::read(&store) {
                     Ok(meta) => inner.adopt_meta(&meta),
-                    // A replica that has just come has nothing yet.
+                    // A new replica has no rows yet.
                     Err(MetaError::Missing(_)) => tracing::debug!("the local meta replica is still empty"),
                     Err(error) => tracing::error!(%error, "could not read the local meta replica"),
                 }
@@ -75,7 +75,7 @@ async fn follow(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    /// Takes a newer meta in: on disk first, since replicas are made by it.
+    /// Adopts a newer version of meta. It is saved first, because replicas are created according to it.
     pub(super) fn adopt_meta(&self, meta: &Meta) {
         let _held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
         if meta.version() <= self.current_meta().version() {
@@ -97,13 +97,13 @@ impl MemberState {
         meta.nodes.iter().map(|row| row.node).filter(|node| *node != self.me()).collect()
     }
 
-    /// Asks somebody who has a replica of meta, or anybody.
+    /// Asks one node for a newer version of meta, preferring a node that holds a meta replica.
     async fn fetch(&self) {
         self.fetch_from(1).await;
     }
 
-    /// Asks one after the other until somebody knows something newer: those who have a replica of meta by what is known
-    /// here may all have left it, and then none of them hears of it any more.
+    /// Asks one node after another until one has a newer version. All meta replicas that this node knows of may have
+    /// left the meta group, and they then receive no updates.
     async fn search(&self) {
         self.fetch_from(usize::MAX).await;
     }
@@ -127,7 +127,7 @@ impl MemberState {
     }
 }
 
-/// Replicas come and go; groups led here are taken towards what meta has placed.
+/// Reconciles the local replicas, and the membership of the groups led here, with the placement in meta.
 async fn reconcile(inner: Arc<MemberState>) {
     let (mut ticker, mut flushed, mut swept) = (every(TICK), Instant::now(), Instant::now());
     loop {
@@ -150,7 +150,7 @@ async fn reconcile(inner: Arc<MemberState>) {
         for view in inner.group_views().await.into_iter().filter(|view| view.role == Role::Leader) {
             pressure = pressure.max(view.pressure);
             fully_replicated &= view.copies() >= usize::from(meta.topology.replication);
-            // As new as can be: a report that shows a newer meta shows what was done by an older one.
+            // Use the newest meta, so that a report with a newer version includes all that was done under an older one.
             inner.reconcile_group(&inner.current_meta(), &view);
         }
         inner.network.set_snapshot_pressure(pressure, fully_replicated);
@@ -158,10 +158,11 @@ async fn reconcile(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    /// A replica that leaves goes only once a quorum has that on disk: no need to wait for the next regular flush.
+    /// Requests a flush for groups that have removed a replica, which may be deleted only once a quorum has flushed
+    /// that.
     fn flush_removals(&self, meta: &Meta) {
         let leaving = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving);
-        // Not while its successor still catches up: every few flushes cost a compaction.
+        // Wait until the removal is applied, because every few flushes cost a compaction.
         let has_left = |placed: &&Placement| {
             let store = self.slots.get(&placed.group).and_then(|slot| slot.get());
             store.is_some_and(|store| {
@@ -169,7 +170,7 @@ impl MemberState {
             })
         };
         let groups: BTreeSet<GroupId> = leaving.filter(has_left).map(|placed| placed.group).collect();
-        // Given back only if the node is stopping. One flush serves all of them.
+        // The request fails only if the node is stopping. One flush serves all groups.
         groups.into_iter().for_each(|group| drop((self.send_request)(runtime::LoopRequest::Flush(group))));
     }
 
@@ -190,12 +191,12 @@ impl MemberState {
                 runtime::LoopRequest::Change { group, change, done }
             }
         };
-        // Given back only if the node is stopping.
+        // The request fails only if the node is stopping.
         let _ = (self.send_request)(request);
     }
 }
 
-/// Says how this node's groups are, and hears what the steward wants.
+/// Reports the local replicas to the placement controller, and stores the directives that it returns.
 async fn report(inner: Arc<MemberState>) {
     let mut ticker = every(REPORT);
     loop {
@@ -203,7 +204,7 @@ async fn report(inner: Arc<MemberState>) {
         if inner.registered.borrow().is_err() {
             continue;
         }
-        // Before the look: what it shows was done by this meta or a newer one.
+        // Read the version first, so that the views reflect this version of meta or a newer one.
         let version = inner.current_meta().version();
         let groups = inner.group_views().await.into_iter().map(GroupReport::of).collect();
         let report = Report {
@@ -220,14 +221,15 @@ async fn report(inner: Arc<MemberState>) {
         };
         *inner.lock_full_nodes() = directives.full.into_iter().collect();
         *inner.lock_transfers() = directives.hand_over.into_iter().collect();
-        // With a replica of meta here too: one that has left its group hears of nothing any more, not even that it may go.
+        // A node with a meta replica must do this too. If that replica was removed, it gets no more updates, and would
+        // never learn that it may be deleted.
         if directives.version > inner.current_meta().version() {
             inner.search().await;
         }
     }
 }
 
-/// Tells meta that this node lives again, until it knows.
+/// Registers this incarnation in meta, and retries until it is accepted or rejected.
 async fn register(inner: Arc<MemberState>) {
     let mut ticker = every(REGISTER);
     loop {

@@ -9,7 +9,7 @@ use storage::replica::Error;
 use wire::ids::{GroupId, ReplicaId};
 
 impl MemberState {
-    /// One look at what meta says; done again until it is so.
+    /// Makes one pass over the groups, opening or destroying the local replica where meta requires it.
     pub(super) async fn reconcile_replicas(&self, meta: &Meta) {
         for group in meta.topology.all() {
             let local = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
@@ -33,20 +33,20 @@ impl MemberState {
         match made {
             Ok(Ok((seed, store))) => {
                 tracing::debug!(%group, %replica, "created a replica on this node");
-                // Given back only if the node is stopping.
+                // The request fails only if the node is stopping.
                 let _ = (self.send_request)(runtime::LoopRequest::Open { seed, store });
             }
-            // Made by an earlier round, which the loop has not come to yet; or it was here once and is gone for good.
+            // Either an earlier pass created it and the ready loop has not opened it yet, or it was destroyed for good.
             Ok(Err(Error::Used(_))) => {}
             Ok(Err(error)) => tracing::error!(%group, %replica, %error, "could not create a replica"),
             Err(panic) => tracing::error!(%group, %replica, %panic, "could not create a replica"),
         }
     }
 
-    /// Lets go of snapshots that broke off and nobody goes on with.
+    /// Deletes interrupted snapshots that were not resumed.
     pub(super) async fn sweep(&self) {
         let receiver = self.receiver.clone();
-        // Deletes rows: not on an async thread.
+        // This deletes rows, so it must not run on an async thread.
         if let Err(panic) = tokio::task::spawn_blocking(move || receiver.sweep()).await {
             tracing::error!(%panic, "could not clean up interrupted snapshots");
         }

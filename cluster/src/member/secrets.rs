@@ -15,10 +15,10 @@ use tokio::time::MissedTickBehavior;
 use wire::ids::NodeId;
 
 const TICK: Duration = Duration::from_millis(500);
-/// A refusal older than this may be over.
+/// An older rejection may no longer apply.
 const REJECTION_MAX_AGE: Duration = Duration::from_secs(10);
 
-/// Why a node stays where it is.
+/// Why a node could not take the next step of a rotation.
 #[derive(Debug, thiserror::Error)]
 enum RotationError {
     #[error("{0}")]
@@ -27,7 +27,7 @@ enum RotationError {
     SaveMeta(#[from] io::Error),
 }
 
-/// Lives as long as the member. Without a keyring (simulations) there is nothing to follow.
+/// Follows rotations for as long as the member runs. Simulations have no keyring, and then this returns at once.
 pub(super) async fn follow(inner: Arc<MemberState>) {
     let Some(keyring) = inner.network.keyring().cloned() else { return };
     let mut ticker = tokio::time::interval(TICK);
@@ -70,11 +70,11 @@ pub(super) async fn follow(inner: Arc<MemberState>) {
 }
 
 impl MemberState {
-    /// True: something changed.
+    /// Brings the keyring up to date with the rotation, and returns whether it changed.
     fn step(&self, keyring: &Keyring, rotation: &Rotation, meta: &Meta) -> Result<bool, RotationError> {
         let mut changed = false;
         while keyring.is_behind(rotation)? {
-            // Before and after: what is sealed under a secret is never left behind with it.
+            // Save before and after, so that the saved meta is always encrypted under a secret that the node holds.
             (self.parts.save)(meta)?;
             changed |= keyring.follow(rotation)?;
             (self.parts.save)(meta)?;
@@ -82,23 +82,23 @@ impl MemberState {
         Ok(changed)
     }
 
-    /// Tells meta that this node holds what is asked for, until it knows.
+    /// Reports to meta that this node has completed the current phase, unless meta already shows that.
     async fn report_phase(&self, rotation: &Rotation) {
         let (node, number, phase) = (self.me(), rotation.number, rotation.phase);
         if phase == Phase::Closed || rotation.done.contains(&node) || self.registered.borrow().is_err() {
             return;
         }
-        // Said again at the next beat, for as long as meta does not show it.
+        // This is repeated on every tick until meta shows it.
         let answer = self.ask_leader(&MetaRequest::Followed { node, number, phase }).await;
         if let Ok(MetaResponse::Refused(why)) | Err(why) = answer {
             tracing::debug!(why, "could not report progress of the secret rotation to the meta leader");
         }
     }
 
-    /// The next step, if this node leads meta and it is time.
+    /// Advances the rotation if this node leads meta and the next phase is due.
     async fn advance(&self, keyring: &Keyring, meta: &Meta) {
         let (now_s, mut trial) = (now_s(), meta.clone());
-        // Looked at a copy first: most of the time there is nothing to write. (Wrapping anew is never twice the same.)
+        // Try on a copy first, because there is usually nothing to write. (Each rewrap gives different bytes.)
         if !self.leads_meta() || advance_rotation(&mut trial, keyring, now_s).is_err() || trial == *meta {
             return;
         }
@@ -125,7 +125,7 @@ impl MemberState {
     }
 }
 
-/// The key goes under the secret in use; the old secret is given up only behind that.
+/// Rewraps the data key under the secret in use. The old secret is retired only after that.
 fn advance_rotation(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<(), String> {
     let is_rewrapped = rewrap(meta, keyring).map_err(|why| format!("the cluster's key does not open: {why}"))?;
     let gives_up = meta.rotation.as_ref().is_some_and(|rotation| rotation.phase == Phase::Use);
@@ -136,7 +136,7 @@ fn advance_rotation(meta: &mut Meta, keyring: &Keyring, now_s: u64) -> Result<()
     Ok(())
 }
 
-/// All others are reached, and none is trusted: it is this node that was left behind.
+/// Whether every other node is reachable but fails authentication, which means that this node missed a rotation.
 fn is_locked_out(others: usize, rejections: &[RejectionRecord]) -> bool {
     let lately = |refused: &&RejectionRecord| refused.ago < REJECTION_MAX_AGE && refused.times > 1;
     let dialled: Vec<&RejectionRecord> =

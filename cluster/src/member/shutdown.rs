@@ -8,21 +8,21 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 use wire::ids::GroupId;
 
-/// Between two looks whether anything is still led here.
+/// The interval between checks for remaining leaderships.
 const POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Member {
-    /// Hands over all that is led here: the loop does it, and goes on until nothing is. Returns once all that was led here is
-    /// led by others, or nobody can take it, or `within` is over; how many groups nobody else leads then.
+    /// Makes the ready loop transfer all of this node's leaderships. Returns when other nodes lead those groups, when
+    /// no node can take them, or after `within`. The result is the number of groups that no other node leads.
     ///
-    /// From now on this node is given nothing to lead, for as long as it lives.
+    /// The node is given no leadership again until it restarts.
     pub async fn hand_over_all(&self, within: Duration) -> usize {
         self.inner.exclusions.set(Exclusion::Stopping, true);
         let since = Instant::now();
         let mut left = BTreeSet::new();
         loop {
             left.extend(self.led());
-            // Not to lead any more is not enough: whoever takes over may need this node's vote.
+            // Stepping down is not enough, because the new leader may need this node's vote.
             left.retain(|group| !self.is_led_elsewhere(*group));
             let transferable = left.iter().any(|group| self.has_transferee(*group));
             if left.is_empty() || !transferable || since.elapsed() >= within {
@@ -47,12 +47,12 @@ impl Member {
         let (Some(handle), Some(slot)) = (self.inner.handles.get(&group), self.inner.slots.get(&group)) else {
             return true;
         };
-        // A replica that is gone was let go by another leader.
+        // If the replica is gone, another leader has removed it.
         let Some(local) = slot.get().map(|store| store.replica()) else { return true };
         handle.leading().is_none() && handle.leader().is_some_and(|leader| leader != local)
     }
 
-    /// Another node that lives holds the group.
+    /// Whether another live node holds a replica of the group.
     fn has_transferee(&self, group: GroupId) -> bool {
         const ALIVE_WITHIN: Duration = Duration::from_secs(1);
         let meta = self.inner.current_meta();

@@ -15,12 +15,12 @@ use std::time::Duration;
 use wire::Formats;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
 
-/// A report older than this says nothing about now.
+/// An older report is ignored when deciding who may lead and which disks are full.
 const REPORT_MAX_AGE: Duration = Duration::from_secs(2);
-/// Leaders are handed around only once nothing has changed for so long: a node that just came back has not caught up.
+/// Leaders are rebalanced only after they have been stable this long, so that a restarted node can catch up first.
 const REBALANCE_DELAY: Duration = Duration::from_secs(3);
 
-/// A new node's number, used once.
+/// Allocates the id of a new node. Ids are never reused.
 pub fn join(meta: &mut Meta, formats: Formats) -> Result<NodeId, String> {
     check_formats(meta, formats)?;
     let node = meta.topology.next_node;
@@ -28,7 +28,7 @@ pub fn join(meta: &mut Meta, formats: Formats) -> Result<NodeId, String> {
     Ok(node)
 }
 
-/// Whoever is let in reads what all others write.
+/// Checks that a node supports the cluster's active format.
 fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     let active = meta.active;
     match formats.amiss(active) {
@@ -37,13 +37,14 @@ fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     }
 }
 
-/// The newest that every node knows is what is written from now on.
+/// Raises the active format to the newest one that every node supports.
 fn raise_active_format(meta: &mut Meta) {
     let all = meta.nodes.iter().map(|row| row.formats.newest).min();
     meta.active = meta.active.max(all.unwrap_or_default());
 }
 
-/// A node in a new life. An older life is refused: its folder is a copy, or was put back from a backup.
+/// Registers a new incarnation of a node. An old incarnation is rejected, because its data directory must be a copy or
+/// a restored backup.
 pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
     if meta.removed.contains(&row.node) {
         return Err(desired_state::removed(row.node));
@@ -70,7 +71,7 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
     Ok(())
 }
 
-/// Everything that node had is gone: its replicas leave, and others come in their place.
+/// Handles the loss of a node's data: all its replicas are marked as leaving, and replacements are placed.
 pub fn lost(meta: &mut Meta, node: NodeId) -> Result<(), String> {
     if meta.removed.contains(&node) {
         return Err(desired_state::removed(node));
@@ -81,12 +82,13 @@ pub fn lost(meta: &mut Meta, node: NodeId) -> Result<(), String> {
     apply_plan(meta, Some(node))
 }
 
-/// Places what is missing; what is too much leaves.
+/// Places missing replicas, and marks surplus ones as leaving.
 pub fn plan(meta: &mut Meta) -> Result<(), String> {
     apply_plan(meta, None)
 }
 
-/// `empty`: a node that has nothing any more, whatever is still leaving there.
+/// Brings the topology in line with the placement plan. `empty` is a node that has lost its data, and so can take a new
+/// replica even while an old one is still leaving it.
 fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
     let groups: Vec<GroupId> = meta.topology.all().collect();
     let wanted = place(&node_specs(meta), &groups, meta.topology.replication.into(), &active_placement(meta));
@@ -96,11 +98,12 @@ fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
         let leaving: BTreeSet<NodeId> =
             meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Leaving).map(|p| p.node).collect();
         let comes = |node: &&NodeId| !active.iter().any(|p| p.node == **node);
-        // A node has one replica of a group. A new one waits for the old one's end, the old one for somebody to take its
-        // vote: placed there now, they would wait for each other.
+        // A node holds one replica of a group. A new replica would wait for the old one to be deleted, and the old one
+        // for a replacement to take its vote, so placing it there now would deadlock.
         let (waits, free): (Vec<&NodeId>, Vec<&NodeId>) =
             nodes.iter().filter(comes).partition(|node| leaving.contains(node) && Some(**node) != empty);
-        // Leavers go only once one that stays can lead: if the last of those was lost, its node stands in, wanted or not.
+        // Leaving replicas are removed only when a remaining one can lead. If the last of those was lost, its node gets
+        // a stand-in replica even if the plan does not want one there.
         let stand_in = empty.as_ref().filter(|_| active.is_empty() && free.is_empty() && !waits.is_empty());
         free.into_iter().chain(stand_in).for_each(|node| _ = meta.topology.place(group, *node));
         if !waits.is_empty() {
@@ -133,8 +136,8 @@ fn active_placement(meta: &Meta) -> Plan {
     plan
 }
 
-/// What is to be done now and then, whatever happens: what has left is forgotten, nodes that were to leave and hold nothing
-/// are nodes no more, what is missing is placed, and what all nodes know is used.
+/// The controller's periodic step. It drops the replicas in `gone`, removes decommissioned nodes that hold nothing,
+/// raises the active format, and places missing replicas.
 pub fn reconcile(meta: &mut Meta, gone: &BTreeSet<ReplicaId>) -> Result<(), String> {
     forget(meta, gone)?;
     desired_state::retire(meta);

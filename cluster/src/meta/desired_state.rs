@@ -6,10 +6,10 @@
 use super::{DesiredState, Meta};
 use wire::ids::NodeId;
 
-/// Writes down what is wanted of a node. Said again, nothing changes.
+/// Sets or clears the desired state of a node. It is idempotent.
 ///
-/// Refused: a node that is none; taking the last one that takes replicas; and, unless `force`, leaving fewer nodes than a
-/// group has replicas.
+/// It fails for an unknown node and for the last node that accepts replicas. Without `force`, it also fails if fewer
+/// nodes would remain than a group has replicas.
 pub fn set(meta: &mut Meta, node: NodeId, state: Option<DesiredState>, force: bool) -> Result<(), String> {
     if meta.removed.contains(&node) {
         return match state {
@@ -53,7 +53,7 @@ fn verb(state: DesiredState) -> &'static str {
     }
 }
 
-/// Nodes that were to leave and hold nothing any more are nodes no more.
+/// Removes the nodes that are to be removed and no longer hold a replica.
 pub fn retire(meta: &mut Meta) {
     let holds = |meta: &Meta, node: NodeId| meta.topology.placed.iter().any(|placed| placed.node == node);
     let leaving = meta.duties.iter().filter(|(_, state)| **state == DesiredState::Leave).map(|(node, _)| *node);
@@ -65,7 +65,7 @@ pub fn retire(meta: &mut Meta) {
     }
 }
 
-/// What a node hears that was removed.
+/// Returns the error message for a node that was removed.
 pub fn removed(node: NodeId) -> String {
     format!(
         "{node} was removed from this cluster, and what its folder holds is of no use: join with an empty folder as a new node"

@@ -7,20 +7,21 @@ use crate::trust::{Keyring, TrustError};
 use std::fmt;
 use wire::Format;
 
-/// The first format in which it is wrapped.
+/// The first format in which the data key is stored encrypted.
 const WRAPS: Format = Format(3);
 
-/// Ids of calls are made under it (P12), kept replies sealed. It never changes, and never leaves the cluster.
+/// The key from which the ids of calls are derived (P12) and under which stored replies are encrypted. It never changes
+/// and never leaves the cluster.
 #[derive(Clone, PartialEq, Eq)]
 pub enum DataKey {
-    /// Until all nodes know the other form; and where there is no secret at all (simulations).
+    /// Used until all nodes support the wrapped form, and in simulations, which have no secret.
     Plain([u8; 32]),
-    /// Sealed under the secret that it names.
+    /// Encrypted under the secret whose id it carries.
     Wrapped(Vec<u8>),
 }
 
 impl DataKey {
-    /// A cluster's that begins in this format.
+    /// Returns the data key of a new cluster, in the form that the `active` format requires.
     pub fn founding(key: [u8; 32], active: Format, keyring: &Keyring) -> DataKey {
         if active < WRAPS { DataKey::Plain(key) } else { DataKey::Wrapped(keyring.wrap(&key)) }
     }
@@ -45,11 +46,11 @@ impl fmt::Debug for DataKey {
     }
 }
 
-/// Puts the key under the secret in use, if it is not. False: that cannot be done here just now, and is to be before the
-/// secret it is under is given up.
+/// Encrypts the data key under the secret in use, if it is not already. Returns false if this node cannot do that yet,
+/// and the old secret must not be retired until it has been done.
 pub fn rewrap(meta: &mut Meta, keyring: &Keyring) -> Result<bool, TrustError> {
     let in_use = match &meta.rotation {
-        // Some know only the old one yet, and the leader may be ahead of them.
+        // Some nodes know only the old secret so far, although the leader may be ahead of them.
         Some(rotation) if rotation.phase == Phase::Accept => rotation.from,
         Some(rotation) => rotation.to,
         None => keyring.current().key_id(),

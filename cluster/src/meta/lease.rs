@@ -12,14 +12,14 @@ use storage::replica::ReplicaStore;
 use storage::state::{Order, View};
 use wire::ids::{Incarnation, NodeId};
 
-/// Numbers are below this.
+/// Worker numbers are below this limit.
 pub const WORKERS: u16 = 1_024;
 /// How long a lease holds; its holder renews it several times meanwhile.
 pub const LEASE: Duration = Duration::from_secs(120);
-/// A number rests this long after its lease: two nodes' clocks may differ by as much.
+/// A number is not reused for this long after its lease ends, because two nodes' clocks may differ by as much.
 const SKEW: Duration = Duration::from_secs(10);
 
-/// Who has a number, and until when.
+/// The holder of a worker number and the end of its lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct WorkerRow {
     node: NodeId,
@@ -27,9 +27,10 @@ struct WorkerRow {
     ends_ns: i64,
 }
 
-/// Leases a number to this life of a node, or renews the lease it has: good for [`LEASE`] from the moment before the call.
+/// Leases a worker number to this incarnation, or renews its lease. The lease lasts for [`LEASE`] from just before the
+/// call.
 ///
-/// `epoch` is random, used once.
+/// `epoch` must be random and used only once.
 pub async fn lease(
     group: &dyn Group,
     store: &ReplicaStore,
@@ -47,10 +48,11 @@ pub async fn lease(
     Ok(number)
 }
 
-/// The number this life has, while its lease holds; else one that was never leased; else the one that has rested longest.
+/// Chooses the number that this incarnation still holds, or else one that was never leased, or else the one that
+/// expired longest ago.
 ///
-/// In this order, since a node that started on a clock far ahead may lead meta, and to it all leases are over: what somebody
-/// holds, and so renews, it would give out last.
+/// The order matters because a node whose clock is far ahead may lead meta, and would see all leases as expired. A
+/// number that is held, and therefore renewed, is then the last that it gives out.
 fn choose(rows: &BTreeMap<u16, WorkerRow>, node: NodeId, incarnation: Incarnation, now_ns: i64) -> Option<u16> {
     let ours = |row: &WorkerRow| (row.node, row.incarnation) == (node, incarnation) && row.ends_ns > now_ns;
     let reusable = |row: &WorkerRow| row.ends_ns.saturating_add(SKEW.as_nanos() as i64) <= now_ns;

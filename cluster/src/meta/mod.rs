@@ -29,7 +29,7 @@ use wire::codec;
 use wire::ids::{Incarnation, NodeId};
 use wire::{Format, Formats};
 
-/// Name of the writer in meta's log, and tag of its rows.
+/// The name of the writer in meta's log, and the tag of its rows.
 const WRITER: &str = "meta";
 const ROW: u8 = 1;
 
@@ -40,25 +40,25 @@ pub struct NodeRow {
     pub incarnation: Incarnation,
     /// Where other nodes and Rust clients reach it.
     pub listen: String,
-    /// Where its HTTP door is.
+    /// The address of its HTTP listener.
     pub http: String,
     pub version: String,
-    /// Where it stands, for placement: replicas of a group go to different zones. Empty = not said.
+    /// Its zone, or an empty string. The replicas of a group are placed in different zones.
     pub zone: String,
-    /// Its share of all replicas against others' shares, at least 1.
+    /// Its relative share of the replicas, at least 1.
     pub weight: u32,
-    /// What it runs beside keeping rows.
+    /// The services whose code it runs.
     pub services: Services,
-    /// What its program knows.
+    /// The formats that its binary supports.
     pub formats: Formats,
 }
 
-/// Services whose handlers and jobs a node runs. Rows it keeps of all.
+/// The services whose handlers and jobs a node runs. Every node stores the rows of all services.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Services {
     #[default]
     All,
-    /// None: the node only stores.
+    /// With an empty set, the node only stores rows.
     Only(BTreeSet<String>),
 }
 
@@ -71,28 +71,28 @@ impl Services {
     }
 }
 
-/// What its operator wants of a node, over its restarts.
+/// An operator's intent for a node, which persists across its restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DesiredState {
-    /// It is to hold nothing, and stays a node.
+    /// Move all replicas off the node, but keep it in the cluster.
     Drain,
-    /// It is to hold nothing, and then to be a node no more.
+    /// Move all replicas off the node, then remove it from the cluster.
     Leave,
 }
 
-/// All of it at one moment.
+/// One version of the cluster's metadata.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Meta {
     pub topology: Topology,
     pub nodes: Vec<NodeRow>,
     pub data_key: DataKey,
-    /// What all nodes know, and write.
+    /// The format that all nodes support and write.
     pub active: Format,
-    /// The change of the cluster's secret that is under way, or was the last.
+    /// The current or most recent rotation of the cluster secret.
     pub rotation: Option<Rotation>,
-    /// What is wanted of nodes that are not to work like others.
+    /// The nodes that are being drained or removed.
     pub duties: BTreeMap<NodeId, DesiredState>,
-    /// Nodes that were removed: none comes back.
+    /// The nodes that were removed. They can never rejoin.
     pub removed: BTreeSet<NodeId>,
 }
 
@@ -112,14 +112,14 @@ impl std::fmt::Debug for Meta {
 }
 
 impl Meta {
-    /// A cluster of one: its first node, a topology, a key.
+    /// Returns the metadata of a new cluster with one node.
     pub fn founding(me: NodeRow, topology: Topology, data_key: DataKey) -> Meta {
         let active = me.formats.newest;
         let (duties, removed) = (BTreeMap::new(), BTreeSet::new());
         Meta { topology, nodes: vec![me], data_key, active, rotation: None, duties, removed }
     }
 
-    /// One higher with every change of any of it.
+    /// Returns the version, which every change increments.
     pub fn version(&self) -> u64 {
         self.topology.version
     }
@@ -160,22 +160,23 @@ pub async fn caught_up(group: &dyn Group) -> Result<(), MetaError> {
     }
 }
 
-/// Whether nodes may report here: where meta is led, or is about to be.
+/// Whether this node accepts reports, which it does as soon as it is elected meta leader.
 ///
-/// Not only once the leader serves. Two of three whose disks fill up at once take no entries until they hear of each other;
-/// they hear it from here, and without them no new leader commits what it needs to serve.
+/// It must not wait until it serves. If two nodes of three run out of disk space at once, each drops entries until it
+/// learns that the other is full too. They learn that from the response to a report, and without them a new leader
+/// cannot commit the entry that it needs in order to serve.
 pub fn accepts_reports(group: &dyn Group, store: &ReplicaStore) -> bool {
     group.leading().is_some() || group.leader() == Some(store.replica())
 }
 
-/// What this replica of meta has.
+/// Reads meta from a local replica.
 pub fn read(store: &ReplicaStore) -> Result<Meta, MetaError> {
     let (from, to) = ([ROW], [ROW + 1]);
     let found = store.view(|rows| Ok(rows.scan(&from..&to, storage::state::Order::Ascending, usize::MAX)?))?;
     Meta::of_rows(&found.into_iter().map(|(key, row)| (key[1..].to_vec(), row.to_vec())).collect())
 }
 
-/// Where the row of this name is.
+/// Returns the key of the row with this name.
 fn key(name: &[u8]) -> Vec<u8> {
     [&[ROW], name].concat()
 }
@@ -184,7 +185,7 @@ fn put(name: &[u8], row: Vec<u8>) -> Op {
     Op::Put { key: key(name).into(), value: row.into() }
 }
 
-/// Whoever waited may be gone: the node is being dropped.
+/// Sends a reply. The receiver may be gone if the node is shutting down.
 fn send_reply<T>(to: oneshot::Sender<T>, what: T) {
     let _ = to.send(what);
 }

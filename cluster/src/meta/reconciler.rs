@@ -10,21 +10,22 @@ use crate::consensus::{Change, GroupView, PeerState, PeerView, Role};
 use crate::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, ReplicaId};
 
-/// The next step.
+/// The next step for a group's leader.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum MembershipAction {
     Change(Change),
-    /// Leadership goes to this voter.
+    /// Transfer leadership to this voter.
     HandOver(ReplicaId),
 }
 
-/// Only what meta has dropped goes: whoever leaves its group votes on until then (Raft §4). A meta older than the replica, as a
-/// node may have kept it, does not list it either, and has not given out its number yet.
+/// Whether meta has dropped the replica, so that it may be deleted. A removed replica keeps voting until then
+/// (Raft §4). A cached meta that is older than the replica does not list it either, but has not allocated its id.
 pub fn has_dropped(meta: &Meta, group: GroupId, replica: ReplicaId) -> bool {
     replica < meta.topology.next_replica && !meta.topology.of(group).any(|placed| placed.replica == replica)
 }
 
-/// What the leader of `view` does next, if anything. `placed`: all of its group. `wanted`: who should lead.
+/// Returns the next step for the leader in `view`, if any. `placed` lists all replicas that meta has for the group, and
+/// `wanted` is the replica that should lead.
 pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -> Option<MembershipAction> {
     let joint = !view.conf.voters_outgoing.is_empty();
     if view.role != Role::Leader || !view.serving || joint || placed.is_empty() {
@@ -39,7 +40,7 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     if let Some(gone) = view.conf.learners.iter().find(|replica| !is_placed(replica)) {
         return Some(MembershipAction::Change(Change::Remove(*gone)));
     }
-    // The silent first: were one that answers let go before, it could be the one that the rest needs for a quorum.
+    // Remove inactive voters first, because the remaining ones may need an active leaver for their quorum.
     let leavers = view.conf.voters.iter().copied().filter(|replica| !is_placed(replica) && *replica != view.replica);
     let leaver = leavers.min_by_key(|replica| is_active(view, *replica));
     if let Some(ready) = view.conf.learners.iter().copied().find(|replica| is_caught_up(view, *replica)) {
@@ -52,10 +53,10 @@ pub fn next(view: &GroupView, placed: &[Placement], wanted: Option<ReplicaId>) -
     let stays = |replica: &ReplicaId| is_placed(replica) && *replica != view.replica && is_caught_up(view, *replica);
     let transferee = view.conf.voters.iter().copied().find(stays);
     if !is_placed(&view.replica) {
-        // Never removed while it leads: whoever takes over does it (Raft §4).
+        // A leader never removes itself. Its successor does that (Raft §4).
         return transferee.map(MembershipAction::HandOver);
     }
-    // Only once all that should vote do: nobody leaves before somebody has come.
+    // Remove a voter only when all new replicas have become voters.
     if let Some(out) = leaver.filter(|out| view.conf.learners.is_empty() && has_quorum_without(view, *out)) {
         return Some(MembershipAction::Change(Change::Remove(out)));
     }
@@ -67,13 +68,14 @@ fn is_active(view: &GroupView, replica: ReplicaId) -> bool {
     replica == view.replica || view.peers.iter().any(|peer| peer.replica == replica && peer.active)
 }
 
-/// Those who would be left have a quorum among them that seems to answer. Consensus makes sure, at the price of an entry.
+/// Whether a quorum of the remaining voters appears active. The core then verifies it with an extra entry.
 fn has_quorum_without(view: &GroupView, out: ReplicaId) -> bool {
     let rest: Vec<ReplicaId> = view.conf.voters.iter().copied().filter(|replica| *replica != out).collect();
     rest.iter().filter(|replica| is_active(view, **replica)).count() > rest.len() / 2
 }
 
-/// Follows, is heard of, and lacks next to nothing. Who has just installed a snapshot of a quiet group stays in `Probe`.
+/// Whether the peer is active and has nearly the whole log. `Probe` counts too, because a peer stays in that state
+/// after it has installed a snapshot of an idle group.
 fn is_caught_up(view: &GroupView, replica: ReplicaId) -> bool {
     const LAG_MAX: u64 = 64;
     let close =

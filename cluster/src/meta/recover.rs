@@ -6,8 +6,8 @@ use storage::state::Op;
 use wire::Formats;
 use wire::ids::{Incarnation, NodeId};
 
-/// Makes it that of a cluster of one: of what `me` was, under a number and with replicas that were never used before. All
-/// nodes there were are removed. Its keys and its groups stay. Returns the new node.
+/// Turns meta into that of a one-node cluster, and returns the id of that node. The node has the attributes of `me`,
+/// but a new node id and new replica ids. All former nodes are marked as removed, and the keys and groups stay.
 pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     let placeholder = NodeRow {
         node: me,
@@ -20,13 +20,13 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
         services: Services::All,
         formats: Formats::only(meta.active),
     };
-    // Where it is and what it runs it says itself, when it starts.
+    // The node registers its addresses and services itself when it starts.
     let row = meta.node(me).cloned().unwrap_or(placeholder);
     let node = meta.topology.next_node;
     meta.removed.extend(meta.nodes.drain(..).map(|row| row.node).chain([me]));
     meta.nodes.push(NodeRow { node, incarnation: Incarnation(0), ..row });
     meta.duties.clear();
-    // Whatever it was a change of, there is a new secret.
+    // Recovery creates a new secret, so any rotation is obsolete.
     meta.rotation = None;
     let topology = &mut meta.topology;
     topology.next_node = NodeId(node.0 + 1);
@@ -37,7 +37,7 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     node
 }
 
-/// All of meta as what is written to its rows, whatever they held of it before.
+/// Returns the operations that write all of meta, whatever the rows held before.
 pub fn rows(meta: &Meta) -> Result<Vec<Op>, MetaError> {
     Ok(meta.overwrite_ops()?)
 }

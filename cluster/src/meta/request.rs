@@ -11,35 +11,35 @@ use serde::{Deserialize, Serialize};
 use wire::Formats;
 use wire::ids::{ClusterId, GroupId, Index, NodeId, ReplicaId, Term};
 
-/// Asked of any node; one that does not lead meta says who might.
+/// A request about meta. It may be sent to any node, and a node that does not lead meta names the likely leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum MetaRequest {
-    /// Of a node that belongs to no cluster yet, and whose program knows these: who it will be.
+    /// Allocate an id for a new node that supports these formats.
     Join(Formats),
-    /// A node is there, in a new life.
+    /// Register a new incarnation of a node.
     Register(NodeRow),
-    /// How the groups of a node are. Said over and over.
+    /// A node's periodic report on its replicas.
     Report(Report),
-    /// All of meta, if it is newer than this version. Answered by any node that knows something newer.
+    /// Return meta if it is newer than this version. Any node answers this.
     Get { newer_than: u64 },
-    /// What this node had is gone (damage, a new disk): its replicas are to be replaced.
+    /// The node has lost its data, so its replicas must be replaced.
     Lost(NodeId),
-    /// Change the cluster's secret. Answered with meta.
+    /// Rotate the cluster secret. The response is meta.
     Rotate(Begin),
-    /// A node holds what a phase of that asks for.
+    /// A node has completed a phase of the rotation.
     Followed { node: NodeId, number: u64, phase: Phase },
-    /// Do you hear of this node just now, in whatever life? Answered by any node.
+    /// Is any incarnation of this node in contact with you? Any node answers this.
     Lives(NodeId),
-    /// What its operator wants of a node; `None`: that it works like others. Answered with meta; said again, nothing changes.
+    /// Set a node's desired state, or clear it with `None`. It is idempotent, and the response is meta.
     Duty {
         node: NodeId,
         duty: Option<DesiredState>,
-        /// Though fewer nodes are left than a group has replicas.
+        /// Proceed even if fewer nodes remain than a group has replicas.
         force: bool,
     },
-    /// Meta, and how every node's groups are.
+    /// Return meta and every node's latest report.
     Overview,
-    /// What time is it? Answered by any node.
+    /// Return the wall time. Any node answers this.
     Clock,
 }
 
@@ -49,39 +49,39 @@ pub enum MetaResponse {
         cluster: ClusterId,
         node: NodeId,
         meta: Meta,
-        /// What callers show at every door of the cluster.
+        /// The token that callers present to any node of the cluster.
         token: String,
     },
     Registered(Meta),
     Reported(Directives),
-    /// `None`: nothing newer.
+    /// `None` means that there is no newer version.
     Meta(Option<Meta>),
-    /// Only replicas from `floor` on are the asker's: what came before is gone.
+    /// The node may open only replicas from `floor` on. Its earlier ones are lost.
     Lost {
         floor: ReplicaId,
         meta: Meta,
     },
-    /// Where it lives, if it does.
+    /// The node's address, if it is alive.
     Lives(Option<String>),
-    /// Not here; perhaps at this node.
+    /// This node does not lead meta, but the named one may.
     Elsewhere(Option<(NodeId, String)>),
-    /// No, for good; says why and what to do.
+    /// The request was rejected for good. The text says why and what to do.
     Refused(String),
-    /// Not now: what it waits for.
+    /// The request may succeed later. The text says what it waits for.
     NotYet(String),
     Overview(Overview),
-    /// Wall time in nanoseconds, when the question came and when the answer left.
+    /// The wall time in nanoseconds when the request arrived and when the response left.
     Clock {
         received: i64,
         answered: i64,
     },
 }
 
-/// The cluster as whoever leads meta sees it.
+/// The cluster as the meta leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overview {
     pub meta: Meta,
-    /// Who leads meta.
+    /// The node that leads meta.
     pub leader: NodeId,
     /// The newest report of each node that sent one to this leader.
     pub heard: Vec<AgedReport>,
@@ -94,13 +94,13 @@ pub struct AgedReport {
     pub report: Report,
 }
 
-/// One node's groups.
+/// A node's report on its replicas.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     pub node: NodeId,
-    /// Meta's version by which it goes.
+    /// The version of meta that the node has.
     pub version: u64,
-    /// Why it should lead nothing.
+    /// The node's leadership exclusions.
     pub yields: Vec<Exclusion>,
     pub groups: Vec<GroupReport>,
     /// Snapshots that are coming in.
@@ -113,13 +113,13 @@ pub struct Incoming {
     pub group: GroupId,
     pub replica: ReplicaId,
     pub bytes: u64,
-    /// An estimate; 0: nobody knows.
+    /// An estimate of the total size, or 0 if it is unknown.
     pub bytes_total: u64,
-    /// Seconds since it went on.
+    /// Seconds since the transfer last made progress.
     pub quiet_s: u32,
 }
 
-/// One replica.
+/// The state of one replica.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct GroupReport {
     pub group: GroupId,
@@ -130,7 +130,7 @@ pub struct GroupReport {
     pub flushed: Index,
     /// The membership, if it leads.
     pub leads: Option<Conf>,
-    /// How far the others are, if it leads.
+    /// The progress of the other replicas, if it leads.
     pub peers: Vec<PeerReport>,
 }
 
@@ -138,16 +138,16 @@ pub struct GroupReport {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerReport {
     pub replica: ReplicaId,
-    /// Its log is the leader's up to here.
+    /// Its log matches the leader's up to this index.
     pub matched: Index,
     /// It is being sent a snapshot.
     pub snapshot: bool,
-    /// Heard of within the last election time-out.
+    /// It responded within the last election timeout.
     pub active: bool,
 }
 
 impl GroupReport {
-    /// What there is to say of a replica.
+    /// Builds the report of a replica from its view.
     pub fn of(view: GroupView) -> GroupReport {
         let leads = view.role == Role::Leader && view.serving;
         let peers = view.peers.iter().filter(|_| leads).map(|peer| PeerReport {
@@ -162,12 +162,12 @@ impl GroupReport {
     }
 }
 
-/// What the steward wants of a node.
+/// The placement controller's response to a node's report.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directives {
-    /// Meta's version: whoever has an older one fetches it.
+    /// The current version of meta. A node with an older one fetches it.
     pub version: u64,
-    /// Who should lead groups that the node leads.
+    /// The groups whose leadership the node should transfer, each with its target.
     pub hand_over: Vec<(GroupId, ReplicaId)>,
     /// Nodes whose disks are full.
     pub full: Vec<NodeId>,

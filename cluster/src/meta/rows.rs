@@ -12,7 +12,7 @@ use storage::state::Op;
 use wire::ids::NodeId;
 use wire::{Format, codec};
 
-/// By name; of a node's, with its number behind.
+/// Rows by name. The name of a node's row ends in the node's id.
 pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 
 const TOPOLOGY: &str = "topology";
@@ -23,15 +23,15 @@ const DUTIES: &str = "duties";
 const REMOVED: &str = "removed";
 const NODE: &str = "node/";
 
-/// Of all rows but the key's.
+/// The layout version of all rows except a wrapped data key.
 const VERSION: u8 = 1;
-/// The key's, wrapped: since format 3.
+/// The layout version of a wrapped data key, which format 3 introduced.
 const WRAPPED: u8 = 2;
 
 impl Meta {
-    /// All of it.
+    /// Encodes all of meta as rows.
     pub(super) fn rows(&self) -> Result<Rows, codec::CodecError> {
-        // Taken apart, so that a field without a row does not compile.
+        // Destructure, so that a new field without a row does not compile.
         let Meta { topology, nodes, data_key, active, rotation, duties, removed } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
@@ -53,7 +53,7 @@ impl Meta {
         Ok(rows)
     }
 
-    /// Makes rows say this, whatever they said before.
+    /// Returns the operations that replace any existing rows with these.
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
         ops.extend([ROTATION, DUTIES, REMOVED].map(|name| Op::Delete { key: key(name.as_bytes()).into() }));
@@ -61,7 +61,7 @@ impl Meta {
         Ok(ops)
     }
 
-    /// What rows say.
+    /// Decodes meta from its rows.
     pub(super) fn of_rows(rows: &Rows) -> Result<Meta, MetaError> {
         let mut nodes: Vec<NodeRow> = Vec::new();
         for (key, row) in rows.range(NODE.as_bytes().to_vec()..b"node0".to_vec()) {
@@ -114,7 +114,7 @@ fn key_in(row: &[u8]) -> Result<DataKey, MetaError> {
     }
 }
 
-/// As rows, whoever it is for.
+/// Meta is always serialised as its rows.
 impl Serialize for Meta {
     fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
         let rows = self.rows().map_err(ser::Error::custom)?;

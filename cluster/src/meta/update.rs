@@ -9,9 +9,9 @@ use storage::replica::ReplicaStore;
 use storage::state::Op;
 use wire::ids::Term;
 
-/// Founds a cluster, of which `meta` is true. What is there stays.
+/// Writes `meta` as the metadata of a new cluster, unless there is some already, and returns what is stored.
 ///
-/// `epoch` is random, used once.
+/// `epoch` must be random and used only once.
 pub async fn bootstrap(
     group: &dyn Group,
     store: &ReplicaStore,
@@ -27,9 +27,9 @@ pub async fn bootstrap(
     read(store)
 }
 
-/// Changes meta by `change`, on its leader; returns what is true from then on. A change that changes nothing writes nothing.
+/// Applies `change` to meta on its leader, and returns the new version. If nothing changes, no row is written.
 ///
-/// `epoch` is random, used once. Two at a time: one of them settles as `NotRun`, and may be tried again.
+/// `epoch` must be random and used only once. Of two concurrent updates, one ends as `NotRun` and may be retried.
 pub async fn update<T>(
     group: &dyn Group,
     store: &ReplicaStore,
@@ -58,7 +58,8 @@ fn difference(before: &Rows, after: Rows) -> Vec<Op> {
     ops
 }
 
-/// One writer's turn. What is read behind its opening stays true until its own write: nobody else's can slip in between.
+/// A writer with an open view. If another writer opens one before its write, that write is fenced off, so it never
+/// overwrites a change that it has not read.
 pub(super) struct FencedWriter<'a> {
     group: &'a dyn Group,
     term: Term,
@@ -77,7 +78,7 @@ impl FencedWriter<'_> {
     pub(super) async fn write(&self, n: u64, ops: Vec<Op>) -> Result<(), MetaError> {
         let (done, settled) = oneshot::channel();
         let fence = Fence { writer: WRITER.into(), epoch: self.epoch, n };
-        // The receiver waits below, unless the node is being dropped.
+        // The receiver waits below, unless the node is shutting down.
         let done = Box::new(move |how| send_reply(done, how));
         self.group.propose(self.term, Entry { fence, now_ns: self.now_ns, ops }, done);
         match settled.await.unwrap_or(Settled::Unknown) {

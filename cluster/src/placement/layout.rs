@@ -6,28 +6,28 @@ use std::collections::{BTreeSet, VecDeque};
 /// What a group's nodes must satisfy.
 #[derive(Clone, Copy, Debug)]
 pub struct Rule {
-    /// Nodes of a group; there are as many.
+    /// The number of replicas of a group. There are at least as many nodes.
     pub replication: usize,
-    /// Different zones there are.
+    /// The number of distinct zones.
     pub zones: usize,
 }
 
 impl Rule {
-    /// Is there a zone for each replica? If not, each zone has at least one.
+    /// Whether there are enough zones for each replica to have its own. If not, each zone gets at least one replica.
     pub fn one_a_zone(&self) -> bool {
         self.zones >= self.replication
     }
 }
 
-/// How much a node is a group's.
+/// Returns a group's preference for a node. Higher is better.
 pub type Rank<'a> = &'a dyn Fn(usize, usize) -> u64;
 
-/// Groups and nodes by their places in lists.
+/// A placement in progress. Groups and nodes are identified by their indexes.
 pub struct Layout {
     rule: Rule,
     zone: Vec<usize>,
     quota: Vec<usize>,
-    /// Nodes of each group as it was.
+    /// The nodes of each group before planning.
     before: Vec<Vec<usize>>,
     /// Nodes of each group.
     on: Vec<Vec<usize>>,
@@ -44,7 +44,7 @@ enum Start {
     Node(usize),
 }
 
-/// The step by which a chain came to a node: a group, from another node or from nowhere.
+/// One step of a chain: `group` moves to a node, either from another node or as a new replica.
 #[derive(Clone, Copy)]
 struct Step {
     group: usize,
@@ -62,7 +62,7 @@ impl Layout {
         Layout { rule, zone, quota, before: on.clone(), on, holds }
     }
 
-    /// The nodes of each group, ascending.
+    /// Computes the plan, and returns the nodes of each group in ascending order.
     pub fn planned(mut self, rank: Rank) -> Vec<Vec<usize>> {
         (0..self.on.len()).for_each(|group| self.trim(group, rank));
         (0..self.on.len()).for_each(|group| self.fill(group, rank));
@@ -70,7 +70,7 @@ impl Layout {
         (0..self.on.len()).for_each(|group| self.complete(group));
         for node in 0..self.zone.len() {
             while self.is_over(node) && self.chain(Start::Node(node)) {}
-            // What no chain takes away as a whole is taken apart: one replica gone, and put up again elsewhere.
+            // If no chain relieves the node, remove one of its replicas and place that replica again.
             while self.is_over(node) {
                 let Some(group) = self.holds[node].iter().copied().min_by_key(|group| rank(*group, node)) else {
                     break;
@@ -109,7 +109,7 @@ impl Layout {
         self.holds[node].remove(&group);
     }
 
-    /// May the group be on `to` (instead of `from`), and still reach all it needs?
+    /// Whether the group may be placed on `to`, instead of `from`, and still satisfy the zone rule.
     fn fits(&self, group: usize, from: Option<usize>, to: usize) -> bool {
         let others = || self.on[group].iter().copied().filter(|node| Some(*node) != from);
         if self.on[group].contains(&to) {
@@ -118,20 +118,20 @@ impl Layout {
         let fresh = others().all(|node| self.zone[node] != self.zone[to]);
         match self.rule.one_a_zone() {
             true => fresh && others().count() < self.rule.replication,
-            // Places are kept for the zones that have no replica yet.
+            // Reserve places for the zones that have no replica yet.
             false => others().count() + 1 + self.uncovered(others()) - usize::from(fresh) <= self.rule.replication,
         }
     }
 
     /// Zones without a replica on any of these nodes.
     fn uncovered(&self, nodes: impl Iterator<Item = usize>) -> usize {
-        // As few as a group has replicas: no set is built.
+        // The list is as short as a group's replicas, so a set is not worth building.
         let zones: Vec<usize> = nodes.map(|node| self.zone[node]).collect();
         let repeated = (1..zones.len()).filter(|n| zones[..*n].contains(&zones[*n])).count();
         self.rule.zones + repeated - zones.len()
     }
 
-    /// Takes away what the rule has no place for: the replica whose node has the most too many.
+    /// Removes the replicas that violate the rule, starting with the node that is furthest above its quota.
     fn trim(&mut self, group: usize, rank: Rank) {
         loop {
             let on = self.on[group].clone();
@@ -151,7 +151,8 @@ impl Layout {
         }
     }
 
-    /// Gives the group to those with room that had it before or rank highest for it.
+    /// Places missing replicas on nodes with spare quota, preferring the group's former nodes and then the highest
+    /// rank.
     fn fill(&mut self, group: usize, rank: Rank) {
         if !self.lacks(group) {
             return;
@@ -168,7 +169,7 @@ impl Layout {
         }
     }
 
-    /// Gives a node with room, from those with too much, the groups it ranks highest for.
+    /// Moves replicas from nodes above their quota to `to`, choosing the groups that rank it highest.
     fn pull(&mut self, to: usize, rank: Rank) {
         if !self.has_capacity(to) {
             return;
@@ -193,7 +194,8 @@ impl Layout {
         while self.lacks(group) && self.chain(Start::Group(group)) {}
     }
 
-    /// Moves replicas along the shortest chain that ends at a node with room. If it can, it moves none that would stay.
+    /// Moves replicas along the shortest chain that ends at a node with spare quota. If possible, it moves no replica
+    /// that would otherwise stay where it is.
     fn chain(&mut self, start: Start) -> bool {
         self.chain_of(start, true) || self.chain_of(start, false)
     }

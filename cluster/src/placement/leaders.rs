@@ -5,10 +5,11 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId};
 
-/// A leader for each group, among the nodes that hold it: as even as the places of replicas allow, least away from `current`.
+/// Chooses a leader for each group among the nodes that hold it. The result is as even as the placement allows, and
+/// changes `current` as little as possible.
 ///
-/// Whoever is in `muted` (dead, slow, leaving) leads only groups that nobody else holds. Optimal: no chain of changes leaves two
-/// nodes closer to each other (an optimal semi-matching of groups and nodes).
+/// A node in `excluded` (dead, slow or leaving) leads only groups that no other node can. The result is an optimal
+/// semi-matching of groups and nodes: no chain of changes makes two nodes more even.
 pub fn leaders(
     placed: &Plan,
     current: &BTreeMap<GroupId, NodeId>,
@@ -45,28 +46,30 @@ pub fn leaders(
     leads.flat_map(|(led, node)| led.iter().map(|group| (groups[*group], *node))).collect()
 }
 
-/// Groups and nodes by their places in lists.
+/// An assignment of leaders. Groups and nodes are identified by their indexes.
 struct Assignment {
-    /// Who may lead each group.
+    /// The nodes that may lead each group.
     able: Vec<Vec<usize>>,
     leads: Vec<BTreeSet<usize>>,
 }
 
-/// A chain's step to a node: the group that it gets, and from whom.
+/// One step of a chain: the group that a node takes over, and the node that it comes from.
 type Step = Option<(usize, usize)>;
 
 impl Assignment {
-    /// Takes one group from each node that has a way to one that leads two less, those that lead the most first. Was there any?
+    /// Takes one group from each node that has a chain to a node with two fewer, busiest first. Returns whether any
+    /// moved.
     fn even(&mut self) -> bool {
         let mut nodes: Vec<usize> = (0..self.leads.len()).collect();
         nodes.sort_by_key(|node| Reverse(self.leads[*node].len()));
-        // Wherever a search without success has been is of no use to those who lead no more than the one that searched.
+        // The nodes that a failed search visited are of no use to later nodes, which lead no more groups.
         let mut closed = vec![false; self.leads.len()];
         nodes.retain(|node| self.lighten(*node, &mut closed));
         !nodes.is_empty()
     }
 
-    /// Takes one group from a node, along the shortest chain to one that leads at least two less; of those the least.
+    /// Moves one leadership off `node`, along the shortest chain to a node that leads at least two fewer groups. Among
+    /// equally near nodes it chooses the least busy.
     fn lighten(&mut self, node: usize, closed: &mut [bool]) -> bool {
         let Some(enough) = self.leads[node].len().checked_sub(2).filter(|_| !closed[node]) else { return false };
         let mut steps: Vec<Step> = vec![None; self.leads.len()];

@@ -39,24 +39,24 @@ use xxhash_rust::xxh3::xxh3_64;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeSpec {
     pub node: NodeId,
-    /// Replicas of a group go to different zones while there are any. Empty is a zone like others.
+    /// The replicas of a group go to different zones where possible. The empty string is a zone like any other.
     pub zone: String,
-    /// Its share against others' shares; 0 counts as 1.
+    /// Its relative share of the replicas. 0 counts as 1.
     pub weight: u32,
-    /// May it get replicas? If not it is drained: it keeps none in the plan.
+    /// Whether it accepts replicas. If not, the plan drains it.
     pub takes: bool,
 }
 
 /// Nodes that hold a replica of each group, in ascending order.
 pub type Plan = BTreeMap<GroupId, Vec<NodeId>>;
 
-/// Where replicas of `groups` should be, least away from where they are.
+/// Plans where the replicas of `groups` should be, moving as few as possible from `current`.
 ///
-/// - Each group has `replication` nodes, at least 1, or all that take replicas when those are fewer; no node twice.
-/// - They are in as many different zones as can be.
-/// - Each node holds its fair share, rounded down or up: by weight, as far as zones allow (whoever is alone in one of three zones
-///   holds all groups, whatever it weighs).
-/// - When no site takes replicas there is nowhere to go: the plan is `current`.
+/// - Each group gets `replication` distinct nodes (at least 1), or all nodes that accept replicas if those are fewer.
+/// - A group's nodes are in as many different zones as possible.
+/// - Each node holds its share by weight, rounded down or up, as far as the zones allow. A node that is alone in one of
+///   three zones holds all groups, whatever its weight.
+/// - If no node accepts replicas, the plan is `current`.
 pub fn place(node_specs: &[NodeSpec], groups: &[GroupId], replication: usize, current: &Plan) -> Plan {
     let node_specs: BTreeMap<NodeId, &NodeSpec> =
         node_specs.iter().filter(|s| s.takes).map(|spec| (spec.node, spec)).collect();
@@ -73,7 +73,7 @@ pub fn place(node_specs: &[NodeSpec], groups: &[GroupId], replication: usize, cu
         node_specs.values().filter_map(|spec| named.binary_search(&spec.zone.as_str()).ok()).collect();
     let weight: Vec<u32> = node_specs.values().map(|spec| spec.weight.max(1)).collect();
     let rule = Rule { replication: replication.clamp(1, nodes.len()), zones: named.len() };
-    // Group 0 is meta: the first to choose, by its number.
+    // Groups are placed in order of id, so meta, which is group 0, chooses first.
     let groups: Vec<GroupId> = groups.into_iter().collect();
     let held: Vec<Vec<usize>> = groups.iter().map(|group| held(current, *group, &nodes)).collect();
     let mut counts = vec![0; nodes.len()];
@@ -85,14 +85,14 @@ pub fn place(node_specs: &[NodeSpec], groups: &[GroupId], replication: usize, cu
     planned.map(|(group, on)| (*group, on.into_iter().map(|node| nodes[node]).collect())).collect()
 }
 
-/// Where a group is now, among those that take replicas: places in `nodes`, ascending, none twice.
+/// Returns the sorted, distinct indexes in `nodes` of the nodes that hold the group now.
 fn held(current: &Plan, group: GroupId, nodes: &[NodeId]) -> Vec<usize> {
     let on = current.get(&group).map(Vec::as_slice).unwrap_or_default();
     let on: BTreeSet<usize> = on.iter().filter_map(|node| nodes.binary_search(node).ok()).collect();
     on.into_iter().collect()
 }
 
-/// How much a node is a group's: the same for ever, whatever other nodes there are.
+/// Returns a group's preference for a node. It never changes, and does not depend on the other nodes.
 fn rank(group: GroupId, node: NodeId) -> u64 {
     let mut bytes = [0; 16];
     bytes[..8].copy_from_slice(&group.0.to_le_bytes());

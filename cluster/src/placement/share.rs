@@ -3,7 +3,7 @@
 use super::layout::Rule;
 use std::cmp::Reverse;
 
-/// A share as it is: `over / under`, never rounded.
+/// An exact share, as the fraction `over / under`.
 #[derive(Clone, Copy, Debug)]
 struct Share {
     over: u128,
@@ -20,16 +20,16 @@ impl Share {
     }
 }
 
-/// Someone who gets a part of a whole: by weight, within bounds.
+/// A recipient of a weighted share, with a lower and an upper bound.
 struct Part {
     weight: u128,
     least: u128,
     most: u128,
 }
 
-/// How many replicas each node shall hold: its share rounded down or up, and every zone its own.
+/// Returns how many replicas each node should hold. The share of each node and of each zone is rounded down or up.
 ///
-/// Of the many ways to round it takes one that leaves the most where it is: whoever holds a share rounded up keeps it.
+/// The rounding is chosen to move few replicas: a node that already holds its rounded-up share keeps it.
 pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: &[usize]) -> Vec<usize> {
     let (mut zones, all) = (vec![vec![]; rule.zones], groups as u128);
     zone.iter().enumerate().for_each(|(node, zone)| zones[*zone].push(node));
@@ -48,7 +48,7 @@ pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: 
         let shares = split(*share, &members.iter().map(part).collect::<Vec<_>>());
         members.iter().zip(shares).for_each(|(node, share)| of_nodes[*node] = share);
     }
-    // A zone's odd replicas: what it has above its nodes' shares rounded down.
+    // A zone's odd replicas are those that remain when the shares of its nodes are rounded down.
     let keen = |node: usize| !of_nodes[node].is_whole() && held[node] > of_nodes[node].floor();
     let odd = |zone: usize| of_zones[zone].floor() - zones[zone].iter().map(|n| of_nodes[*n].floor()).sum::<usize>();
     let mut odds: Vec<usize> = (0..rule.zones).map(odd).collect();
@@ -67,14 +67,14 @@ pub fn quotas(rule: &Rule, groups: usize, zone: &[usize], weight: &[u32], held: 
     quotas
 }
 
-/// Parts of `whole` by weight, none below its least or above its most; the bounds leave room for the whole.
+/// Splits `whole` by weight, within each part's bounds. The bounds must allow for the whole.
 fn split(whole: Share, parts: &[Part]) -> Vec<Share> {
     let mut shares: Vec<Option<Share>> = parts.iter().map(|_| None).collect();
     let mut rest = whole.over;
     loop {
         let open: Vec<usize> = (0..parts.len()).filter(|n| shares[*n].is_none()).collect();
         let weights: u128 = open.iter().map(|n| parts[*n].weight).sum();
-        // All of it in units of 1 / (under × weights).
+        // All amounts are in units of 1 / (under × weights).
         let at = |n: usize| rest * parts[n].weight;
         let bound = |bound: u128| bound * whole.under * weights;
         let above: u128 = open.iter().map(|n| at(*n).saturating_sub(bound(parts[*n].most))).sum();
@@ -83,7 +83,8 @@ fn split(whole: Share, parts: &[Part]) -> Vec<Share> {
             open.iter().for_each(|n| shares[*n] = Some(Share { over: at(*n), under: whole.under * weights }));
             return shares.into_iter().flatten().collect();
         }
-        // What those above have to give raises all others, and the other way round: the greater side is where it will end.
+        // Clamping the parts above their bounds raises the others, and the reverse. The side with the larger excess is
+        // final.
         let mut settled = 0;
         for n in open {
             let Part { least, most, .. } = parts[n];

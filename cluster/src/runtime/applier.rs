@@ -16,7 +16,7 @@ use storage::state::Op;
 use wire::codec;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// What the loop wants done to a group's rows. Jobs of one group are done in order.
+/// A job for the applier. The jobs of one group run in order.
 pub enum ApplyJob {
     Entries {
         group: GroupId,
@@ -33,19 +33,19 @@ pub enum ApplyJob {
         group: GroupId,
         generation: Generation,
     },
-    /// A replica comes to this node.
+    /// Adds a replica to this node.
     Open {
         group: GroupId,
         store: ReplicaStore,
     },
-    /// A replica goes for good, its rows with it.
+    /// Destroys a replica and its rows.
     Destroy {
         group: GroupId,
         replica: ReplicaId,
     },
 }
 
-/// All replicas' rows have one owner for writes: this.
+/// The only writer of the rows of all replicas on this node.
 pub struct Applier {
     replicas: BTreeMap<GroupId, ReplicaApplier>,
     slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
@@ -57,13 +57,13 @@ pub(super) struct ReplicaApplier {
     fences: Fences,
 }
 
-/// One round: what is gathered for the engine, and who hears of it once it is written.
+/// One round of applying: the batch for the engine, and the callers to notify once it is written.
 #[derive(Default)]
 struct ApplyRound {
     round: Round,
     settled: Vec<(Done, Settled)>,
     reached: BTreeMap<GroupId, Index>,
-    /// Keys that changed, of groups that somebody watches.
+    /// The changed keys of the groups that are being watched.
     changed: BTreeMap<GroupId, Option<Vec<Bytes>>>,
 }
 
@@ -77,13 +77,15 @@ impl Applier {
         Applier { replicas: replicas.collect(), slots, received }
     }
 
-    /// Does all `jobs`; returns what the loop must hear. An error ends the node: what is committed must be applied.
+    /// Runs the jobs and returns the resulting inputs for the ready loop. An error must stop the node, because
+    /// committed entries cannot be skipped.
     pub fn apply(&mut self, jobs: Vec<ApplyJob>) -> Result<Vec<Input>, Fatal> {
         let (mut pending, mut inputs) = (ApplyRound::default(), Vec::new());
         for job in jobs {
             match job {
                 ApplyJob::Entries { group, entries } => {
-                    // A replica that was destroyed: nobody waits for what its loop had not heard of yet.
+                    // The replica was destroyed before the ready loop learnt of it, and no caller waits for these
+                    // entries.
                     let Some(replica_applier) = self.replicas.get_mut(&group) else { continue };
                     let is_watched = self.slots.get(&group).is_some_and(|slot| slot.is_watched());
                     let changed = pending.changed.entry(group).or_insert_with(|| is_watched.then(Vec::new));
@@ -93,7 +95,7 @@ impl Applier {
                         pending.settled.extend(done.map(|done| (done, how)));
                     }
                 }
-                // The rest is rare, and wants rows as all entries before it leave them.
+                // The other jobs are rare, and need all earlier entries to be written first.
                 lifecycle_job => {
                     std::mem::take(&mut pending).write(&self.slots, &mut inputs)?;
                     inputs.extend(self.apply_lifecycle_job(lifecycle_job)?);
@@ -116,7 +118,7 @@ impl Applier {
                     return Err(Fatal::NotStaged(group));
                 }
                 replica_applier.store.flip(&staged)?;
-                // The marks are rows like any other: they came with the snapshot.
+                // The marks are ordinary rows, so the snapshot has replaced them.
                 replica_applier.fences = Fences::default();
                 if let Some(slot) = self.slots.get(&group) {
                     slot.changed(None);
@@ -145,7 +147,8 @@ impl Applier {
                     if let Some(slot) = self.slots.get(&group) {
                         slot.set(None);
                     }
-                    // Rows first, log second: the other way round a crash between them leaves rows without a log.
+                    // Destroy the rows before the log. In the other order, a crash in between would leave rows without
+                    // a log.
                     replica_applier.store.destroy()?;
                 }
                 Ok(Some(Input::Destroy { group, replica }))
@@ -154,7 +157,7 @@ impl Applier {
     }
 }
 
-/// A snapshot nobody wants any more. What stays behind is swept at the next flip or start.
+/// Deletes a staged snapshot that is no longer needed. Any remains are swept at the next flip or start.
 fn drop_staged(store: &ReplicaStore, staged: storage::replica::Staged) {
     if let Err(error) = store.abandon(staged) {
         tracing::debug!(%error, "could not delete a staged snapshot");
@@ -182,7 +185,7 @@ impl ReplicaApplier {
         ReplicaApplier { store, fences: Fences::default() }
     }
 
-    /// `changed`: where the keys go that it touches, if anybody wants to know.
+    /// Adds an entry to the round. The keys that it changes are appended to `changed`, if that is given.
     pub(super) fn apply(
         &mut self,
         group: GroupId,

@@ -15,15 +15,15 @@ use wire::ids::{GroupId, NodeId, ReplicaId};
 pub enum DiskLevel {
     #[default]
     Fine,
-    /// Somebody should look.
+    /// Space is low, and an operator should act.
     Low,
-    /// What only grows is refused, deletes go on.
+    /// Writes that only add data are rejected. Deletes still work.
     Full,
-    /// Even what was kept for deletes is used up.
+    /// The reserve for deletes is used up too.
     Spent,
 }
 
-/// Clones are the same.
+/// The state of this node's disk, and the set of full nodes. Clones share the state.
 #[derive(Clone, Debug, Default)]
 pub struct DiskPressure(Arc<DiskState>);
 
@@ -31,14 +31,14 @@ pub struct DiskPressure(Arc<DiskState>);
 struct DiskState {
     level: AtomicU8,
     free_bytes: AtomicU64,
-    /// Whether `others` says anything: nearly always it does not.
+    /// Whether any node is full. This spares the lock on `others` in the common case.
     any: AtomicBool,
     others: Mutex<FullNodes>,
 }
 
 #[derive(Debug, Default)]
 struct FullNodes {
-    /// Whose disks are full, this node's too.
+    /// The nodes whose disks are full, including this one.
     nodes: BTreeSet<NodeId>,
     /// Their replicas.
     replicas: BTreeSet<ReplicaId>,
@@ -47,7 +47,7 @@ struct FullNodes {
 }
 
 impl DiskPressure {
-    /// What a look at this node's disk found.
+    /// Records a measurement of this node's disk.
     pub fn found(&self, level: DiskLevel, free_bytes: u64) {
         self.0.level.store(level as u8, Ordering::Relaxed);
         self.0.free_bytes.store(free_bytes, Ordering::Relaxed);
@@ -62,12 +62,12 @@ impl DiskPressure {
         }
     }
 
-    /// Free on this node's disk at the last look.
+    /// Returns the free bytes at the last measurement.
     pub fn free_bytes(&self) -> u64 {
         self.0.free_bytes.load(Ordering::Relaxed)
     }
 
-    /// Whose disks are full, and which nodes answer: what follows for each group.
+    /// Records which nodes are full, and works out which groups have no quorum of live nodes without them.
     pub fn learn(&self, nodes: BTreeSet<NodeId>, topology: &Topology, up: impl Fn(NodeId) -> bool) {
         if nodes.is_empty() && !self.0.any.load(Ordering::Relaxed) {
             return;
@@ -84,23 +84,23 @@ impl DiskPressure {
         if self.0.any.load(Ordering::Relaxed) { self.others().nodes.clone() } else { BTreeSet::new() }
     }
 
-    /// May entries of other nodes go into this node's log? Not while the group can do without this one.
+    /// Whether this node appends entries from the group's leader. A full node does so only if the quorum needs it.
     pub fn accepts_entries(&self, group: GroupId) -> bool {
         match self.level() {
             DiskLevel::Fine | DiskLevel::Low => true,
-            // Its leader sends nothing but deletes.
+            // The leader of such a group sends only deletes.
             DiskLevel::Full => self.0.any.load(Ordering::Relaxed) && self.others().starved.contains(&group),
             DiskLevel::Spent => false,
         }
     }
 
-    /// Must what only grows be refused in a group that is led here?
+    /// Whether a group led by this node must reject writes that only add data.
     pub fn refuses(&self, group: GroupId) -> bool {
         self.level() == DiskLevel::Spent
             || (self.0.any.load(Ordering::Relaxed) && self.others().starved.contains(&group))
     }
 
-    /// Whether this replica's disk has room enough to lead.
+    /// Whether the replica's node has enough disk space to lead.
     pub fn may_lead(&self, replica: ReplicaId) -> bool {
         !self.0.any.load(Ordering::Relaxed) || !self.others().replicas.contains(&replica)
     }

@@ -16,12 +16,12 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 use wire::ids::GroupId;
 
-/// Most asks taken in one turn: more would make everybody wait for the last.
+/// The most requests in one turn. A longer turn would delay all of them.
 const REQUESTS_PER_TURN_MAX: usize = 4096;
-/// No more are taken once they have so many bytes: a turn is one batch of the log, which must fit into a segment.
+/// A turn takes no more requests beyond this size, because it becomes one log batch, which must fit in a segment.
 const REQUEST_BYTES_PER_TURN_MAX: usize = 4 << 20;
 
-/// The loop of a running node.
+/// Runs the ready loop of a live node.
 pub struct LoopDriver {
     pub(super) sender: RequestSender,
     /// `None` once it has stopped, or panicked.
@@ -36,11 +36,11 @@ struct LoopState {
     queues: JobQueues,
     /// The newest batch that needs an fsync, until it is reported.
     unsynced: Option<BatchId>,
-    /// The loop's own thread turns by then.
+    /// The time at which the loop's own thread will next wake up.
     wakes: Duration,
 }
 
-/// Whose thread turns the loop.
+/// Which thread runs a turn.
 #[derive(Clone, Copy, PartialEq)]
 enum TurnedBy {
     Own,
@@ -69,23 +69,23 @@ impl LoopDriver {
         LoopDriver { sender, state, started, on_fatal }
     }
 
-    /// Turns the loop on this thread, with `inputs` behind whatever waits. Not from inside a turn.
+    /// Queues `inputs` and runs a turn on the calling thread. It must not be called from inside a turn.
     pub fn tell(&self, inputs: impl IntoIterator<Item = Input>) {
-        // Refused only if the node is stopping.
+        // Sending fails only if the node is stopping.
         inputs.into_iter().for_each(|input| drop(self.sender.inbox.send(LoopRequest::Input(input))));
         if !self.sender.inbox.is_empty() {
             self.turn(TurnedBy::Another);
         }
     }
 
-    /// Ticks, and takes what nobody else does, until the loop is stopped.
+    /// Runs the ticks, and the turns that no other thread runs, until the loop is stopped.
     pub(super) fn run(&self) {
         while let Some(next_turn) = self.turn(TurnedBy::Own) {
             self.sender.notify.wait(next_turn.saturating_sub(self.started.elapsed()));
         }
     }
 
-    /// The other parts end once they have done the jobs that they have.
+    /// Stops the loop. The other threads end when they have finished their queued jobs.
     pub(super) fn stop(&self) {
         self.turn(TurnedBy::Another);
         let state = self.state.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -95,7 +95,7 @@ impl LoopDriver {
         self.sender.apply_notify.wake();
     }
 
-    /// When the next turn is due; `None`: never.
+    /// Runs a turn and returns when the next is due, or `None` if the loop has stopped.
     fn turn(&self, by: TurnedBy) -> Option<Duration> {
         let mut held = self.state.lock().ok()?;
         let state = held.as_mut()?;
@@ -116,7 +116,7 @@ impl LoopDriver {
         if by == TurnedBy::Own || oversleeps {
             *wakes = next_turn;
         }
-        // Before anybody is woken: it may get this core at once, and wants the lock.
+        // Unlock before waking a thread, which may be scheduled at once and need the lock.
         drop(held);
         if to_sync {
             self.sender.log_notify.wake();
@@ -154,12 +154,13 @@ impl LoopState {
         }
     }
 
-    /// Returns a batch that needs no fsync and has none before it that does: the writer would only hold it and report it.
+    /// Queues the jobs. Returns a batch that can be reported as synced at once, because neither it nor an earlier one
+    /// needs an fsync.
     fn dispatch(&mut self, jobs: Vec<LoopJob>) -> Option<BatchId> {
         let JobQueues { log_jobs, apply_jobs, flushes, snapshot_jobs, peer_sender } = &self.queues;
         let (peers, mut outbox, mut batch) = (peer_sender.get(), Outbox::default(), None);
         for job in jobs {
-            // A part that is gone has told why it went; the process is ending.
+            // A thread that has ended has already reported why, and the process is exiting.
             let _ = match job {
                 LoopJob::Log(job) => {
                     batch = Some(job.id);
@@ -181,7 +182,7 @@ impl LoopState {
     }
 }
 
-/// The way into the inbox.
+/// The sending side of the loop's inbox.
 #[derive(Clone)]
 pub(super) struct RequestSender {
     inbox: Sender<LoopRequest>,
@@ -204,9 +205,9 @@ impl RequestSender {
         )
     }
 
-    /// Never waits, and may be called from inside a turn. Gives the ask back if the node is stopping.
+    /// Queues a request without blocking, also from inside a turn. Returns the request if the node is stopping.
     pub(super) fn submit(&self, request: LoopRequest) -> Option<LoopRequest> {
-        // A proposal is for the next fsync in any case: all that come during this one make one turn.
+        // A proposal has to wait for the next fsync anyway, so all that arrive during the current one share a turn.
         let notify = if matches!(request, LoopRequest::Propose { .. }) { &self.log_notify } else { &self.notify };
         let refused = self.inbox.send(request).err();
         notify.wake();

@@ -5,27 +5,28 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
 
-/// A reason to lead nothing.
+/// A reason why a node should lead no group. The variant names appear in the API, in lower case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Exclusion {
-    /// The log's disk answers too late.
+    /// The log's disk is too slow.
     Slow,
     /// The node is about to stop.
     Stopping,
-    /// The disk has too little room left.
+    /// The disk has too little free space.
     Full,
-    /// The clock is too far off the others' (P13).
+    /// The clock is too far from those of the other nodes (P13).
     Clock,
 }
 
 const ALL: [Exclusion; 4] = [Exclusion::Slow, Exclusion::Stopping, Exclusion::Full, Exclusion::Clock];
 
-/// A node's reasons. Clones are the same; set by whoever finds one, read by the loop and told to the steward.
+/// The current exclusions of a node. The ready loop acts on them, and the node reports them to the placement
+/// controller. Clones share the state.
 #[derive(Clone, Debug, Default)]
 pub struct Exclusions(Arc<AtomicU8>);
 
 impl Exclusions {
-    /// From now on there is this reason, or there is not. True: that is new.
+    /// Sets or clears an exclusion, and returns whether that changed it.
     pub fn set(&self, reason: Exclusion, holds: bool) -> bool {
         let bit = bit(reason);
         let before = match holds {
@@ -40,7 +41,7 @@ impl Exclusions {
         self.0.load(Ordering::Relaxed) != 0
     }
 
-    /// All there are.
+    /// Returns the exclusions that are set.
     pub fn list(&self) -> Vec<Exclusion> {
         let now = self.0.load(Ordering::Relaxed);
         ALL.into_iter().filter(|reason| now & bit(*reason) != 0).collect()

@@ -12,7 +12,7 @@ use storage::replica::{Error, ReplicaStore, Rows};
 use storage::state::{Op, View};
 use wire::ids::GroupId;
 
-/// Tag of the marks' rows; the kit's and the shards' rows have others.
+/// The tag of the marks' rows. The rows of the SDK and of the shards have other tags.
 const MARK: u8 = 0;
 
 /// The last entry of a writer that was applied.
@@ -31,7 +31,8 @@ pub(super) struct Fences {
 }
 
 impl Fences {
-    /// The moved mark, if the entry comes from the open view and is its next; `None`: it has no effect.
+    /// Returns the write of the advanced mark if the entry opens a view or is the next of the open one. `None` means
+    /// that the entry is fenced off.
     pub(super) fn admit(&mut self, group: GroupId, store: &ReplicaStore, entry: &Entry) -> Result<Option<Op>, Error> {
         let fence = &entry.fence;
         if !self.marks.contains_key(&fence.writer)
@@ -51,7 +52,7 @@ impl Fences {
         if let Some(before) = self.marks.insert(fence.writer.clone(), mark)
             && let Err(violation) = clock_never_falls(group, &fence.writer, before.now_ns, mark.now_ns)
         {
-            // It is committed: to stop here would stop every replica, at every start.
+            // The entry is committed, so stopping here would stop every replica at every start.
             tracing::error!(violation, "a committed entry violates an invariant; applying it anyway");
         }
         Ok(Some(Op::Put { key: key(&fence.writer), value: encode(mark) }))
@@ -63,7 +64,7 @@ pub fn mark(store: &ReplicaStore, writer: &str) -> Result<Option<Mark>, Error> {
     store.view(|rows| mark_in(rows, writer))
 }
 
-/// The same, in rows of a moment.
+/// Like [`mark`], but reads from a point-in-time view.
 pub fn mark_in(rows: &Rows<'_>, writer: &str) -> Result<Option<Mark>, Error> {
     match rows.get(&key(writer))? {
         None => Ok(None),

@@ -7,7 +7,7 @@ use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 use storage::log::EntryKind;
 
-/// One write to the log, and the fsync behind it.
+/// One write to the log and the fsync that follows it.
 #[derive(Clone, Debug)]
 pub struct Fsync {
     pub began: Instant,
@@ -18,7 +18,7 @@ pub struct Fsync {
     pub bytes: usize,
 }
 
-/// Set once by whoever observes the node. It runs on the log's thread, so it must not block.
+/// The observer of fsyncs, which is set once. It runs on the log thread, so it must not block.
 pub type OnFsync = Arc<OnceLock<Box<dyn Fn(Fsync) + Send + Sync>>>;
 
 impl Fsync {

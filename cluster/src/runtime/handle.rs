@@ -8,7 +8,7 @@ use crate::group::{Done, Group, NotLeading, ReadDone, Settled};
 use std::sync::Arc;
 use wire::ids::{GroupId, ReplicaId, Term};
 
-/// Where asks go: the loop's inbox. It gives the ask back if the node is stopping.
+/// Sends a request to the ready loop. It returns the request if the node is stopping.
 pub type SendRequest = Arc<dyn Fn(LoopRequest) -> Option<LoopRequest> + Send + Sync>;
 
 #[derive(Clone)]

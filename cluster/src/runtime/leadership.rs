@@ -23,10 +23,10 @@ impl Leadership {
         }
     }
 
-    /// The term this node leads in as the only voter.
+    /// Returns the term in which this node leads as the only voter.
     ///
-    /// Then every write anybody was told of is in its rows, and nobody else can be elected without its vote. So a view
-    /// of the rows is linearizable if the same term stands here *after* it was taken.
+    /// In that case every acknowledged write is in its rows, and no other replica can be elected without its vote. So a
+    /// view of the rows is linearizable if this returns the same term *after* the view was taken.
     pub fn sole_term(&self) -> Option<Term> {
         let value = self.here.load(Ordering::Acquire);
         (value & 1 == 1).then_some(Term(value >> 1))
@@ -46,5 +46,5 @@ impl Leadership {
     }
 }
 
-/// One cell a group; the set of groups is fixed when a cluster is made.
+/// The leadership of every group. The set of groups is fixed when a cluster is created.
 pub(super) type Leaderships = Arc<BTreeMap<GroupId, Arc<Leadership>>>;

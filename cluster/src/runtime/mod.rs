@@ -48,7 +48,7 @@ pub use writer::{LogJob, LogWriter};
 
 use wire::ids::GroupId;
 
-/// Why a node must stop at once: going on could answer "done" for what is not.
+/// Why a node must stop at once. If it continued, it could acknowledge writes that are not durable.
 #[derive(Debug, thiserror::Error)]
 pub enum Fatal {
     #[error("the log can no longer be written: {0}")]

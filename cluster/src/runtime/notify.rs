@@ -4,7 +4,7 @@
 use std::sync::{Arc, Condvar, Mutex, PoisonError};
 use std::time::Duration;
 
-/// Rings that come while its thread is busy count as one.
+/// Wakes one thread. Wake-ups that arrive while the thread is busy count as one.
 #[derive(Clone, Default)]
 pub(super) struct Notify(Arc<(Mutex<State>, Condvar)>);
 
@@ -25,7 +25,7 @@ impl Notify {
         }
     }
 
-    /// Whether it rang in that time, or before.
+    /// Waits for a wake-up, and returns whether one arrived during or before the wait.
     pub(super) fn wait(&self, at_most: Duration) -> bool {
         let (state, sleeper) = &*self.0;
         let mut state = state.lock().unwrap_or_else(PoisonError::into_inner);

@@ -18,32 +18,32 @@ use storage::replica::{self, Generation, ReplicaState, ReplicaStore};
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// Where a founded group's log begins.
+/// Where the log of a bootstrapped group begins.
 const BOOTSTRAP_START: Start = Start { index: Index(1), term: Term(1) };
 
-/// A node's parts, ready to turn.
+/// The parts of the runtime, opened and ready to run.
 pub struct RuntimeParts {
     pub turning: ReadyLoop,
     pub writer: LogWriter,
     pub applier: Applier,
     /// The replicas that were here when the node opened.
     pub stores: BTreeMap<GroupId, ReplicaStore>,
-    /// Where they are, and where others will be: one place for each group of the cluster.
+    /// One cell for each group of the cluster, which holds the local replica if there is one.
     pub slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
     leaderships: Leaderships,
     received: Arc<Received>,
 }
 
-/// Whether a folder that holds nothing becomes a cluster.
+/// Whether an empty data directory bootstraps a new cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// A cluster of one is founded in it, with so many groups beside meta. What is there already stays.
+    /// Bootstrap a one-node cluster with this many groups beside meta, unless the directory already holds one.
     Founded(u16),
-    /// It belongs to a cluster of so many groups: replicas come when meta places them here.
+    /// The node belongs to a cluster with this many groups, and gets replicas when meta places them.
     Joined(u16),
 }
 
-/// Why a node does not start. Each says what to do.
+/// Why the runtime could not be opened. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum OpenError {
     #[error("reading the state: {0}")]
@@ -61,7 +61,8 @@ pub enum OpenError {
 }
 
 impl RuntimeParts {
-    /// Opens what is there; on a folder that holds nothing, founds a cluster of one with `groups` groups beside meta.
+    /// Opens the existing replicas. In an empty directory, bootstraps a one-node cluster with `groups` groups beside
+    /// meta.
     pub fn open(
         engine: Arc<dyn Engine>,
         log: Log,
@@ -73,7 +74,7 @@ impl RuntimeParts {
         RuntimeParts::open_as(Origin::Founded(groups), engine, log, recovered, settings, now)
     }
 
-    /// Opens what is there.
+    /// Opens the existing replicas. `origin` decides what happens in an empty directory.
     pub fn open_as(
         origin: Origin,
         engine: Arc<dyn Engine>,
@@ -101,7 +102,7 @@ impl RuntimeParts {
             if !ReplicaStore::is_destroyed(&*engine, *id)? {
                 return Err(OpenError::StateLost);
             }
-            // The node stopped before its log heard of it.
+            // The node stopped after it destroyed the rows and before it deleted the log.
             core.forget(*id);
         }
         let (slots, received) = (Arc::new(slots), Arc::<Received>::default());
@@ -110,12 +111,12 @@ impl RuntimeParts {
         Ok(RuntimeParts { turning, writer, applier, stores, slots, leaderships, received })
     }
 
-    /// What takes snapshots of other nodes in.
+    /// Returns the receiver of snapshots from other nodes.
     pub fn receiver(&self, send: SendRequest) -> Receiver {
         Receiver { slots: self.slots.clone(), received: self.received.clone(), send, disk: self.turning.room() }
     }
 
-    /// Every group as writers and readers hold it.
+    /// Returns a handle for each group.
     pub fn handles(&self, send: SendRequest) -> BTreeMap<GroupId, GroupHandle> {
         let handle = |(group, cell): (&GroupId, &Arc<Leadership>)| {
             (*group, GroupHandle::new(*group, cell.clone(), send.clone()))
@@ -149,7 +150,7 @@ pub(super) fn open_stores(
     if !recovered.replicas.is_empty() {
         return Err(OpenError::StateLost);
     }
-    // Meta last: while it is missing the founding has not ended, nothing was answered, and it is gone through again.
+    // Meta is created last. While it is missing, the bootstrap is incomplete, has answered nothing, and is repeated.
     for n in (0..=u64::from(groups)).rev() {
         let (group, id) = (GroupId(n), ReplicaId(n + 1));
         if let Entry::Vacant(place) = stores.entry(group) {
@@ -175,7 +176,7 @@ pub(super) fn seed(
     let (replica, state) = (store.replica(), store.state());
     let log = match recovered.replicas.get(&replica) {
         Some(found) => LogSeed { start: found.start, entries: found.entries.clone(), hard_state: found.hard_state },
-        // Founded or placed here, and stopped before its log was begun.
+        // The replica was created, but the node stopped before it began the log.
         None if state.applied <= BOOTSTRAP_START.index => LogSeed::default(),
         None => return Err(OpenError::LogLost(replica)),
     };
@@ -183,7 +184,7 @@ pub(super) fn seed(
     Ok(ReplicaSeed { group, replica, log, state, health: LogHealth::Whole })
 }
 
-/// A replica that meta has placed here: without rows, and on disk. Said again after a crash, it is the one that was made.
+/// Durably creates an empty replica that meta has placed on this node. It can be repeated after a crash.
 pub fn join(
     engine: &Arc<dyn Engine>,
     group: GroupId,

@@ -9,21 +9,21 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
-/// The way to other nodes, once there is one. A node alone has none.
+/// How the runtime sends to other nodes.
 #[derive(Clone)]
 pub struct PeerSender {
-    /// On which node a replica is.
+    /// Returns the node that holds a replica.
     pub node_of: Arc<dyn Fn(GroupId, ReplicaId) -> Option<NodeId> + Send + Sync>,
-    /// Hands a frame over; may drop it, never blocks.
+    /// Sends a frame. It may drop the frame, and never blocks.
     pub send: Arc<dyn Fn(NodeId, Bytes) + Send + Sync>,
-    /// Brings a snapshot to a replica's node.
+    /// Sends a snapshot to a replica's node.
     pub ship: super::SendSnapshot,
 }
 
 /// Set once the node can reach others.
 pub type PeerSenderCell = Arc<OnceLock<PeerSender>>;
 
-/// A frame is not filled further than this: the transport takes no frame over 9 MiB, and many groups may catch up at once.
+/// A new frame is started at this size, because the transport's limit is 9 MiB and many groups may catch up at once.
 const FRAME_BYTES: usize = 2 << 20;
 
 /// The messages of one turn.
@@ -34,7 +34,7 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    /// Dropped if nobody knows where the replica is: consensus says it again.
+    /// Adds a message. It is dropped if the replica's node is unknown, and Raft will resend it.
     pub(super) fn put(&mut self, peers: &PeerSender, group: GroupId, to: ReplicaId, message: &[u8]) {
         let Some(node) = (peers.node_of)(group, to) else { return };
         let frame = self.open.entry(node).or_default();
@@ -55,7 +55,7 @@ impl Outbox {
     }
 }
 
-/// The messages of a frame, as the loop hears them; `None` if it is no frame of ours.
+/// Decodes a frame into inputs for the ready loop. Returns `None` if the frame is malformed.
 pub fn messages(mut frame: Bytes) -> Option<Vec<Input>> {
     let mut found = Vec::new();
     while frame.has_remaining() {

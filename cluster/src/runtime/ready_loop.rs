@@ -18,7 +18,7 @@ use std::time::Duration;
 use storage::replica::ReplicaStore;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// What the loop is asked or told.
+/// A request to the ready loop.
 pub enum LoopRequest {
     Propose {
         group: GroupId,
@@ -30,27 +30,27 @@ pub enum LoopRequest {
         group: GroupId,
         done: ReadDone,
     },
-    /// Change who belongs to a group that is led here.
+    /// Change the membership of a group that this node leads.
     Change {
         group: GroupId,
         change: Change,
         done: ChangeDone,
     },
-    /// How all groups of this node are.
+    /// Return the views of all local replicas.
     Look {
         done: ViewsDone,
     },
-    /// A replica comes to this node, unless its group has one here already.
+    /// Add a replica to this node, unless its group already has one.
     Open {
         seed: ReplicaSeed,
         store: ReplicaStore,
     },
-    /// A replica goes for good: meta no longer knows it.
+    /// Destroy a replica that meta has dropped.
     Destroy {
         group: GroupId,
         replica: ReplicaId,
     },
-    /// The group's state should reach the disk soon.
+    /// Flush the group's state soon.
     Flush(GroupId),
     Input(Input),
 }
@@ -59,25 +59,25 @@ pub type ChangeDone = Box<dyn FnOnce(Outcome) + Send>;
 pub type ViewsDone = Box<dyn FnOnce(Vec<GroupView>) + Send>;
 
 impl LoopRequest {
-    /// Bytes it brings into the log.
+    /// Returns roughly how many bytes the request adds to the log.
     pub fn size_bytes(&self) -> usize {
         match self {
             LoopRequest::Propose { entry, .. } => entry.len(),
-            // A follower's batch is made of these.
+            // On a follower, the log batch consists of these messages' entries.
             LoopRequest::Input(Input::Message { bytes, .. }) => bytes.len(),
             _ => 0,
         }
     }
 }
 
-/// What the loop hands on.
+/// A job that the ready loop hands to another thread.
 pub enum LoopJob {
     Log(LogJob),
     Apply(ApplyJob),
-    /// The state of these groups should reach the disk, so that their logs can shrink.
+    /// Flush the group's state, so that its log can be purged.
     Flush(GroupId),
     Snapshot(SnapshotJob),
-    /// To the node that holds the replica.
+    /// Send a message to the node that holds the replica.
     Send {
         group: GroupId,
         to: ReplicaId,
@@ -85,7 +85,7 @@ pub enum LoopJob {
     },
 }
 
-/// Who waits for a ticket.
+/// The caller that waits for a ticket.
 enum Waiter {
     Proposal(Done),
     Read(ReadDone),
@@ -97,20 +97,21 @@ pub struct ReadyLoop {
     waiting: BTreeMap<Ticket, Waiter>,
     next_ticket: u64,
     leaderships: Leaderships,
-    /// Led here, and nothing of the term applied yet: what came before is still being replayed, so nobody is served.
+    /// The groups that this node leads but does not serve yet, because it has applied no entry of its term. Each has
+    /// its term, and whether this node is the sole voter.
     awaiting: BTreeMap<GroupId, (Term, bool)>,
     effects: Vec<Effect>,
     slow_disk_detector: SlowDiskDetector,
-    /// Why this node should lead nothing.
+    /// Why this node should lead no group.
     exclusions: Exclusions,
     disk: DiskPressure,
-    /// Leaders hand over at most so often: when last, and how many times in a row.
+    /// When leadership transfers were last attempted, and how many attempts there have been in a row.
     transfers: (Duration, u64),
     /// When the last turn was.
     turned: Duration,
 }
 
-/// Between two turns of a loop that runs.
+/// A longer gap between two turns means that the process was stalled.
 const STALL_THRESHOLD: Duration = Duration::from_secs(1);
 
 impl ReadyLoop {
@@ -134,7 +135,7 @@ impl ReadyLoop {
         &self.core
     }
 
-    /// One turn. `now` was read after `asks` were drained (Raft §1.1).
+    /// Runs one turn. The caller must read `now` after it has collected `requests` (Raft §1.1).
     pub fn turn(&mut self, requests: Vec<LoopRequest>, now: Duration) -> Vec<LoopJob> {
         let (mut jobs, mut view_requests) = (Vec::new(), Vec::new());
         // Ticks come every 50 ms, whatever the disk does.
@@ -159,7 +160,7 @@ impl ReadyLoop {
             self.carry_out(effect, &mut jobs);
         }
         self.begin_serving();
-        // Whoever is answered goes on at once, on another thread: by then it must see who leads.
+        // Answer last. A caller continues at once on another thread, and must see the new leadership.
         for answer in answers {
             self.carry_out(answer, &mut jobs);
         }
@@ -193,18 +194,18 @@ impl ReadyLoop {
                 return None;
             }
             LoopRequest::Open { seed, store } => {
-                // Whoever asked looks again, and asks again once the old replica is gone.
+                // The sender will retry once the old replica is gone.
                 if self.core.view(seed.group).is_some() {
                     return None;
                 }
-                // Before anything of it can be applied.
+                // The applier must know the replica before any of its entries arrive.
                 jobs.push(LoopJob::Apply(ApplyJob::Open { group: seed.group, store }));
                 Input::Open(seed)
             }
             LoopRequest::Destroy { group, replica } => {
                 self.lead(group, None);
                 if let Some(leadership) = self.leaderships.get(&group) {
-                    // What it knew of a leader is of the past from now on.
+                    // A destroyed replica's knowledge of the leader is out of date.
                     leadership.set_leader(None);
                 }
                 jobs.push(LoopJob::Apply(ApplyJob::Destroy { group, replica }));
@@ -214,7 +215,7 @@ impl ReadyLoop {
                 jobs.push(LoopJob::Flush(group));
                 return None;
             }
-            // A lost message, to consensus: the leader says it again, and this node catches up once there is room.
+            // To Raft this is a lost message. The leader resends it, and this node catches up when it has disk space.
             LoopRequest::Input(Input::Message { group, bytes, .. })
                 if !self.disk.accepts_entries(group) && brings_entries(&bytes) =>
             {
@@ -228,7 +229,7 @@ impl ReadyLoop {
         match effect {
             Effect::Append { id, batch, sync } => jobs.push(LoopJob::Log(LogJob { id, batch, sync })),
             Effect::Apply { group, entries } => {
-                // Whoever waits goes along: the applier answers without another hop.
+                // The callbacks go with the entries, so that the applier can answer without another thread switch.
                 let entries = entries.into_iter().map(|entry| {
                     let done = entry.ticket.and_then(|ticket| self.proposal(ticket));
                     (entry, done)
@@ -257,21 +258,22 @@ impl ReadyLoop {
         }
     }
 
-    /// Why this node should lead nothing: for whoever decides that, and for whoever tells others.
+    /// Returns the shared set of leadership exclusions.
     pub fn yields(&self) -> Exclusions {
         self.exclusions.clone()
     }
 
-    /// How much room the disk has: for whoever watches it.
+    /// Returns the shared disk state, which the disk monitor updates.
     pub fn room(&self) -> DiskPressure {
         self.disk.clone()
     }
 
-    /// While there is a reason to lead nothing, leaders go to who keeps up.
+    /// While the node has an exclusion, transfers its leaderships to peers that are keeping up.
     fn transfer_leaderships(&mut self, now: Duration) -> Vec<Input> {
-        // Short: while it is tried, callers of the group wait. One that goes on already is not begun anew.
+        // The interval is short because callers wait during a transfer. A repeat does not restart a transfer in
+        // progress.
         const AGAIN: Duration = Duration::from_millis(100);
-        // By then the first has been given up: whoever it was may not be able to.
+        // After this many attempts Raft has abandoned the transfer, so another target is tried.
         const TRIES: u64 = 7;
         let slow = self.slow_disk_detector.is_slow(now);
         if self.exclusions.set(Exclusion::Slow, slow) {
@@ -322,7 +324,7 @@ impl ReadyLoop {
         });
     }
 
-    /// Who proposed an entry. A change of membership is answered by the core, once it is applied.
+    /// Takes the callback of a proposal. A membership change stays, because the core answers it when it is applied.
     fn proposal(&mut self, ticket: Ticket) -> Option<Done> {
         match self.waiting.remove(&ticket)? {
             Waiter::Proposal(done) => Some(done),
@@ -336,7 +338,8 @@ impl ReadyLoop {
     fn answer(&mut self, ticket: Ticket, outcome: Outcome) {
         match self.waiting.remove(&ticket) {
             Some(Waiter::Proposal(done)) => done(match outcome {
-                // Its entry went to the applier without it: cannot be, but then nobody can say.
+                // This cannot happen, because the callback goes to the applier with its entry. If it does, the outcome
+                // is unknown.
                 Outcome::Committed(_) | Outcome::Unknown | Outcome::ReadAt(_) => Settled::Unknown,
                 Outcome::NotRun | Outcome::NotLeader(_) | Outcome::Refused(_) => Settled::NotRun,
             }),
@@ -351,8 +354,8 @@ impl ReadyLoop {
     }
 }
 
-/// Who is to lead next, of those who can and how far their logs go: one who keeps up, not the same one for every group, and
-/// another one each `turn`.
+/// Chooses the next leader among `able`, which lists each candidate with its matched index. It picks one that is
+/// keeping up, and varies the choice by group and by `turn`.
 fn transferee(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Option<ReplicaId> {
     let most = able.iter().map(|(_, matched)| matched.0).max()?;
     let mut close: Vec<ReplicaId> = able
@@ -361,7 +364,7 @@ fn transferee(group: GroupId, turn: u64, able: Vec<(ReplicaId, Index)>) -> Optio
         .map(|(replica, _)| replica)
         .collect();
     close.sort_unstable();
-    // Ids of replicas rise with their groups', in a pattern of their own: a group's number spreads evenly.
+    // Replica ids follow a pattern across groups, so the group id is what spreads the choice evenly.
     close.get((group.0 + turn) as usize % close.len()).copied()
 }
 

@@ -16,7 +16,7 @@ use storage::replica::{ReplicaState, ReplicaStore, Staged, Staging};
 use wire::codec;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// Which snapshot: a moment of a group's rows, which are the same wherever they come from, and how they are cut up.
+/// Identifies a snapshot by its log position and chunk size. Its chunks are the same whichever replica sends them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotName {
     pub index: Index,
@@ -30,37 +30,37 @@ impl SnapshotName {
     }
 }
 
-/// What goes in front of a snapshot's chunks.
+/// The header that precedes a snapshot's chunks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SnapshotHead {
     pub group: GroupId,
     /// The replica it is for.
     pub to: ReplicaId,
     pub name: SnapshotName,
-    /// About how many there are of it.
+    /// An estimate of the snapshot's size.
     pub bytes: u64,
-    /// What the core over there wants the core here to hear, once all chunks are staged.
+    /// The Raft message to pass to the core once all chunks are staged.
     pub message: wire::Bytes,
 }
 
-/// A snapshot that broke off is kept for so many looks ([`Receiver::sweep`], one a second).
+/// An interrupted snapshot is kept for this many calls of [`Receiver::sweep`], which runs once a second.
 pub const IDLE_SWEEPS_MAX: u32 = 120;
-/// So many of them at most: as many as come in at a time.
+/// The most interrupted snapshots that are kept. It equals the number that can be received at a time.
 const PARTIAL_MAX: usize = 2;
 
 /// What has been received, whole or in part.
 #[derive(Default)]
 pub(super) struct Received {
-    /// Until the applier flips to it or drops it.
+    /// Complete snapshots, until the applier installs or discards them.
     complete: Mutex<BTreeMap<(GroupId, Generation), Staged>>,
     coming: Mutex<IncomingSnapshots>,
 }
 
 #[derive(Default)]
 struct IncomingSnapshots {
-    /// One at most a group: the newest.
+    /// The newest incoming snapshot of each group.
     groups: BTreeMap<GroupId, IncomingSnapshot>,
-    /// Streams that ever came.
+    /// The number of streams so far, from which stream ids are taken.
     streams: u64,
 }
 
@@ -70,13 +70,13 @@ struct IncomingSnapshot {
     name: SnapshotName,
     /// Which stream feeds it, or fed it last.
     stream: u64,
-    /// Not while the stream that feeds it does.
+    /// `None` while a chunk is being written.
     staging: Option<Staging>,
-    /// Its stream broke off.
+    /// Its stream was interrupted.
     broken: bool,
     bytes: u64,
     bytes_total: u64,
-    /// Looks since it went on.
+    /// The number of sweeps since it last made progress.
     idle_sweeps: u32,
 }
 
@@ -102,7 +102,7 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Why a snapshot was not taken. The sender hears it and begins again.
+/// Why a snapshot was not accepted. The sender gets this error and starts again.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiveError {
     #[error("its head does not decode: {0}")]
@@ -121,7 +121,7 @@ pub enum ReceiveError {
     Stopping,
 }
 
-/// Takes snapshots in. Clones are the same.
+/// Receives snapshots. Clones share the state.
 #[derive(Clone)]
 pub struct Receiver {
     pub(super) slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
@@ -131,8 +131,8 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// Takes one snapshot. `have` is told the chunk to begin with, and after each chunk the next; `next` gives them in order,
-    /// `None` once the sender is gone. Blocks while it waits for them.
+    /// Receives one snapshot, and blocks while it waits for chunks. `have` is called with the number of the next chunk
+    /// needed, at the start and after each chunk. `next` returns the chunks in order, or `None` if the sender is gone.
     pub fn receive(
         &self,
         head: &[u8],
@@ -156,7 +156,7 @@ impl Receiver {
                 Fed::Next(next) => have(next.into()),
             }
         };
-        // The flip flushes too, and tells if that fails; but no group of this node applies anything while it does.
+        // Flush now to shorten the flip, during which no group can apply. The flip flushes again and reports any error.
         let _ = store.engine().flush();
         let generation = self.received.put(group, staged);
         let staged = StagedSnapshot { group, replica: to, generation, message: Bytes::from(head.message.0) };
@@ -166,7 +166,7 @@ impl Receiver {
         }
     }
 
-    /// A snapshot lies beside the rows it replaces until it is whole.
+    /// Checks that there is disk space for the snapshot beside the rows that it will replace.
     fn fits(&self, head: &SnapshotHead) -> Result<(), ReceiveError> {
         let free = self.disk.free_bytes();
         match self.disk.level() {
@@ -176,7 +176,8 @@ impl Receiver {
         }
     }
 
-    /// Takes the place of what came for the group before, or goes on with it. Returns the stream's number and first chunk.
+    /// Resumes the group's partial snapshot if it is the same one, and otherwise replaces it. Returns the stream's id
+    /// and the first chunk needed.
     fn begin(&self, head: &SnapshotHead, store: &ReplicaStore) -> Result<(u64, u32), ReceiveError> {
         let mut coming = lock(&self.received.coming);
         coming.streams += 1;
@@ -210,7 +211,7 @@ impl Receiver {
         Ok((stream, from))
     }
 
-    /// One chunk into the rows, without the lock on all that comes.
+    /// Stages one chunk, without holding the shared lock during the write.
     fn feed(&self, group: GroupId, stream: u64, chunk: Bytes) -> Result<Fed, ReceiveError> {
         let bytes = chunk.len() as u64;
         let mut staging = {
@@ -246,7 +247,7 @@ impl Receiver {
         }
     }
 
-    /// It is kept, and another goes for it if there are too many.
+    /// Keeps an interrupted snapshot for resuming, and drops the oldest if there are too many.
     fn mark_interrupted(&self, group: GroupId, stream: u64) {
         let mut coming = lock(&self.received.coming);
         if let Some(broken) = coming.of(group, stream) {
@@ -262,7 +263,7 @@ impl Receiver {
         dropped.into_iter().for_each(abandon);
     }
 
-    /// Looked at once a second: lets go of what nobody goes on with, and of what came for replicas that are gone.
+    /// Drops interrupted snapshots that were not resumed, and those of destroyed replicas. It runs once a second.
     pub fn sweep(&self) {
         let here = |group: &GroupId, replica: ReplicaId| {
             self.slots.get(group).and_then(|slot| slot.get()).is_some_and(|store| store.replica() == replica)
@@ -281,7 +282,7 @@ impl Receiver {
         dropped.into_iter().for_each(abandon);
     }
 
-    /// What is coming in right now.
+    /// Returns the progress of the incoming snapshots.
     pub fn incoming(&self) -> Vec<Incoming> {
         let coming = lock(&self.received.coming);
         let one = |(group, coming): (&GroupId, &IncomingSnapshot)| Incoming {
@@ -306,7 +307,7 @@ fn abandon(partial: IncomingSnapshot) {
 }
 
 fn give_up(staging: Staging) {
-    // What is left of it goes with the next flip or start.
+    // Any remains are swept at the next flip or start.
     if let Err(error) = staging.abandon() {
         tracing::debug!(%error, "could not delete the rows of a partial snapshot");
     }

@@ -17,15 +17,15 @@ use storage::replica::{Applied, CHUNK_BYTES, ReplicaState, ReplicaStore, Round};
 use storage::state::{Engine, Memory, Op};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
-/// Rows are written once entries have gathered as many bytes.
+/// A round is written when its entries reach this size.
 const ROUND_BYTES: usize = 4 << 20;
 
-/// What a node holds of one group.
+/// The replica that the surviving node has of one group.
 #[derive(Debug)]
 pub struct SurvivingReplica {
     pub group: GroupId,
     pub replica: ReplicaId,
-    /// Who decides in its group, as far as it knows. Several where a change may or may not be committed; never none.
+    /// The memberships that may be in force. There is at least one, and several if a change may have been committed.
     pub memberships: Vec<Conf>,
     pub applied: Start,
     /// The end of its log.
@@ -35,7 +35,7 @@ pub struct SurvivingReplica {
     store: ReplicaStore,
 }
 
-/// All rows of a group, under a replica id of their own; no replica yet.
+/// A copy of a group's rows under a new replica id. It is not a working replica yet.
 #[derive(Debug)]
 pub struct CopiedReplica {
     pub group: GroupId,
@@ -43,16 +43,16 @@ pub struct CopiedReplica {
     last: Start,
 }
 
-/// A replica that is all there is of its group.
+/// A recovered replica, which is the only member of its group.
 #[derive(Debug)]
 pub struct SoleReplica {
     replica: ReplicaId,
     start: Start,
 }
 
-/// The replicas in these engines that have rows. One that still waited for its first snapshot has nothing to go on from.
+/// Returns the replicas in these engines, except those that were still waiting for their first snapshot.
 pub fn surviving_replicas(engine: &Arc<dyn Engine>, recovered: &Recovered) -> Result<Vec<SurvivingReplica>, OpenError> {
-    // None is founded, of however many groups.
+    // `Joined` bootstraps nothing, and the number of groups is not used.
     let stores = open_stores(engine, recovered, Origin::Joined(0))?;
     for replica in recovered.replicas.keys() {
         let is_here = stores.values().any(|(store, _)| store.replica() == *replica);
@@ -76,24 +76,24 @@ pub fn surviving_replicas(engine: &Arc<dyn Engine>, recovered: &Recovered) -> Re
 }
 
 impl SurvivingReplica {
-    /// Entries that may or may not have been committed, as far as this replica knows.
+    /// Returns the number of entries that this replica does not know to be committed.
     pub fn undecided(&self) -> u64 {
         self.last.index.0.saturating_sub(self.hard_state.commit.max(self.applied.index).0)
     }
 
-    /// It asked for votes in its newest term: it led, or tried to.
+    /// Whether it voted for itself in its newest term, which means that it led or campaigned.
     pub fn stood(&self) -> bool {
         self.hard_state.vote == self.replica
     }
 
-    /// Meta, if this is a replica of it, with all of its log.
+    /// Reads meta from this replica of the meta group, with its whole log applied.
     pub fn meta(&self) -> Result<Meta, MetaError> {
         let scratch: Arc<dyn Engine> = Arc::new(Memory::new());
         let copy = self.copy(&scratch, ReplicaId(1)).map_err(|why| MetaError::Refused(why.to_string()))?;
         meta::read(&copy)
     }
 
-    /// Begins to make it the only replica of its group in another engine.
+    /// Copies the replica, with its whole log applied, to another engine under a new id.
     pub fn inherit(&self, engine: &Arc<dyn Engine>, replica: ReplicaId) -> Result<CopiedReplica, Fatal> {
         let store = self.copy(engine, replica)?;
         let term = self.last.term.max(self.hard_state.term);
@@ -102,7 +102,7 @@ impl SurvivingReplica {
 
     fn copy(&self, engine: &Arc<dyn Engine>, replica: ReplicaId) -> Result<ReplicaStore, Fatal> {
         let store = ReplicaStore::bootstrap(engine.clone(), replica, ReplicaState::default())?;
-        // As a snapshot goes from node to node: checked from end to end.
+        // Copy through the snapshot format, which is checked from end to end.
         let (mut staging, mut staged) = (store.stage()?, Ok(None));
         self.store.snapshot(CHUNK_BYTES, &mut |chunk| {
             staged = staging.feed(chunk);
@@ -113,7 +113,7 @@ impl SurvivingReplica {
         for entry in &self.tail {
             let what = match entry.kind {
                 EntryKind::Normal if !entry.data.is_empty() => EntryPayload::Entry(entry.data.clone()),
-                // Who belongs to the group from now on is not decided by its log.
+                // Membership changes are skipped, because recovery sets the membership.
                 _ => EntryPayload::Nothing,
             };
             let committed = Committed { index: entry.index, term: entry.term, what, ticket: None };
@@ -128,14 +128,14 @@ impl SurvivingReplica {
 }
 
 impl CopiedReplica {
-    /// The only replica of a group of which nothing is left.
+    /// Creates an empty copy for a group of which no replica survived.
     pub fn empty(engine: &Arc<dyn Engine>, group: GroupId, replica: ReplicaId) -> Result<CopiedReplica, Fatal> {
         let store = ReplicaStore::bootstrap(engine.clone(), replica, ReplicaState::default())?;
         Ok(CopiedReplica { group, store, last: Start::default() })
     }
 
-    /// From here on the group is this replica: at an index and in a term that none before was in. `ops` go into its rows as the
-    /// last of all.
+    /// Makes the copy the only member of its group, at an index and a term beyond those of the surviving replica. `ops`
+    /// are applied to its rows last.
     pub fn close(self, ops: Vec<Op>) -> Result<SoleReplica, Fatal> {
         let CopiedReplica { group, store, last } = self;
         let (replica, conf) = (store.replica(), Conf::of_voters([store.replica()]));
@@ -149,7 +149,7 @@ impl CopiedReplica {
 }
 
 impl SoleReplica {
-    /// Where its log begins, empty.
+    /// Returns the write that starts its empty log.
     pub fn log(&self) -> ReplicaAppend {
         let SoleReplica { replica, start } = *self;
         let hard_state = HardState { term: start.term, vote: ReplicaId(0), commit: start.index };

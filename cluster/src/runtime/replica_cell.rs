@@ -6,26 +6,26 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError, RwLock, Weak};
 use storage::replica::ReplicaStore;
 
-/// One group's place on this node.
+/// Holds this node's replica of one group, if it has one.
 #[derive(Default)]
 pub struct ReplicaCell {
     store: RwLock<Option<ReplicaStore>>,
-    /// How many wait for a change of some row.
+    /// The number of callers that are waiting for a row to change.
     waiting: AtomicUsize,
-    /// Those that are still there hear.
+    /// The listeners, which are notified for as long as they exist.
     listeners: RwLock<Vec<Weak<dyn ChangeListener>>>,
 }
 
-/// Hears which rows of a group have changed here, once they can be read.
+/// Is notified of changes to a group's local rows, once the changes can be read.
 pub trait ChangeListener: Send + Sync {
-    /// Rows of these keys, or ranges that begin with them.
+    /// The rows with these keys, or ranges that start at them, have changed.
     fn changed(&self, keys: &[Bytes]);
-    /// Any row may have.
+    /// Any row may have changed.
     fn all_changed(&self);
 }
 
 impl ReplicaCell {
-    /// A place that is taken from the start.
+    /// Creates a cell that holds `store`.
     pub fn of(store: ReplicaStore) -> Arc<ReplicaCell> {
         Arc::new(ReplicaCell { store: RwLock::new(Some(store)), ..ReplicaCell::default() })
     }
@@ -35,15 +35,15 @@ impl ReplicaCell {
         self.store.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// From now on this one hears of changes, as long as it is there.
+    /// Adds a listener, which is notified until it is dropped.
     pub fn tell(&self, listener: Weak<dyn ChangeListener>) {
         let mut all = self.listeners.write().unwrap_or_else(PoisonError::into_inner);
         all.retain(|listener| listener.strong_count() > 0);
         all.push(listener);
     }
 
-    /// From now on changes are told, until this was said as often with `false`. Rows that are read behind it are no older than
-    /// what is told.
+    /// Registers (`true`) or unregisters (`false`) a waiter. Listeners are notified only while there is one, and a read
+    /// made after registering misses no change that goes unreported.
     pub fn wait(&self, waits: bool) {
         match waits {
             true => self.waiting.fetch_add(1, Ordering::SeqCst),
@@ -56,12 +56,12 @@ impl ReplicaCell {
         self.changed(None);
     }
 
-    /// Is it worth gathering keys?
+    /// Whether any caller is waiting, so that changed keys must be collected.
     pub(super) fn is_watched(&self) -> bool {
         self.waiting.load(Ordering::SeqCst) > 0
     }
 
-    /// Rows have changed. `None`: nobody waited when they were gathered, so that their keys are not known.
+    /// Notifies the listeners. `None` means that the keys are unknown, because they were not collected.
     pub(super) fn changed(&self, keys: Option<&[Bytes]>) {
         if !self.is_watched() {
             return;

@@ -7,26 +7,26 @@ use std::time::Duration;
 
 /// An fsync that takes longer is slow.
 const SLOW: Duration = Duration::from_millis(500);
-/// So long nothing but slow ones, or one that does not end, and whoever leads here hands over.
+/// The disk counts as slow after this long with only slow fsyncs, or with one that has not finished.
 const SLOW_FOR_MAX: Duration = Duration::from_secs(3);
-/// A node that has nothing to write is not slow for longer than this: it could not show that it is better by now.
+/// A run of slow fsyncs expires after this long without writes, because an idle disk cannot show that it has recovered.
 const SLOW_RUN_MAX_AGE: Duration = Duration::from_secs(10);
 
-/// How long batches take to the disk.
+/// Tracks how long log batches take to reach the disk.
 #[derive(Debug, Default)]
 pub(super) struct SlowDiskDetector {
     in_flight: VecDeque<(BatchId, Duration)>,
-    /// Of slow ones in a row: when the first began, and when the last was there.
+    /// When the current run of slow fsyncs began, and when its latest one finished.
     slow_run: Option<(Duration, Duration)>,
 }
 
 impl SlowDiskDetector {
-    /// A batch that waits for the disk.
+    /// Records that a batch was queued for an fsync.
     pub(super) fn begun(&mut self, id: BatchId, now: Duration) {
         self.in_flight.push_back((id, now));
     }
 
-    /// It and all before it are there.
+    /// Records that this batch and all earlier ones are on disk.
     pub(super) fn synced(&mut self, id: BatchId, now: Duration) {
         while let Some((_, begun)) = self.in_flight.pop_front_if(|(first, _)| *first <= id) {
             match now.saturating_sub(begun) > SLOW {
@@ -36,13 +36,13 @@ impl SlowDiskDetector {
         }
     }
 
-    /// The process stood still: how long that took says nothing of the disk.
+    /// Restarts the measurement after the process was stalled, which says nothing about the disk.
     pub(super) fn process_stalled(&mut self, now: Duration) {
         self.slow_run = None;
         self.in_flight.iter_mut().for_each(|(_, begun)| *begun = now);
     }
 
-    /// Whether this node should lead nothing.
+    /// Whether the disk is too slow for this node to lead.
     pub(super) fn is_slow(&self, now: Duration) -> bool {
         let stuck = self.in_flight.front().map(|(_, begun)| *begun).filter(|begun| now.saturating_sub(*begun) > SLOW);
         let slow_run =

@@ -24,7 +24,7 @@ use tokio::sync::{mpsc as chunks, oneshot};
 use wire::codec;
 use wire::ids::{GroupId, ReplicaId};
 
-/// What the loop wants of snapshots.
+/// A snapshot job from the ready loop.
 pub enum SnapshotJob {
     Build { group: GroupId, to: ReplicaId },
     Stream { group: GroupId, to: ReplicaId, snapshot: SnapshotId, message: Bytes },
@@ -34,28 +34,28 @@ pub enum SnapshotJob {
 /// Chunks read ahead of a receiver.
 const CHUNKS_AHEAD: usize = 2;
 
-/// Brings a snapshot to the node of a replica, and tells at last whether it was taken.
+/// Sends a snapshot to a replica's node, and finally calls back with whether it was accepted.
 pub type SendSnapshot = Arc<dyn Fn(GroupId, ReplicaId, OutgoingSnapshot, Box<dyn FnOnce(bool) + Send>) + Send + Sync>;
 
-/// A replica elsewhere.
+/// A replica on another node.
 type Peer = (GroupId, ReplicaId);
 
-/// One stream that begins.
+/// A request to stream a snapshot, starting at chunk `from`.
 struct StreamRequest {
     from: u32,
     chunks: chunks::Sender<Bytes>,
 }
 
-/// A moment of a group's rows.
+/// A point-in-time view of a group's rows that is held open.
 struct HeldSnapshot {
-    /// For whom it was built, and the place in line that it was built for.
+    /// The peer and the number of the transfer for which it was built.
     by: (Peer, u64),
     stream_requests: Sender<StreamRequest>,
     name: SnapshotName,
     bytes: u64,
 }
 
-/// The snapshots that are held or wait in line just now. Clones are the same.
+/// The snapshots that are held open or queued. Clones share the state.
 #[derive(Clone)]
 pub(super) struct Snapshots {
     slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
@@ -68,9 +68,9 @@ pub(super) struct Snapshots {
 struct SnapshotsState {
     held: BTreeMap<SnapshotId, HeldSnapshot>,
     built: u64,
-    /// On their way to the receiver's door, or before it, without a cargo yet.
+    /// Transfers that are waiting for the receiver's admission, and whose snapshot is not built yet.
     awaiting_data: BTreeMap<Peer, (u64, oneshot::Sender<SnapshotData>)>,
-    /// The newest that is on its way to each.
+    /// The number of the newest transfer to each peer.
     newest: BTreeMap<Peer, u64>,
     transfers: u64,
 }
@@ -98,7 +98,7 @@ impl Snapshots {
             SnapshotJob::Stream { group, to, snapshot, message } => self.stream(group, to, snapshot, message),
             SnapshotJob::Release { snapshot } => {
                 let mut shared = self.lock();
-                // Whoever got a place in line for it alone leaves the line.
+                // Cancel the queued transfer that was waiting for this snapshot.
                 if let Some(HeldSnapshot { by: (peer, queued), .. }) = shared.held.remove(&snapshot)
                     && shared.awaiting_data.get(&peer).is_some_and(|(of, _)| *of == queued)
                 {
@@ -108,7 +108,7 @@ impl Snapshots {
         }
     }
 
-    /// Asked again while it waits, it goes on waiting.
+    /// Queues a transfer to the peer, unless one is queued already.
     fn enqueue(&self, group: GroupId, to: ReplicaId) {
         let (give, data) = oneshot::channel();
         let number = {
@@ -200,7 +200,7 @@ impl Snapshots {
         }
     }
 
-    /// Holds the moment `rows` is of until it is released and nobody reads it any more.
+    /// Holds the view open until the snapshot is released and no stream reads it.
     fn hold(&self, rows: &Rows<'_>, by: (Peer, u64), bytes: u64) {
         let (state, group) = (rows.state(), by.0.0);
         let Ok((_, conf)) = members(state) else { return };
@@ -223,23 +223,23 @@ impl Snapshots {
     }
 }
 
-/// A stream of a held moment, which begins once the receiver has said where.
+/// Returns the data of a held snapshot. Reading starts when the receiver has named its first chunk.
 fn snapshot_data(held: &HeldSnapshot, group: GroupId, to: ReplicaId, message: Bytes) -> SnapshotData {
     let head = SnapshotHead { group, to, name: held.name, bytes: held.bytes, message: wire::Bytes(message.to_vec()) };
     let head = codec::encode(&head).expect("bytes and numbers encode").into();
     let stream_requests = held.stream_requests.clone();
     let chunks = Box::new(move |from: u64| {
         let (chunks, stream) = chunks::channel(CHUNKS_AHEAD);
-        // Beyond any stream: the receiver misses its last chunk, and says so.
+        // A number beyond the end yields no chunks, and the receiver then reports the missing last chunk.
         let from = u32::try_from(from).unwrap_or(u32::MAX);
-        // Given back only if its thread is gone; then the chunks end at once.
+        // This fails only if the snapshot's thread is gone, and then the chunks end at once.
         let _ = stream_requests.send(StreamRequest { from, chunks });
         stream
     });
     SnapshotData { head, chunks }
 }
 
-/// Streams the moment to everybody who asks, each on a thread: none waits for another's receiver.
+/// Serves each stream request on its own thread, so that a slow receiver delays no other.
 fn serve(rows: &Rows<'_>, group: GroupId, begun: &Receiver<StreamRequest>) {
     thread::scope(|scope| {
         while let Ok(StreamRequest { from, chunks }) = begun.recv() {
@@ -249,7 +249,7 @@ fn serve(rows: &Rows<'_>, group: GroupId, begun: &Receiver<StreamRequest>) {
                     Err(_) => ControlFlow::Break(()),
                 };
                 if let Err(error) = rows.snapshot(CHUNK_BYTES, from, &mut pass_on) {
-                    // The receiver misses the last chunk, and says so.
+                    // The receiver will report the missing last chunk.
                     tracing::error!(%group, %error, "could not read a snapshot");
                 }
             };
@@ -261,7 +261,7 @@ fn serve(rows: &Rows<'_>, group: GroupId, begun: &Receiver<StreamRequest>) {
 }
 
 fn send_input(send: &SendRequest, input: Input) {
-    // Given back: the node is stopping.
+    // This fails only if the node is stopping.
     let _ = send(LoopRequest::Input(input));
 }
 

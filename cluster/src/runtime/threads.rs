@@ -21,36 +21,36 @@ use storage::replica::ReplicaStore;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
 
-/// A quiet log writes what it holds after this long, and ends its last batch with a seal.
+/// After this long without writes, the log writer writes the batches that it holds, followed by an end marker.
 const LOG_QUIET: Duration = Duration::from_millis(200);
 /// State that nobody asked to flush is flushed after this long, so that a restart has little to replay.
 const FLUSH_EVERY: Duration = Duration::from_secs(30);
 
-/// Called once, when a part cannot go on; must end the process.
+/// Is called when a thread cannot continue. It must end the process.
 pub type OnFatal = Arc<dyn Fn(Fatal) + Send + Sync>;
 
-/// A running node.
+/// The handles of a running runtime.
 pub struct Running {
     pub handles: BTreeMap<GroupId, GroupHandle>,
     /// The replicas that were here at the start.
     pub stores: BTreeMap<GroupId, ReplicaStore>,
-    /// Where replicas are now, one place a group.
+    /// The cell of each group, which holds its current local replica.
     pub slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
-    /// The way to other nodes: set once there is one.
+    /// The sender to other nodes. It is set once the network has started.
     pub way: PeerSenderCell,
-    /// Takes snapshots of other nodes in.
+    /// Receives snapshots from other nodes.
     pub receiver: SnapshotReceiver,
-    /// What the loop is asked: replicas, memberships, how it goes.
+    /// Sends a request to the ready loop.
     pub ask: SendRequest,
-    /// Why this node should lead nothing just now.
+    /// This node's leadership exclusions.
     pub yields: Exclusions,
-    /// How much room the disk has: told by whoever watches it.
+    /// The disk state, which the disk monitor updates.
     pub room: DiskPressure,
     /// Counted by the log writer.
     pub log_counters: Arc<std::sync::Mutex<storage::log::Counters>>,
-    /// Who hears of every fsync of the log.
+    /// The observer of the log's fsyncs.
     pub on_fsync: OnFsync,
-    /// Takes the messages of other nodes.
+    /// Accepts the Raft messages of other nodes.
     pub driver: Arc<LoopDriver>,
     threads: Vec<JoinHandle<()>>,
 }
@@ -106,7 +106,7 @@ pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_
 }
 
 impl Running {
-    /// Lets every part finish what it has, and waits for it.
+    /// Lets every thread finish its queued work, and waits for it.
     pub fn stop(self) {
         self.driver.stop();
         drop((self.handles, self.ask, self.receiver));
@@ -116,7 +116,7 @@ impl Running {
     }
 }
 
-/// A part that fails or panics ends the node: half a node would answer from the past, or never.
+/// Spawns a thread whose failure or panic stops the node. A partly running node would serve stale data, or hang.
 fn spawn(
     name: &'static str,
     on_fatal: &OnFatal,
@@ -169,7 +169,7 @@ fn apply(applier: &mut super::Applier, jobs: &Receiver<super::ApplyJob>, driver:
     loop {
         match jobs.try_recv() {
             Ok(first) => driver.tell(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
-            // Only a loop that has panicked goes without ringing.
+            // The timeout is for a loop that panicked, which ends without waking this thread.
             Err(TryRecvError::Empty) => _ = driver.sender.apply_notify.wait(Duration::from_secs(1)),
             Err(TryRecvError::Disconnected) => return Ok(()),
         }
@@ -209,7 +209,7 @@ fn flush(
                     last = before;
                 }
                 Err(error) if error.is_fatal() => return Err(error.into()),
-                // Nothing is lost: the log keeps what the state could not take, and the next round tries again.
+                // Nothing is lost, because the log retains the entries. The next round tries again.
                 Err(error) => {
                     tracing::error!(%error, "could not flush the state; the log grows until a flush succeeds")
                 }

@@ -13,8 +13,8 @@ pub struct LogJob {
 
 pub struct LogWriter {
     log: Log,
-    /// Batches that need no fsync of their own. They go in front of the next that does; a crash may take them, as it
-    /// might have taken an unsynced write.
+    /// Batches that need no fsync of their own. They are written before the next batch that does. A crash may lose
+    /// them, just as it may lose an unsynced write.
     held: Vec<LogBatch>,
 }
 
@@ -23,8 +23,8 @@ impl LogWriter {
         LogWriter { log, held: Vec::new() }
     }
 
-    /// Writes `jobs` in order; when it returns they may all be reported as synced. An error ends the node: nothing may
-    /// be reported ever after.
+    /// Writes `jobs` in order. On success they may all be reported as synced. After an error the node must stop, and no
+    /// batch may be reported again.
     pub fn write(&mut self, jobs: Vec<LogJob>) -> Result<Vec<BatchId>, Fatal> {
         let mut ids = Vec::with_capacity(jobs.len());
         let mut durable = false;
@@ -39,7 +39,7 @@ impl LogWriter {
         Ok(ids)
     }
 
-    /// Writes what is held, for a quiet moment or the end.
+    /// Writes the held batches.
     pub fn flush(&mut self) -> Result<(), Fatal> {
         if !self.held.is_empty() {
             self.log.append_all(&std::mem::take(&mut self.held))?;
@@ -47,7 +47,7 @@ impl LogWriter {
         Ok(())
     }
 
-    /// A quiet moment: writes what is held, and seals, so that the last batch is told from a torn one.
+    /// Writes the held batches and an end marker, so that the last batch can be distinguished from a torn one.
     pub fn rest(&mut self) -> Result<(), Fatal> {
         self.flush()?;
         Ok(self.log.seal_idle()?)

@@ -14,12 +14,12 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
 
-/// For the other side to hear why it is refused.
+/// How long a rejected peer gets to read the rejection.
 const PART_WITHIN: Duration = Duration::from_secs(1);
 
-/// Serves it until it ends. An error is a connection that never was one.
+/// Serves a connection until it ends. An error means that it was never established.
 pub async fn serve(shared: &Arc<NetworkState>, mut stream: Box<dyn Socket>, address: SocketAddr) -> Result<(), String> {
-    // Its port is new with every connection.
+    // The peer's port differs for every connection, so only its host is recorded.
     let host = address.ip().to_string();
     if let Some(tcp) = stream.tcp() {
         tune(tcp).map_err(|error| error.to_string())?;
@@ -88,7 +88,7 @@ async fn run(shared: &Arc<NetworkState>, mut link: Link, theirs: &Hello, secrets
     }
 }
 
-/// Whoever drops the serving of a connection ends it.
+/// Aborts the task that serves a connection when it is dropped.
 struct AbortOnDrop(JoinHandle<String>);
 
 impl Drop for AbortOnDrop {

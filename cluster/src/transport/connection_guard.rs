@@ -8,21 +8,21 @@ use tokio::sync::watch;
 use tokio::time::sleep_until;
 use wire::ids::Incarnation;
 
-/// Who opened a connection.
+/// Which side opened a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Side {
     Dialled = 0,
     Accepted = 1,
 }
 
-/// What decides whether a connection with the peer may go on.
+/// The state of a peer that decides whether its connections may continue.
 #[derive(Clone, Debug, Default)]
 pub struct PeerInstance {
     incarnation: Incarnation,
     process: u64,
-    /// It is no longer part of the cluster, or this node stops.
+    /// The peer has left the cluster, or this node is stopping.
     left: bool,
-    /// Its newest connections on lanes 1 and 2: what it dials anew, it has given up before.
+    /// The serial numbers of its newest Raft and call connections. A peer that redials has given up the older one.
     newest: [u64; 2],
     /// How often it fell silent, by [`Side`].
     silences: [u64; 2],
@@ -41,17 +41,17 @@ impl PeerInstance {
     }
 }
 
-/// The lives of a peer, as its connections show them.
+/// Tracks the incarnations of a peer, as its handshakes show them.
 #[derive(Default)]
 pub struct PeerLifecycle(watch::Sender<PeerInstance>);
 
 impl PeerLifecycle {
-    /// Would a connection with this hello be taken?
+    /// Checks whether a connection with this hello would be admitted.
     pub fn check(&self, theirs: &Hello) -> Result<(), Rejection> {
         self.0.borrow().check(theirs)
     }
 
-    /// Takes a connection. A newer life of the peer ends all connections with the one before.
+    /// Admits a connection. A newer incarnation of the peer ends all connections with the previous one.
     pub fn admit(
         &self,
         theirs: &Hello,
@@ -78,10 +78,10 @@ impl PeerLifecycle {
         let opened_with = OpenedWith { incarnation: theirs.incarnation, class, side, serial, silences };
         let until = EndCondition::PeerInstance(self.0.subscribe(), opened_with);
         let grace = match (class, side) {
-            // What is lost here is said again.
+            // Raft resends whatever is lost.
             (ConnectionClass::Raft, _) => Duration::ZERO,
             (ConnectionClass::Calls | ConnectionClass::OneShot, Side::Dialled) => Duration::from_secs(5),
-            // Longer than its dialler, who sees to it that nothing is under way.
+            // This is longer than the dialler's grace period, so that the dialler can finish its calls and close first.
             (ConnectionClass::Calls | ConnectionClass::OneShot, Side::Accepted) => Duration::from_secs(10),
             (ConnectionClass::Snapshot, _) => Duration::from_secs(60),
         };
@@ -98,7 +98,7 @@ impl PeerLifecycle {
         self.0.send_modify(|instance| instance.left = true);
     }
 
-    /// Lane 1 fell silent: what the same side opened on the other lanes is as dead.
+    /// Records that the Raft connection fell silent, which also ends the other connections that the same side opened.
     pub fn silent(&self, side: Side) {
         self.0.send_modify(|instance| instance.silences[side as usize] += 1);
     }
@@ -108,26 +108,26 @@ fn slot(class: ConnectionClass) -> Option<usize> {
     match class {
         ConnectionClass::Raft => Some(0),
         ConnectionClass::Calls => Some(1),
-        // Any number at a time.
+        // Any number of these may be open at a time.
         ConnectionClass::OneShot | ConnectionClass::Snapshot => None,
     }
 }
 
-/// Tells when the cluster's secrets were replaced: a connection is trusted under those it was made with.
+/// Signals that the cluster's secrets were replaced. A connection is trusted only under the secrets it was opened with.
 pub type Secrets = watch::Receiver<u64>;
 
-/// A connection's right to be.
+/// Signals when a connection must end.
 pub struct ConnectionGuard {
     until: EndCondition,
     secrets: Secrets,
-    /// Since when it is to end for its secret's sake.
+    /// When the secrets were replaced, if they have been.
     stale: Option<Instant>,
     grace: Duration,
 }
 
 enum EndCondition {
     PeerInstance(watch::Receiver<PeerInstance>, OpenedWith),
-    /// For somebody who only asks.
+    /// A one-shot connection lasts until this node stops.
     Stopped(watch::Receiver<bool>),
 }
 
@@ -178,18 +178,18 @@ impl EndCondition {
 }
 
 impl ConnectionGuard {
-    /// Of a stranger with a question: until this node stops.
+    /// Returns the guard of a one-shot connection, which lasts until this node stops.
     pub fn asking(stopped: watch::Receiver<bool>, secrets: Secrets) -> ConnectionGuard {
         ConnectionGuard { until: EndCondition::Stopped(stopped), secrets, stale: None, grace: Duration::from_secs(10) }
     }
 
-    /// Waits until the connection has to end; says why. May be dropped at any time.
+    /// Waits until the connection must end, and returns the reason. It is cancel-safe.
     pub async fn ended(&mut self) -> &'static str {
         let ConnectionGuard { until, secrets, stale, grace } = self;
         let outlived = async {
             if stale.is_none() {
                 if secrets.changed().await.is_err() {
-                    // Nobody can replace them any more.
+                    // The sender is gone, so the secrets can no longer change.
                     std::future::pending::<()>().await;
                 }
                 *stale = Some(Instant::now());
@@ -205,7 +205,7 @@ impl ConnectionGuard {
         }
     }
 
-    /// Its secret was replaced: it should end as soon as nothing is under way.
+    /// Whether the secrets were replaced, so that the connection should end as soon as it is idle.
     pub fn is_stale(&self) -> bool {
         self.stale.is_some() || self.secrets.has_changed().unwrap_or(false)
     }

@@ -22,7 +22,7 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::time::{MissedTickBehavior, interval, timeout};
 
-/// A connection that lasted shorter does not count as a success: it would be dialled in a tight loop.
+/// A shorter connection does not reset the backoff, or it could be redialled in a tight loop.
 const STEADY: Duration = Duration::from_secs(2);
 /// A new peer may still be starting, so failures to reach it are logged at debug level for this long.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);
@@ -67,7 +67,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
         let dialled = tokio::select! {
             biased;
             dialled = dial::to_peer(shared, peer, ConnectionClass::Raft) => dialled,
-            // It dialled us just now: a try that began while packets were lost need not be waited for.
+            // The peer has just dialled us, so restart an attempt that may have begun while packets were being lost.
             () = peer.dialled_in.notified() => continue,
         };
         let why = match dialled {
@@ -82,7 +82,8 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                 if since.elapsed() >= STEADY {
                     backoff.reset();
                     if !ended.silent {
-                        // Perhaps only this connection is over: other lanes need not hear of it before the next try fails.
+                        // Perhaps only this connection broke, so record no error for the other classes unless the next
+                        // dial fails.
                         drop_waiting(shared, peer);
                         tracing::info!(node = %peer.node, reason = ended.why, "the connection to a peer ended; reconnecting");
                         continue;
@@ -102,7 +103,7 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
             tracing::info!(node = %peer.node, reason = why, "cannot connect to a peer; will retry");
         }
         let wait = backoff.next();
-        // Or less, if it dials us: so it is there.
+        // The wait ends early if the peer dials us, which shows that it is reachable.
         let _ = timeout(wait, peer.dialled_in.notified()).await;
     }
 }
@@ -137,15 +138,15 @@ async fn run(shared: &NetworkState, peer: &Peer, link: Link, guard: ConnectionGu
 struct ControlConnection<'a> {
     shared: &'a NetworkState,
     peer: &'a Peer,
-    /// Others write to it too: [`Queue::write_now`].
+    /// Other threads also write to the link, through [`Queue::write_now`].
     link: Arc<Mutex<Link>>,
     queue: Option<&'a Queue>,
     side: Side,
-    /// Ticks since something came.
+    /// Ticks since anything was received.
     quiet: u32,
     /// Bytes that the link had been given at the last tick.
     handed_at_last_tick: Option<u64>,
-    /// Bytes taken from the queue and not yet on their way.
+    /// Bytes that were taken from the queue but are not written yet.
     writing: usize,
 }
 
@@ -153,7 +154,7 @@ impl ControlConnection<'_> {
     async fn run(&mut self, mut guard: ConnectionGuard) -> Result<&'static str, LinkError> {
         let mut tick = interval(self.shared.limits.keep_alive);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        // Frames may have come right behind the hello.
+        // Frames may have arrived directly after the handshake.
         self.take_frames()?;
         loop {
             let idle = locked(&self.link).unsent() == 0;
@@ -176,7 +177,7 @@ impl ControlConnection<'_> {
         }
     }
 
-    /// All that waits leaves in one write.
+    /// Puts all queued frames into one write.
     fn put_all(&mut self) {
         self.free();
         let frames = self.queue.map(Queue::take).unwrap_or_default();
@@ -203,7 +204,7 @@ impl ControlConnection<'_> {
     fn take_frames(&mut self) -> Result<(), LinkError> {
         let next = || locked(&self.link).next();
         while let Some(frame) = next()? {
-            // What else a later version may send here can be left unheard.
+            // Other kinds, which a later release may send, are ignored.
             if frame.kind == Kind::Raft {
                 count(&self.shared.counters.raft_received);
                 self.shared.inbound.raft(self.peer.node, frame.body);
@@ -217,7 +218,8 @@ impl ControlConnection<'_> {
         self.quiet > limits.silence.div_duration_f64(limits.keep_alive) as u32
     }
 
-    /// Ticks are counted, not time: a process that was stopped for a while finds what came meanwhile before its next tick.
+    /// Checks for silence and sends a keep-alive if one is due. It counts ticks instead of time, so that a process that
+    /// was paused reads what arrived in the meantime before it gives up.
     fn is_silent(&mut self) -> bool {
         self.quiet += 1;
         if self.is_quiet() {

@@ -5,11 +5,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 macro_rules! counters {
     ($($(#[$doc:meta])* $name:ident),* $(,)?) => {
-        /// Since the start.
+        /// The totals since the start.
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Counters {
             $($(#[$doc])* pub $name: u64,)*
-            /// By [`Rejection::word`](super::Refusal::word).
+            /// Rejections by [`Rejection::label`](super::Rejection::label).
             pub refused: BTreeMap<&'static str, u64>,
         }
 
@@ -27,24 +27,24 @@ macro_rules! counters {
 }
 
 counters! {
-    /// Consensus frames sent; all that wait for a peer leave together.
+    /// Consensus frames that were sent.
     raft_sent,
     raft_received,
-    /// Dropped: 8 MiB wait for the peer already.
+    /// Frames dropped because 8 MiB were already queued for the peer.
     raft_dropped_full,
-    /// Dropped: there is no connection.
+    /// Frames dropped because there was no connection.
     raft_dropped_unreachable,
-    /// Dropped: longer than any frame may be.
+    /// Frames dropped because they exceeded the maximum size.
     raft_dropped_too_long,
-    /// Connections of lane 1 that opened.
+    /// Raft connections that were opened.
     opened,
-    /// Of those, ended since nothing came for too long.
+    /// Raft connections that ended because nothing arrived for too long.
     silent,
-    /// Tries to connect that came to nothing.
+    /// Connection attempts that failed.
     failed,
-    /// Calls to others that had no room.
+    /// Outgoing calls that were rejected as overloaded.
     calls_overloaded,
-    /// Calls from others that had none.
+    /// Incoming calls that were rejected as overloaded.
     calls_refused,
     snapshots_sent,
     snapshots_received,

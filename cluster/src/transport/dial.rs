@@ -21,7 +21,7 @@ use tokio_rustls::TlsConnector;
 /// Opens a stream to `host:port`.
 pub type Dial = Arc<dyn Fn(String) -> BoxFuture<'static, Result<Box<dyn Socket>, ConnectError>> + Send + Sync>;
 
-/// TLS with what the keyring holds now: secrets rotate.
+/// Dials over TLS. It reads the keyring at each dial, because secrets rotate.
 pub fn over_tls(keyring: Keyring) -> Dial {
     Arc::new(move |address| {
         let connector = TlsConnector::from(keyring.node_client());
@@ -36,13 +36,13 @@ pub fn over_tls(keyring: Keyring) -> Dial {
     })
 }
 
-/// Resolves the name anew, and goes through its addresses.
+/// Resolves the name and tries each of its addresses.
 pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
     let found: Vec<SocketAddr> = lookup_host(address).await.map_err(failed)?.collect();
     let share = DIAL_WITHIN / 2 / found.len().max(1) as u32;
     let mut last = ConnectError::Failed("the name has no address".into());
     for address in found {
-        // So that one address that swallows packets leaves time for the next.
+        // Each address gets a share of the time, so that one that drops packets leaves time for the next.
         match timeout(share.max(Duration::from_millis(200)), TcpStream::connect(address)).await {
             Ok(Ok(tcp)) => {
                 tune(&tcp).map_err(failed)?;
@@ -55,14 +55,14 @@ pub async fn connect(address: &str) -> Result<TcpStream, ConnectError> {
     Err(last)
 }
 
-/// For all of it: name, TCP, TLS, hello.
+/// The timeout for name resolution, TCP, TLS and the handshake together.
 pub const DIAL_WITHIN: Duration = Duration::from_secs(3);
 
 fn failed(error: std::io::Error) -> ConnectError {
     ConnectError::Failed(error.to_string())
 }
 
-/// A connection to a peer on a lane, taken by both sides.
+/// Opens a connection of the given class to a peer, including the handshake.
 pub async fn to_peer(
     shared: &NetworkState,
     peer: &Peer,
@@ -100,7 +100,7 @@ pub async fn to_peer(
     }
 }
 
-/// A connection to whoever is at an address, for one question.
+/// Opens a one-shot connection to whichever node is at an address.
 pub async fn to_address(dial: &Dial, address: &str, me: &Me) -> Result<Link, ConnectError> {
     let opening = async {
         let mut link = Link::new(dial(address.to_string()).await?);

@@ -16,7 +16,7 @@
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-/// First byte behind the length.
+/// The layout version, which is the first byte after the length.
 pub const LAYOUT: u8 = 2;
 /// Bytes of a frame before its body, without the length.
 pub const HEADER_BYTES: usize = 1 + 1 + 1 + 8 + 4;
@@ -29,36 +29,36 @@ pub const BODY_BYTES_MAX: usize = FRAME_BYTES_MAX - HEADER_BYTES;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// First frame of both sides: who it is.
+    /// The first frame of each side, which identifies it.
     Hello = 1,
-    /// The other side's hello is taken.
+    /// The other side's hello is accepted.
     Welcome = 2,
-    /// It is not; the body says why.
+    /// The other side's hello is rejected, and the body says why.
     Refused = 3,
-    /// Nothing to say, and alive.
+    /// Shows that the sender is alive.
     KeepAlive = 4,
-    /// All that one turn of consensus says to a node.
+    /// The Raft messages of one turn for one node.
     Raft = 5,
     Call = 6,
     Answer = 7,
-    /// The answer is an error, or the snapshot was not taken.
+    /// The call failed, or the snapshot was not accepted.
     Failed = 8,
     /// The caller no longer wants the answer.
     Cancel = 9,
-    /// What goes in front of a snapshot's chunks.
+    /// The header that precedes a snapshot's chunks.
     Head = 10,
-    /// The receiver has room for a snapshot.
+    /// The receiver is ready for the snapshot.
     Go = 11,
     Chunk = 12,
     /// There are no more chunks.
     End = 13,
-    /// The snapshot is taken.
+    /// The snapshot was accepted.
     Done = 14,
-    /// A snapshot wants to come.
+    /// The sender has a snapshot to send.
     Offer = 15,
     /// The receiver has all chunks before the one with this id.
     Have = 16,
-    /// This side stops: it answers what it has, and takes no more calls.
+    /// This side is shutting down. It answers the calls that it has, and accepts no more.
     Away = 17,
 }
 
@@ -85,7 +85,7 @@ pub struct Frame {
     pub body: Bytes,
 }
 
-/// The other side does not speak our language: close the connection.
+/// The peer violated the frame format, so the connection must be closed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are taken")]
@@ -124,7 +124,7 @@ impl Frame {
         if length > FRAME_BYTES_MAX {
             return Err(FrameError::TooLong(length));
         }
-        // Before the length is judged: another layout's frames may be shorter than ours.
+        // Check the layout before the minimum length, because another layout's frames may be shorter than ours.
         if let Some(&layout) = input.get(4)
             && layout != LAYOUT
         {
@@ -134,7 +134,7 @@ impl Frame {
             return Err(FrameError::TooShort(length));
         }
         if input.len() < 4 + length {
-            // Room for as much again as has come, never for what a length claims: it may lie.
+            // Reserve at most as much again as has arrived, because the claimed length is untrusted.
             input.reserve((4 + length - input.len()).min(input.len()));
             return Ok(None);
         }

@@ -10,10 +10,10 @@ use bytes::{Buf, BufMut, Bytes, BytesMut};
 use wire::ids::{ClusterId, Incarnation, NodeId};
 use wire::{Format, Formats};
 
-/// What a connection is for. Each has its own, so that none waits behind another.
+/// What a connection carries. Each class has its own connection, so that none waits for another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ConnectionClass {
-    /// A call to an address: whoever asks need not be a member.
+    /// A call to an address, from a node that need not be a member.
     OneShot = 0,
     /// Consensus and keep-alives.
     Raft = 1,
@@ -22,20 +22,20 @@ pub enum ConnectionClass {
     Snapshot = 3,
 }
 
-/// Who is at one end.
+/// The identity of one end of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// What its program knows, without what its cluster has left behind.
+    /// The formats that its binary supports, without those older than its cluster's active format.
     pub formats: Formats,
     pub cluster: Option<ClusterId>,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// Random: two processes that go by the same node and incarnation differ in it.
+    /// A random number that distinguishes two processes with the same node id and incarnation.
     pub process: u64,
     pub class: ConnectionClass,
 }
 
-/// At least: what stands behind it is a newer program's, and no business of ours.
+/// The minimum size of a hello. Further bytes come from a newer release and are ignored.
 const HELLO_BYTES: usize = 4 + 4 + 1 + 16 + 8 + 8 + 8 + 1;
 
 impl Hello {
@@ -76,10 +76,10 @@ impl Hello {
 /// Why there is no connection.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
-    /// Either side will not have it.
+    /// One side rejected the other.
     #[error(transparent)]
     Refused(#[from] Rejection),
-    /// It may come about next time.
+    /// The attempt failed, but the next may succeed.
     #[error("{0}")]
     Failed(String),
 }
@@ -88,7 +88,7 @@ impl From<LinkError> for ConnectError {
     fn from(broken: LinkError) -> ConnectError {
         match broken {
             LinkError::Frame(FrameError::Layout(theirs)) => {
-                // Whoever has another layout knows nothing of the formats of ours.
+                // A peer with another frame layout supports none of our formats.
                 let theirs = Formats::only(Format(theirs.into()));
                 Rejection::Version { theirs, ours: Formats::KNOWN }.into()
             }
@@ -102,13 +102,14 @@ impl From<LinkError> for ConnectError {
     }
 }
 
-/// The other side's certificate, or ours over there, is not of one secret. In TLS 1.3 a client may hear it only when it reads.
+/// Maps a TLS error to a rejection, which means that the two sides share no secret. In TLS 1.3 a client may get that
+/// error only when it reads.
 pub fn trust(error: &std::io::Error) -> Option<Rejection> {
     let tls = error.get_ref()?.downcast_ref::<rustls::Error>()?;
     Some(Rejection::Trust(tls.to_string()))
 }
 
-/// The dialler's part. `judge` decides whether it talks to who is there.
+/// Runs the dialler's side of the handshake. `check_hello` decides whether to accept the peer.
 pub async fn dialled(
     link: &mut Link,
     ours: &Hello,
@@ -131,7 +132,7 @@ pub async fn dialled(
     Ok(theirs)
 }
 
-/// The part of who was dialled.
+/// Runs the accepting side of the handshake.
 pub async fn accepted(
     link: &mut Link,
     ours: impl FnOnce(ConnectionClass) -> Hello,

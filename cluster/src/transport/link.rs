@@ -9,17 +9,17 @@ use std::pin::{Pin, pin};
 use std::task::{Context, Poll, Waker, ready};
 use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
-/// Room for reading; frames are cut from it without a copy.
+/// The size of the read buffer. Frames are split off it without copying.
 const READ_BYTES: usize = 16 << 10;
 /// A buffer that grew beyond this for one big frame is given back once it is empty.
 const KEPT_BYTES_MAX: usize = 256 << 10;
 
-/// What a turn of a link brought.
+/// What happened on a link.
 #[derive(Debug, PartialEq, Eq)]
 pub enum LinkEvent {
-    /// Bytes came in: there may be frames.
+    /// Bytes were read, so there may be new frames.
     Read,
-    /// All that waited is on its way.
+    /// All queued bytes were written.
     Written,
 }
 
@@ -38,9 +38,9 @@ pub struct Link {
     stream: Box<dyn Socket>,
     input: BytesMut,
     out: BytesMut,
-    /// Bytes are in the stream's own buffer (TLS has one) that a flush has to bring out.
+    /// The stream's own buffer (TLS has one) holds bytes that need a flush.
     unflushed: bool,
-    /// Bytes ever put, and of those, handed to the stream.
+    /// The total bytes queued, and the total of those that were written to the stream.
     put: u64,
     handed: u64,
 }
@@ -55,7 +55,7 @@ impl Link {
         &mut *self.stream
     }
 
-    /// Queues a frame. Its last byte is on its way once [`Link::handed`] has reached what is returned.
+    /// Queues a frame. It has been written completely once [`Link::handed`] reaches the returned count.
     pub fn put(&mut self, frame: &Frame) -> u64 {
         let before = self.out.len();
         frame.encode(&mut self.out);
@@ -63,12 +63,13 @@ impl Link {
         self.put
     }
 
-    /// Nothing waits here, nor in the stream's own buffer.
+    /// Whether both this link's buffer and the stream's are empty.
     pub fn is_flushed(&self) -> bool {
         self.out.is_empty() && !self.unflushed
     }
 
-    /// Writes what the stream takes at once, on any thread. What it does not take, or why, is for the next [`Link::turn`].
+    /// Writes what the stream accepts without blocking, from any thread. The next [`Link::turn`] handles the rest, and
+    /// any error.
     pub fn write_now(&mut self) {
         let _ = self.poll_out(&mut Context::from_waker(Waker::noop()));
     }
@@ -81,20 +82,20 @@ impl Link {
         self.out.len()
     }
 
-    /// Takes a whole frame out of what came in.
+    /// Takes the next complete frame from the read buffer.
     pub fn next(&mut self) -> Result<Option<Frame>, FrameError> {
         Frame::decode(&mut self.input)
     }
 
-    /// Writes what waits, reads what comes, and returns when there is news of either. May be dropped at any time.
+    /// Writes queued bytes and reads new ones, and returns when either has made progress. It is cancel-safe.
     pub async fn turn(&mut self, reading: bool) -> Result<LinkEvent, LinkError> {
         poll_fn(|cx| self.poll(cx, reading)).await
     }
 
-    /// [`Link::turn`], for who shares the link.
+    /// The polling form of [`Link::turn`], for callers that share the link.
     pub fn poll(&mut self, cx: &mut Context<'_>, reading: bool) -> Poll<Result<LinkEvent, LinkError>> {
         let written = self.poll_out(cx);
-        // A connection that takes no more may still have something to say: why it refuses, for one.
+        // Read even if the write failed, because the peer may have sent the reason for a rejection.
         if reading && let Poll::Ready(read) = self.poll_in(cx) {
             return Poll::Ready(read.map(|()| LinkEvent::Read));
         }
@@ -130,7 +131,7 @@ impl Link {
         Poll::Ready(match ready!(pin!(self.stream.read_buf(&mut self.input)).poll(cx)) {
             Ok(0) => Err(LinkError::Closed),
             Ok(_) => Ok(()),
-            // TLS would like a goodbye first, which whoever crashes does not say.
+            // A peer that crashes closes the connection without a TLS `close_notify`.
             Err(error) if error.kind() == io::ErrorKind::UnexpectedEof => Err(LinkError::Closed),
             Err(error) => Err(error.into()),
         })
@@ -146,7 +147,7 @@ impl Link {
         }
     }
 
-    /// Brings out all that waits.
+    /// Writes all queued bytes.
     pub async fn flush(&mut self) -> Result<(), LinkError> {
         while !self.is_flushed() {
             self.turn(false).await?;
@@ -154,8 +155,8 @@ impl Link {
         Ok(())
     }
 
-    /// Says the last words and waits until the other side has closed: a connection closed with bytes unread is reset,
-    /// and a reset may overtake the last words.
+    /// Flushes, and waits until the peer has closed. Closing with unread bytes would reset the connection, and the
+    /// reset could overtake our last frames.
     pub async fn part(mut self) {
         if self.flush().await.is_ok() && self.stream.shutdown().await.is_ok() {
             loop {

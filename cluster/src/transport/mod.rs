@@ -55,39 +55,40 @@ use tokio::sync::{mpsc, watch};
 use wire::Formats;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// Who this node is. Without a cluster (and as node 0) it waits for one: it may only [`ask`], and answers only others that
-/// have none either.
+/// The identity of this node. A node without a cluster has id 0. It may only [`ask`], and answers only other nodes that
+/// have no cluster either.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Me {
     pub cluster: Option<ClusterId>,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// What its program knows.
+    /// The formats that its binary supports.
     pub formats: Formats,
 }
 
 impl Me {
-    /// Who asks and is no member: it has no cluster yet, or its folder is not open.
+    /// Returns the identity of a caller that is not a member, because it has no cluster or its data directory is not
+    /// open.
     pub fn asking(cluster: Option<ClusterId>, formats: Formats) -> Me {
         Me { cluster, node: NodeId(0), incarnation: Incarnation(0), formats }
     }
 }
 
-/// `host:port` of a node, from the registry. Asked at each dial, and before anything is sent to a node not yet known.
+/// Returns a node's `host:port` from the registry. It is called at each dial, and before sending to an unknown node.
 pub type AddressLookup = Arc<dyn Fn(NodeId) -> Option<String> + Send + Sync>;
 
-/// What other nodes' words come to.
+/// Handles what other nodes send.
 #[async_trait]
 pub trait Inbound: Send + Sync + 'static {
-    /// Called on the thread of lane 1: it never blocks.
+    /// Handles a consensus frame. It runs on the thread of the Raft connections and must not block.
     fn raft(&self, from: NodeId, frame: Bytes);
 
-    /// One call, on a task of its own. It is dropped, wherever it waits, when its caller is gone or its time is over.
-    /// `from` is node 0 where somebody asks to join.
+    /// Handles one call, on its own task. The future is dropped when the caller is gone or the deadline passes. `from`
+    /// is node 0 for a caller that wants to join.
     async fn call(&self, from: NodeId, kind: u8, body: Bytes, time_left: Duration) -> Result<Bytes, wire::Error>;
 
-    /// One snapshot. `have` is told the number of the chunk to begin with, and then after each chunk that of the next. The
-    /// chunks also end when the sender is gone: the last one has to tell that it is the last.
+    /// Receives one snapshot. The handler sends the number of the next chunk that it needs to `have`, at the start and
+    /// after each chunk. `chunks` also ends if the sender is gone, so the last chunk must identify itself.
     async fn snapshot(
         &self,
         from: NodeId,
@@ -100,21 +101,21 @@ pub trait Inbound: Send + Sync + 'static {
 /// Why a call has no answer.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum CallError {
-    /// It did not get there: trying again, elsewhere too, is safe.
+    /// The call did not reach the peer, so it is safe to retry on any node.
     #[error("not sent: {0}")]
     NotSent(String),
-    /// It was sent, and the connection ended without an answer: nobody knows.
+    /// The call was sent, and the connection ended without a response. The outcome is unknown.
     #[error("lost on its way: {0}")]
     Lost(String),
-    /// The other side's answer; or there was no room to send it.
+    /// The peer returned an error, or too many calls were in flight to send this one.
     #[error(transparent)]
     Refused(wire::Error),
-    /// It was sent, and there was no answer in time: nobody knows.
+    /// The call was sent, and no response came in time. The outcome is unknown.
     #[error("no answer in time")]
     TimedOut,
 }
 
-/// A lock whose holder panicked is still whole: none here is held over a change of two things.
+/// Locks a mutex and ignores poisoning. That is safe because no lock here guards a change with two steps.
 fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -25,11 +25,11 @@ use tokio::sync::{Semaphore, watch};
 use wire::Format;
 use wire::ids::NodeId;
 
-/// All connections of this node with others. Clones are the same; when the last is dropped, everything ends.
+/// All connections between this node and others. Clones share them, and they end when the last clone is dropped.
 #[derive(Clone)]
 pub struct Network {
     shared: Arc<NetworkState>,
-    /// What it dials by; none in tests without TLS.
+    /// The keyring for dialling. It is `None` in tests without TLS.
     keyring: Option<Keyring>,
     _stop: Arc<StopOnDrop>,
 }
@@ -42,18 +42,19 @@ impl Drop for StopOnDrop {
     }
 }
 
-/// A known node, as seen from here.
+/// The status of a known peer.
 #[derive(Clone, Debug)]
 pub struct PeerStatus {
     pub node: NodeId,
-    /// Since something came from it.
+    /// The time since anything arrived from it.
     pub heard: Option<Duration>,
     /// Why it is not connected.
     pub last_error: Option<String>,
 }
 
 impl Network {
-    /// Call it within the runtime that calls and snapshots are to run on; lane 1 gets a thread of its own.
+    /// Starts the network. Calls and snapshots run on the current Tokio runtime, and the Raft connections get their own
+    /// thread.
     pub fn start(
         me: Me,
         keyring: Keyring,
@@ -103,7 +104,7 @@ impl Network {
         Ok(Network { _stop: Arc::new(StopOnDrop(shared.clone())), keyring: None, shared })
     }
 
-    /// The secrets it works under, if it speaks TLS.
+    /// Returns the keyring, if the network uses TLS.
     pub fn keyring(&self) -> Option<&Keyring> {
         self.keyring.as_ref()
     }
@@ -113,17 +114,17 @@ impl Network {
         accept::serve(&self.shared, Box::new(stream), peer).await
     }
 
-    /// These nodes are the cluster now: connections to all of them are opened and kept, those with others end.
+    /// Sets the cluster's nodes. Connections to them are opened and kept, and connections to other nodes end.
     pub fn set_peers(&self, nodes: Vec<NodeId>) {
         self.shared.set_peers(&nodes);
     }
 
-    /// The cluster writes this format: who does not know it is refused from now on.
+    /// Raises the active format. Peers that do not support it are rejected from now on.
     pub fn set_active_format(&self, active: Format) {
         self.shared.active.fetch_max(active.0, Relaxed);
     }
 
-    /// Queues a frame for a node. Dropped and counted when its queue is full or there is no way to it.
+    /// Queues a frame for a node. The frame is dropped and counted if the queue is full or the node is unreachable.
     pub fn raft(&self, to: NodeId, frame: Bytes) {
         control::send(&self.shared, self.shared.reachable(to).as_deref(), frame);
     }
@@ -140,19 +141,19 @@ impl Network {
         answer
     }
 
-    /// Sends a snapshot to a node as soon as it has room, and waits until it is taken. The urgent go first.
+    /// Sends a snapshot as soon as the node can receive it, and waits until it is accepted. Urgent snapshots go first.
     pub async fn snapshot(&self, to: NodeId, urgent: bool, snapshot: OutgoingSnapshot) -> Result<(), CallError> {
         let peer = self.shared.reachable(to).ok_or_else(|| no_address(to))?;
         snapshots::send(&self.shared, &peer, snapshot, urgent).await
     }
 
-    /// How badly the snapshots sent from here have to hurry: see [`crate::consensus::GroupView::pressure`]. `calm`: no group
-    /// led here lacks a copy.
+    /// Sets how urgent outgoing snapshots are (see [`crate::consensus::GroupView::pressure`]). `fully_replicated` means
+    /// that no group led by this node lacks a copy.
     pub fn set_snapshot_pressure(&self, pressure: u8, fully_replicated: bool) {
         self.shared.throttle.set_pressure(pressure, fully_replicated);
     }
 
-    /// Time since anything came from the node on lane 1, where a living node is heard every 250 ms.
+    /// Returns the time since anything arrived on the node's Raft connection. A live node sends something every 250 ms.
     pub fn heard(&self, node: NodeId) -> Option<Duration> {
         self.shared.known(node)?.heard()
     }
@@ -168,7 +169,7 @@ impl Network {
         peers.iter().map(state).collect()
     }
 
-    /// The last refusal between this node and each address, until a connection with it works.
+    /// Returns the last rejection for each address. An entry is cleared when a dial to that address succeeds.
     pub fn rejections(&self) -> Vec<RejectionRecord> {
         self.shared.rejections.last()
     }
@@ -183,15 +184,15 @@ impl Network {
         self.shared.incoming.len()
     }
 
-    /// Tells all nodes to call others from now on, and waits until what they have asked here is answered. False: some of
-    /// it was not within that time. Nobody may be able to connect any more by then.
+    /// Tells all peers to stop calling this node, and waits until their calls in flight are answered. Returns false on
+    /// a timeout. The caller must already have stopped accepting connections.
     pub async fn drain(&self, within: Duration) -> bool {
         self.shared.leaving.send_replace(true);
         let mut serving = self.shared.serving.subscribe();
         tokio::time::timeout(within, serving.wait_for(|lanes| *lanes == 0)).await.is_ok()
     }
 
-    /// Ends all connections; none begins any more, and lane 1 holds nothing any more.
+    /// Ends all connections and the thread of the Raft connections. No new connection is opened afterwards.
     pub fn stop(&self) {
         self.shared.stop();
     }
@@ -201,7 +202,7 @@ fn no_address(to: NodeId) -> CallError {
     CallError::NotSent(format!("nobody knows an address of {to}, or it is this node"))
 }
 
-/// A runtime for lane 1 alone: what else the node does can delay no election.
+/// Starts a runtime for the Raft connections alone, so that no other work can delay an election.
 fn spawn_peers_thread(mut stopped: watch::Receiver<bool>) -> io::Result<(Handle, JoinHandle<()>)> {
     let (handle_sender, handle_receiver) = std::sync::mpsc::channel();
     let run = move || {
@@ -209,7 +210,7 @@ fn spawn_peers_thread(mut stopped: watch::Receiver<bool>) -> io::Result<(Handle,
         let _ = handle_sender.send(runtime.as_ref().map(|runtime| runtime.handle().clone()).map_err(|why| why.kind()));
         if let Ok(runtime) = runtime {
             let _ = runtime.block_on(stopped.wait_for(|stopped| *stopped));
-            // A name being looked up must not hold up the end.
+            // A pending name lookup must not delay the shutdown.
             runtime.shutdown_background();
         }
     };

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use std::time::Instant;
 use tokio::time::timeout_at;
 
-/// Asks whoever is at `address` (`host:port`, resolved now). A refusal of the connection reads as `NotSent` with its name.
+/// Calls the node at `address` (`host:port`, resolved now). A rejected connection is a `NotSent` with the reason.
 pub async fn ask(
     address: &str,
     keyring: &Keyring,
@@ -23,7 +23,8 @@ pub async fn ask(
     ask_over(&dial::over_tls(keyring.clone()), address, me, kind, body, deadline).await
 }
 
-/// Is anybody there? `None`: a node of our cluster, which takes us; else who will not, by name. An error says why nobody is.
+/// Tries a handshake with `address`. Returns `None` if it succeeds, the rejection if there is one, and an error if no
+/// node is reachable.
 pub async fn knock(address: &str, keyring: &Keyring, me: Me) -> Result<Option<Rejection>, String> {
     match dial::to_address(&dial::over_tls(keyring.clone()), address, &me).await {
         Ok(_) => Ok(None),

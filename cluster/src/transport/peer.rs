@@ -15,16 +15,16 @@ pub struct Peer {
     pub node: NodeId,
     pub lifecycle: PeerLifecycle,
     born: Instant,
-    /// Milliseconds from `born`, one more; 0 = never.
+    /// When something last arrived, as milliseconds since `born` plus one. 0 means never.
     heard: AtomicU64,
-    /// How often lane 1 came up: whoever waits to try again need not wait longer.
+    /// How often the Raft connection has opened. An increase ends the redial pause of the call connection.
     pub opened: AtomicU64,
-    /// It dialled us: so it can be dialled.
+    /// Is notified when the peer dials us, which shows that it is reachable.
     pub dialled_in: Notify,
     last_error: Mutex<Option<String>>,
     pub raft: Queue,
     pub calls: Calls,
-    /// Snapshots on their way to it.
+    /// Limits the concurrent snapshots to this peer.
     pub snapshots: WaitQueue,
 }
 
@@ -44,7 +44,7 @@ impl Peer {
         }
     }
 
-    /// Something came from it on lane 1.
+    /// Records that something arrived on the Raft connection.
     pub fn record_activity(&self) {
         self.heard.store(self.born.elapsed().as_millis() as u64 + 1, Relaxed);
     }
@@ -54,12 +54,12 @@ impl Peer {
         Some(self.born.elapsed().saturating_sub(Duration::from_millis(at)))
     }
 
-    /// Why lane 1 is not open, if it is known not to be.
+    /// Returns why the Raft connection is down, if it is known to be.
     pub fn last_error(&self) -> Option<String> {
         locked(&self.last_error).clone()
     }
 
-    /// Tells what it was before.
+    /// Sets the last error and returns the previous one.
     pub fn set_last_error(&self, last_error: Option<String>) -> Option<String> {
         std::mem::replace(&mut *locked(&self.last_error), last_error)
     }

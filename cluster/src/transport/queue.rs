@@ -8,10 +8,10 @@ use bytes::Bytes;
 use std::sync::{Mutex, Weak};
 use tokio::sync::Notify;
 
-/// A frame up to this size is written by whoever has it: that takes less than to wake the lane's thread.
+/// A frame up to this size is written by the sending thread, which is cheaper than waking the connection's thread.
 const AT_ONCE_BYTES_MAX: usize = 16 << 10;
 
-/// Why a frame was dropped. Consensus says it again.
+/// Why a frame was dropped. Raft resends its messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dropped {
     Full,
@@ -21,7 +21,7 @@ pub enum Dropped {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum LinkState {
-    /// Being dialled: what comes now leaves as soon as there is a connection.
+    /// A dial is in progress. Frames are queued until the connection opens.
     Dialling,
     Open,
     /// The last try failed and the next has not begun.
@@ -30,10 +30,10 @@ enum LinkState {
 
 struct QueueState {
     link_state: LinkState,
-    /// While the way is open.
+    /// The link, while the connection is open.
     link: Weak<Mutex<Link>>,
     frames: Vec<Bytes>,
-    /// Of `frames` and of what was taken and is not yet on its way.
+    /// The size of `frames`, plus that of the frames that were taken but are not written yet.
     bytes: usize,
 }
 
@@ -49,7 +49,7 @@ impl Queue {
         Queue { waiting: Mutex::new(waiting), filled: Notify::new(), bytes_max }
     }
 
-    /// Whether the frame is on the link by now: it is small, and nothing was before it. Never blocks.
+    /// Writes a small frame directly if nothing is queued before it, and returns whether it did. It never blocks.
     pub fn write_now(&self, frame: &Bytes) -> bool {
         let waiting = locked(&self.waiting);
         let is_next = waiting.frames.is_empty() && waiting.bytes == 0 && frame.len() <= AT_ONCE_BYTES_MAX;
@@ -63,7 +63,7 @@ impl Queue {
         true
     }
 
-    /// The newest is what overflows: what is older is nearer to its time.
+    /// Queues a frame. If the queue is full, the new frame is dropped and the older ones stay.
     pub fn push(&self, frame: Bytes) -> Result<(), Dropped> {
         if frame.len() > BODY_BYTES_MAX {
             return Err(Dropped::TooLong);
@@ -72,7 +72,7 @@ impl Queue {
         if waiting.link_state == LinkState::Down {
             return Err(Dropped::Unreachable);
         }
-        // One frame is always taken, or a long one could never leave.
+        // An empty queue accepts any frame, or a large one could never be sent.
         if waiting.bytes > 0 && waiting.bytes + frame.len() > self.bytes_max {
             return Err(Dropped::Full);
         }
@@ -89,7 +89,7 @@ impl Queue {
         self.filled.notified().await;
     }
 
-    /// All that waits. Its bytes count until they are [`written`](Self::written).
+    /// Takes all queued frames. Their bytes count against the limit until they are [`written`](Self::written).
     pub fn take(&self) -> Vec<Bytes> {
         std::mem::take(&mut locked(&self.waiting).frames)
     }
@@ -111,7 +111,7 @@ impl Queue {
         }
     }
 
-    /// Drops what waits; says how much that was.
+    /// Drops the queued frames and returns how many there were.
     pub fn closed(&self) -> usize {
         let mut waiting = locked(&self.waiting);
         (waiting.link_state, waiting.bytes) = (LinkState::Down, 0);

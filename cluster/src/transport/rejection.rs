@@ -9,18 +9,18 @@ use std::time::{Duration, Instant};
 use wire::Formats;
 use wire::ids::{ClusterId, Incarnation, NodeId};
 
-/// Addresses and logged reasons remembered: strangers can invent as many as they like.
+/// The most addresses and logged reasons that are remembered. Unauthenticated peers could create any number.
 const REMEMBERED: usize = 256;
-/// Of what the other side says.
+/// The most bytes that are kept of a peer's rejection text.
 const TEXT_BYTES_MAX: usize = 512;
 
-/// How a [`Rejection::Trust`] begins: waiting does not end it.
+/// The start of the text of [`Rejection::Trust`]. Retrying does not help.
 pub const OTHER_SECRET: &str = "it does not hold this cluster's secret";
 
-/// How a [`Rejection::Version`] begins: waiting does not end it.
+/// The start of the text of [`Rejection::Version`]. Retrying does not help.
 pub const OTHER_FORMAT: &str = "its program is of another release";
 
-/// What helps, said to either side.
+/// Returns advice on which node to upgrade.
 fn upgrade(theirs: Formats, ours: Formats) -> String {
     let (which, wanted) =
         if theirs.newest < ours.oldest { ("that one", ours.oldest) } else { ("this one", theirs.oldest) };
@@ -29,7 +29,7 @@ fn upgrade(theirs: Formats, ours: Formats) -> String {
     )
 }
 
-/// A connection that will not be, and why.
+/// Why a connection was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Rejection {
     #[error("{OTHER_FORMAT}: it knows {theirs}, this node {ours}. {}", upgrade(*theirs, *ours))]
@@ -54,12 +54,13 @@ pub enum Rejection {
     Busy,
     #[error("it is no node: {0}")]
     NotANode(String),
-    /// The other side refuses this one.
+    /// The peer rejected this node.
     #[error("refused there: {text}")]
     ByPeer { label: &'static str, text: String },
 }
 
-/// By which a refusal is counted, and told; never used for another meaning.
+/// The labels under which rejections are counted. A label is sent as its position, so entries are never changed or
+/// reused.
 const LABELS: [&str; 11] = [
     "version",
     "trust",
@@ -73,11 +74,11 @@ const LABELS: [&str; 11] = [
     "busy",
     "stranger",
 ];
-/// What a newer program may say that this one has no word for.
+/// The label of a rejection from a newer release that this one does not know.
 const UNKNOWN: &str = "unknown";
 
 impl Rejection {
-    /// A stable word for counters and scripts.
+    /// Returns a stable label for counters and scripts.
     pub fn label(&self) -> &'static str {
         match self {
             Rejection::Version { .. } => "version",
@@ -103,24 +104,24 @@ impl Rejection {
     pub(super) fn from_frame(frame: &Frame) -> Rejection {
         let label = LABELS.get(usize::from(frame.what).wrapping_sub(1)).unwrap_or(&UNKNOWN);
         let text = &frame.body[..frame.body.len().min(TEXT_BYTES_MAX)];
-        // Into a log and onto a terminal: nothing that moves a cursor.
+        // The text goes to logs and terminals, so control characters are removed.
         let text = String::from_utf8_lossy(text).chars().filter(|c| !c.is_control()).collect();
         Rejection::ByPeer { label, text }
     }
 }
 
-/// The last refusal between this node and an address.
+/// The last rejection between this node and an address.
 #[derive(Clone, Debug)]
 pub struct RejectionRecord {
-    /// As dialled; of a caller, its host alone.
+    /// The dialled address, or only the host for an incoming connection.
     pub address: String,
     pub rejection: Rejection,
     pub ago: Duration,
-    /// How often in a row.
+    /// The number of consecutive rejections.
     pub times: u64,
 }
 
-/// All refusals, by address and by reason.
+/// All rejections, by address and by reason.
 #[derive(Default)]
 pub(super) struct RejectionLog(Mutex<RejectionState>);
 
@@ -155,7 +156,7 @@ impl RejectionLog {
         state.last.insert(address, (rejection.clone(), Instant::now(), times));
     }
 
-    /// The address is fine now.
+    /// Clears the last rejection of an address after a successful connection.
     pub(super) fn forget(&self, address: &str) {
         locked(&self.0).last.remove(address);
     }

@@ -23,30 +23,30 @@ use tokio::sync::{Semaphore, watch};
 use wire::ids::NodeId;
 use wire::{Format, Formats};
 
-/// How much and how long. Tests have smaller ones.
+/// The limits and timeouts of the transport. Tests use smaller ones.
 #[derive(Clone, Debug)]
 pub struct Limits {
-    /// After this long without a frame on lane 1, one that says only that we live.
+    /// A Raft connection sends a keep-alive after this long without a frame.
     pub keep_alive: Duration,
-    /// A lane 1 on which nothing came for so long is dead.
+    /// A Raft connection is dead after this long without receiving anything.
     pub silence: Duration,
-    /// For a stranger's first words.
+    /// The timeout for the handshake of an incoming connection.
     pub hello_within: Duration,
     pub raft_queue_bytes: usize,
-    /// Calls under way, to a peer and from a connection.
+    /// The most calls in flight to one peer, and from one connection.
     pub calls: usize,
-    /// Of their bodies, to a peer.
+    /// The most bytes of call bodies in flight to one peer.
     pub call_bytes: usize,
-    /// Strangers with a question, at a time.
+    /// The most one-shot connections at a time.
     pub asking: usize,
-    /// An asking connection without a question is closed.
+    /// A one-shot connection is closed after being idle for this long.
     pub one_shot_idle: Duration,
-    /// Snapshots coming in, at a time.
+    /// The most incoming snapshots at a time.
     pub snapshots: usize,
-    /// A snapshot's other side says something at least this often, or a third of it.
+    /// A snapshot transfer fails after about this much silence. Keep-alives are sent at a third of it.
     pub snapshot_silence: Duration,
     pub snapshot_bytes_per_second: u64,
-    /// The same while no group led here lacks a copy.
+    /// The rate limit of snapshots while no group led by this node lacks a copy.
     pub move_bytes_per_second: u64,
 }
 
@@ -69,12 +69,12 @@ impl Default for Limits {
     }
 }
 
-/// Snapshots to one peer at a time: as many as it takes at once, or its line would hold connections.
+/// The most concurrent snapshots to one peer. More than it accepts at once would only hold connections open.
 const SNAPSHOTS_TO_A_PEER: usize = 2;
 
 pub struct NetworkState {
     pub me: Me,
-    /// What is written in the cluster: formats before it are spoken no more.
+    /// The cluster's active format. Older formats are no longer offered.
     pub active: AtomicU32,
     /// Random: see [`Hello::process`].
     pub process: u64,
@@ -83,26 +83,26 @@ pub struct NetworkState {
     pub secrets: Secrets,
     pub inbound: Arc<dyn Inbound>,
     pub limits: Limits,
-    /// The runtime lane 1 runs on, and nothing else.
+    /// The runtime that runs only the Raft connections.
     pub peers_runtime: Handle,
     pub peers_thread: Mutex<Option<JoinHandle<()>>>,
-    /// The one the node's calls run on.
+    /// The runtime for calls and snapshots.
     pub runtime: Handle,
     pub peers: RwLock<BTreeMap<NodeId, Arc<Peer>>>,
     pub stopped: watch::Sender<bool>,
-    /// It takes no more calls.
+    /// The node is shutting down and accepts no more calls.
     pub leaving: watch::Sender<bool>,
-    /// Lanes on which nodes call this one.
+    /// The number of connections on which peers' calls are being served.
     pub serving: watch::Sender<usize>,
     pub rejections: RejectionLog,
     pub counters: AtomicCounters,
     pub asking: Arc<Semaphore>,
-    /// Snapshots coming in.
+    /// Limits the concurrent incoming snapshots.
     pub incoming: WaitQueue,
     pub throttle: Throttle,
 }
 
-/// Programs that are too far apart say nothing else to each other.
+/// Rejects a peer that has no format in common with this node.
 pub fn check_formats(ours: Formats, theirs: &Hello) -> Result<(), Rejection> {
     match ours.common(theirs.formats) {
         Some(_) => Ok(()),
@@ -116,23 +116,23 @@ impl NetworkState {
         Hello { formats: self.formats(), cluster, node, incarnation, process: self.process, class }
     }
 
-    /// What this node speaks with others.
+    /// Returns the formats that this node offers to peers.
     pub fn formats(&self) -> Formats {
         self.me.formats.since(Format(self.active.load(Relaxed)))
     }
 
-    /// For a connection that is made now: what is replaced later ends it.
+    /// Returns the watch for a new connection, which fires only for later replacements of the secrets.
     pub fn secrets(&self) -> Secrets {
         let mut secrets = self.secrets.clone();
         secrets.mark_unchanged();
         secrets
     }
 
-    /// What is wrong with another, by its hello alone.
+    /// Checks what can be checked of a peer from its hello alone.
     pub fn check_hello(&self, theirs: &Hello) -> Result<(), Rejection> {
         check_formats(self.formats(), theirs)?;
         let Some(ours) = self.me.cluster else {
-            // Two that wait for their cluster may ask each other how they wait; neither speaks for any.
+            // Two nodes without a cluster may make one-shot calls to each other in order to bootstrap.
             return match (theirs.cluster, theirs.class) {
                 (None, ConnectionClass::OneShot) => Ok(()),
                 _ => Err(Rejection::Joining),
@@ -151,12 +151,13 @@ impl NetworkState {
         self.peers.read().unwrap_or_else(PoisonError::into_inner).get(&node).cloned()
     }
 
-    /// A peer to send to: known, or with an address.
+    /// Returns the peer, if it is known or has an address.
     pub fn reachable(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
         self.known(node).or_else(|| (self.address_of)(node).and_then(|_| self.peer(node)))
     }
 
-    /// The peer, made known if it is not: from then on lane 1 to it is kept. `None`: this node itself, or it stops.
+    /// Returns the peer. A new one is added, and a Raft connection to it is kept from then on. Returns `None` for this
+    /// node itself and after a stop.
     pub fn peer(self: &Arc<Self>, node: NodeId) -> Option<Arc<Peer>> {
         let mut peers = self.peers.write().unwrap_or_else(PoisonError::into_inner);
         if node == self.me.node || *self.stopped.borrow() {
@@ -174,7 +175,7 @@ impl NetworkState {
         Some(peer)
     }
 
-    /// A task of a peer that panics takes the peer along, and it is known anew: the node never goes on without a lane.
+    /// Spawns a peer's task. If the task panics, the peer is dropped and added again, so that its connections restart.
     fn supervise(
         self: &Arc<Self>,
         runtime: &Handle,
@@ -199,7 +200,7 @@ impl NetworkState {
         });
     }
 
-    /// Exactly these are known from now on.
+    /// Replaces the set of known peers.
     pub fn set_peers(self: &Arc<Self>, nodes: &[NodeId]) {
         let mut left = Vec::new();
         self.peers.write().unwrap_or_else(PoisonError::into_inner).retain(|node, peer| {
@@ -215,19 +216,20 @@ impl NetworkState {
         }
     }
 
-    /// Ends every connection, and lets none begin.
+    /// Ends every connection and prevents new ones.
     pub fn stop(&self) {
         self.stopped.send_replace(true);
         let peers = std::mem::take(&mut *self.peers.write().unwrap_or_else(PoisonError::into_inner));
         peers.values().for_each(|peer| peer.lifecycle.leave());
         let thread = self.peers_thread.lock().unwrap_or_else(PoisonError::into_inner).take();
-        // What its tasks held is let go when it has ended; the last to hold all this may be one of them.
+        // Joining the thread releases what its tasks hold. The caller may be one of those tasks, and must not join
+        // itself.
         if let Some(thread) = thread.filter(|thread| thread.thread().id() != thread::current().id()) {
             let _ = thread.join();
         }
     }
 
-    /// A try to connect came to nothing.
+    /// Records a failed connection attempt.
     pub fn failed(&self, address: &str, why: &ConnectError) {
         count(&self.counters.failed);
         if let ConnectError::Refused(rejection) = why {

@@ -41,20 +41,20 @@ impl<S: Socket> Socket for tokio_rustls::server::TlsStream<S> {
     }
 }
 
-/// Small frames leave at once, and a peer that vanished is noticed even on a lane without keep-alives of ours.
+/// Disables Nagle's algorithm and enables TCP keep-alive, which detects a vanished peer on any class of connection.
 pub fn tune(tcp: &TcpStream) -> io::Result<()> {
     tcp.set_nodelay(true)?;
     let probe = socket2::TcpKeepalive::new().with_time(Duration::from_secs(5)).with_interval(Duration::from_secs(2));
     socket2::SockRef::from(tcp).set_tcp_keepalive(&probe.with_retries(3))
 }
 
-/// Has the runtime this is called in watch the connection, instead of the one it was accepted in.
+/// Moves the connection to the I/O driver of the current runtime.
 ///
-/// A socket's wake-ups come from the runtime it was made in, whichever runtime its task is in: without this a lane
-/// accepted among user work would wait for user work.
+/// A socket is woken by the runtime in which it was created, wherever its task runs. Without this, a Raft connection
+/// that was accepted on the request runtime would wait for user requests.
 pub fn rehome(stream: &mut dyn Socket) -> io::Result<()> {
     if let Some(tcp) = stream.tcp() {
-        // A second descriptor of the same connection; the first is forgotten and closed with the old value.
+        // This duplicates the descriptor. The original is closed when the old value is dropped.
         let duplicate = std::net::TcpStream::from(tcp.as_fd().try_clone_to_owned()?);
         *tcp = TcpStream::from_std(duplicate)?;
     }

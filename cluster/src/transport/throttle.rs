@@ -11,23 +11,24 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU8, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-/// Of the time, without pressure.
+/// The share of the time that snapshots may use when there is no pressure.
 const SHARE: f64 = 1.0 / 3.0;
-/// From this pressure on snapshots go as fast as they can: half of the log that may be held is.
+/// From this pressure on, which is half of the log's retention limit, snapshots are not throttled.
 const ALL_OF_IT: u8 = 4;
-/// Time saved up at most: timers fire a little late, and that must not add up.
+/// The most unused time that is carried over. Timers fire slightly late, and those delays must not add up.
 const CREDIT: Duration = Duration::from_millis(20);
-/// No rest is longer.
+/// The longest pause.
 const REST_MAX: Duration = Duration::from_secs(10);
 
 pub struct Throttle {
     bytes_per_second: u64,
-    /// While no group lacks a copy: such a move is worth no slower calls, and each byte of it is compacted several times.
+    /// The rate while no group lacks a copy. Such a move is not worth slowing calls down for, and each of its bytes is
+    /// compacted several times.
     rebalance_bytes_per_second: u64,
     /// 0 to 8.
     pressure: AtomicU8,
     fully_replicated: AtomicBool,
-    /// Until when what was sent so far has to be rested from.
+    /// The end of the pause that the data sent so far has earned.
     rests_until: Mutex<Option<Instant>>,
 }
 
@@ -47,7 +48,7 @@ impl Throttle {
         self.pressure.store(pressure, Relaxed);
     }
 
-    /// These bytes took so long; tells when the next may go.
+    /// Records that `bytes` took `took` to send, and returns when the next round may start.
     pub fn rest(&self, bytes: usize, took: Duration, now: Instant) -> Instant {
         let pressure = self.pressure.load(Relaxed);
         if pressure >= ALL_OF_IT {

@@ -14,7 +14,7 @@ struct Waiters {
     others: VecDeque<oneshot::Sender<Permit>>,
 }
 
-/// One of the few, until it is dropped.
+/// A permit, which is released when it is dropped.
 pub struct Permit(Option<WaitQueue>);
 
 impl WaitQueue {
@@ -22,7 +22,7 @@ impl WaitQueue {
         WaitQueue(Arc::new(Mutex::new(Waiters { free: at_a_time, urgent: VecDeque::new(), others: VecDeque::new() })))
     }
 
-    /// Leaves the line when dropped.
+    /// Waits for a permit. Dropping the future leaves the queue.
     pub async fn wait(&self, urgent: bool) -> Permit {
         loop {
             let permit = {
@@ -66,7 +66,7 @@ impl WaitQueue {
             };
             match next.send(Permit(Some(self.clone()))) {
                 Ok(()) => return,
-                // Gone meanwhile. A turn that dropped itself here would call this again, one call deeper.
+                // The waiter is gone. Disarm the permit, because dropping it would call this function recursively.
                 Err(mut permit) => permit.0 = None,
             }
         }

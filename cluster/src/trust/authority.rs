@@ -9,7 +9,7 @@ use rcgen::{
 };
 use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 
-/// An Ed25519 key of 32 bytes as PKCS #8 (RFC 8410) has it: this, then the key.
+/// The PKCS #8 prefix of a 32-byte Ed25519 key (RFC 8410).
 const PKCS8_ED25519: [u8; 16] =
     [0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
 
@@ -46,7 +46,7 @@ impl Authority {
         self.issuer.pem()
     }
 
-    /// A certificate with a new key.
+    /// Issues a node certificate with a new key.
     pub fn mint(&self) -> Result<NodeCertificate, TrustError> {
         let key = KeyPair::generate_for(&PKCS_ED25519).map_err(TrustError::Certificate)?;
         let mut params = params("Commons node");
@@ -61,7 +61,7 @@ impl Authority {
     }
 }
 
-/// Valid whatever a node's clock says: trust ends with the secret, never with a date (P19).
+/// The validity period is so wide that no clock matters. Trust ends with the secret, never with a date (P19).
 fn params(name: &str) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.not_before = date_time_ymd(1970, 1, 1);

@@ -7,12 +7,12 @@ use std::io::{self, Write};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Its name in the data folder.
+/// The file's name in the data directory.
 pub const FILE: &str = "secret";
 
 /// A cluster rotates one secret at a time; more lines than these are a mistake.
 const LINES_MAX: usize = 8;
-/// What so many lines can hold, with room for remarks.
+/// The size limit of the file, which allows for comments.
 const BYTES_MAX: u64 = 4 << 10;
 
 /// What a secret's file holds.
@@ -20,11 +20,11 @@ const BYTES_MAX: u64 = 4 << 10;
 pub struct Secrets {
     pub current: Secret,
     pub accepted: Vec<Secret>,
-    /// Where they are kept, if they are: a change of secrets is written there.
+    /// The file that they were read from, if any. A rotation writes the new secrets there.
     pub(super) file: Option<PathBuf>,
 }
 
-/// Wherever they are kept.
+/// Equality ignores the file.
 impl PartialEq for Secrets {
     fn eq(&self, other: &Secrets) -> bool {
         (&self.current, &self.accepted) == (&other.current, &other.accepted)
@@ -49,12 +49,12 @@ pub enum FileError {
 }
 
 impl Secrets {
-    /// Kept nowhere yet.
+    /// Creates secrets that have no file.
     pub fn new(current: Secret, accepted: Vec<Secret>) -> Secrets {
         Secrets { current, accepted, file: None }
     }
 
-    /// Others, kept where these are.
+    /// Returns other secrets with the same file.
     pub(super) fn with(&self, current: Secret, accepted: Vec<Secret>) -> Secrets {
         Secrets { current, accepted, file: self.file.clone() }
     }
@@ -65,7 +65,7 @@ impl Secrets {
     }
 }
 
-/// The secrets in the file. One that others on this machine may read is told in the log.
+/// Reads the secrets from a file, and logs a warning if other users can access it.
 pub fn load(path: &Path) -> Result<Secrets, FileError> {
     let read = |error: io::Error| match error.kind() {
         io::ErrorKind::NotFound => FileError::Missing(path.into()),
@@ -102,7 +102,7 @@ fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
     Ok(Secrets { current, accepted: secrets.collect(), file: Some(path.into()) })
 }
 
-/// The secrets in the file; where there is none yet, a new one. For who may found a cluster, and nobody else.
+/// Reads the secrets from a file, or creates it with a new secret. Only a node that may bootstrap a cluster calls this.
 pub fn load_or_create(path: &Path) -> Result<Secrets, FileError> {
     match load(path) {
         Err(FileError::Missing(_)) => {
@@ -114,8 +114,9 @@ pub fn load_or_create(path: &Path) -> Result<Secrets, FileError> {
     }
 }
 
-/// The secrets of a data folder, at a node's start: its own file, which rotations rewrite. A folder without one takes
-/// over what `given` holds (`--secret-file`); without that either, one that may found a cluster (`fresh`) gets a new secret.
+/// Returns the secrets of a data directory when a node starts. The directory's own file comes first, because rotations
+/// rewrite it. If there is none, `given` (`--secret-file`) is copied. Without either, a new secret is created if
+/// `fresh` allows it.
 pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets, FileError> {
     let path = folder.join(FILE);
     match (load(&path), given) {
@@ -126,7 +127,7 @@ pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets
         }
         (Err(FileError::Missing(_)), None) if fresh == Fresh::MayCreate => load_or_create(&path),
         (Ok(held), Some(given)) => {
-            // After a rotation the given file is old. The folder's is not: it was part of it.
+            // After a rotation the given file is out of date, but the directory's own file is current.
             let other = load(given).map(|given| given.current).ok().filter(|given| *given != held.current);
             if let Some(other) = other {
                 let (kept, other, given) = (held.current.key_id(), other.key_id(), given.display());
@@ -138,12 +139,12 @@ pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets
     }
 }
 
-/// May a folder without a secret get a new one?
+/// Whether a data directory without a secret may get a new one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fresh {
-    /// It founds a cluster.
+    /// The node bootstraps a cluster.
     MayCreate,
-    /// It is a node of a cluster, or joins one: a secret of its own would keep it out.
+    /// The node belongs to a cluster or joins one, and a new secret would lock it out.
     MustExist,
 }
 

@@ -11,10 +11,10 @@ use std::fmt;
 use std::sync::{Arc, PoisonError, RwLock};
 use tokio::sync::watch;
 
-/// The current secret, under which a node speaks, and those it still or already accepts from others; with whom knows no
-/// other it speaks under those.
+/// Holds the current secret and the other secrets that are accepted. A node uses the current one, except with a peer
+/// that knows only an accepted one.
 ///
-/// Clones share one: [`Keyring::replace`] changes it for all, and connections made from then on go by it.
+/// Clones share the state. [`Keyring::replace`] affects all of them, and every connection made afterwards.
 #[derive(Clone)]
 pub struct Keyring {
     held: Arc<RwLock<Arc<KeyringState>>>,
@@ -47,37 +47,37 @@ impl KeyringState {
 }
 
 impl Keyring {
-    /// Under one secret.
+    /// Creates a keyring with one secret.
     pub fn new(current: Secret) -> Result<Keyring, TrustError> {
         Keyring::holding(Secrets::new(current, Vec::new()))
     }
 
-    /// Under what a file holds; a change of secrets goes there too.
+    /// Creates a keyring from the contents of a secret file. A rotation updates that file.
     pub fn holding(secrets: Secrets) -> Result<Keyring, TrustError> {
         let held = Arc::new(KeyringState::new(secrets)?);
         Ok(Keyring { held: Arc::new(RwLock::new(held)), drops: Arc::new(watch::Sender::new(0)) })
     }
 
-    /// The same, which accepts these as well. Clones made before see it too.
+    /// Adds accepted secrets. Existing clones get them too.
     pub fn with_accepted(self, also: Vec<Secret>) -> Result<Keyring, TrustError> {
         let secrets = self.secrets();
         self.replace(secrets.current, secrets.accepted.into_iter().chain(also).collect())?;
         Ok(self)
     }
 
-    /// From now on these; no file is written. When it fails, nothing has changed.
+    /// Replaces the secrets without writing the file. After an error nothing has changed.
     pub fn replace(&self, current: Secret, accepted: Vec<Secret>) -> Result<(), TrustError> {
         self.hold(KeyringState::new(self.secrets().with(current, accepted))?);
         Ok(())
     }
 
-    /// Is there a step to follow?
+    /// Whether the rotation requires a change of this keyring.
     pub fn is_behind(&self, rotation: &Rotation) -> Result<bool, FollowError> {
         Ok(rotation.wants(&self.secrets())?.is_some())
     }
 
-    /// Goes a step with its cluster: on disk first, then here. True: what it holds has changed, and what is kept sealed
-    /// under the current secret is to be sealed anew.
+    /// Takes the next step of a rotation, writing the file first. Returns true if the secrets changed, and the caller
+    /// must then re-encrypt what it stores under the current secret.
     pub fn follow(&self, rotation: &Rotation) -> Result<bool, FollowError> {
         let Some(wanted) = rotation.wants(&self.secrets())? else { return Ok(false) };
         let held = KeyringState::new(wanted)?;
@@ -96,7 +96,7 @@ impl Keyring {
         }
     }
 
-    /// Tells when a secret is held no more: links that were trusted under it are to be made anew.
+    /// Signals when a secret is dropped. Connections that were trusted under it must then be reopened.
     pub fn watch(&self) -> watch::Receiver<u64> {
         self.drops.subscribe()
     }
@@ -106,7 +106,7 @@ impl Keyring {
         self.held().secrets.current.clone()
     }
 
-    /// All that is held.
+    /// Returns all secrets.
     pub fn secrets(&self) -> Secrets {
         self.held().secrets.clone()
     }
@@ -116,12 +116,12 @@ impl Keyring {
         self.held().all().map(|secret| (secret.key_id(), secret.derive(Purpose::Gossip))).collect()
     }
 
-    /// For dialling a node: checks that it is one, and shows that we are.
+    /// Returns the TLS configuration for dialling a node, with mutual authentication.
     pub fn node_client(&self) -> Arc<ClientConfig> {
         self.held().configs.node_client.clone()
     }
 
-    /// For a node that dials: it must show a certificate of an accepted secret.
+    /// Returns the TLS configuration for accepting a node, which must present a certificate of an accepted secret.
     pub fn node_server(&self) -> Arc<ServerConfig> {
         self.held().configs.node_server.clone()
     }
@@ -131,9 +131,9 @@ impl Keyring {
         self.held().configs.rpc_server.clone()
     }
 
-    /// The configuration for what a caller asks to speak, by the protocols (ALPN) it names; `None`: nothing of ours.
+    /// Returns the TLS configuration for the first of the `offered` ALPN protocols that we support, if any.
     ///
-    /// Asked before the handshake: rustls itself lets a caller in who names no protocol at all.
+    /// Call it before the handshake, because rustls itself accepts a client that offers no protocol.
     pub fn server_for<'a>(&self, mut offered: impl Iterator<Item = &'a [u8]>) -> Option<(Protocol, Arc<ServerConfig>)> {
         offered.find_map(|protocol| match protocol {
             alpn::NODE => Some((Protocol::Node, self.node_server())),
@@ -142,23 +142,23 @@ impl Keyring {
         })
     }
 
-    /// The certificate clients trust: of the current secret, then of those accepted, so that a client that has them all
-    /// lives through a rotation. They are no secret.
+    /// Returns the CA certificates that clients trust: that of the current secret, then those of the accepted ones. A
+    /// client that has them all keeps working through a rotation. They are not secret.
     pub fn ca_pem(&self) -> String {
         self.held().ca_pem.clone()
     }
 
-    /// Seals a key for keeping, under the current secret.
+    /// Encrypts a key under the current secret, for storage.
     pub fn wrap(&self, plain: &[u8]) -> Vec<u8> {
         sealed::wrap(&self.held().secrets.current, plain)
     }
 
-    /// Opens what was sealed under the current secret or an accepted one.
+    /// Decrypts what was encrypted under the current secret or an accepted one.
     pub fn unwrap(&self, sealed: &[u8]) -> Result<Vec<u8>, TrustError> {
         sealed::unwrap(self.held().all(), sealed)
     }
 
-    /// Which secret something was sealed under.
+    /// Returns the id of the secret under which the data was encrypted.
     pub fn named_in(sealed: &[u8]) -> Result<KeyId, TrustError> {
         sealed::named_in(sealed)
     }

@@ -21,7 +21,7 @@ pub use secret::{KeyId, Secret, SecretError};
 /// The name in every node's certificate.
 pub const SERVER_NAME: &str = "commons";
 
-/// What a TLS connection is for, told in its first message.
+/// The ALPN protocol names, which say what a TLS connection is for.
 pub mod alpn {
     /// Another node: both sides show a certificate.
     pub const NODE: &[u8] = b"commons-node/1";

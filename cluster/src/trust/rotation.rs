@@ -16,12 +16,12 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::ids::NodeId;
 
-/// A node that is down holds the first step up for so long.
+/// The longest that the first phase waits for a node that is down.
 const ACCEPT_WITHIN: Duration = Duration::from_secs(600);
-/// How long the old secret is accepted when nobody says otherwise.
+/// How long the old secret stays accepted by default.
 pub const WINDOW: Duration = Duration::from_secs(24 * 3600);
 
-/// What is asked of whoever leads meta: by someone who holds the cluster's secret, and made the new one.
+/// The request that starts a rotation. Its sender holds the cluster secret and has created the new one.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Begin {
     pub from: KeyId,
@@ -30,10 +30,10 @@ pub struct Begin {
     pub window_s: u64,
 }
 
-/// A change of secrets, as meta keeps it.
+/// A rotation of the secret, as meta stores it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rotation {
-    /// Counts them.
+    /// The sequence number of the rotation.
     pub number: u64,
     pub phase: Phase,
     pub from: KeyId,
@@ -41,24 +41,24 @@ pub struct Rotation {
     /// The new secret, sealed under the old one; empty once closed.
     pub sealed: Vec<u8>,
     pub window_s: u64,
-    /// Since when it is in this phase, by the clock of whoever led meta then.
+    /// When the current phase began, by the clock of the meta leader at the time.
     pub since_s: u64,
-    /// Nodes that hold what this phase asks for, on disk.
+    /// The nodes that have durably completed the current phase.
     pub done: BTreeSet<NodeId>,
 }
 
-/// How far it is.
+/// The phase of a rotation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Phase {
     /// The new secret is accepted beside the old one.
     Accept,
     /// The new one is used, the old one accepted.
     Use,
-    /// The old one is nothing any more.
+    /// The old secret is no longer accepted.
     Closed,
 }
 
-/// This node cannot follow: it was down through all of it, or was given another secret.
+/// This node cannot follow the rotation, because it was down throughout or was given another secret.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this node holds the secret {holds}, and its cluster uses {uses} by now: stop it, give it that one (`commons secret show` on a node that works, piped into `commons secret set --data DIR` here), and start it"
@@ -69,14 +69,14 @@ pub struct Missed {
 }
 
 impl Begin {
-    /// Towards `new`, from the keyring's current secret.
+    /// Creates the request to rotate from the keyring's current secret to `new`.
     pub fn new(keyring: &Keyring, new: &Secret, window: Duration) -> Begin {
         let from = keyring.current().key_id();
         Begin { from, to: new.key_id(), sealed: keyring.wrap(new.text().as_bytes()), window_s: window.as_secs() }
     }
 }
 
-/// Begins a change; `keyring` is the leader's. One at a time; the same one may be begun twice.
+/// Starts a rotation, with the leader's `keyring`. Only one runs at a time, and starting the same one again succeeds.
 pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s: u64) -> Result<(), String> {
     match row {
         Some(current_rotation) if current_rotation.phase != Phase::Closed && current_rotation.to == begin.to => {
@@ -103,14 +103,14 @@ pub fn begin(row: &mut Option<Rotation>, begin: Begin, keyring: &Keyring, now_s:
     Ok(())
 }
 
-/// A node holds what a phase asks for. Late words are no error.
+/// Records that a node has completed a phase. A late confirmation is ignored.
 pub fn confirm(row: &mut Option<Rotation>, node: NodeId, number: u64, phase: Phase) {
     if let Some(rotation) = row.as_mut().filter(|rotation| rotation.number == number && rotation.phase == phase) {
         rotation.done.insert(node);
     }
 }
 
-/// The next phase, if it is time; `nodes`: all that meta knows.
+/// Moves to the next phase if it is due. `nodes` are all nodes in meta.
 pub fn advance(row: &mut Option<Rotation>, nodes: &BTreeSet<NodeId>, now_s: u64) {
     let Some(rotation) = row else { return };
     let lasted = Duration::from_secs(now_s.saturating_sub(rotation.since_s));
@@ -127,12 +127,12 @@ pub fn advance(row: &mut Option<Rotation>, nodes: &BTreeSet<NodeId>, now_s: u64)
 }
 
 impl Rotation {
-    /// Who does not hold yet what this phase asks for.
+    /// Returns the nodes that have not completed the current phase.
     pub fn waits_for(&self, nodes: &BTreeSet<NodeId>) -> Vec<NodeId> {
         nodes.difference(&self.done).copied().collect()
     }
 
-    /// What a node that holds these should hold; `None`: it does.
+    /// Returns the secrets that a node with `held` should switch to, or `None` if it is up to date.
     pub fn wants(&self, held: &Secrets) -> Result<Option<Secrets>, FollowError> {
         let all = || std::iter::once(&held.current).chain(&held.accepted);
         let known = |id: KeyId| all().find(|secret| secret.key_id() == id).cloned();
@@ -146,10 +146,11 @@ impl Rotation {
             _ => return Err(missed().into()),
         };
         let (current, accepted) = match (self.phase, old) {
-            // Its file was changed by hand, ahead of time: it stays ahead.
+            // A node whose file was changed by hand ahead of time keeps the new secret as its current one.
             (Phase::Accept, Some(old)) if held.current != new => (old, vec![new]),
             (Phase::Accept | Phase::Use, old) => (new, old.into_iter().collect()),
-            // It was not there for the step before: that first, so that nothing is left sealed under the old one.
+            // A node that missed the previous phase goes through it first, so that nothing stays encrypted under the
+            // old secret.
             (Phase::Closed, Some(old)) if held.current != new => (new, vec![old]),
             (Phase::Closed, _) => (new, Vec::new()),
         };

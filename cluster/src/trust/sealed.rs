@@ -10,7 +10,7 @@ use ring::aead::{AES_256_GCM, Aad, LessSafeKey, NONCE_LEN, Nonce, UnboundKey};
 const ID_BYTES: usize = 4;
 const HEAD_BYTES: usize = ID_BYTES + NONCE_LEN;
 
-/// Seals a few small keys a cluster's life: random nonces do not come twice.
+/// Encrypts a key. A cluster wraps only a few keys in its lifetime, so random nonces do not repeat.
 pub(super) fn wrap(secret: &Secret, plain: &[u8]) -> Vec<u8> {
     let id = secret.key_id().0.to_be_bytes();
     let mut nonce = [0; NONCE_LEN];
@@ -22,12 +22,12 @@ pub(super) fn wrap(secret: &Secret, plain: &[u8]) -> Vec<u8> {
     [id.as_slice(), &nonce, &sealed].concat()
 }
 
-/// Under which secret it is.
+/// Returns the id of the secret under which the data was encrypted.
 pub(super) fn named_in(sealed: &[u8]) -> Result<KeyId, TrustError> {
     sealed.first_chunk::<ID_BYTES>().map(|id| KeyId(u32::from_be_bytes(*id))).ok_or(TrustError::NotSealed)
 }
 
-/// Opens what any of `accepted` sealed.
+/// Decrypts data that was encrypted under any of `accepted`.
 pub(super) fn unwrap<'a>(mut accepted: impl Iterator<Item = &'a Secret>, sealed: &[u8]) -> Result<Vec<u8>, TrustError> {
     let Some((head, body)) = sealed.split_at_checked(HEAD_BYTES) else { return Err(TrustError::NotSealed) };
     let (id, nonce) = head.split_at(ID_BYTES);

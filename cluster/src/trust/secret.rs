@@ -9,13 +9,14 @@ const PREFIX: &str = "cms_";
 const KEY_HEX: usize = 64;
 const CHECK_HEX: usize = 8;
 
-/// What whoever holds may be a node of the cluster: 32 random bytes.
+/// The cluster secret: 32 random bytes. Anyone who holds it can act as a node.
 ///
-/// Written as `cms_`, 64 hexadecimal digits and 8 more that tell typos. It is never shown by `Debug`, nor by any error.
+/// Its text form is `cms_`, 64 hexadecimal digits, and an 8-digit checksum that catches typos. Neither `Debug` nor any
+/// error shows it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Secret([u8; 32]);
 
-/// Names a secret without telling it: goes in the clear before what is sealed, so that a receiver knows which key fits.
+/// Identifies a secret without revealing it. It precedes encrypted data, so that the reader knows which key to use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct KeyId(pub u32);
 
@@ -44,7 +45,7 @@ pub(super) enum Purpose {
 }
 
 impl Purpose {
-    /// Part of the format: another label is another cluster.
+    /// Returns the derivation label. It is part of the format and must never change.
     fn label(self) -> &'static [u8] {
         match self {
             Purpose::KeyId => b"key id",
@@ -63,7 +64,7 @@ impl Secret {
         Secret(bytes)
     }
 
-    /// Reads its text; blanks around it are no part of it.
+    /// Parses the text form, ignoring surrounding whitespace.
     pub fn parse(text: &str) -> Result<Secret, SecretError> {
         let digits = text.trim().strip_prefix(PREFIX).ok_or(SecretError::Prefix)?;
         if let Some(at) = digits.chars().position(|digit| !digit.is_ascii_hexdigit()) {
@@ -85,13 +86,13 @@ impl Secret {
         Ok(Secret(secret))
     }
 
-    /// Its text: for the file, and for whoever asks to see it. Never for a log.
+    /// Returns the text form, for the secret file or an operator who asks for it. It must never be logged.
     pub fn text(&self) -> String {
         let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         format!("{PREFIX}{}{}", hex(&self.0), hex(&crc32fast::hash(&self.0).to_be_bytes()))
     }
 
-    /// Its name.
+    /// Returns the secret's id.
     pub fn key_id(&self) -> KeyId {
         let [a, b, c, d, ..] = self.derive(Purpose::KeyId);
         KeyId(u32::from_be_bytes([a, b, c, d]))
@@ -100,7 +101,7 @@ impl Secret {
     pub(super) fn derive(&self, purpose: Purpose) -> [u8; 32] {
         let salt = hkdf::Salt::new(hkdf::HKDF_SHA256, b"commons cluster secret, version 1");
         let mut key = [0; 32];
-        // 32 bytes are what HKDF-SHA256 gives in one block: there is no length for it to refuse.
+        // HKDF-SHA256 produces 32 bytes in one block, so the length cannot be rejected.
         let label = [purpose.label()];
         let derived = salt.extract(&self.0);
         derived
@@ -111,7 +112,7 @@ impl Secret {
     }
 }
 
-/// Of a digit that was checked to be one.
+/// Converts a character that is known to be a hexadecimal digit.
 fn nibble(digit: u8) -> u8 {
     (digit as char).to_digit(16).unwrap_or_default() as u8
 }

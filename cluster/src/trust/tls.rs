@@ -24,9 +24,9 @@ pub(super) struct Configs {
 }
 
 impl Configs {
-    /// Of each secret the authority's certificate and one minted under it; the current secret's first.
+    /// Builds the configurations from each secret's CA certificate and node certificate, the current secret's first.
     pub fn new(held: &[(CertificateDer<'static>, NodeCertificate)]) -> Result<Configs, TrustError> {
-        // Named here: the process-wide default is nobody's to rely on.
+        // The provider is explicit, so that nothing depends on the process-wide default.
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let (mut roots, mut own) = (RootCertStore::empty(), Vec::new());
         for (authority, minted) in held {
@@ -95,7 +95,8 @@ fn serving(mut config: ServerConfig, protocol: &[u8]) -> ServerConfig {
 struct CertificateResolver(Vec<(DistinguishedName, Arc<CertifiedKey>)>);
 
 impl CertificateResolver {
-    /// The first one the other side trusts. Without any it gets the current one, and refuses it by name.
+    /// Returns the first certificate that the peer trusts, or else the current one, which it will reject with a clear
+    /// error.
     fn choose(&self, trusts: impl Fn(&[u8]) -> bool) -> Option<Arc<CertifiedKey>> {
         let trusted = self.0.iter().find(|(authority, _)| trusts(authority.as_ref()));
         trusted.or(self.0.first()).map(|(_, own)| own.clone())
@@ -119,7 +120,7 @@ impl ResolvesServerCert for CertificateResolver {
     }
 }
 
-/// The usual verifier; it also tells the server whom we trust, which the usual one does not.
+/// The standard verifier, extended to tell the server which authorities we trust.
 #[derive(Debug)]
 struct HintingVerifier {
     verifier: Arc<WebPkiServerVerifier>,

@@ -306,7 +306,7 @@ fn the_log_is_held_until_who_got_a_snapshot_has_caught_up() {
     assert!(harness.view(1).log_bytes <= harness.settings.window_bytes_max, "and no longer");
 }
 
-/// Raft §3, LESSONS Raft §3: a stream that is slower than the writes presses more and more, and ends by beginning anew.
+/// A stream that is slower than the writes raises the pressure, and finally starts over (Raft §3).
 #[test]
 fn what_is_held_has_a_limit_and_presses_on_the_way_there() {
     let (mut harness, _) = third_behind();

@@ -19,7 +19,7 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::oneshot;
 use wire::codec;
 
-/// Calls are put into frames as long as fewer bytes wait: the others keep their place, and their clock runs on.
+/// Calls are encoded only while fewer bytes than this are unsent. The rest stay queued while their deadlines run.
 const UNSENT_BYTES_MAX: usize = 256 << 10;
 
 /// Dials when there is a call, and keeps the connection.
@@ -45,18 +45,18 @@ pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut command_receiv
     fail_all(&mut command_receiver, "the peer left, or this node stops");
 }
 
-/// What is asked of a peer that cannot be reached fails at once, until it is tried again.
+/// After a failed dial, calls fail at once until the next attempt is due.
 #[derive(Default)]
 struct RedialPause {
     backoff: Backoff,
     until: Option<Instant>,
-    /// Lane 1 came up so often: once more, and there is no reason to wait.
+    /// How often the Raft connection had opened when the dial failed. If it opens again, the pause ends.
     opened: u64,
     why: String,
 }
 
 async fn open(shared: &NetworkState, peer: &Peer, pause: &mut RedialPause) -> Result<(Link, ConnectionGuard), String> {
-    // Lane 1 is tried all the time: what it says is not older than its last try.
+    // The Raft connection is redialled continuously, so its last error is recent.
     if let Some(why) = peer.last_error() {
         return Err(why);
     }
@@ -85,10 +85,10 @@ fn fail_all(command_receiver: &mut UnboundedReceiver<CallCommand>, why: &str) {
     }
 }
 
-/// A call under way.
+/// A call in flight.
 struct Sent {
     answer: oneshot::Sender<Result<Bytes, CallError>>,
-    /// Its last byte is on its way once the link has handed over so many.
+    /// The call has been written completely once [`Link::handed`] reaches this count.
     end: u64,
     capacity: CallPermits,
 }
@@ -96,12 +96,12 @@ struct Sent {
 struct CallConnection {
     link: Link,
     sent: BTreeMap<u64, Sent>,
-    /// The other side stops: it takes nothing new, and answers what it has.
+    /// The peer is shutting down. It answers the calls that it has, and accepts no new ones.
     away: bool,
 }
 
 impl CallConnection {
-    /// Runs an open connection until it ends, then tells those who wait.
+    /// Runs an open connection until it ends, then fails the calls that are still waiting.
     async fn run(
         link: Link,
         guard: ConnectionGuard,
@@ -115,7 +115,7 @@ impl CallConnection {
             Err(broken) => broken.to_string(),
         };
         for Sent { answer, end, .. } in connection.sent.into_values() {
-            // A frame that is not whole over there is not run.
+            // The peer cannot have run a call whose frame was not written completely.
             let whole = connection.link.handed() >= end;
             let error = if whole { CallError::Lost(why.clone()) } else { CallError::NotSent(why.clone()) };
             let _ = answer.send(Err(error));
@@ -128,7 +128,7 @@ impl CallConnection {
         command_receiver: &mut UnboundedReceiver<CallCommand>,
     ) -> Result<&'static str, LinkError> {
         loop {
-            // Under a secret that was replaced nothing new begins, and the end comes with the last answer.
+            // After the secret is replaced, no new call is sent, and the connection ends with the last response.
             let stale = guard.is_stale();
             if stale && self.sent.is_empty() && self.link.unsent() == 0 {
                 return Ok("the cluster's secrets were replaced");
@@ -145,7 +145,7 @@ impl CallConnection {
                         CallCommand::Call(call) if self.away => call.fail("that node stops"),
                         command => self.put(command),
                     }
-                    // What else is asked leaves in the same write.
+                    // Further queued commands go into the same write.
                     while !self.away && self.link.unsent() < UNSENT_BYTES_MAX && let Ok(command) = command_receiver.try_recv() {
                         self.put(command);
                     }
@@ -169,7 +169,7 @@ impl CallConnection {
                     let end = self.link.put(&frame);
                     self.sent.insert(call.id, Sent { answer: call.answer, end, capacity: call.capacity });
                 }
-                // Whoever gave up is not listening.
+                // The caller may have given up already.
                 None => drop(call.answer.send(Err(late()))),
             },
             CallCommand::Cancel(id) => {
@@ -185,15 +185,15 @@ impl CallConnection {
             self.away |= frame.kind == Kind::Away;
             return;
         }
-        // Without an owner: it was cancelled while the answer was on its way.
+        // An unknown id means that the call was cancelled while its response was in flight.
         let Some(Sent { answer, capacity, .. }) = self.sent.remove(&frame.id) else { return };
-        // Before the caller hears: it may call again at once.
+        // Release the permits first, because the caller may call again at once.
         drop(capacity);
         let _ = answer.send(answer_in(frame));
     }
 }
 
-/// What an answer's frame says.
+/// Converts a response frame into the call's result.
 pub fn answer_in(frame: Frame) -> Result<Bytes, CallError> {
     match frame.kind {
         Kind::Failed => Err(match codec::decode(&frame.body) {

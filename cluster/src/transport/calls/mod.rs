@@ -17,16 +17,16 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 use tokio::time::timeout_at;
 use wire::error::reasons;
 
-/// The way to one peer: what is asked goes to the task that holds the connection.
+/// Makes calls to one peer, through the task that owns the connection.
 pub struct Calls {
     commands: UnboundedSender<CallCommand>,
     next: AtomicU64,
-    /// Calls and bytes there is room for.
+    /// The permits for calls in flight, and for their bytes.
     capacity: Arc<Semaphore>,
     bytes: Arc<Semaphore>,
 }
 
-/// To the task of the lane. There are never more than there is room for calls, twice.
+/// A command to the connection's task. At most two are queued for each call permit.
 pub enum CallCommand {
     Call(Call),
     /// Its caller is gone.
@@ -44,11 +44,11 @@ pub struct Call {
     capacity: CallPermits,
 }
 
-/// A call's place among those under way. It goes with the call, not with its caller: one that waits for a connection
-/// that takes nothing more is still there when its caller has gone.
+/// A call's permits. The call owns them, not its caller, because a call that is queued behind a blocked connection
+/// still uses memory after its caller has gone.
 type CallPermits = (OwnedSemaphorePermit, OwnedSemaphorePermit);
 
-/// Whether a call was sent is decided once, between the lane that sends it and the caller who gives up.
+/// Decides, exactly once, whether the connection sent a call or its caller gave up first.
 #[derive(Default)]
 struct SendState(AtomicU8);
 
@@ -63,7 +63,7 @@ impl SendState {
 }
 
 impl Calls {
-    /// For so many calls at a time, and so many bytes of theirs.
+    /// Creates a client that allows this many calls and bytes in flight.
     pub fn new(calls: usize, bytes: usize) -> (Calls, UnboundedReceiver<CallCommand>) {
         let (commands, command_receiver) = unbounded_channel();
         let semaphore = |permits: usize| Arc::new(Semaphore::new(permits.min(Semaphore::MAX_PERMITS)));
@@ -73,7 +73,7 @@ impl Calls {
         )
     }
 
-    /// One call. Dropping it cancels it.
+    /// Makes a call. Dropping the future cancels it.
     pub async fn call(&self, kind: u8, body: Bytes, deadline: Instant) -> Result<Bytes, CallError> {
         let capacity = self.admit(&body)?;
         let (id, send_state) = (self.next.fetch_add(1, Relaxed), Arc::new(SendState::default()));
@@ -88,7 +88,7 @@ impl Calls {
                 waiting.commands = None;
                 answer
             }
-            // The lane answers all it takes; unless the peer leaves.
+            // The connection's task answers every call that it takes, unless the peer leaves.
             Ok(Err(_)) if waiting.send_state.decide(GIVEN_UP) => {
                 Err(CallError::NotSent("the peer left, or this node stops".into()))
             }
@@ -117,7 +117,7 @@ fn late() -> CallError {
     CallError::NotSent("its time was over before it was sent".into())
 }
 
-/// Sees to it that nobody works for a caller who is gone.
+/// Cancels a sent call when its caller is dropped.
 struct CancelOnDrop<'a> {
     id: u64,
     send_state: Arc<SendState>,
@@ -136,10 +136,10 @@ impl Drop for CancelOnDrop<'_> {
 }
 
 impl Call {
-    /// Takes the call for sending: whole milliseconds left, or `None` if nobody wants it any more.
+    /// Claims the call for sending. Returns the whole milliseconds left, or `None` if it has expired or was abandoned.
     fn take(&self, now: Instant) -> Option<u32> {
         let left = self.deadline.saturating_duration_since(now);
-        // Less than a millisecond goes as none, and the other side would not begin.
+        // Less than a millisecond would be sent as 0, and the peer would reject the call.
         if left < Duration::from_millis(1) || !self.send_state.decide(SENT) {
             return None;
         }

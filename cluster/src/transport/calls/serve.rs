@@ -18,14 +18,15 @@ use wire::codec;
 use wire::error::{Error, Outcome, reasons};
 use wire::ids::NodeId;
 
-/// The caller's own clock should run out first: it knows best that nobody waits.
+/// Extra time beyond a call's deadline, so that the caller times out first.
 const GRACE: Duration = Duration::from_millis(250);
-/// While so many bytes of answers wait for the caller's node, its next calls do.
+/// No more calls are read while this many bytes of responses are unsent.
 const UNSENT_BYTES_MAX: usize = 4 << 20;
 
 type Answered = (u64, Result<Bytes, Error>);
 
-/// Serves a connection's calls until it ends; what then still runs is dropped. Idle for `idle`, it ends as well.
+/// Serves the calls of a connection until it ends or has been idle for `idle`. Calls that are still running are
+/// aborted.
 pub async fn serve(
     shared: &Arc<NetworkState>,
     from: NodeId,
@@ -35,7 +36,7 @@ pub async fn serve(
 ) -> String {
     let (answers, answered) = unbounded_channel();
     let mut serving = CallServer { shared, from, link, running: Tasks::default(), answers };
-    // Strangers with a question are not waited for.
+    // A shutdown does not wait for one-shot connections.
     let _served = idle.is_none().then(|| Served::begin(shared));
     match serving.run(guard, answered, idle).await {
         Ok(why) => why.to_string(),
@@ -43,7 +44,7 @@ pub async fn serve(
     }
 }
 
-/// Counts a lane for as long as its calls are served.
+/// Counts a connection for as long as its calls are served.
 struct Served(Arc<NetworkState>);
 
 impl Served {
@@ -99,7 +100,7 @@ impl CallServer<'_> {
                 }
                 Some(answer) = answered.recv(), if capacity => {
                     self.put(answer);
-                    // All that is ready leaves in one write.
+                    // All ready responses go into one write.
                     while self.link.unsent() < UNSENT_BYTES_MAX && let Ok(answer) = answered.try_recv() {
                         self.put(answer);
                     }
@@ -114,7 +115,7 @@ impl CallServer<'_> {
     }
 
     fn put(&mut self, (id, answer): Answered) {
-        // Cancelled meanwhile: nobody waits for it.
+        // A call that was cancelled in the meantime gets no response.
         if self.running.0.remove(&id).is_some() {
             self.link.put(&frame_of(id, answer));
         }
@@ -181,7 +182,7 @@ fn frame_of(id: u64, answer: Result<Bytes, Error>) -> Frame {
     });
     match answer {
         Ok(body) => Frame::new(Kind::Answer, id, body),
-        // An error that does not fit is one the other side cannot read either, and says so.
+        // An error that does not fit is sent as an empty body, which the caller reports as undecodable.
         Err(error) => {
             let body = codec::encode(&error).ok().filter(|body| body.len() <= BODY_BYTES_MAX);
             Frame::new(Kind::Failed, id, body.unwrap_or_default())

@@ -22,31 +22,31 @@ pub use serve::serve;
 use bytes::Bytes;
 use tokio::sync::{mpsc, oneshot};
 
-/// Each side says something at least every third of a silence; so many ticks of it without a word, and it is gone.
-/// Ticks, since a process that was stopped for a while has not heard, but has been spoken to.
+/// Each side sends something on every tick, and a transfer fails after this many silent ticks. Ticks are counted
+/// instead of time, so that a process that was paused does not mistake its own pause for the peer's silence.
 const QUIET_TICKS_MAX: u32 = 3;
 
-/// In a knock: before all that are not.
+/// Marks an offer as urgent, which puts it ahead of the others.
 const URGENT: u8 = 1;
 
 /// A snapshot that is to be sent.
 pub struct OutgoingSnapshot {
-    /// The receiver has room and the cargo is not there: it is time to make it.
+    /// Is called when the receiver is ready and the snapshot still has to be built.
     pub on_admitted: Box<dyn FnOnce() + Send>,
     pub data: oneshot::Receiver<SnapshotData>,
-    /// It is alive, in line or on its way; said every few seconds.
+    /// Is called every few seconds while the transfer is queued or running.
     pub on_progress: Box<dyn FnMut() + Send>,
 }
 
-/// A snapshot that is there.
+/// A built snapshot.
 pub struct SnapshotData {
     pub head: Bytes,
-    /// Begins to read it, with the chunk of this number.
+    /// Starts reading the chunks, from the given number on.
     pub chunks: Box<dyn FnOnce(u64) -> mpsc::Receiver<Bytes> + Send>,
 }
 
 impl OutgoingSnapshot {
-    /// One whose cargo is there.
+    /// Wraps a snapshot that is already built.
     pub fn ready(data: SnapshotData, on_progress: Box<dyn FnMut() + Send>) -> OutgoingSnapshot {
         let (give, taken) = oneshot::channel();
         let _ = give.send(data);

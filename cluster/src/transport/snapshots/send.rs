@@ -19,13 +19,13 @@ use tokio::sync::oneshot;
 use tokio::time::{Interval, MissedTickBehavior, interval, sleep_until};
 use wire::error::{Outcome, Reason};
 
-/// The receiver heard it all, or enough, and did not take it.
+/// The receiver rejected the snapshot.
 pub const NOT_TAKEN: Reason = Reason::unavailable("snapshot_not_taken");
 
-/// Chunks that leave together: the path is measured and rested by rounds.
+/// The number of chunks in a round. The throttle measures and pauses once per round.
 const ROUND: u64 = 4;
 
-/// Sends one and waits for the verdict.
+/// Sends a snapshot and waits for the result.
 pub async fn send(
     shared: &NetworkState,
     peer: &Peer,
@@ -66,7 +66,7 @@ pub async fn send(
     }
 }
 
-/// Waits for its turn among those to the same peer.
+/// Waits for a permit among the snapshots to the same peer.
 async fn wait_for_permit(
     peer: &Peer,
     urgent: bool,
@@ -86,11 +86,11 @@ async fn wait_for_permit(
 type Chunks = Box<dyn FnOnce(u64) -> Receiver<Bytes> + Send>;
 
 enum SendStage {
-    /// The receiver has not said that it has room.
+    /// The receiver is not ready yet.
     Requesting(Box<dyn FnOnce() + Send>, oneshot::Receiver<SnapshotData>),
-    /// It has, and the snapshot is being made.
+    /// The receiver is ready, and the snapshot is being built.
     Loading(oneshot::Receiver<SnapshotData>),
-    /// Its head is sent: the receiver says what it has of it.
+    /// The header is sent, and the receiver has yet to name the first chunk that it needs.
     Offered(Chunks),
     Going(Receiver<Bytes>),
     /// All chunks are sent.
@@ -108,9 +108,9 @@ struct SnapshotSender<'a> {
     stage: SendStage,
     offered: bool,
     on_progress: Box<dyn FnMut() + Send>,
-    /// Ticks since the receiver said something.
+    /// Ticks since anything arrived from the receiver.
     quiet: u32,
-    /// Ticks since the receiver has room and nothing is there to send.
+    /// Ticks spent waiting for the snapshot to be built.
     loading: u32,
     round: Round,
 }
@@ -132,7 +132,7 @@ impl Round {
 }
 
 impl SnapshotSender<'_> {
-    /// Until the verdict; the outer error says what broke.
+    /// Runs until the receiver's result arrives. The outer error means that the transfer broke.
     async fn run(&mut self, mut tick: Interval, mut guard: ConnectionGuard) -> Result<Result<(), String>, String> {
         loop {
             let can_send = self.round.sent < ROUND && self.link.unsent() == 0;
@@ -255,7 +255,7 @@ impl SnapshotSender<'_> {
     }
 }
 
-/// Loses nothing when dropped.
+/// Waits for the built snapshot or its next chunk. It is cancel-safe.
 async fn step(stage: &mut SendStage, can_send: bool, from: Instant) -> Step {
     match stage {
         SendStage::Loading(data) => Step::Loaded(data.await.ok()),

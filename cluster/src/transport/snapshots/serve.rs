@@ -18,17 +18,17 @@ use tokio::sync::watch;
 use tokio::time::{Interval, MissedTickBehavior, interval, timeout};
 use wire::ids::NodeId;
 
-/// Chunks read ahead of whoever takes them.
+/// The number of chunks read ahead of the handler.
 const CHUNKS_AHEAD: usize = 2;
-/// For a receiver whose chunks broke off, to put away what it has.
+/// How long the handler gets to save its progress after an interruption.
 const PUT_AWAY_WITHIN: Duration = Duration::from_secs(30);
-/// For a sender to hear the verdict and close.
+/// How long the sender gets to read the result and close.
 const PART_WITHIN: Duration = Duration::from_secs(5);
 
 type Have = watch::Sender<Option<u64>>;
 type Taking = Pin<Box<dyn Future<Output = Result<(), String>> + Send>>;
 
-/// Takes one snapshot in; says how it went.
+/// Receives one snapshot, and returns a description of how it ended.
 pub async fn serve(shared: &Arc<NetworkState>, from: NodeId, link: Link, mut guard: ConnectionGuard) -> String {
     let mut tick = interval(shared.limits.snapshot_silence / QUIET_TICKS_MAX);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -54,7 +54,7 @@ pub async fn serve(shared: &Arc<NetworkState>, from: NodeId, link: Link, mut gua
     let verdict = match ended {
         Ok(verdict) => verdict,
         Err(why) => {
-            // It hears that no more will come.
+            // Dropping the channel tells the handler that no more chunks will come.
             drop(receiver);
             let _ = timeout(PUT_AWAY_WITHIN, taking).await;
             return why;
@@ -73,7 +73,7 @@ pub async fn serve(shared: &Arc<NetworkState>, from: NodeId, link: Link, mut gua
     told
 }
 
-/// Whoever takes it, on a task of the node's runtime.
+/// Runs the snapshot handler on a task of the node's runtime.
 fn take(shared: &NetworkState, from: NodeId, head: Bytes, stream: Receiver<Bytes>, have: Have) -> Taking {
     let inbound = shared.inbound.clone();
     let task = shared.runtime.spawn(async move {
@@ -89,20 +89,20 @@ struct SnapshotReceiver<'a> {
     shared: &'a NetworkState,
     link: Link,
     tick: Interval,
-    /// Ticks since the sender said something.
+    /// Ticks since anything arrived from the sender.
     quiet: u32,
-    /// None once they have ended, or nobody takes them any more.
+    /// `None` once the chunks have ended.
     chunks: Option<Sender<Bytes>>,
-    /// A chunk there was no room for; nothing is read meanwhile, so that the sender feels it.
+    /// A chunk that the handler has not taken yet. Nothing is read meanwhile, which pushes back on the sender.
     stuck: Option<Bytes>,
 }
 
 impl SnapshotReceiver<'_> {
-    /// The snapshot's turn, and then its head.
+    /// Waits for a permit, and then for the snapshot's header.
     async fn wait_for_head(&mut self) -> Result<(Bytes, wait_queue::Permit), String> {
         let turn = self.wait_for_permit().await?;
         self.link.put(&Frame::new(Kind::Go, 0, Bytes::new()));
-        // It is being built meanwhile; whoever gets no further is not to keep others waiting.
+        // The sender is building the snapshot. The wait is limited, so that a stuck sender does not block others.
         let mut ticks = 0;
         loop {
             tokio::select! {
@@ -207,7 +207,7 @@ impl SnapshotReceiver<'_> {
     }
 
     fn on_tick(&mut self) -> Result<(), String> {
-        // Unread bytes are not silence.
+        // The sender is not silent if this side is not reading.
         self.quiet = if self.stuck.is_some() { 0 } else { self.quiet + 1 };
         if self.quiet > QUIET_TICKS_MAX {
             return Err("the sender fell silent".into());
@@ -219,13 +219,13 @@ impl SnapshotReceiver<'_> {
     }
 }
 
-/// Hands the chunk on once there is room. Loses nothing when dropped.
+/// Passes the chunk on when the handler has capacity. It is cancel-safe.
 async fn pass_on(chunks: &mut Option<Sender<Bytes>>, stuck: &mut Option<Bytes>) {
     let permit = match chunks {
         Some(chunks) => chunks.reserve().await.ok(),
         None => None,
     };
-    // Nobody takes it any more: the verdict is near.
+    // If the handler has ended, the chunk is dropped and its result follows shortly.
     if let Some(chunk) = stuck.take()
         && let Some(permit) = permit
     {
