@@ -309,7 +309,10 @@ impl Core {
     /// Adds a replica to this node, unless its group already has one. A damaged replica is recorded but not run.
     fn open_replica(&mut self, seed: &ReplicaSeed, now: Duration) {
         if self.groups.contains_key(&seed.group) {
-            tracing::debug!(group = %seed.group, replica = %seed.replica, "ignored a request to open a replica: the group already has one on this node");
+            tracing::debug!(
+                group = %seed.group, replica = %seed.replica,
+                "ignored a request to open a replica: the group already has one on this node"
+            );
             return;
         }
         if let Err(damage) = self.insert_replica(seed, now) {

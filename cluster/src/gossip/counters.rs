@@ -19,15 +19,11 @@ pub enum DropReason {
     WrongVersion,
     #[error("it belongs to another cluster: remove the address from one cluster's --join")]
     WrongCluster,
-    #[error(
-        "it is encrypted under a secret that this node does not accept: give both nodes the same one (`commons secret show`)"
-    )]
+    #[error("it uses a secret that this node does not accept: give both nodes the same one (`commons secret show`)")]
     WrongKey,
     #[error("it failed authentication: it was corrupted or forged")]
     BadSeal,
-    #[error(
-        "it comes from an old incarnation of a node: two processes share a data directory, or one was restored from a copy"
-    )]
+    #[error("it comes from an old incarnation of a node: a data directory is shared, or was restored from a copy")]
     Superseded,
     #[error("too many processes use the same node id and incarnation: a data directory was copied")]
     TooManyDuplicates,
@@ -122,7 +118,10 @@ impl Stats {
         *self.count().of(refusal) += 1;
         let first = self.first(refusal, source);
         if first && refusal == DropReason::TooLarge {
-            tracing::error!(to = %source, reason = %refusal, "could not send a gossip datagram; repeats are only counted");
+            tracing::error!(
+                to = %source, reason = %refusal,
+                "could not send a gossip datagram; repeats are only counted"
+            );
         } else if first {
             tracing::warn!(from = %source, reason = %refusal, "dropped a gossip datagram; repeats are only counted");
         }

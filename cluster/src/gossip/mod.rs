@@ -269,3 +269,5 @@ fn bind(options: &Options) -> Result<(UdpSocket, SocketAddr), GossipError> {
 }
 
 pub use self::Liveness as Health; // TEMPORARY-ALIAS
+
+#[rustfmt::skip] impl Gossip { pub fn twin(&self) -> Option<DuplicateNode> { self.duplicate() } } // TEMPORARY-ALIAS

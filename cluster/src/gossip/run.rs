@@ -215,7 +215,8 @@ impl GossipLoop {
             let (node, mine) = (self.member.node, self.member.incarnation);
             tracing::error!(
                 %node, at = %duplicate.address, listen = duplicate.listen,
-                "another process is running as this node (its incarnation is {}, ours is {mine}): the data directory was copied; stop one of them", duplicate.incarnation
+                theirs = %duplicate.incarnation, ours = %mine,
+                "another process is running as this node: the data directory was copied; stop one of them"
             );
         }
         self.seen.send_if_modified(|before| {

@@ -230,5 +230,5 @@ fn decode(body: &[u8]) -> Result<MetaRequest, wire::codec::CodecError> {
     wire::codec::decode(body)
 }
 
-pub use self::MemberParts as Parts;
-pub use self::RegistrationBlocker as Waits; // TEMPORARY-ALIAS // TEMPORARY-ALIAS
+pub use self::MemberParts as Parts; // TEMPORARY-ALIAS
+pub use self::RegistrationBlocker as Waits; // TEMPORARY-ALIAS

@@ -173,7 +173,7 @@ pub struct Directives {
     pub full: Vec<NodeId>,
 }
 
-pub use self::AgedReport as Heard;
+pub use self::AgedReport as Heard; // TEMPORARY-ALIAS
 pub use self::Directives as Orders; // TEMPORARY-ALIAS
 pub use self::MetaRequest as Ask; // TEMPORARY-ALIAS
-pub use self::MetaResponse as Answer; // TEMPORARY-ALIAS // TEMPORARY-ALIAS
+pub use self::MetaResponse as Answer; // TEMPORARY-ALIAS

@@ -57,21 +57,19 @@ pub type Plan = BTreeMap<GroupId, Vec<NodeId>>;
 /// - Each node holds its share by weight, rounded down or up, as far as the zones allow. A node that is alone in one of
 ///   three zones holds all groups, whatever its weight.
 /// - If no node accepts replicas, the plan is `current`.
-pub fn place(node_specs: &[NodeSpec], groups: &[GroupId], replication: usize, current: &Plan) -> Plan {
-    let node_specs: BTreeMap<NodeId, &NodeSpec> =
-        node_specs.iter().filter(|s| s.takes).map(|spec| (spec.node, spec)).collect();
+pub fn place(specs: &[NodeSpec], groups: &[GroupId], replication: usize, current: &Plan) -> Plan {
+    let specs: BTreeMap<NodeId, &NodeSpec> = specs.iter().filter(|s| s.takes).map(|spec| (spec.node, spec)).collect();
     let groups: BTreeSet<GroupId> = groups.iter().copied().collect();
-    let nodes: Vec<NodeId> = node_specs.keys().copied().collect();
+    let nodes: Vec<NodeId> = specs.keys().copied().collect();
     if nodes.is_empty() {
         let stays = |group: &GroupId| Some((*group, current.get(group)?.clone()));
         return groups.iter().filter_map(stays).collect();
     }
-    let named: BTreeSet<&str> = node_specs.values().map(|spec| spec.zone.as_str()).collect();
+    let named: BTreeSet<&str> = specs.values().map(|spec| spec.zone.as_str()).collect();
     let named: Vec<&str> = named.into_iter().collect();
     // Every zone is in `named`, which is sorted.
-    let zone: Vec<usize> =
-        node_specs.values().filter_map(|spec| named.binary_search(&spec.zone.as_str()).ok()).collect();
-    let weight: Vec<u32> = node_specs.values().map(|spec| spec.weight.max(1)).collect();
+    let zone: Vec<usize> = specs.values().filter_map(|spec| named.binary_search(&spec.zone.as_str()).ok()).collect();
+    let weight: Vec<u32> = specs.values().map(|spec| spec.weight.max(1)).collect();
     let rule = Rule { replication: replication.clamp(1, nodes.len()), zones: named.len() };
     // Groups are placed in order of id, so meta, which is group 0, chooses first.
     let groups: Vec<GroupId> = groups.into_iter().collect();

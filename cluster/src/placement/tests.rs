@@ -26,7 +26,7 @@ fn cluster() -> impl Strategy<Value = Vec<NodeSpec>> {
 fn planned() -> impl Strategy<Value = (Vec<NodeSpec>, Vec<GroupId>, usize, Plan)> {
     let wild = proptest::collection::vec(proptest::collection::vec(1..28_u64, 0..6), 40);
     (cluster(), 1..40_usize, 1..6_usize, cluster(), wild, 0..3).prop_map(
-        |(node_specs, count, replication, others, wild, how)| {
+        |(specs, count, replication, others, wild, how)| {
             let current = match how {
                 0 => Plan::new(),
                 1 => place(&others, &groups(count), replication, &Plan::new()),
@@ -35,7 +35,7 @@ fn planned() -> impl Strategy<Value = (Vec<NodeSpec>, Vec<GroupId>, usize, Plan)
                     groups(count).iter().map(|group| (*group, on(group))).collect()
                 }
             };
-            (node_specs, groups(count), replication, current)
+            (specs, groups(count), replication, current)
         },
     )
 }
@@ -44,8 +44,8 @@ fn count(plan: &Plan, node: NodeId) -> usize {
     plan.values().flatten().filter(|on| **on == node).count()
 }
 
-fn zones<'a>(node_specs: &'a [NodeSpec], on: &[NodeId]) -> BTreeSet<&'a str> {
-    node_specs.iter().filter(|spec| on.contains(&spec.node)).map(|spec| spec.zone.as_str()).collect()
+fn zones<'a>(specs: &'a [NodeSpec], on: &[NodeId]) -> BTreeSet<&'a str> {
+    specs.iter().filter(|spec| on.contains(&spec.node)).map(|spec| spec.zone.as_str()).collect()
 }
 
 /// Replicas of `new` that were elsewhere, or nowhere, before.
@@ -62,23 +62,23 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 300, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn a_group_has_its_replicas_on_different_nodes_in_as_many_zones_as_can_be((node_specs, groups, n, current) in planned()) {
-        let plan = place(&node_specs, &groups, n, &current);
+    fn a_group_has_its_replicas_on_different_nodes_in_as_many_zones_as_can_be((specs, groups, n, current) in planned()) {
+        let plan = place(&specs, &groups, n, &current);
         prop_assert_eq!(plan.keys().copied().collect::<Vec<_>>(), groups);
-        let (nodes, all) = (n.min(node_specs.len()), zones(&node_specs, &node_specs.iter().map(|s| s.node).collect::<Vec<_>>()).len());
+        let (nodes, all) = (n.min(specs.len()), zones(&specs, &specs.iter().map(|s| s.node).collect::<Vec<_>>()).len());
         for (group, on) in &plan {
             prop_assert!(on.is_sorted_by(|a, b| a < b), "{group}: {on:?}");
             prop_assert_eq!(on.len(), nodes, "{}: {:?}", group, on);
-            prop_assert_eq!(zones(&node_specs, on).len(), all.min(nodes), "{}: {:?}", group, on);
+            prop_assert_eq!(zones(&specs, on).len(), all.min(nodes), "{}: {:?}", group, on);
         }
     }
 
     #[test]
-    fn each_node_holds_its_share_rounded_down_or_up((node_specs, groups, n, current) in planned()) {
-        let plan = place(&node_specs, &groups, n, &current);
-        let n = n.min(node_specs.len());
+    fn each_node_holds_its_share_rounded_down_or_up((specs, groups, n, current) in planned()) {
+        let plan = place(&specs, &groups, n, &current);
+        let n = n.min(specs.len());
         let mut zones: BTreeMap<&str, (f64, f64)> = BTreeMap::new();
-        node_specs.iter().for_each(|s| { let zone = zones.entry(&s.zone).or_default(); zone.0 += 1.0; zone.1 += f64::from(s.weight) });
+        specs.iter().for_each(|s| { let zone = zones.entry(&s.zone).or_default(); zone.0 += 1.0; zone.1 += f64::from(s.weight) });
         // The same rule told another way, in fractions: a level of water that a zone's, then a node's vessel is filled to.
         let level = |whole: f64, parts: &[(f64, f64, f64)]| {
             let (mut low, mut high) = (0.0, 1e9);
@@ -95,7 +95,7 @@ proptest! {
         let among_zones = level(all * n as f64, &parts);
         for (zone, (members, weight)) in &zones {
             let share = (weight * among_zones).clamp(bounds(*members).0, bounds(*members).1);
-            let own: Vec<&NodeSpec> = node_specs.iter().filter(|spec| spec.zone == *zone).collect();
+            let own: Vec<&NodeSpec> = specs.iter().filter(|spec| spec.zone == *zone).collect();
             let parts: Vec<_> = own.iter().map(|spec| (f64::from(spec.weight), 0.0, all)).collect();
             let among_nodes = level(share, &parts);
             for spec in own {
@@ -106,32 +106,32 @@ proptest! {
     }
 
     #[test]
-    fn planning_a_plan_changes_nothing((node_specs, groups, n, current) in planned()) {
-        let plan = place(&node_specs, &groups, n, &current);
-        prop_assert_eq!(place(&node_specs, &groups, n, &plan), plan);
+    fn planning_a_plan_changes_nothing((specs, groups, n, current) in planned()) {
+        let plan = place(&specs, &groups, n, &current);
+        prop_assert_eq!(place(&specs, &groups, n, &plan), plan);
     }
 
     #[test]
-    fn the_order_of_what_is_given_does_not_show((node_specs, groups, n, current) in planned(), turn in 0..24_usize) {
-        let plan = place(&node_specs, &groups, n, &current);
-        let (mut node_specs, mut groups, mut current) = (node_specs, groups, current);
-        let (s, g) = (turn % node_specs.len(), turn % groups.len());
-        node_specs.rotate_left(s);
+    fn the_order_of_what_is_given_does_not_show((specs, groups, n, current) in planned(), turn in 0..24_usize) {
+        let plan = place(&specs, &groups, n, &current);
+        let (mut specs, mut groups, mut current) = (specs, groups, current);
+        let (s, g) = (turn % specs.len(), turn % groups.len());
+        specs.rotate_left(s);
         groups.rotate_left(g);
         groups.reverse();
         current.values_mut().for_each(|on| on.reverse());
-        prop_assert_eq!(place(&node_specs, &groups, n, &current), plan);
+        prop_assert_eq!(place(&specs, &groups, n, &current), plan);
     }
 
     #[test]
-    fn what_takes_none_keeps_none((node_specs, groups, n, current) in planned(), shut in 0..24_usize) {
-        let mut node_specs = node_specs;
-        let shut = shut % node_specs.len();
-        node_specs[shut].takes = false;
-        let plan = place(&node_specs, &groups, n, &current);
-        if node_specs.len() > 1 {
-            prop_assert_eq!(count(&plan, node_specs[shut].node), 0);
-            let others: Vec<NodeSpec> = node_specs.iter().filter(|spec| spec.takes).cloned().collect();
+    fn what_takes_none_keeps_none((specs, groups, n, current) in planned(), shut in 0..24_usize) {
+        let mut specs = specs;
+        let shut = shut % specs.len();
+        specs[shut].takes = false;
+        let plan = place(&specs, &groups, n, &current);
+        if specs.len() > 1 {
+            prop_assert_eq!(count(&plan, specs[shut].node), 0);
+            let others: Vec<NodeSpec> = specs.iter().filter(|spec| spec.takes).cloned().collect();
             prop_assert_eq!(place(&others, &groups, n, &current), plan);
         }
     }
@@ -139,12 +139,12 @@ proptest! {
     /// Nodes that weigh the same, up to 20, joining one by one, in zones or not; any number of groups.
     #[test]
     fn a_node_that_joins_takes_about_its_share_and_no_more(count in 16..257_usize, most in 1..7_u64, n in 1..4_usize) {
-        let (groups, mut node_specs) = (groups(count), vec![]);
+        let (groups, mut specs) = (groups(count), vec![]);
         let mut plan = Plan::new();
         for node in 1..=20 {
-            node_specs.push(spec(node, node % most, 1));
-            let next = place(&node_specs, &groups, n, &plan);
-            if node_specs.len() > n {
+            specs.push(spec(node, node % most, 1));
+            let next = place(&specs, &groups, n, &plan);
+            if specs.len() > n {
                 let (moves, share) = (moved(&plan, &next), self::count(&next, NodeId(node)));
                 // Its even share rounded up, if rounding or zones give it less.
                 let share = share.max((count * n).div_ceil(node as usize));
@@ -157,17 +157,17 @@ proptest! {
     #[test]
     fn a_node_that_goes_moves_only_its_own(count in 16..257_usize, most in prop_oneof![Just(1_u64), Just(99)], n in 1..4_usize, gone in 0..20_usize, of in 2..20_usize) {
         let groups = groups(count);
-        let mut node_specs: Vec<NodeSpec> = (1..=of as u64).map(|node| spec(node, node % most, 1)).collect();
-        let plan = place(&node_specs, &groups, n, &Plan::new());
-        let gone = node_specs.remove(gone % of).node;
-        let next = place(&node_specs, &groups, n, &plan);
+        let mut specs: Vec<NodeSpec> = (1..=of as u64).map(|node| spec(node, node % most, 1)).collect();
+        let plan = place(&specs, &groups, n, &Plan::new());
+        let gone = specs.remove(gone % of).node;
+        let next = place(&specs, &groups, n, &plan);
         let (its_own, moves) = (self::count(&plan, gone), moved(&plan, &next));
         prop_assert!(moves <= its_own, "{moves} moves for the {its_own} of {gone}");
     }
 
     #[test]
-    fn leaders_are_even_wherever_replicas_are((node_specs, groups, n, current) in planned(), excluded in proptest::collection::btree_set(1..24_u64, 0..4)) {
-        let plan = place(&node_specs, &groups, n, &current);
+    fn leaders_are_even_wherever_replicas_are((specs, groups, n, current) in planned(), excluded in proptest::collection::btree_set(1..24_u64, 0..4)) {
+        let plan = place(&specs, &groups, n, &current);
         let excluded: BTreeSet<NodeId> = excluded.into_iter().map(NodeId).collect();
         let chosen = leaders(&plan, &BTreeMap::new(), &excluded);
         prop_assert_eq!(chosen.keys().collect::<Vec<_>>(), plan.keys().collect::<Vec<_>>());
@@ -188,11 +188,11 @@ proptest! {
 
     #[test]
     fn leaders_on_equal_nodes_are_their_share_rounded(count in 1..100_usize, nodes in 1..20_u64, n in 1..5_usize, current in proptest::collection::vec(1..24_u64, 100)) {
-        let node_specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, 0, 1)).collect();
-        let plan = place(&node_specs, &groups(count), n, &Plan::new());
+        let specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, 0, 1)).collect();
+        let plan = place(&specs, &groups(count), n, &Plan::new());
         let current: BTreeMap<GroupId, NodeId> = groups(count).into_iter().map(|g| (g, NodeId(current[g.0 as usize]))).collect();
         let chosen = leaders(&plan, &current, &BTreeSet::new());
-        let loads = node_specs.iter().map(|spec| chosen.values().filter(|leader| **leader == spec.node).count());
+        let loads = specs.iter().map(|spec| chosen.values().filter(|leader| **leader == spec.node).count());
         let (fewest, most) = fewest_and_most(loads);
         prop_assert!(most - fewest <= 1, "{fewest} to {most}");
     }
@@ -200,8 +200,8 @@ proptest! {
 
 #[test]
 fn a_node_that_comes_back_gets_its_share_of_leaders_and_no_other_leader_changes() {
-    let node_specs: Vec<NodeSpec> = (1..=3).map(|node| spec(node, node, 1)).collect();
-    let plan = place(&node_specs, &groups(17), 3, &Plan::new());
+    let specs: Vec<NodeSpec> = (1..=3).map(|node| spec(node, node, 1)).collect();
+    let plan = place(&specs, &groups(17), 3, &Plan::new());
     let even = leaders(&plan, &BTreeMap::new(), &BTreeSet::new());
     let down = leaders(&plan, &even, &BTreeSet::from([NodeId(2)]));
     assert!(even.iter().all(|(group, leader)| *leader == NodeId(2) || down[group] == *leader), "only its own move");
@@ -229,9 +229,9 @@ fn with_nowhere_to_go_everything_stays() {
 
 #[test]
 fn replication_that_shrinks_takes_away_and_moves_nothing() {
-    let node_specs: Vec<NodeSpec> = (1..=5).map(|node| spec(node, node, 1)).collect();
-    let plan = place(&node_specs, &groups(16), 3, &Plan::new());
-    let next = place(&node_specs, &groups(16), 1, &plan);
+    let specs: Vec<NodeSpec> = (1..=5).map(|node| spec(node, node, 1)).collect();
+    let plan = place(&specs, &groups(16), 3, &Plan::new());
+    let next = place(&specs, &groups(16), 1, &plan);
     assert_eq!(moved(&plan, &next), 0);
     assert!(next.values().all(|on| on.len() == 1));
 }
@@ -241,26 +241,25 @@ fn replication_that_shrinks_takes_away_and_moves_nothing() {
 fn cost() {
     let size = |name: &str, usual: u64| std::env::var(name).ok().and_then(|n| n.parse().ok()).unwrap_or(usual);
     let (nodes, count) = (size("PLACEMENT_NODES", 100), size("PLACEMENT_GROUPS", 1_638));
-    let mut node_specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, node % 7, 1)).collect();
+    let mut specs: Vec<NodeSpec> = (1..=nodes).map(|node| spec(node, node % 7, 1)).collect();
     let groups = groups(count as usize);
-    let timed = |what: &str, node_specs: &[NodeSpec], current: &Plan| {
+    let timed = |what: &str, specs: &[NodeSpec], current: &Plan| {
         let began = std::time::Instant::now();
-        let plan = place(node_specs, &groups, 3, current);
+        let plan = place(specs, &groups, 3, current);
         println!("{what}: {:?}", began.elapsed());
         plan
     };
-    let plan = timed("from nothing", &node_specs, &Plan::new());
-    timed("as it is", &node_specs, &plan);
-    node_specs.push(spec(nodes + 1, 1, 1));
-    let joined = timed("one more", &node_specs, &plan);
-    node_specs.remove(3);
-    let gone = timed("one less", &node_specs, &joined);
-    node_specs.iter_mut().for_each(|spec| spec.weight = 1 + (spec.node.0 % 3) as u32);
-    timed("all weights new", &node_specs, &gone);
+    let plan = timed("from nothing", &specs, &Plan::new());
+    timed("as it is", &specs, &plan);
+    specs.push(spec(nodes + 1, 1, 1));
+    let joined = timed("one more", &specs, &plan);
+    specs.remove(3);
+    let gone = timed("one less", &specs, &joined);
+    specs.iter_mut().for_each(|spec| spec.weight = 1 + (spec.node.0 % 3) as u32);
+    timed("all weights new", &specs, &gone);
     let began = std::time::Instant::now();
     let chosen = leaders(&gone, &BTreeMap::new(), &BTreeSet::new());
     println!("leaders: {:?}", began.elapsed());
-    let (fewest, most) =
-        fewest_and_most(node_specs.iter().map(|s| chosen.values().filter(|node| **node == s.node).count()));
+    let (fewest, most) = fewest_and_most(specs.iter().map(|s| chosen.values().filter(|node| **node == s.node).count()));
     assert!(most - fewest <= 1, "{fewest} to {most}");
 }

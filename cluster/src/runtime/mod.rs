@@ -79,7 +79,7 @@ pub use self::Exclusion as Yield; // TEMPORARY-ALIAS
 pub use self::Exclusions as Yields; // TEMPORARY-ALIAS
 pub use self::GroupHandle as Handle; // TEMPORARY-ALIAS
 pub use self::Leadership as Leading; // TEMPORARY-ALIAS
-pub use self::LogWriter as Writer;
+pub use self::LogWriter as Writer; // TEMPORARY-ALIAS
 pub use self::LoopDriver as Driver; // TEMPORARY-ALIAS
 pub use self::LoopJob as Job; // TEMPORARY-ALIAS
 pub use self::LoopRequest as Ask; // TEMPORARY-ALIAS
@@ -90,4 +90,4 @@ pub use self::RuntimeParts as Parts; // TEMPORARY-ALIAS
 pub use self::SendRequest as SendAsk; // TEMPORARY-ALIAS
 pub use self::SoleReplica as Heir; // TEMPORARY-ALIAS
 pub use self::SurvivingReplica as Survivor; // TEMPORARY-ALIAS
-pub use self::surviving_replicas as survivors; // TEMPORARY-ALIAS // TEMPORARY-ALIAS
+pub use self::surviving_replicas as survivors; // TEMPORARY-ALIAS

@@ -85,7 +85,10 @@ async fn dial_on(shared: &Arc<NetworkState>, peer: &Peer) {
                         // Perhaps only this connection broke, so record no error for the other classes unless the next
                         // dial fails.
                         drop_waiting(shared, peer);
-                        tracing::info!(node = %peer.node, reason = ended.why, "the connection to a peer ended; reconnecting");
+                        tracing::info!(
+                            node = %peer.node, reason = ended.why,
+                            "the connection to a peer ended; reconnecting"
+                        );
                         continue;
                     }
                 }

@@ -79,7 +79,10 @@ pub fn load(path: &Path) -> Result<Secrets, FileError> {
     let mode = about.permissions().mode() & 0o777;
     if mode & 0o077 != 0 {
         let path = path.display();
-        tracing::warn!(%path, mode = %format!("{mode:o}"), "other users of this machine can access the cluster secret; run chmod 600 on the file");
+        tracing::warn!(
+            %path, mode = %format!("{mode:o}"),
+            "other users of this machine can access the cluster secret; run chmod 600 on the file"
+        );
     }
     parse(path, &io::read_to_string(io::Read::take(file, BYTES_MAX)).map_err(read)?)
 }
@@ -131,7 +134,10 @@ pub fn init(folder: &Path, given: Option<&Path>, fresh: Fresh) -> Result<Secrets
             let other = load(given).map(|given| given.current).ok().filter(|given| *given != held.current);
             if let Some(other) = other {
                 let (kept, other, given) = (held.current.key_id(), other.key_id(), given.display());
-                tracing::warn!(%kept, %other, %given, "ignoring --secret-file because the data directory already has a different secret; `commons secret set` changes it");
+                tracing::warn!(
+                    %kept, %other, %given,
+                    "ignoring --secret-file: the data directory has another secret; see `commons secret set`"
+                );
             }
             Ok(held)
         }

@@ -23,26 +23,26 @@ use wire::codec;
 const UNSENT_BYTES_MAX: usize = 256 << 10;
 
 /// Dials when there is a call, and keeps the connection.
-pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut command_receiver: UnboundedReceiver<CallCommand>) {
+pub async fn keep(shared: Arc<NetworkState>, peer: Arc<Peer>, mut inbox: UnboundedReceiver<CallCommand>) {
     let mut pause = RedialPause::default();
     tokio::select! {
         biased;
         () = peer.lifecycle.left() => {}
         () = async {
-            while let Some(command) = command_receiver.recv().await {
+            while let Some(command) = inbox.recv().await {
                 let CallCommand::Call(call) = command else { continue };
                 match open(&shared, &peer, &mut pause).await {
-                    Ok((link, guard)) => CallConnection::run(link, guard, call, &mut command_receiver).await,
+                    Ok((link, guard)) => CallConnection::run(link, guard, call, &mut inbox).await,
                     Err(why) => {
                         call.fail(&why);
-                        fail_all(&mut command_receiver, &why);
+                        fail_all(&mut inbox, &why);
                     }
                 }
             }
         } => {}
     }
-    command_receiver.close();
-    fail_all(&mut command_receiver, "the peer left, or this node stops");
+    inbox.close();
+    fail_all(&mut inbox, "the peer left, or this node stops");
 }
 
 /// After a failed dial, calls fail at once until the next attempt is due.
@@ -77,8 +77,8 @@ async fn open(shared: &NetworkState, peer: &Peer, pause: &mut RedialPause) -> Re
     }
 }
 
-fn fail_all(command_receiver: &mut UnboundedReceiver<CallCommand>, why: &str) {
-    while let Ok(command) = command_receiver.try_recv() {
+fn fail_all(inbox: &mut UnboundedReceiver<CallCommand>, why: &str) {
+    while let Ok(command) = inbox.try_recv() {
         if let CallCommand::Call(call) = command {
             call.fail(why);
         }
@@ -102,15 +102,10 @@ struct CallConnection {
 
 impl CallConnection {
     /// Runs an open connection until it ends, then fails the calls that are still waiting.
-    async fn run(
-        link: Link,
-        guard: ConnectionGuard,
-        first: Call,
-        command_receiver: &mut UnboundedReceiver<CallCommand>,
-    ) {
+    async fn run(link: Link, guard: ConnectionGuard, first: Call, inbox: &mut UnboundedReceiver<CallCommand>) {
         let mut connection = CallConnection { link, sent: BTreeMap::new(), away: false };
         connection.put(CallCommand::Call(first));
-        let why = match connection.until_broken(guard, command_receiver).await {
+        let why = match connection.until_broken(guard, inbox).await {
             Ok(why) => why.to_string(),
             Err(broken) => broken.to_string(),
         };
@@ -125,7 +120,7 @@ impl CallConnection {
     async fn until_broken(
         &mut self,
         mut guard: ConnectionGuard,
-        command_receiver: &mut UnboundedReceiver<CallCommand>,
+        inbox: &mut UnboundedReceiver<CallCommand>,
     ) -> Result<&'static str, LinkError> {
         loop {
             // After the secret is replaced, no new call is sent, and the connection ends with the last response.
@@ -140,13 +135,13 @@ impl CallConnection {
             tokio::select! {
                 biased;
                 why = guard.ended() => return Ok(why),
-                Some(command) = command_receiver.recv(), if capacity || self.away => {
+                Some(command) = inbox.recv(), if capacity || self.away => {
                     match command {
                         CallCommand::Call(call) if self.away => call.fail("that node stops"),
                         command => self.put(command),
                     }
                     // Further queued commands go into the same write.
-                    while !self.away && self.link.unsent() < UNSENT_BYTES_MAX && let Ok(command) = command_receiver.try_recv() {
+                    while !self.away && self.link.unsent() < UNSENT_BYTES_MAX && let Ok(command) = inbox.try_recv() {
                         self.put(command);
                     }
                 }

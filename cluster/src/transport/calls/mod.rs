@@ -65,12 +65,9 @@ impl SendState {
 impl Calls {
     /// Creates a client that allows this many calls and bytes in flight.
     pub fn new(calls: usize, bytes: usize) -> (Calls, UnboundedReceiver<CallCommand>) {
-        let (commands, command_receiver) = unbounded_channel();
+        let (commands, inbox) = unbounded_channel();
         let semaphore = |permits: usize| Arc::new(Semaphore::new(permits.min(Semaphore::MAX_PERMITS)));
-        (
-            Calls { commands, next: AtomicU64::new(1), capacity: semaphore(calls), bytes: semaphore(bytes) },
-            command_receiver,
-        )
+        (Calls { commands, next: AtomicU64::new(1), capacity: semaphore(calls), bytes: semaphore(bytes) }, inbox)
     }
 
     /// Makes a call. Dropping the future cancels it.

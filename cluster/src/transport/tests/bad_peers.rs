@@ -129,7 +129,8 @@ proptest! {
             let node = alone(limits).await;
             let (far, near) = duplex(1 << 16);
             let stranger = async {
-                let class = [ConnectionClass::OneShot, ConnectionClass::Raft, ConnectionClass::Calls, ConnectionClass::Snapshot][class];
+                use ConnectionClass::{Calls, OneShot, Raft, Snapshot};
+                let class = [OneShot, Raft, Calls, Snapshot][class];
                 let mut link = dialled(far, class).await;
                 for (kind, what, id, time_left_ms, length) in frames {
                     let Some(kind) = Kind::from_byte(kind) else { continue };
