@@ -169,7 +169,7 @@ mod tests {
         let (one, two) = (stranger("n1:7070"), stranger("n2:7070"));
         assert!(is_locked_out(2, &[one.clone(), two.clone()]));
         assert!(!is_locked_out(0, &[]));
-        // One of them still trusts this node, or is only down; or it is a stranger that dials.
+        // One of them still trusts this node or is only down, or the rejected peer dialled us.
         assert!(!is_locked_out(2, std::slice::from_ref(&one)));
         assert!(!is_locked_out(2, &[one.clone(), stranger("10.0.0.1")]));
         assert!(!is_locked_out(2, &[one.clone(), refused("n2:7070", Rejection::Joining, 1)]));

@@ -77,6 +77,6 @@ impl ReplicaCell {
 
 impl std::fmt::Debug for ReplicaCell {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Slot").field("store", &self.get()).finish_non_exhaustive()
+        f.debug_struct("ReplicaCell").field("store", &self.get()).finish_non_exhaustive()
     }
 }

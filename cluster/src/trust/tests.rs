@@ -73,7 +73,7 @@ async fn a_stranger_gets_no_connection() {
 
 #[tokio::test]
 async fn the_server_checks_by_itself() {
-    // A stranger that trusts our authority, yet shows a certificate of its own.
+    // A peer that trusts our authority, but presents a certificate from another.
     let (ours, theirs) = (keyring(), keyring());
     let mut config = ClientConfig::clone(&outsider(&ours.ca_pem(), alpn::NODE));
     config.client_auth_cert_resolver = theirs.node_client().client_auth_cert_resolver.clone();

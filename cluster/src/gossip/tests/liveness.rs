@@ -30,7 +30,7 @@ fn update_liveness() -> FailureDetector {
     FailureDetector::new(id(1, 5, 0), TUNING)
 }
 
-/// So many ticks in which these lives beat; their heartbeats rise from `from`.
+/// Runs some ticks in which these instances send heartbeats, which rise from `from`.
 fn beat(detector: &mut FailureDetector, ids: &[InstanceId], from: u64, ticks: u64) {
     for tick in 0..ticks {
         detector.poll(TICK, ids.iter().map(|id| heard(*id, from + tick)));
@@ -171,7 +171,7 @@ fn a_twin_is_told_of_and_not_seen_as_another() {
 fn a_hundred_lives_of_a_node_leave_no_more_than_chitchat_holds() {
     let mut detector = update_liveness();
     for life in 1..=100 {
-        // chitchat knows the life before until it has been silent for a while.
+        // chitchat keeps the previous incarnation until it has been silent for a while.
         let (now, before) = (id(2, life, 0), id(2, life - 1, 0));
         for tick in 0..2 * u64::from(SUSPECT) {
             detector.poll(TICK, [heard(now, 1 + tick), heard(before, 2 * u64::from(SUSPECT))]);

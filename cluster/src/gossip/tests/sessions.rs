@@ -18,7 +18,7 @@ fn keys(keys: &[(u32, u8)]) -> Keys {
     Arc::new(move || keys.clone())
 }
 
-/// A life of a node; its token is made of node and life, unless it is a copy.
+/// A session of one incarnation. Its token derives from node and incarnation, unless it is a copy.
 fn life(node: u64, incarnation: u64) -> Session {
     copy(node, incarnation, 0)
 }
@@ -75,7 +75,7 @@ fn a_hello_is_smaller_than_what_it_answers_and_is_itself_never_answered() {
     let first = say(&mut a, 2, "a message of chitchat");
     let (_, hello) = answer(observe(&mut b, 1, &first));
     assert!(hello.len() < first.len());
-    // To a later life of a, that hello is old: nothing follows from it.
+    // A later incarnation of a ignores that hello as stale.
     let mut later = life(1, 2);
     assert_eq!(observe(&mut later, 2, &hello), Ok(Incoming::Stale));
 }

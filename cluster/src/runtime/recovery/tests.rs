@@ -116,7 +116,7 @@ fn a_replica_without_rows_is_none_and_one_without_its_state_is_damage() {
     assert!(damaged(|log| log.entries[5].data = b("no change")));
 }
 
-/// The node that holds the heirs opens, leads both groups and takes writes, and says so again after a crash.
+/// A node opens the recovered replicas, leads both groups and accepts writes, also after a crash.
 #[test]
 fn heirs_lead_alone() {
     let (engine, recovered) = lost();

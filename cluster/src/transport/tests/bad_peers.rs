@@ -116,7 +116,7 @@ async fn one_id_is_one_call() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
-    /// On every lane, behind a good hello: bytes drawn at random, and frames with random fields.
+    /// Sends random bytes and frames with random fields after a valid hello, on every class of connection.
     #[test]
     fn whatever_a_peer_sends_the_node_serves_on(
         class in 0..4_usize,

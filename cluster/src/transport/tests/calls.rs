@@ -128,7 +128,7 @@ async fn so_are_more_bytes() {
     assert!(refused(one.call(two.id, ECHO, vec![0; 300]).await).is(&reasons::OVERLOADED));
     assert_eq!(one.call(two.id, ECHO, vec![0; 200]).await.unwrap().len(), 200);
     drop(held);
-    // The room is free again once the lane has cancelled the call, not sooner.
+    // The permit is released only when the connection has cancelled the call.
     while two.event().await != Event::Dropped {}
     assert_eq!(one.call(two.id, ECHO, vec![0; 300]).await.unwrap().len(), 300);
 }

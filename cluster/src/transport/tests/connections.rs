@@ -123,7 +123,7 @@ async fn a_newer_life_ends_what_its_older_one_left_open() {
     // The older one hangs, and its connections with it; the newer one says hello.
     let newer = Node::start(&testbed, me(2, 2), Limits::default()).await;
     assert_eq!(newer.call(one.id, ECHO, "here").await.unwrap(), "here");
-    // In either order: the older life's call is worked for no longer.
+    // In either order, the older incarnation's call is cancelled.
     let events = [one.event().await, one.event().await];
     assert!(events.contains(&Event::Dropped) && events.contains(&Event::Called(NodeId(2), ECHO)), "{events:?}");
     assert!(matches!(call.await, Err(crate::transport::CallError::Lost(_))));
@@ -146,7 +146,7 @@ async fn a_peer_that_falls_silent_is_dialled_anew_and_its_calls_are_given_up() {
     let brief =
         Limits { silence: Duration::from_millis(400), keep_alive: Duration::from_millis(50), ..Limits::default() };
     let one = Node::start(&testbed, me(1, 1), brief).await;
-    // It says hello on every lane, and then nothing.
+    // The peer completes the handshake on every connection, and then stays silent.
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     testbed.set(2, listener.local_addr().unwrap());
     let half_open = tokio::spawn(async move {

@@ -41,7 +41,7 @@ type Answer = Result<Bytes, super::CallError>;
 
 const NO: Reason = Reason::forbidden("no");
 
-/// How long a node's thread of lane 1 stands still when it gets a frame `stall`.
+/// How long a node's Raft thread stalls when it gets the frame `stall`.
 const STALL: Duration = Duration::from_millis(1500);
 
 /// What reached a node.

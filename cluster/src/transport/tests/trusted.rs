@@ -7,7 +7,7 @@ use rustls::pki_types::{CertificateDer, pem::PemObject};
 use rustls::{ClientConfig, RootCertStore};
 use tokio_rustls::{TlsAcceptor, TlsConnector};
 
-/// A node with its doors, over TLS.
+/// A node that listens over TLS.
 async fn node(
     testbed: &TestCluster,
     me: Me,
