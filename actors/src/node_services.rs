@@ -29,7 +29,8 @@ pub struct NodeConfig {
 
 /// The timeout of one attempt to lease a worker number, and the wait between attempts while the node has none.
 const LEASE_ATTEMPT: Duration = Duration::from_secs(2);
-/// For this long after start-up, a missing worker number is no cause for a warning: the cluster may be electing leaders.
+/// For this long after start-up, a missing worker number is no cause for a warning: the cluster may be electing
+/// leaders.
 const STARTUP_GRACE: Duration = Duration::from_secs(30);
 
 pub(crate) struct LocalNodeServices {

@@ -91,7 +91,7 @@ pub fn service() -> Service {
         })
         .command(|tx, _: BoomRequest| {
             bump(tx, 1000)?;
-            // A panic that nobody prints.
+            // This panics without printing a message.
             std::panic::resume_unwind(Box::new("boom"))
         })
         .command(|tx, req: BigRequest| {

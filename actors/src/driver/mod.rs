@@ -154,7 +154,7 @@ impl ShardDriver {
                 ShardEvent::Ended(outcome) => self.on_outcome(outcome),
                 ShardEvent::Delivery(DeliveryOutcome { to, ack }) => {
                     if let Some(blocked_by) = ack.as_ref().and_then(|ack| ack.blocked_by.as_ref()) {
-                        tracing::debug!(to = to.service, group = to.group.0, %blocked_by, "message delivery is blocked");
+                        tracing::debug!(to = to.service, group = to.group.0, %blocked_by, "delivery is blocked");
                     }
                     self.shard.on_ack(&to, ack.as_ref());
                 }

@@ -1,7 +1,8 @@
 //! Runs commands and reads on this node's replicas.
 //!
-//! A command goes into the mailbox of its shard, which requires this node to lead the group. A read sees one linearizable
-//! snapshot of one group's rows (P3, P4), or, if the call sets `stale_ok`, whatever the replica has applied.
+//! A command goes into the mailbox of its shard, which requires this node to lead the group. A read sees one
+//! linearizable snapshot of one group's rows (P3, P4), or, if the call sets `stale_ok`, whatever the replica has
+//! applied.
 
 use super::view::{ClusterView, no_leader};
 use crate::actor::mailbox::Pushed;
@@ -150,7 +151,8 @@ impl LocalGroups {
         let now = self.clock.now();
         let read_rows = || {
             let found = catch_panic(call, || read_snapshot(&store, call.endpoint.service, now, &reader));
-            // A replica that was removed during the read may have lost its rows, and its successor may not have them yet.
+            // A replica that was removed during the read may have lost its rows, and its successor may not have them
+            // yet.
             let is_same_replica = entry.rows.get().is_some_and(|current| current.replica() == store.replica());
             if is_same_replica { found } else { Err(no_leader()) }
         };

@@ -240,7 +240,8 @@ impl Scatter {
     }
 }
 
-/// Drops the lines that cannot be on the page, so that they are not sent. A page holds at most `limit` lines of all groups.
+/// Drops the lines that cannot be on the page, so that they are not sent. A page holds at most `limit` lines of all
+/// groups.
 pub(crate) fn trim_lines(attempts: &mut [(GroupId, Attempt)], limit: usize, order: Order) {
     fn part((_, attempt): &mut (GroupId, Attempt)) -> Option<&mut sdk::runtime::Part> {
         match attempt {

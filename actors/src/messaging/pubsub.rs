@@ -1,10 +1,10 @@
 //! In-memory publish-subscribe across the cluster. A publication reaches the current subscribers, and is not stored.
 //!
-//! There is no shared table of subscriptions. A node that receives a publication for which it has no subscriber says so,
-//! and the publisher then *mutes* that node and topic for [`MUTE_TIME`]. If a subscriber appears in that time, its node
-//! notifies the publishers that muted it, and the subscription is live once they have responded or their mutes have
-//! expired. So a publication costs one frame for each node with a subscriber, a subscriber misses nothing that is published
-//! after it is live, and nodes that join, leave or are cut off need no special handling.
+//! There is no shared table of subscriptions. A node that receives a publication for which it has no subscriber says
+//! so, and the publisher then *mutes* that node and topic for [`MUTE_TIME`]. If a subscriber appears in that time, its
+//! node notifies the publishers that muted it, and the subscription is live once they have responded or their mutes
+//! have expired. So a publication costs one frame for each node with a subscriber, a subscriber misses nothing that is
+//! published after it is live, and nodes that join, leave or are cut off need no special handling.
 
 use crate::clock::monotonic_now;
 use crate::groups::view::ClusterView;

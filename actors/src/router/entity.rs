@@ -195,7 +195,8 @@ impl EntityRouter {
         }
     }
 
-    /// Makes one attempt on this node. A read that is not confirmed by `until` fails, so that another node can be tried.
+    /// Makes one attempt on this node. A read that is not confirmed by `until` fails, so that another node can be
+    /// tried.
     pub(super) async fn run_local(&self, target: &EntityCall<'_>, until: Instant) -> Result<EntityReply, Failure> {
         let EntityCall { service, call, entity, group, run } = target;
         self.hot.record(&call.endpoint, &call.account, entity, monotonic_now());

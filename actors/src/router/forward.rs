@@ -1,7 +1,7 @@
 //! Forwards calls for services that this node does not run (`commons start --services`).
 //!
-//! This applies only to endpoints that belong to no entity. The call goes to the least loaded node that runs the service,
-//! which runs it or rejects it, and never forwards it again.
+//! This applies only to endpoints that belong to no entity. The call goes to the least loaded node that runs the
+//! service, which runs it or rejects it, and never forwards it again.
 
 use super::streams::RemoteStream;
 use crate::call::{Answer, Call};

@@ -72,8 +72,8 @@ impl Handlers {
         reply
     }
 
-    /// Returns once the stream is live. Its code runs until it returns, or until shortly after its reader has gone. The last
-    /// item may be an error.
+    /// Returns once the stream is live. Its code runs until it returns, or until shortly after its reader has gone. The
+    /// last item may be an error.
     async fn start_stream(&self, router: &Router, call: Call, run: &RunStream) -> Result<RawItems, Error> {
         let (sink, mut items) = pipe(STREAM_BUFFER);
         let (id, deadline, error_sink) = (call.endpoint.id(), call.deadline, sink.again());
@@ -148,8 +148,8 @@ impl HandlerCaller {
         match &self.request_id {
             _ if self.router.parts.cluster.env.has(Mutant::NoInnerIds) => RequestId::None,
             RequestId::None => RequestId::None,
-            // A client's id never contains a space, so it cannot equal one of these. An id that is derived from a session
-            // starts with the space, so that no client's id is its prefix.
+            // A client's id never contains a space, so it cannot equal one of these. An id that is derived from a
+            // session starts with the space, so that no client's id is its prefix.
             RequestId::Caller(id) => RequestId::Caller(format!("{id} {n}")),
             RequestId::Session { client, n: outer, .. } => RequestId::Caller(format!(" {client:032x} {outer} {n}")),
         }

@@ -23,7 +23,8 @@ use wire::ids::{GroupId, ReplicaId};
 
 /// How long a replica is trusted after a linearizable read.
 const TRUST_TIME: Duration = Duration::from_secs(10);
-/// How many live queries may wait on other nodes at once, so that other calls can still use the connections. The rest poll.
+/// How many live queries may wait on other nodes at once, so that other calls can still use the connections. The rest
+/// poll.
 const REMOTE_MAX: usize = 1024;
 
 /// The replicas on which one stream has made a linearizable read, and when it did.

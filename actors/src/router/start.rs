@@ -67,8 +67,8 @@ impl StartError {
 impl Router {
     /// Starts the router and its supervisors.
     ///
-    /// `groups` holds all of the cluster's groups, wherever their replicas are. `meta` may change while the router runs,
-    /// except for what is fixed when a cluster is created. `key` is the cluster's key.
+    /// `groups` holds all of the cluster's groups, wherever their replicas are. `meta` may change while the router
+    /// runs, except for what is fixed when a cluster is created. `key` is the cluster's key.
     pub async fn start(
         services: Vec<Service>,
         groups: BTreeMap<GroupId, GroupEntry>,

@@ -1,7 +1,7 @@
 //! Streams whose code runs on one node while their reader is on another.
 //!
-//! The reader's node ([`RemoteStream`]) fetches items from the hosting node ([`HostedStreams`]) in small batches. A slow
-//! reader fetches rarely, so the stream's code feels the same backpressure as it would locally.
+//! The reader's node ([`RemoteStream`]) fetches items from the hosting node ([`HostedStreams`]) in small batches. A
+//! slow reader fetches rarely, so the stream's code feels the same backpressure as it would locally.
 
 use crate::clock::monotonic_now;
 use crate::groups::view::ClusterView;

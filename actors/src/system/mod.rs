@@ -1,6 +1,7 @@
 //! The system service `_`: endpoints that the runtime implements itself.
 //!
-//! Each module holds the API types of its endpoints, the code that coordinates a call, and the part that runs on each group.
+//! Each module holds the API types of its endpoints, the code that coordinates a call, and the part that runs on each
+//! group.
 //!
 //! | module | endpoints |
 //! |---|---|

@@ -1,7 +1,7 @@
 //! `_.Outcome`: what happened to the calls that were made under one request id (P6).
 //!
-//! The answer is assembled from the idempotency records in all groups. With `fence`, a *tombstone* for the id is written
-//! first, which stops any call under it that has not run yet, so that the answer is final.
+//! The answer is assembled from the idempotency records in all groups. With `fence`, a *tombstone* for the id is
+//! written first, which stops any call under it that has not run yet, so that the answer is final.
 
 use super::{System, peer_call, shard_call};
 use crate::call::Call;
@@ -115,7 +115,8 @@ fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) 
             let strict = (known.response_to_json)(&bytes)?;
             (Fit::of(&(known.response)()).show(strict), Value::Null)
         }
-        // Either this binary lacks the endpoint, or the reply is a secret meant only for a handler, such as a password hash.
+        // Either this binary lacks the endpoint, or the reply is a secret meant only for a handler, such as a password
+        // hash.
         (Ok(_), _) => (Value::Null, Value::Null),
         (Err(error), _) => (Value::Null, serde_json::to_value(error).unwrap_or_default()),
     };
@@ -144,8 +145,8 @@ async fn serve(
     system.scatter.respond(system.scatter.serve(operation, &call, groups).await, running)
 }
 
-/// Writes the id's tombstone through every shard of a group that could run such a call. A call that the shard ran earlier
-/// has its record, and a later one finds the tombstone.
+/// Writes the id's tombstone through every shard of a group that could run such a call. A call that the shard ran
+/// earlier has its record, and a later one finds the tombstone.
 struct Fence<'a>(&'a System);
 
 impl GroupOperation for Fence<'_> {
@@ -192,7 +193,8 @@ impl GroupOperation for ReadRecords<'_> {
     fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
         Box::pin(async move {
             let System { cluster, local, .. } = self.0;
-            // By a clock that is a day ahead every record has expired, and a finished call would be reported as not seen.
+            // By a clock that is a day ahead every record has expired, and a finished call would be reported as not
+            // seen.
             cluster.check_clock()?;
             let request: OutcomeRequest = decode(&call.body)?;
             // The records of the id itself, and those of the calls that a handler made under it.

@@ -1,7 +1,7 @@
 //! `_.Parked`, `_.RetryParked` and `_.DropParked`: list, resend and drop parked messages (P7, P8).
 //!
-//! A *parked* message is a dead letter: its receiver rejected it, and there was no caller or undo to report that to. These
-//! endpoints are for operators, because they cover all accounts.
+//! A *parked* message is a dead letter: its receiver rejected it, and there was no caller or undo to report that to.
+//! These endpoints are for operators, because they cover all accounts.
 
 use super::{LIMIT, PAGE_MAX, System, page_size, peer_call, shard_call};
 use crate::call::Call;
@@ -205,7 +205,8 @@ pub(crate) async fn serve_unpark(
     system.scatter.respond(system.scatter.serve(&UnparkMessages { system, action }, &call, groups).await, false)
 }
 
-/// Resends or drops those of the named messages that are in one group. Repeating it is safe, because it deletes their rows.
+/// Resends or drops those of the named messages that are in one group. Repeating it is safe, because it deletes their
+/// rows.
 struct UnparkMessages<'a> {
     system: &'a System,
     action: Unpark,

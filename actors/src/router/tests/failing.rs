@@ -56,7 +56,7 @@ async fn p2_an_actor_that_fails_is_replaced_and_what_it_answered_is_there() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn overload_is_refused_at_once_and_the_rest_is_done() {
     let test_node = TestNode::start().await;
-    // The view of a new shard cannot open while the disk stands still, so everything waits in its mailbox.
+    // A new shard cannot open while the disk is blocked, so everything waits in its mailbox.
     test_node.syncs.close();
     let wanted = ENTITY_MAX + 50;
     let calls: Vec<_> = (0..wanted)

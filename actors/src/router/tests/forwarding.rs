@@ -100,7 +100,7 @@ async fn a_failover_is_waited_out_and_the_call_is_done_once() {
                 }
             }
         });
-        // It asks around until somebody leads.
+        // It tries the other nodes until one of them leads.
         cluster.sent_at_least(4).await;
         cluster.lead(3);
         assert_eq!(call.await.unwrap().unwrap().count, 1 + round);
@@ -142,7 +142,7 @@ async fn what_was_lost_is_asked_again_under_an_id_and_never_without() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_call_that_may_have_run_is_never_reported_as_not_run() {
     let cluster = Cluster::start().await;
-    // It runs, its answer is lost, and nobody leads any more.
+    // The call runs, its response is lost, and then the group has no leader.
     cluster.next(1, [vec![Fate::AnswerLost], vec![Fate::NotSent; 10_000]].concat());
     cluster.next(3, [Fate::NotSent; 10_000]);
     let soon = Instant::now() + Duration::from_secs(2);
@@ -189,7 +189,7 @@ async fn replicas_that_move_are_found_where_they_are_now() {
     meta.topology.version += 1;
     cluster.meta.send(std::sync::Arc::new(meta)).unwrap();
     assert_eq!(cluster.routers[&3].meta().topology.version, 2);
-    // What it remembers is wrong by now, and nobody else is known to hold the group.
+    // Its hint is out of date, and it knows no other node with a replica.
     cluster.lead(2);
     let error = cluster.refusal_at(3, bump("e", 1)).await;
     assert!(error.is(&reasons::NO_LEADER) && error.outcome == Outcome::NotRun, "{error:?}");
@@ -257,7 +257,7 @@ async fn worker_numbers_come_from_who_leads_meta() {
 async fn a_hint_that_names_this_node_is_ignored() {
     let cluster = Cluster::start().await;
     cluster.lead(3);
-    // The first hears from the third, and remembers it.
+    // The first node gets its answer from the third, and remembers that as a hint.
     assert_eq!(cluster.at(1, bump("e", 1)).await.unwrap().count, 1);
     cluster.lead(2);
     (1..=3).filter(|node| *node != 2).for_each(|node| cluster.blind(node));

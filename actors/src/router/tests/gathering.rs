@@ -119,7 +119,7 @@ mod later {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn binaries_of_two_versions_interoperate() {
-    // The first node's program is the later one.
+    // The first node runs the later version.
     let program = |node| if node == 1 { later::service() } else { service() };
     let cluster = Cluster::of(apart, program).await;
     cluster.lead_some(2, |group| group.0 == 3);

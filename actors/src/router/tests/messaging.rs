@@ -41,7 +41,7 @@ async fn p9_a_transfer_has_arrived_or_is_undone_when_its_caller_gets_the_reply()
 async fn p9_a_caller_that_times_out_learns_that_it_ran_and_gets_the_reply_later() {
     let cluster = Cluster::start().await;
     cluster.at(1, bump("a", 10)).await.unwrap();
-    // Of another group than `a`, which nobody leads for a while.
+    // The receiver is in another group than `a`, and that group has no leader for a while.
     let topology = cluster.routers[&1].meta().topology.clone();
     let of = |entity: &str| topology.group_of("alice", "kit", entity);
     let to = (0..).map(|n| format!("b{n}")).find(|name| of(name) != of("a")).unwrap();

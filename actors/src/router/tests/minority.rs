@@ -26,7 +26,7 @@ async fn p22_a_node_cut_off_refuses_at_once_and_sends_nothing() {
         assert!(error.outcome == Outcome::NotRun && error.retry_after_ms > 0, "{error:?}");
     }
     assert_eq!(cluster.sent(), []);
-    // Nobody else is refused.
+    // Calls through other nodes still succeed.
     assert_eq!(cluster.at(3, bump("e", 1)).await.unwrap().count, 2);
     // Nor is what the node leads: its group has its quorum, whatever became of other nodes.
     cluster.lead(2);

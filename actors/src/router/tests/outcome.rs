@@ -66,7 +66,7 @@ async fn p6_only_a_fence_makes_not_seen_definite() {
     let error = test_node.call_once(TwiceRequest { entity: "e0".into(), by: 1 }, "late").await.unwrap_err();
     assert!(error.is(&reasons::ID_GIVEN_UP), "{error:?}");
     assert_eq!(test_node.count("alice", "e0").await, 0);
-    // Other ids and accounts go on, and what was done before is told again.
+    // Other ids and accounts are not affected, and earlier calls are still reported.
     assert_eq!(test_node.call_once(bump("e0", 1), "later").await.unwrap().count, 1);
     let response = ask(&test_node, "alice", "done", true).await;
     assert_eq!((response.state.as_str(), response.calls.len()), ("done", 1));

@@ -39,10 +39,10 @@ async fn every_kind_is_answered_through_a_node_that_runs_none() {
     let cluster = run_on(&[3]).await;
     assert_eq!(cluster.at(2, echo()).await.unwrap().text, "hi");
     assert_eq!(cluster.sent(), [(2, 3)]);
-    // The handler runs on the third, what it calls where it is led.
+    // The handler runs on the third node, and its calls run on the leader.
     assert_eq!(cluster.at(2, TwiceRequest { entity: "e".into(), by: 5 }).await.unwrap().count, 105);
     assert_eq!(cluster.sent(), [(2, 3), (3, 1), (3, 1)]);
-    // Rows are everywhere: a query asks nobody, a command only its leader.
+    // Every node has the rows, so a query stays local and a command goes only to its leader.
     assert_eq!(cluster.count(2, "e").await, 105);
     assert_eq!(cluster.at(2, bump("e", 1)).await.unwrap().count, 106);
     assert_eq!(cluster.at(2, AllRequest::default()).await.unwrap().names, ["e"]);
@@ -96,7 +96,7 @@ async fn a_handler_whose_node_dies_runs_again_under_its_id_and_counts_once() {
         let twice = || TwiceRequest { entity: "e".into(), by: 5 };
         assert_eq!(cluster.once_at(2, twice(), "k").await.unwrap().count, 105);
         assert_eq!(cluster.count(2, "e").await, 105);
-        // Without an id nobody knows.
+        // Without a request id the outcome is unknown.
         cluster.next(1, [fate]);
         cluster.next(3, [fate]);
         let error = cluster.at(2, twice()).await.unwrap_err();

@@ -79,7 +79,7 @@ async fn a_job_that_fails_goes_on_and_repeats_nothing() {
     for to in &to {
         assert_eq!(test_node.count("alice", to).await, 1, "{to}");
     }
-    // Nobody calls one from outside.
+    // A job cannot be called from outside.
     let refused = test_node.call(ChoreRequest { entity: "a".into(), to }).await.unwrap_err();
     assert_eq!((refused.code, ChoreRequest::INTERNAL), (404, true));
     test_node.call(bump("a", 0)).await.unwrap();

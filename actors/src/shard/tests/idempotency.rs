@@ -86,7 +86,7 @@ fn p5_a_retry_waits_and_is_never_reported_as_not_run() {
     let (copy, mut second) = fixture.command(&bump("e", 1), caller("k"));
     let Some(Step::Propose { entry, replies, .. }) = fixture.run([copy]).pop() else { panic!() };
     assert!(second.try_recv().is_err());
-    // The first is applied, the empty entry behind it is not: the call ran, whatever became of its copy.
+    // The first is applied, and the empty entry after it is not. The call ran, whatever happened to its retry.
     fixture.settle(first, Settled::Applied);
     fixture.settle(Proposed { entry, replies }, Settled::NotRun);
     assert_eq!(reply_of::<BumpRequest>(second).unwrap().unwrap_err().outcome, Outcome::Unknown);

@@ -29,7 +29,7 @@ pub struct World {
     /// The batches in flight, in no order.
     batches: Vec<MessageBatch>,
     acks: Vec<Delivery>,
-    reply_of: (Sender<Delivery>, Receiver<Delivery>),
+    deliveries: (Sender<Delivery>, Receiver<Delivery>),
     pub random: SmallRng,
 }
 
@@ -51,7 +51,7 @@ impl World {
             proposed: (0..GROUPS).map(|_| VecDeque::new()).collect(),
             batches: vec![],
             acks: vec![],
-            reply_of: channel(),
+            deliveries: channel(),
             random: SmallRng::seed_from_u64(seed),
         }
     }
@@ -81,7 +81,7 @@ impl World {
         self.batches.extend(shard.take_batches(rows).unwrap().into_iter().map(|(parcel, _)| parcel));
     }
 
-    /// Another leader: what was proposed is applied up to some point, the rest never is.
+    /// Changes the leader. The proposals are applied up to some point, and the rest are lost.
     fn depose(&mut self, at: usize) {
         for proposed in std::mem::take(&mut self.proposed[at]) {
             let how = if self.random.random_bool(0.5) { Settled::NotRun } else { Settled::Unknown };
@@ -93,7 +93,7 @@ impl World {
     }
 
     fn deliver(&mut self, parcel: &MessageBatch) {
-        let (to, copy) = (self.reply_of.0.clone(), parcel.clone());
+        let (to, copy) = (self.deliveries.0.clone(), parcel.clone());
         let reply = Box::new(move |ack| to.send((copy, ack)).unwrap());
         self.run(
             parcel.to.group.0 as usize - 1,
@@ -105,7 +105,7 @@ impl World {
     /// Takes one random step. With `faults` the step may be a fault.
     pub fn step(&mut self, faults: bool) {
         let at = self.random.random_range(0..GROUPS as usize);
-        self.acks.extend(self.reply_of.1.try_iter());
+        self.acks.extend(self.deliveries.1.try_iter());
         match self.random.random_range(0..if faults { 12 } else { 8 }) {
             0..3 => self.apply(at),
             3..6 if !self.batches.is_empty() => {
@@ -169,8 +169,8 @@ impl World {
                     Some(Ok(Err(_))) | None => self.ask(sent),
                 }
             }
-            // What receivers have said by now is still on its way.
-            self.acks.extend(self.reply_of.1.try_iter());
+            // The acknowledgements that receivers have sent so far are still in flight.
+            self.acks.extend(self.deliveries.1.try_iter());
             let quiet = self.batches.is_empty() && self.acks.is_empty() && self.proposed.iter().all(|p| p.is_empty());
             if quiet && replies.iter().all(Option::is_some) {
                 break;
@@ -233,13 +233,13 @@ fn every_transfer_arrives_once_or_is_undone_and_its_caller_learns_which() {
             (0..10).for_each(|_| world.step(true));
         }
         (0..200).for_each(|_| world.step(true));
-        let reply_of = world.heal(&mut sent);
+        let replies = world.heal(&mut sent);
         let mut want: Vec<i64> = NAMES.iter().map(|_| 100).collect();
         let place = |name: &str| NAMES.iter().position(|known| *known == name).unwrap();
-        for (sent, reply_of) in sent.iter().zip(&reply_of) {
+        for (sent, reply) in sent.iter().zip(&replies) {
             let GiveRequest { entity, to, by, then } = &sent.request;
             let last = if then.is_empty() { to } else { then };
-            match reply_of {
+            match reply {
                 Ok(_) => {
                     want[place(entity)] -= by;
                     want[place(last)] += by;

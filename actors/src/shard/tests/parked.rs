@@ -76,7 +76,7 @@ fn a_retry_is_a_new_message_and_is_parked_again_if_it_is_refused_again() {
     world.heal(&mut []);
     let (first, _) = parked(&world).pop().unwrap();
     assert!(first.to_string().starts_with("kit."), "{first}");
-    // Asked twice in one entry, and once more behind it: sent once.
+    // It is requested twice in one entry and once more afterwards, and is sent once.
     let (one, first_answer) = command(&world, &first, Unpark::Retry);
     let (two, late) = command(&world, &first, Unpark::Retry);
     world.run(group_of("shut"), vec![one, two], vec![]);
@@ -161,7 +161,7 @@ fn a_page_goes_on_where_the_one_before_ended() {
     assert_eq!((page(None, "bob", 33, LIMIT.bytes).0.len(), page(None, "alic", 33, LIMIT.bytes).0.len()), (0, 0));
     let (small, more) = page(None, "", 33, 1);
     assert!(small.len() == 1 && more, "one at least, however few bytes are wanted");
-    // Of another group the same key comes behind the cursor, or did before it.
+    // The same key in another group sorts either after the cursor or before it.
     let other = |group| {
         let wanted = ParkedFilter { service: "kit", account: "", after: seen.first(), limit: LIMIT };
         find_parked(&world.shards[at].rows, group, &wanted).unwrap().0.len()

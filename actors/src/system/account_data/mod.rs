@@ -1,7 +1,8 @@
 //! `_.Stored`, `_.Erase`, `_.Export` and `_.Import`: measure, delete, export and import all data of an account.
 //!
-//! They are for operators, because they can name any account. The node that receives the call takes each group through the
-//! task in small *steps*, so that other accounts' calls run in between and a new leader continues where the last one stopped.
+//! They are for operators, because they can name any account. The node that receives the call takes each group through
+//! the task in small *steps*, so that other accounts' calls run in between and a new leader continues where the last
+//! one stopped.
 
 mod api;
 mod read;
@@ -164,7 +165,8 @@ impl<'a> AccountTasks<'a> {
         Ok(ImportResponse { taken: self.run(tasks).await.map_err(partly_done)?.taken })
     }
 
-    /// A key may be imported only into an empty service, because it could not decrypt what the account has there already.
+    /// A key may be imported only into an empty service, because it could not decrypt what the account has there
+    /// already.
     async fn check_key(&self, request: &ImportRequest) -> Result<(), Error> {
         let ImportRequest { account, service, key, rows, dry_run } = request;
         if decode::<AccountKey>(&key.0).is_err() || !rows.is_empty() {
@@ -176,7 +178,8 @@ impl<'a> AccountTasks<'a> {
         Ok(())
     }
 
-    /// Counts twice, because a rejected message changes no row and its undo may start in a group that was already counted.
+    /// Counts twice, because a rejected message changes no row and its undo may start in a group that was already
+    /// counted.
     async fn has_messages(&self, service: &str) -> Result<bool, Error> {
         let count = || self.run_everywhere(Task::CountMessages(service.into()));
         Ok(count().await?.total_rows() > 0 || count().await?.total_rows() > 0)

@@ -53,7 +53,8 @@ pub(super) async fn erase(
     Ok(step)
 }
 
-/// Rows are deleted one by one and not as a range, because only a row reveals its index entries, whose keys also hold names.
+/// Rows are deleted one by one and not as a range, because only a row reveals its index entries, whose keys also hold
+/// names.
 fn find_deletions(
     system: &System,
     rows: &dyn Rows,
