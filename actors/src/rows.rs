@@ -66,6 +66,6 @@ pub(crate) fn engine_error(error: impl std::fmt::Display) -> Error {
 /// The group's time for a read of `rows`, which is never earlier than any of its commands has seen. A restarted node's
 /// own clock may be earlier, because at start-up it knew only what had been flushed (P13).
 pub fn group_time(rows: &replica::Rows<'_>, service: &str, now: Time) -> Result<Time, Error> {
-    let mark = cluster::node::mark_in(rows, service).map_err(engine_error)?;
+    let mark = cluster::runtime::mark_in(rows, service).map_err(engine_error)?;
     Ok(mark.map_or(now, |mark| now.max(wire::Rfc3339(mark.now_ns))))
 }

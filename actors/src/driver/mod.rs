@@ -12,7 +12,7 @@ mod tests;
 pub use crate::rows::{Committed, group_time};
 use crate::shard::{Command, Mutants, Now, QuarantineEntry, Shard, Step, has_pending_messages, has_sessions};
 use cluster::group::{Group, Settled};
-use cluster::node::Slot;
+use cluster::runtime::ReplicaCell;
 use rand::Rng;
 use rand::rngs::StdRng;
 use sdk::runtime::expiry;
@@ -76,7 +76,7 @@ pub struct ShardConfig {
     pub service: Arc<Service>,
     pub group: Arc<dyn Group>,
     /// The group's rows, while this node has a replica.
-    pub rows: Arc<Slot>,
+    pub rows: Arc<ReplicaCell>,
     pub inbox: Arc<dyn Inbox>,
     /// Sends the shard's messages and launches its handlers.
     pub carrier: Arc<dyn OutboxRelay>,
@@ -277,7 +277,7 @@ impl ShardDriver {
         let (Some(term), Some(store)) = (self.config.group.leading(), self.config.rows.get()) else {
             return self.refuse_waiting();
         };
-        match cluster::node::mark(&store, self.config.service.name()) {
+        match cluster::runtime::mark(&store, self.config.service.name()) {
             Ok(mark) => self.shard.not_before(wire::Rfc3339(mark.map_or(0, |mark| mark.now_ns))),
             Err(error) => return self.fail_waiting(engine_error(error)),
         }

@@ -99,7 +99,7 @@ impl Fixture {
         let config = ShardConfig {
             service: Arc::new(test_service::service()),
             group: group.clone(),
-            rows: Slot::of(ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(2), state).unwrap()),
+            rows: ReplicaCell::of(ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(2), state).unwrap()),
             inbox: inbox.clone(),
             carrier: Arc::new(NoRelay),
             groups: 4,

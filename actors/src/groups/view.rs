@@ -7,7 +7,7 @@ use crate::peers::Peers;
 use crate::protocol::PeerResponse;
 use cluster::group::Group;
 use cluster::meta::Meta;
-use cluster::node::Slot;
+use cluster::runtime::ReplicaCell;
 use sdk::Error;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use wire::ids::{GroupId, NodeId};
 pub struct GroupEntry {
     pub handle: Arc<dyn Group>,
     /// The group's rows, while this node has a replica.
-    pub rows: Arc<Slot>,
+    pub rows: Arc<ReplicaCell>,
 }
 
 /// What every part of the router needs to find a node and to call it.

@@ -11,7 +11,7 @@ use crate::groups::retry::READ_ATTEMPT;
 use crate::groups::view::{ClusterView, GroupEntry, no_leader};
 use crate::registry::ServiceEntry;
 use bytes::Bytes;
-use cluster::node::{Hear, Slot};
+use cluster::runtime::{ChangeListener, ReplicaCell};
 use sdk::Error;
 use sdk::runtime::{Scope, keys};
 use std::collections::BTreeMap;
@@ -133,13 +133,13 @@ struct Watchers {
 /// Watches one entity until it is dropped.
 struct Watch<'a> {
     watches: &'a Watches,
-    replica: &'a Slot,
+    replica: &'a ReplicaCell,
     entity_key: Vec<u8>,
     changed: Arc<Notify>,
 }
 
 impl Watches {
-    fn watch<'a>(&'a self, replica: &'a Slot, entity_key: Vec<u8>) -> Watch<'a> {
+    fn watch<'a>(&'a self, replica: &'a ReplicaCell, entity_key: Vec<u8>) -> Watch<'a> {
         let changed = {
             let mut entities = self.lock();
             let watchers = entities.entry(entity_key.clone()).or_default();
@@ -169,7 +169,7 @@ impl Drop for Watch<'_> {
     }
 }
 
-impl Hear for Watches {
+impl ChangeListener for Watches {
     fn changed(&self, keys: &[Bytes]) {
         let entities = self.lock();
         let mut previous = Vec::new();

@@ -155,7 +155,7 @@ impl Router {
 /// Raises the clock to the time of the service's last entry in a local replica. A replica that is added later is read
 /// when its shard opens.
 fn restore_clock(clock: &Clock, group: &GroupEntry, service: &str) -> Result<(), StartError> {
-    match group.rows.get().map(|store| cluster::node::mark(&store, service)) {
+    match group.rows.get().map(|store| cluster::runtime::mark(&store, service)) {
         // `Gone` means that the replica was removed from its group after this node opened it.
         None | Some(Ok(None) | Err(storage::replica::Error::Gone(_))) => {}
         Some(Ok(Some(mark))) => clock.not_before(wire::Rfc3339(mark.now_ns)),

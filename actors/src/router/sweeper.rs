@@ -7,7 +7,7 @@ use super::{Parts, Router};
 use crate::actor::ActorMessage;
 use crate::actor::supervisor::SupervisorMessage;
 use crate::driver::{Committed, next_work};
-use cluster::node::{Mark, mark_in};
+use cluster::runtime::{Mark, mark_in};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use storage::replica::ReplicaStore;

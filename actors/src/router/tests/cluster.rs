@@ -13,8 +13,8 @@ use bytes::Bytes;
 use cluster::entry::Entry;
 use cluster::group::{Done, Group, NotLeading, ReadDone, Settled};
 use cluster::meta::Meta;
-use cluster::node::{Handle, Slot};
-use cluster::topology::{Placed, Stage};
+use cluster::runtime::{GroupHandle, ReplicaCell};
+use cluster::topology::{Placement, ReplicaStage};
 use futures::future::BoxFuture;
 use sdk::runtime::Offline;
 use sdk::{Error, Request, Service};
@@ -78,7 +78,7 @@ fn replica(group: GroupId, node: u64) -> ReplicaId {
 /// A group as one node sees it.
 struct GroupView {
     node: NodeId,
-    below: Handle,
+    below: GroupHandle,
     state: Shared,
     has_replica: bool,
 }
@@ -203,8 +203,12 @@ impl Cluster {
         meta.nodes = (1..=3).map(node_row).collect();
         let all = (0..=u64::from(GROUPS)).map(GroupId);
         let pairs = all.clone().flat_map(|group| (1..=3).map(move |node| (group, node)));
-        let place =
-            |(group, node)| Placed { group, replica: replica(group, node), node: NodeId(node), stage: Stage::Here };
+        let place = |(group, node)| Placement {
+            group,
+            replica: replica(group, node),
+            node: NodeId(node),
+            stage: ReplicaStage::Active,
+        };
         meta.topology.placed = pairs.filter(|(group, node)| holds(*node, *group)).map(place).collect();
         let (meta, watched) = watch::channel(Arc::new(meta));
         let state = Shared::default();
@@ -218,9 +222,9 @@ impl Cluster {
                 let empty =
                     || ReplicaStore::bootstrap(Arc::new(Memory::new()), replica(group, node), Default::default());
                 let rows = match has_replica {
-                    true if newcomer == Some(node) => Slot::of(empty().unwrap()),
+                    true if newcomer == Some(node) => ReplicaCell::of(empty().unwrap()),
                     true => raft.running.slots[&group].clone(),
-                    false => Arc::new(Slot::default()),
+                    false => Arc::new(ReplicaCell::default()),
                 };
                 (group, GroupEntry { handle: handle as Arc<dyn Group>, rows })
             });

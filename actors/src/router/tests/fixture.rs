@@ -9,8 +9,8 @@ use cluster::consensus::Settings;
 use cluster::entry::Entry;
 use cluster::group::{Done, Group, ReadDone};
 use cluster::meta::{self, DataKey, Meta, NodeRow, Services};
-use cluster::node::Parts;
-use cluster::node::threads::{self, Running};
+use cluster::runtime::RuntimeParts;
+use cluster::runtime::threads::{self, Running};
 use cluster::topology::Topology;
 use sdk::runtime::Offline;
 use sdk::{Error, Request};
@@ -158,12 +158,12 @@ impl RaftNode {
         let (log, recovered) = Log::open(Arc::new(disk), &options).unwrap();
         let engine = Arc::new(Memory::new());
         let settings = Settings { tick: Duration::from_millis(5), ..Settings::default() };
-        let parts = Parts::open(engine.clone(), log, recovered, GROUPS, settings, Duration::ZERO).unwrap();
+        let parts = RuntimeParts::open(engine.clone(), log, recovered, GROUPS, settings, Duration::ZERO).unwrap();
         let on_fatal = Arc::new(|fatal| eprintln!("the node stops: {fatal}"));
         let running = threads::start(parts, engine, Instant::now(), on_fatal);
         let (handle, store) = (&running.handles[&GroupId::META], &running.stores[&GroupId::META]);
         let topology = Topology::founded(NodeId(1), GROUPS);
-        let meta = meta::found(handle, store, &Meta::founding(node_row(1), topology, DataKey::Plain(KEY)), 77, 0)
+        let meta = meta::bootstrap(handle, store, &Meta::founding(node_row(1), topology, DataKey::Plain(KEY)), 77, 0)
             .await
             .unwrap();
         for handle in running.handles.values() {
