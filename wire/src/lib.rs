@@ -5,6 +5,7 @@
 pub mod codec;
 pub mod endpoint;
 pub mod error;
+pub mod exact;
 pub mod extension;
 pub mod fit;
 pub mod format;
