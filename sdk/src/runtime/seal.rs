@@ -86,6 +86,13 @@ mod tests {
         assert_eq!(hex(&bare), "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d");
     }
 
+    /// Stored rows and links depend on these bytes, which the first release produced.
+    #[test]
+    fn derived_keys_are_frozen() {
+        let key = crate::hex(&derive(&[7; 32], b"signed links"));
+        assert_eq!(key, "9b41586e3756b2f6c1c1c3b1973411821d95eef787eb53f8a8b6c7525529c0b8");
+    }
+
     #[test]
     fn frames_of_other_parts_are_other_bytes() {
         assert_ne!(frame(&[b"a", b"bc"]), frame(&[b"ab", b"c"]));

@@ -184,3 +184,11 @@ fn a_keyed_digest_is_of_one_entity_account_and_cluster() {
     ];
     others.into_iter().for_each(|change| assert_ne!(plain, digest(change)));
 }
+
+/// A retried call must draw the same id as it did in the first release.
+#[test]
+fn the_text_of_a_uuid_is_frozen() {
+    let counting = std::array::from_fn(|at| at as u8 * 17);
+    assert_eq!(crate::runtime::uuid(counting), "00112233-4455-4677-8899-aabbccddeeff");
+    assert_eq!(crate::runtime::uuid([0xff; 16]), "ffffffff-ffff-4fff-bfff-ffffffffffff");
+}
