@@ -1,8 +1,8 @@
-//! Values of any size: written piece by piece, each by a command of its own, read from any place, and swapped whole.
+//! Blobs: values of any size, which are written in pieces, read from any offset and replaced atomically.
 //!
-//! Content belongs to a row of another table and lies under that row's key, so that a range of rows goes with its content. The row
-//! keeps a [`Blob`]: whoever reads it sees the old content or the new one, never something between. What is being uploaded belongs
-//! to nobody yet.
+//! A blob belongs to a row of another table and is stored under that row's key, so a range of rows can be deleted
+//! together with its blobs. The row holds a [`Blob`] handle, and a reader sees either the old content or the new. An
+//! upload belongs to no row until it ends.
 
 use crate::runtime::broken_row;
 use crate::{Bytes, Read, Reason, Result, Service, Table, TableKey, Time, Tx};
@@ -10,20 +10,21 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use xxhash_rust::xxh3::xxh3_64;
 
-/// The size of each piece but the last, which is smaller or as large. One command writes one: neither log nor network ever hold
-/// up anybody else for longer than that takes.
+/// The size of every piece but the last, which may be smaller. Each command of an upload writes one piece, which bounds
+/// how long it can hold up the log and the network.
 pub const PIECE_BYTES: usize = 256 << 10;
 
-/// An upload has fewer bytes than the part that came begins behind, other content there, or it has ended. Said as "not run": what
-/// is missing may come, and then the same call does what it says.
+/// A part does not continue the upload: it leaves a gap, differs from the stored content, or comes after the end. The
+/// outcome is `not_run`, because the same call can succeed once the missing parts have arrived.
 pub const WRONG_PLACE: Reason = Reason::conflict("wrong_place");
 
-/// The content of rows whose keys are `K`: `static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads")`.
+/// The blob storage for rows with keys of type `K`: `static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads")`.
 pub struct Blobs<K> {
     pieces: Table<(K, (u128, u32)), Piece>,
     uploads: Table<(K, String), Upload>,
 }
 
+/// One stored piece of a blob, with its checksum.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Piece {
     sum: u64,
@@ -43,27 +44,27 @@ impl Piece {
     }
 }
 
-/// Content that is not whole yet; or was, and is somebody's now.
+/// The state of an upload that is in progress or has ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Upload {
     pub blob: Blob,
     begun: Time,
-    /// What its owner said when it ended.
+    /// The value that was passed to [`Tx::end_upload`], once the upload has ended.
     pub ended: Option<i64>,
 }
 
-/// Whole content, as the row that it belongs to keeps it.
+/// A handle to a blob's content, which the owning row stores.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Blob {
     id: u128,
-    /// Its length.
+    /// The length of the content.
     pub bytes: u64,
-    /// The same for the same content, and for no other: SHA-256 over the digest so far and that of each piece.
+    /// Identifies the content. It is a SHA-256 chain over the digests of the pieces; see [`digest`].
     pub digest: [u8; 32],
 }
 
 impl<K: TableKey + Clone + 'static> Blobs<K> {
-    /// Names of two tables, which must not change.
+    /// Takes the names of the two tables, which must never change.
     pub const fn new(pieces: &'static str, uploads: &'static str) -> Blobs<K> {
         Blobs { pieces: Table::new(pieces).large(), uploads: Table::new(uploads) }
     }
@@ -83,16 +84,18 @@ impl Service {
 }
 
 impl Tx<'_> {
-    /// Content that came in one request, for the row under `key`.
+    /// Stores content that arrived in one request, for the row under `key`.
     pub fn put_blob<K: TableKey + Clone + 'static>(&mut self, to: &Blobs<K>, key: &K, content: &[u8]) -> Result<Blob> {
         let mut blob = self.new_blob();
         content.chunks(PIECE_BYTES).try_for_each(|part| self.append(to, key, &mut blob, part))?;
         Ok(blob)
     }
 
-    /// Takes the next part of an upload of this `name`, which the first one begins: [`PIECE_BYTES`], but for the last. `at`: how
-    /// many bytes are in front of it. A part that is there already changes nothing. Returns what is there. Without a part it only
-    /// tells; the first part of one that has ended begins another.
+    /// Adds a part to the upload `name` and returns the upload's state. `at` is the part's offset, and every part but
+    /// the last has [`PIECE_BYTES`].
+    ///
+    /// The first part starts the upload, also if an earlier one with this name has ended. Repeating a part changes
+    /// nothing, and an empty part only returns the state.
     pub fn upload<K: TableKey + Clone + 'static>(
         &mut self,
         to: &Blobs<K>,
@@ -118,7 +121,7 @@ impl Tx<'_> {
             return Ok(upload);
         }
         if at < there {
-            // Of another file, under a name that was used before: the two must not mix.
+            // The name may have been reused for another file, and the two must not be mixed.
             if !at.is_multiple_of(PIECE_BYTES as u64) || read(self, to, key, &upload.blob, at)? != part {
                 let rule = "the upload has other content there: begin another one, under another name";
                 return Err(WRONG_PLACE.refuse(rule));
@@ -130,8 +133,8 @@ impl Tx<'_> {
         Ok(upload)
     }
 
-    /// Ends an upload: from now on the content is the caller's, to be kept in a row or deleted. `ended`: what to tell who asks, until
-    /// uploads of its age are dropped.
+    /// Ends an upload. The caller must then store its blob in a row or delete it. If `ended` is given, [`Tx::upload`]
+    /// reports it until [`Tx::drop_uploads`] removes the record.
     pub fn end_upload<K: TableKey + Clone + 'static>(
         &mut self,
         to: &Blobs<K>,
@@ -147,13 +150,13 @@ impl Tx<'_> {
         }
     }
 
-    /// Deletes content that no row keeps any more.
+    /// Deletes a blob that no row refers to any more.
     pub fn delete_blob<K: TableKey + Clone + 'static>(&mut self, of: &Blobs<K>, key: &K, blob: &Blob) {
         let (from, to) = (Blobs::place(key, blob, 0), Blobs::place(key, blob, u32::MAX));
         self.delete_range(&of.pieces, &from, &to);
     }
 
-    /// Drops what is being uploaded for the row under `key`; `name`: only that one.
+    /// Deletes the uploads for the row under `key`, or only the one called `name`.
     pub fn drop_uploads_of<K: TableKey + Clone + 'static>(
         &mut self,
         of: &Blobs<K>,
@@ -168,7 +171,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Deletes the content of all rows with `from ≤ key < to`, and what is being uploaded for them.
+    /// Deletes the blobs and uploads of all rows with `from ≤ key < to`.
     pub fn delete_blobs<K: TableKey + Clone + 'static>(&mut self, of: &Blobs<K>, from: &K, to: &K) {
         let bound = |key: &K| (key.clone(), (0, 0));
         self.delete_range(&of.pieces, &bound(from), &bound(to));
@@ -176,7 +179,8 @@ impl Tx<'_> {
         self.delete_range(&of.uploads, &bound(from), &bound(to));
     }
 
-    /// Deletes uploads that were begun before then and never ended; when the oldest of the others was begun.
+    /// Deletes the uploads that started before `before`, with their content if they never ended. Returns the start time
+    /// of the oldest remaining upload.
     pub fn drop_uploads<K: TableKey + Clone + 'static>(&mut self, of: &Blobs<K>, before: Time) -> Result<Option<Time>> {
         let mut oldest: Option<Time> = None;
         for (place, upload) in self.scan(&of.uploads).take(usize::MAX)? {
@@ -195,7 +199,7 @@ impl Tx<'_> {
         place: &(K, String),
         upload: &Upload,
     ) -> Result<()> {
-        // Else it is somebody's.
+        // The blob of an upload that has ended belongs to a row.
         if upload.ended.is_none() {
             self.delete_blob(of, &place.0, &upload.blob);
         }
@@ -226,12 +230,13 @@ impl Tx<'_> {
     }
 }
 
-/// [`Blob::digest`] of content with one part more; of nothing it is 0.
+/// Extends a [`Blob::digest`] by one part. The digest of empty content is all zeros.
 pub fn digest(before: [u8; 32], part: &[u8]) -> [u8; 32] {
     Sha256::new().chain_update(before).chain_update(Sha256::digest(part)).finalize().into()
 }
 
-/// Content from the byte `at` on, to the end of the piece which that is in; empty behind the last. 500 when it is damaged.
+/// Reads from offset `at` to the end of its piece. The result is empty past the end, and a damaged piece is a 500
+/// error.
 pub fn read<K: TableKey + Clone + 'static>(
     rows: &impl Read,
     of: &Blobs<K>,
@@ -251,7 +256,7 @@ pub fn read<K: TableKey + Clone + 'static>(
     Ok(piece.content.0.get(from..).map(<[u8]>::to_vec).unwrap_or_default())
 }
 
-/// All of it: for what is known to be small.
+/// Reads a whole blob. Use it only for content that is known to be small.
 pub fn read_all<K: TableKey + Clone + 'static>(
     rows: &impl Read,
     of: &Blobs<K>,

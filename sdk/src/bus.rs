@@ -1,4 +1,5 @@
-//! Messages to whoever listens just now, on any node: nothing is stored, and nobody there is no error.
+//! Publish and subscribe across the cluster. Messages reach only the current listeners and are not stored. Publishing
+//! without listeners is not an error.
 
 use crate::{Cx, Reason, Result};
 use bytes::Bytes;
@@ -10,53 +11,54 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::sync::mpsc;
 use wire::endpoint::{decode, encode};
 
-/// More waited for a listener than it may leave waiting; it has heard nothing since.
+/// A listener fell too far behind, and has received no messages since.
 pub const SLOW_READER: Reason = Reason::unavailable("slow_reader");
 
-/// What may wait for one listener, in bytes.
+/// The most bytes that may be queued for one listener.
 const WAITING_BYTES_MAX: usize = 4 << 20;
-/// What may wait for all of a node; beyond it the slow ones hear no more.
+/// The most bytes that may be queued for all listeners of a node. Above it, slow listeners are disconnected.
 const ALL_WAITING_BYTES_MAX: usize = 128 << 20;
-/// Whoever has no more than that waiting is not slow.
+/// A listener with at most this many bytes queued does not count as slow.
 const FAIR_BYTES: usize = 64 << 10;
-/// What a message takes beside its own bytes.
+/// The overhead that is counted for each queued message.
 const MESSAGE_BYTES: usize = 256;
 
-/// A kind of messages, sent to topics: `static ORDERS: Bus<Order> = Bus::new("orders")`.
+/// A type of message that is published to topics: `static ORDERS: Bus<Order> = Bus::new("orders")`.
 pub struct Bus<M> {
     name: &'static str,
     message: PhantomData<fn(M) -> M>,
 }
 
 impl<M: Serialize + DeserializeOwned> Bus<M> {
-    /// `name`: unique in the program.
+    /// Creates a bus. Its `name` must be unique in the binary.
     pub const fn new(name: &'static str) -> Bus<M> {
         Bus { name, message: PhantomData }
     }
 }
 
 impl Cx {
-    /// Tells everybody who listens to this topic as the same account, anywhere in the cluster. At most once: who cannot be
-    /// reached just now, or is too slow, does not hear it. What one awaits after the other arrives in that order.
+    /// Sends a message to every listener of this topic and account in the cluster. Delivery is at most once: a listener
+    /// that is unreachable or too slow misses it. Messages that are awaited one after another arrive in order.
     pub async fn publish<M: Serialize + DeserializeOwned>(&self, bus: &Bus<M>, topic: &str, message: &M) -> Result<()> {
         self.caller().publish(bus.name, topic.into(), encode(message)?.into()).await
     }
 
-    /// Listens to a topic: whatever is published from now on, on any node, arrives.
+    /// Subscribes to a topic. The listener receives what is published from now on, on any node.
     pub async fn listen<M: Serialize + DeserializeOwned>(&self, bus: &Bus<M>, topic: &str) -> Result<Listener<M>> {
         let heard = self.caller().listen(bus.name, topic.into()).await?;
         Ok(Listener { heard, message: PhantomData })
     }
 }
 
-/// Hears a topic. Dropped, it listens no more.
+/// A subscription to a topic, which ends when it is dropped.
 pub struct Listener<M> {
     heard: Box<dyn Heard>,
     message: PhantomData<fn() -> M>,
 }
 
 impl<M: DeserializeOwned> Listener<M> {
-    /// The next message. [`SLOW_READER`]: some were lost, and there are no more. May be dropped at any time.
+    /// Waits for the next message. The error [`SLOW_READER`] means that messages were lost and no more will come. This
+    /// method is cancel-safe.
     pub async fn next(&mut self) -> Result<M> {
         decode(&self.heard.next().await?)
     }
@@ -67,12 +69,12 @@ pub trait Heard: Send {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes>>;
 }
 
-/// Bytes that wait for listeners.
+/// Creates the channels to a node's listeners, and bounds the bytes that are queued in all of them.
 #[derive(Clone, Default)]
 pub struct Lines(Arc<AtomicUsize>);
 
 impl Lines {
-    /// A bounded way to one more listener.
+    /// Creates a bounded channel to one listener.
     pub fn line(&self) -> (Hear, Line) {
         let (out, messages) = mpsc::unbounded_channel();
         let waiting = Arc::new(Waiting { here: AtomicUsize::new(0), all: self.0.clone() });
@@ -80,14 +82,14 @@ impl Lines {
     }
 }
 
-/// Bytes on the way to one listener, and to all.
+/// The bytes that are queued for one listener and for all listeners.
 struct Waiting {
     here: AtomicUsize,
     all: Arc<AtomicUsize>,
 }
 
 impl Waiting {
-    /// False: there is no room for so many more.
+    /// Counts more bytes, and returns whether they are within the limit.
     fn add(&self, bytes: usize) -> bool {
         let here = self.here.fetch_add(bytes, Ordering::Relaxed) + bytes;
         let all = self.all.fetch_add(bytes, Ordering::Relaxed) + bytes;
@@ -106,33 +108,34 @@ impl Drop for Waiting {
     }
 }
 
-/// Tells one listener.
+/// The sending end of the channel to one listener.
 #[derive(Clone)]
 pub struct Hear {
     out: mpsc::UnboundedSender<Bytes>,
     waiting: Arc<Waiting>,
 }
 
-/// One listener's end.
+/// The receiving end of the channel to one listener.
 pub struct Line {
     messages: mpsc::UnboundedReceiver<Bytes>,
     waiting: Arc<Waiting>,
 }
 
 impl Hear {
-    /// False: it is gone, or too much waits for it; drop this, and it hears the rest and then why.
+    /// Queues a message. Returns false if the listener is gone or too far behind. The caller should then drop this
+    /// sender, so that the listener gets the queued messages and then [`SLOW_READER`].
     pub fn tell(&self, message: Bytes) -> bool {
         self.waiting.add(message.len() + MESSAGE_BYTES) && self.out.send(message).is_ok()
     }
 
-    /// The listener is gone.
+    /// Returns whether the listener is gone.
     pub fn is_closed(&self) -> bool {
         self.out.is_closed()
     }
 }
 
 impl Line {
-    /// It listens no more.
+    /// Stops accepting messages.
     pub fn close(&mut self) {
         self.messages.close();
     }

@@ -1,4 +1,4 @@
-//! Work that keeps a core busy, off the threads that answer calls.
+//! Runs CPU-heavy work outside the threads that serve calls.
 
 use crate::{Cx, Result};
 use futures::channel::oneshot;
@@ -6,14 +6,16 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use wire::Outcome;
 use wire::error::reasons;
 
-/// What [`Cx::compute`] hands to a runtime. It does not panic, and delivers its result itself.
+/// The closure that [`Cx::compute`] passes to the runtime. It never panics, and it delivers its own result.
 pub type Work = Box<dyn FnOnce() + Send>;
 
 impl Cx {
-    /// Runs `work` in the node's CPU pool: for whatever takes a millisecond or more, such as a password's hash or a picture.
+    /// Runs `work` in the node's CPU pool. Use it for anything that takes a millisecond or more, such as hashing a
+    /// password or decoding an image.
     ///
-    /// `429 overloaded` when too much waits, of this account or of all; `500 panicked` when `work` panics. Work whose call has
-    /// ended before its turn never runs. Once begun it runs to its end, so it has to bound its own time and memory.
+    /// The call fails with 429 `overloaded` if too much work is queued for this account or in total, and with 500
+    /// `panicked` if `work` panics. Work whose call ends while it is queued never runs. Work that has started cannot be
+    /// cancelled, so it must bound its own time and memory.
     pub async fn compute<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T> {
         let (done, result) = oneshot::channel();
         // Its caller may be gone.

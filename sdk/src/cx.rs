@@ -1,4 +1,4 @@
-//! What async endpoints hold: who called, and the way to other services.
+//! [`Cx`], the context through which handlers, streams and jobs call other endpoints.
 
 use crate::public::Links;
 use crate::runtime::{Heard, Work};
@@ -10,32 +10,33 @@ use std::time::Duration;
 use wire::Endpoint;
 use wire::endpoint::kind;
 
-/// How an async endpoint reaches others; the runtime's side of [`Cx`].
+/// The runtime's side of [`Cx`].
 pub trait Caller: Send + Sync {
-    /// Calls as the account of the call this one belongs to, within its time.
+    /// Calls an endpoint with the account and deadline of the current call.
     fn call(&self, endpoint: Endpoint, body: Bytes) -> BoxFuture<'static, Result<Bytes>>;
     /// See [`Cx::links`].
     fn links(&self) -> Links;
-    /// See [`Cx::compute`]. A runtime without a pool does it on the spot.
+    /// See [`Cx::compute`]. By default the work runs at once on the current thread.
     fn compute(&self, work: Work) -> BoxFuture<'_, Result<()>> {
         work();
         Box::pin(async { Ok(()) })
     }
-    /// The same way, for calls that happen once under this id, in the order in which they are made.
+    /// Returns a caller whose calls take effect once under `id`. They are identified by the order in which they are
+    /// made.
     fn under(&self, id: &str) -> Arc<dyn Caller>;
-    /// A query's answer once it is another than `seen`, or `seen` itself after some time: see [`Cx::follow_for`].
+    /// Returns a query's reply once it differs from `seen`, or `seen` itself after `time`. See [`Cx::follow_for`].
     fn follow(&self, endpoint: Endpoint, body: Bytes, seen: Bytes, time: Duration)
     -> BoxFuture<'static, Result<Bytes>>;
-    /// To all who listen to this `topic` of the account's on this bus: see [`Cx::publish`].
+    /// Sends a message to the account's listeners of `topic` on `bus`. See [`Cx::publish`].
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<()>>;
     /// See [`Cx::listen`].
     fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>>>;
 }
 
-/// After so long without news the runtime makes sure that it would hear of any.
+/// After this long without a change, the runtime checks that it would still be notified of one.
 const FOLLOWS_FOR: Duration = Duration::from_secs(10);
 
-/// The context of one async call. Owned, so that the code may keep it across awaits.
+/// The context of one async call. It is an owned value, so it can be held across awaits.
 #[derive(Clone)]
 pub struct Cx {
     caller: Arc<dyn Caller>,
@@ -48,7 +49,7 @@ impl Cx {
         Cx { caller, here }
     }
 
-    /// The node the code runs on: its clock and its randomness.
+    /// Returns the clock and randomness of the node that runs this code.
     pub fn here(&self) -> &Here {
         &self.here
     }
@@ -58,12 +59,12 @@ impl Cx {
         self.here.is_active(format)
     }
 
-    /// Makes public addresses for whoever calls.
+    /// Returns a builder of public URLs for the calling account.
     pub fn links(&self) -> Links {
         self.caller.links()
     }
 
-    /// Calls an endpoint, `Internal` ones too, as the same account.
+    /// Calls an endpoint, which may be internal, as the same account.
     pub async fn call<R: Request>(&self, request: R) -> Result<R::Response> {
         self.call_as(Endpoint::of::<R>(), request).await
     }
@@ -74,11 +75,12 @@ impl Cx {
         wire::endpoint::decode(&reply)
     }
 
-    /// The answer of a query once it is another than `seen`, however long that takes: at once, if it is another already.
-    /// Whoever asks again with each answer misses no state for good, though it may miss those in between; a query for what
-    /// lies behind a given place misses nothing at all.
+    /// Waits until a query's reply differs from `seen`, and returns it. If it differs already, this returns at once. A
+    /// caller that passes each reply back as `seen` always reaches the latest state, but may skip states in between. A
+    /// query for the entries after a given position misses nothing.
     ///
-    /// To wait costs nothing but memory: the query runs when a row of its entity has changed. May be dropped at any time.
+    /// Waiting uses only memory, because the query runs again only when a row of its entity changes. This method is
+    /// cancel-safe.
     pub async fn follow<R: Request<Kind = kind::Query>>(&self, request: R, seen: &R::Response) -> Result<R::Response> {
         loop {
             if let Some(reply) = self.follow_for(request.clone(), seen, FOLLOWS_FOR).await? {
@@ -87,7 +89,7 @@ impl Cx {
         }
     }
 
-    /// As [`Cx::follow`], for so long: `None` = it is still the same.
+    /// Waits like [`Cx::follow`], but for at most `time`. Returns `None` if the reply has not changed.
     pub async fn follow_for<R: Request<Kind = kind::Query>>(
         &self,
         request: R,
@@ -107,7 +109,7 @@ impl Cx {
         Cx { caller: self.caller.under(id), here: self.here.clone() }
     }
 
-    /// Calls all at once; their answers in the order of the requests.
+    /// Makes all calls concurrently, and returns their results in the order of the requests.
     pub async fn call_all<R: Request>(&self, requests: &[R]) -> Vec<Result<R::Response>> {
         // Each is begun here, in order: the nth inner call of a retried handler is the same call (P12).
         let begin = |request: &R| Ok(self.caller.call(Endpoint::of::<R>(), wire::endpoint::encode(request)?.into()));

@@ -1,7 +1,8 @@
-//! Calls to servers that are not of this cluster, by HTTP: `cx.fetch`.
+//! Outbound HTTP requests, made with [`Cx::fetch`](crate::Cx::fetch).
 //!
-//! There is one client, the node's, and no other way out: it dials public addresses only, whoever named them, and it ends in
-//! time. What is written here is what both it and the [`Sandbox`](crate::Sandbox) hold requests against.
+//! The node's HTTP client is a service's only way to reach other servers. It connects only to public addresses, and
+//! every request has a timeout. This module holds the request checks that the client and the
+//! [`Sandbox`](crate::Sandbox) share.
 
 mod url;
 
@@ -12,35 +13,36 @@ use futures::future::BoxFuture;
 use std::time::Duration;
 use wire::error::Outcome;
 
-/// The URL or a header is none that could be sent; the detail says why.
+/// The URL, a header or another part of the request is invalid. The detail says why.
 pub const BAD_FETCH: Reason = Reason::bad_request("bad_fetch");
-/// The address is not one that strangers may have us call: the same for every reason, so that networks cannot be mapped.
+/// Callers may not make the node connect to this address. The error is the same for every cause, so that it cannot be
+/// used to map a network.
 pub const FORBIDDEN_ADDRESS: Reason = Reason::forbidden("forbidden_address");
-/// This node calls nobody: `--outbound off`.
+/// The node was started with `--outbound off`.
 pub const OUTBOUND_OFF: Reason = Reason::unavailable("outbound_off");
-/// So many calls are under way, of the node or to the host, that this one never had its turn.
+/// The request timed out in the queue, because too many are in flight from this node or to this host.
 pub const OUTBOUND_BUSY: Reason = Reason::unavailable("outbound_busy");
-/// No such host, or nobody there takes a connection.
+/// The host does not exist or does not accept connections.
 pub const UNREACHABLE: Reason = Reason { code: 502, word: "unreachable" };
-/// There is no safe connection: the certificate, or the handshake.
+/// The certificate is invalid or the TLS handshake failed.
 pub const TLS_FAILED: Reason = Reason { code: 502, word: "tls_failed" };
-/// What came back is no HTTP, ended early, or redirects where nobody may follow.
+/// The response is not valid HTTP, ended early, or is a redirect that may not be followed.
 pub const BAD_ANSWER: Reason = Reason { code: 502, word: "bad_answer" };
-/// The answer is longer than [`Fetch::max_body`].
+/// The response is longer than [`Fetch::max_body`].
 pub const ANSWER_TOO_LARGE: Reason = Reason { code: 502, word: "answer_too_large" };
-/// No whole answer within [`Fetch::timeout`].
+/// The response did not arrive completely within [`Fetch::timeout`].
 pub const NO_ANSWER: Reason = Reason::timeout("no_answer");
 
-/// The longest URL, in bytes.
+/// The maximum length of a URL in bytes.
 pub const URL_MAX: usize = 2048;
-/// How often a redirect is followed.
+/// The most redirects that are followed.
 pub const REDIRECTS_MAX: usize = 3;
 const TIMEOUT_MAX: Duration = Duration::from_secs(120);
 const HEADERS_MAX: usize = 64;
 const HEADER_BYTES_MAX: usize = 16 << 10;
 const BODY_MAX: usize = 8 << 20;
 
-/// What belongs to the connection and not to its caller, or would begin a second request.
+/// Headers that callers may not set, because they control the connection or could smuggle a second request.
 const NOT_THE_CALLERS: &[&str] = &[
     "connection",
     "content-length",
@@ -55,6 +57,7 @@ const NOT_THE_CALLERS: &[&str] = &[
     "upgrade",
 ];
 
+/// An HTTP method.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Method {
     #[default]
@@ -68,6 +71,7 @@ pub enum Method {
 }
 
 impl Method {
+    /// Returns the method's name in upper case.
     pub fn name(self) -> &'static str {
         match self {
             Method::Get => "GET",
@@ -81,18 +85,19 @@ impl Method {
     }
 }
 
-/// A request to a server somewhere.
+/// An outbound HTTP request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fetch {
     pub method: Method,
-    /// `http` or `https`, without credentials, at most [`URL_MAX`] bytes.
+    /// An `http` or `https` URL without credentials, of at most [`URL_MAX`] bytes.
     pub url: String,
-    /// Across hosts a redirect takes along only what says what is sent and wanted, and `x-commons-…`.
+    /// The headers. A redirect to another server keeps only `accept…`, `content-…`, `x-commons-…` and `user-agent`.
     pub headers: Vec<(String, String)>,
     pub body: Vec<u8>,
-    /// For all of it, redirects included: 10 s if not said, 120 s at most; nor does it outlast the call it belongs to.
+    /// The timeout for the whole request, including redirects. It is 10 s by default and 120 s at most, and the
+    /// deadline of the current call also applies.
     pub timeout: Duration,
-    /// A longer answer is an error; 8 MiB if not said.
+    /// The maximum size of the response body, 8 MiB by default. A longer one is an error.
     pub max_body: usize,
 }
 
@@ -109,24 +114,24 @@ impl Default for Fetch {
     }
 }
 
-/// What the server said. Any status is an answer, 404 and 500 too.
+/// An HTTP response. Every status counts as a response, including 404 and 500.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Fetched {
     pub status: u16,
-    /// Names in lower case, in the order they came.
+    /// The headers in the order of their arrival, with names in lower case.
     pub headers: Vec<(String, String)>,
     pub body: Vec<u8>,
-    /// Where it came from, after redirects.
+    /// The final URL, after redirects.
     pub url: String,
 }
 
-/// How the node calls servers; the runtime's side of [`Fetch`], which it gets [checked](Fetch::check).
+/// The runtime's HTTP client. It receives only requests that have passed [`Fetch::check`].
 pub trait Outbound: Send + Sync {
-    /// Dropping the future ends the call.
+    /// Sends the request. Dropping the future cancels it.
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
 }
 
-/// Calls nobody.
+/// An [`Outbound`] that refuses every request.
 pub struct Offline;
 
 impl Outbound for Offline {
@@ -136,20 +141,23 @@ impl Outbound for Offline {
 }
 
 impl Fetch {
+    /// Creates a `GET` request.
     pub fn get(url: impl Into<String>) -> Fetch {
         Fetch { url: url.into(), ..Fetch::default() }
     }
 
+    /// Creates a `POST` request.
     pub fn post(url: impl Into<String>, body: impl Into<Vec<u8>>) -> Fetch {
         Fetch { method: Method::Post, url: url.into(), body: body.into(), ..Fetch::default() }
     }
 
+    /// Adds a header.
     pub fn header(mut self, name: impl Into<String>, value: impl Into<String>) -> Fetch {
         self.headers.push((name.into(), value.into()));
         self
     }
 
-    /// Whether it can be sent at all, and where to; no address is looked up for that.
+    /// Validates the request and returns its parsed URL. It does not resolve the host.
     pub fn check(&self) -> Result<Url> {
         self.look().map_err(|why| BAD_FETCH.refuse(why))
     }
@@ -182,9 +190,9 @@ impl Fetch {
         Ok(url)
     }
 
-    /// What is sent instead when the server says that the answer is elsewhere; none when that is no redirect.
+    /// Returns the request that follows a redirect, or `None` if `status` is not a redirect.
     ///
-    /// Whoever redirects to another server must not get there what was meant for the first one.
+    /// Headers that may hold credentials for the first server are not sent to another one.
     pub fn redirected(&self, from: &Url, status: u16, location: &str) -> Result<Option<(Fetch, Url)>> {
         let as_get = match (status, self.method) {
             (303, Method::Head) => false,
@@ -212,20 +220,20 @@ impl Fetch {
 }
 
 impl Fetched {
-    /// 200 to 299.
+    /// Returns whether the status is from 200 to 299.
     pub fn is_success(&self) -> bool {
         (200..300).contains(&self.status)
     }
 
-    /// The first header of this name.
+    /// Returns the first header with this name, ignoring case.
     pub fn header(&self, name: &str) -> Option<&str> {
         self.headers.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value.as_str())
     }
 }
 
 impl crate::Cx {
-    /// Asks a server that is not of this cluster. The errors are the reasons of [`crate::fetch`]; their outcome says whether
-    /// the request may have arrived.
+    /// Sends an HTTP request to a server outside the cluster. Errors have the reasons of [`crate::fetch`], and their
+    /// outcome says whether the request may have arrived.
     pub async fn fetch(&self, fetch: Fetch) -> Result<Fetched> {
         let url = fetch.check()?;
         self.here().machine().fetch(fetch, url).await

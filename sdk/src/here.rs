@@ -1,4 +1,4 @@
-//! The node that took a call: its clock, its randomness, its number in the cluster.
+//! [`NodeContext`], which gives endpoints without an entity the clock, randomness and identity of their node.
 
 use crate::fetch::{Fetch, Fetched, Url};
 use crate::{Format, Result, Time};
@@ -6,10 +6,11 @@ use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// What the node lends to endpoints that run outside any entity; the runtime's side of [`Here`].
+/// The runtime's side of [`NodeContext`].
 pub trait Machine: Send + Sync {
+    /// See [`NodeContext::now`].
     fn now(&self) -> Time;
-    /// Fills `out` with bytes nobody can guess.
+    /// Fills `out` with cryptographically secure random bytes.
     fn fill(&self, out: &mut [u8]);
     /// See [`Here::node`].
     fn node(&self) -> u64;
@@ -19,6 +20,7 @@ pub trait Machine: Send + Sync {
     fn worker(&self) -> Result<u16>;
     /// See [`Here::stamp`].
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp>;
+    /// See [`Cx::sleep`](crate::Cx::sleep).
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
     /// See [`crate::fetch::Outbound`].
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
@@ -28,20 +30,21 @@ pub trait Machine: Send + Sync {
     }
 }
 
-/// The node a `Local`, `Handler` or `Stream` endpoint runs on. Commands have their own clock and randomness: [`crate::Tx`].
+/// The node that runs a `Local`, `Handler` or `Stream` endpoint. Commands get the time and randomness from
+/// [`crate::Tx`].
 #[derive(Clone)]
 pub struct Here {
     machine: Arc<dyn Machine>,
 }
 
-/// A moment no other [`Here::stamp`] of the same counter has on this node.
+/// A timestamp and sequence number that are unique for one counter on one node. See [`NodeContext::stamp`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Stamp {
-    /// Units since 1970.
+    /// The time in units since 1970.
     pub at: u64,
-    /// 0, 1, 2 … within the unit.
+    /// The sequence number within the unit, starting at 0.
     pub n: u64,
-    /// Drawn anew for each unit, the same for all `n` of it.
+    /// A random number that is drawn once for each unit.
     pub random: u128,
 }
 
@@ -60,24 +63,24 @@ impl Here {
         self.machine.active_format() >= format
     }
 
-    /// The node's clock; it never goes back.
+    /// Returns the time on the node's clock, which never goes back.
     pub fn now(&self) -> Time {
         self.machine.now()
     }
 
-    /// Fills `out` with bytes nobody can guess.
+    /// Fills `out` with cryptographically secure random bytes.
     pub fn fill(&self, out: &mut [u8]) {
         self.machine.fill(out);
     }
 
-    /// `N` bytes nobody can guess.
+    /// Returns `N` cryptographically secure random bytes.
     pub fn random<const N: usize>(&self) -> [u8; N] {
         let mut bytes = [0; N];
         self.fill(&mut bytes);
         bytes
     }
 
-    /// A number from `0..bound`, all equally likely: by rejection, so without the bias of a remainder.
+    /// Returns a uniformly distributed number in `0..bound`. It uses rejection sampling to avoid modulo bias.
     pub fn below(&self, bound: u64) -> u64 {
         assert!(bound > 0, "there is no number below 0");
         // The largest multiple of `bound` that 64 bits hold; what lies beyond is drawn again.
@@ -90,32 +93,32 @@ impl Here {
         }
     }
 
-    /// The node's id: no other node of the cluster has it, ever.
+    /// Returns the node's id, which no other node of the cluster ever has.
     pub fn node(&self) -> u64 {
         self.machine.node()
     }
 
-    /// Where browsers reach the cluster, as `https://example.com`: without a slash at its end.
+    /// Returns the cluster's public URL without a trailing slash, such as `https://example.com`.
     pub fn public_url(&self) -> &str {
         self.machine.public_url()
     }
 
-    /// A number from 0 to 1,023 that no other running node has: leased from the meta group, given out again only when the
-    /// lease has long ended. An error (503) while this node's lease cannot be renewed.
+    /// Returns a number from 0 to 1,023 that no other running node has. It is leased from the meta group and reused
+    /// only long after the lease has ended. The call fails with 503 while the lease cannot be renewed.
     pub fn worker(&self) -> Result<u16> {
         self.machine.worker()
     }
 
-    /// The next stamp of `counter`: strictly later than all before on this node. `unit`: what time is counted in; at most
-    /// `per_unit` stamps share one, then the next unit is taken ahead of the clock, up to 50 ms; further ahead is an error
-    /// (503).
+    /// Returns a stamp that is later than all earlier ones of `counter` on this node. Time is counted in `unit`s, and
+    /// at most `per_unit` stamps share one. Further stamps use the next unit, up to 50 ms ahead of the clock. Beyond
+    /// that the call fails with 503.
     pub fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
         self.machine.stamp(counter, unit, per_unit)
     }
 }
 
 impl crate::Cx {
-    /// Waits; the call's own time goes on.
+    /// Waits for `time`. The call's deadline still applies.
     pub async fn sleep(&self, time: Duration) {
         self.here().machine.sleep(time).await;
     }

@@ -1,4 +1,4 @@
-//! Other orders of the same rows, written in the same commit as the rows are.
+//! Secondary indexes, which are written in the same commit as their rows.
 
 use crate::runtime::keys::RowKey;
 use crate::runtime::{Order, value::Value};
@@ -6,11 +6,11 @@ use crate::table::{Layout, Stored, TableKey, key_bytes};
 use crate::{Read, Reason, Result, Tx};
 use bytes::Bytes;
 
-/// What rows are found by, beside their keys. Beside a [`Table`](crate::Table) it orders the rows of an entity
-/// ([`Read::scan_by`]); beside a [`Row`](crate::Row), the entities of an account ([`Listing::by`](crate::Listing::by)).
+/// A secondary index. On a [`Table`](crate::Table) it orders the rows of one entity ([`Read::scan_by`]). On a
+/// [`Row`](crate::Row) it orders the entities of an account ([`Listing::by`](crate::Listing::by)).
 ///
-/// Every write of such a row reads the old one first. Rows that were there before their index are not found by it until they are
-/// written again.
+/// Every write of an indexed row first reads the old row. Rows that are older than the index are not in it until they
+/// are written again.
 pub struct Index<V, I> {
     pub(crate) name: &'static str,
     of: fn(&V) -> Option<I>,
@@ -18,12 +18,13 @@ pub struct Index<V, I> {
 }
 
 impl<V, I: TableKey> Index<V, I> {
-    /// `of`: what a row is found by; `None` leaves it out. `name` is part of every key, as that of a table.
+    /// Creates an index. `of` returns a row's sort key, or `None` to leave the row out. `name` is part of every stored
+    /// key and must never change.
     pub const fn new(name: &'static str, of: fn(&V) -> Option<I>) -> Index<V, I> {
         Index { name, of, taken: None }
     }
 
-    /// No two rows of an entity may have the same: the second is refused like this. For tables only.
+    /// Makes the sort key unique within an entity, and sets the error for a duplicate. This works only on tables.
     pub const fn unique(mut self, taken: Reason, detail: &'static str) -> Self {
         self.taken = Some((taken, detail));
         self
@@ -64,7 +65,7 @@ impl Tx<'_> {
         row_key: &[u8],
         change: &Change<'_, V>,
     ) -> Result<()> {
-        // First all that may refuse: a command may go on behind it.
+        // Check every unique index before writing, because a command may handle the error and continue.
         for (index, (reason, detail)) in layout.indexes().filter_map(|index| Some((index, index.taken()?))) {
             if let Some(new) = change.new.and_then(|new| index.key(new))
                 && self.is_taken(index.name(), &new, row_key)?
@@ -95,7 +96,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Has another live row of the entity the same?
+    /// Returns whether another live row of the entity has this sort key.
     fn is_taken(&self, index: &'static str, sort: &[u8], row_key: &[u8]) -> Result<bool> {
         let same = self.scope().row_key(index).row(sort);
         let (mut from, to) = (same.as_bytes().to_vec(), same.end());
@@ -110,7 +111,7 @@ impl Tx<'_> {
     }
 }
 
-/// What stands in an index under a sort key; nothing but its end.
+/// Returns whether an index entry, which holds only an expiry time, has not expired.
 pub(crate) fn is_live(index: &str, stored: Bytes, now_ns: i64) -> Result<bool> {
     Ok(!Value::decode(index, stored)?.is_due(now_ns))
 }

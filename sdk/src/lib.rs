@@ -1,9 +1,9 @@
-//! The author's kit: what a service is written with, and the [`Sandbox`] it is tested on.
+//! The SDK for writing services, and the [`Sandbox`] for testing them.
 //!
-//! A service is plain functions over rows: no async, no lock, no clock, no account. `CONTRIBUTING.md` has the way to a
-//! first endpoint in ten minutes; `services/src/wallet` is the one to copy from.
+//! A service is a set of plain functions over rows. Commands and queries need no async code, locks, system clock or
+//! account handling. `CONTRIBUTING.md` walks through a first endpoint, and the `wallet` service is the one to copy.
 //!
-//! Absent on purpose: a runtime, and any way to name another entity's or account's row.
+//! The SDK deliberately has no runtime, and no way to name a row of another entity or account.
 
 pub mod blob;
 mod bus;
@@ -57,10 +57,10 @@ pub use wire::{
     api_types, endpoints,
 };
 
-/// What every function of a service returns: its response, or a [`Reason`] with words.
+/// The result of a service's function: its response, or an error made from a [`Reason`].
 pub type Result<T, E = Error> = std::result::Result<T, E>;
 
-/// Everything `api.rs` and `commands.rs` of a service need.
+/// The items that a service's `api.rs` and `commands.rs` usually need.
 pub mod prelude {
     pub use crate::{
         Bytes, Cx, Error, Here, Index, Job, Json, JsonObject, Listing, Read, Reason, Result, Row, Service, Sink, Table,

@@ -1,4 +1,5 @@
-//! Gathers: one row of every entity, in the order of their keys or of an index, page by page.
+//! Listings, which implement gathers. A listing reads one row of every entity in all groups, ordered by entity id or by
+//! an index, and returns it in pages. A *line* is one item of a page, and its *place* is the key that it sorts by.
 
 mod nearest;
 
@@ -12,7 +13,7 @@ use crate::{Index, Page, Result, Row, TableKey, Time};
 use serde::Serialize;
 use std::sync::Arc;
 
-/// Lists the entities that have a given row. The runtime owns limit, cursor and merge.
+/// Lists the entities that have a given row. The runtime handles the limit, the cursor and the merge.
 pub struct Listing<R: Page, V: 'static> {
     row: &'static Row<V>,
     item: fn(&str, V, &R) -> Option<R::Item>,
@@ -34,18 +35,19 @@ struct By<V: 'static> {
 }
 
 impl<R: Page, V: Stored> Listing<R, V> {
-    /// `item` makes an entity's line from its key and row, or leaves it out.
+    /// Creates a listing of `row`. `item` builds an item from an entity's id and row, or returns `None` to leave it
+    /// out.
     pub fn of(row: &'static Row<V>, item: fn(&str, V, &R) -> Option<R::Item>) -> Listing<R, V> {
         Listing { row, item, implicit: None, prefix: |_| "", by: None, nearest: None, order: Order::Ascending }
     }
 
-    /// Only entities whose name begins with what the request says; the others are not read. In the order of an index: whose
-    /// sort key, a string, does.
+    /// Reads only the entities whose id starts with the prefix from the request. In the order of an index, the prefix
+    /// applies to the sort key, which must be a string.
     pub fn prefix(self, prefix: fn(&R) -> &str) -> Listing<R, V> {
         Listing { prefix, ..self }
     }
 
-    /// In the order of an index of the row; those with the same sort key by their names.
+    /// Orders the entities by an index of the row, and those with equal sort keys by id.
     pub fn by<I: TableKey>(self, index: &'static Index<V, I>) -> Listing<R, V> {
         assert!(
             self.row.layout.indexes().any(|known| known.name() == index.name),
@@ -56,12 +58,12 @@ impl<R: Page, V: Stored> Listing<R, V> {
         Listing { by, ..self }
     }
 
-    /// The last one first.
+    /// Reverses the order.
     pub fn backwards(self) -> Listing<R, V> {
         Listing { order: Order::Descending, ..self }
     }
 
-    /// An entity that exists without a row, as `V::default()`: listed once, in its place. For the order of the keys only.
+    /// Lists `entity` with `V::default()` if it has no row. This works only in ascending order of ids.
     pub fn implicit(mut self, entity: &'static str) -> Listing<R, V>
     where
         V: Default,
@@ -79,7 +81,7 @@ impl<R: Page, V: Stored> Listing<R, V> {
         self.order
     }
 
-    /// One group's part: up to `limit` lines behind `scope.after`.
+    /// Returns one group's part of a page: up to `scope.limit` lines after `scope.after`.
     pub(crate) fn part(&self, scope: &GatherScope, request: &R) -> Result<Part> {
         if let Some(nearest) = &self.nearest {
             return self.nearest_part(nearest, scope, request);
@@ -214,18 +216,18 @@ fn live<V: Stored>(layout: &Layout<V>, bytes: bytes::Bytes, now: Time) -> Result
     if stored.is_due(now.0) { Ok(None) } else { layout.decode(&stored).map(Some) }
 }
 
-/// A group looks at so many rows for one page; behind them the page ends, though it may have few lines or none.
+/// The most rows that a group scans for one page. The page then ends, even if it has few lines or none.
 const SCANNED_ROWS_MAX: usize = 10_000;
-/// Bytes of lines on one page, but for the first: a frame holds twice that.
+/// The most bytes of lines on one page, unless the first line alone is larger. A frame holds twice as much.
 const PAGE_BYTES_MAX: usize = 4 << 20;
 /// A large row counts as several.
 const BYTES_AS_A_ROW: usize = 1024;
 
-/// What one group has for a page.
+/// One group's contribution to a page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub struct Part {
     pub lines: Vec<Gathered>,
-    /// Behind this place it has not looked.
+    /// The place at which the group stopped scanning, if it stopped early.
     pub looked_to: Option<Vec<u8>>,
 }
 
@@ -243,34 +245,34 @@ impl Part {
     }
 }
 
-/// What a request asks for.
+/// The page that a request asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Wanted {
     pub limit: usize,
-    /// Lines that are left out before the first.
+    /// The number of lines to skip before the first.
     pub skip: usize,
-    /// [`cursor`], as the caller sent it.
+    /// The [`cursor`] as the caller sent it.
     pub cursor: String,
 }
 
 impl Wanted {
-    /// Lines that each group is asked for: one more than are shown tells whether there is another page.
+    /// Returns how many lines to request from each group. One extra line shows whether there is another page.
     pub fn of_each(&self) -> usize {
         self.skip + self.limit + 1
     }
 
-    /// How many rows each group looks at. Whoever counts lines, as `skip` does, needs all of them.
+    /// Returns how many rows each group may scan. There is no limit with `skip`, which must count every line.
     pub fn rows_max(&self) -> usize {
         if self.skip > 0 { usize::MAX } else { SCANNED_ROWS_MAX }
     }
 
-    /// The place behind which the page begins; `None` = from the start.
+    /// Returns the place after which the page begins, or `None` for the first page.
     pub fn behind(&self) -> Result<Option<Vec<u8>>> {
         if self.cursor.is_empty() { Ok(None) } else { cursor::read(&self.cursor).map(Some) }
     }
 }
 
-/// Takes away what one answer has no room for; behind it nobody has looked.
+/// Removes the lines that do not fit into one reply, and records in each part where it now ends.
 pub fn fit<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
     let mut parts: Vec<&mut Part> = parts.collect();
     if parts.iter().map(|part| part.bytes()).sum::<usize>() <= PAGE_BYTES_MAX {
@@ -291,14 +293,14 @@ pub fn fit<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
     }
 }
 
-/// The groups' parts, each asked for [`Wanted::of_each`] lines, as one page, and the cursor of the next one.
+/// Merges the groups' parts, each of up to [`PageRequest::of_each`] lines. Returns the page and the cursor of the next.
 pub fn merge(mut parts: Vec<Part>, wanted: &Wanted, order: Order) -> (Vec<Gathered>, String) {
     fit(parts.iter_mut(), order);
     let before = |a: &[u8], b: &[u8]| order.compare(a, b).is_lt();
     let looked = parts.iter().filter_map(|part| part.looked_to.clone());
     let looked_to = looked.reduce(|a, b| if before(&a, &b) { a } else { b });
     let mut lines: Vec<Gathered> = parts.into_iter().flat_map(|part| part.lines).collect();
-    // Behind it some group may have another.
+    // A group that stopped early may have more lines after this place.
     lines.retain(|line| looked_to.as_ref().is_none_or(|end| !before(end, &line.place)));
     lines.sort_by(|a, b| order.compare(&a.place, &b.place));
     lines.drain(..wanted.skip.min(lines.len()));
@@ -309,19 +311,19 @@ pub fn merge(mut parts: Vec<Part>, wanted: &Wanted, order: Order) -> (Vec<Gather
     (lines, cursor)
 }
 
-/// What a gather sees of one group.
+/// One group's rows and the bounds of the page to read from them.
 pub struct GatherScope<'a> {
     pub account: Arc<str>,
     pub service: &'static str,
     pub rows: &'a dyn Rows,
     pub now: Time,
-    /// Only lines behind this place: [`Wanted::behind`].
+    /// Only lines after this place are read. See [`PageRequest::after`].
     pub after: Option<Vec<u8>>,
-    /// [`Wanted::of_each`]
+    /// See [`PageRequest::of_each`].
     pub limit: usize,
-    /// [`Wanted::rows_max`]
+    /// See [`PageRequest::rows_max`].
     pub rows_max: usize,
-    /// Does this group own the entity?
+    /// Returns whether this group owns an entity.
     pub owns: &'a dyn Fn(&str) -> bool,
 }
 
@@ -329,7 +331,7 @@ pub struct GatherScope<'a> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub struct Gathered {
     pub place: Vec<u8>,
-    /// [`wire::codec`], of the page's item type.
+    /// The item in the [binary encoding](wire::codec).
     pub item: wire::Bytes,
 }
 

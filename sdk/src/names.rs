@@ -1,21 +1,20 @@
-//! Names that only one entity has: reserve, confirm, release (PROTOCOL P11). For what is unique across entities: a user's e-mail
-//! address, a short link's id.
+//! Names that are unique across the entities of an account, such as users' email addresses (P11).
 //!
-//! A name is an entity of the service; so is whoever wants it, the *claimant*. The claimant writes its claim first and asks then,
-//! so a name never belongs to anybody who does not know it:
+//! Each name is an entity of the service, and the entity that wants it is the *claimant*. The claimant records its
+//! claim before it asks for the name, so a name never belongs to an entity that does not know about it:
 //!
 //! | claimant | | name |
 //! |---|---|---|
-//! | [`take`]: writes the claim | `Reserve` → | first comes, first served: reserved, or refused with [`Names::TAKEN`] |
+//! | [`take`]: writes the claim | `Reserve` → | reserved for the first claimant, or refused with [`Names::TAKEN`] |
 //! | the claim is granted, [`Names::granted`] | ← `Granted` | |
-//! | | `Confirm` → | its own |
-//! | or the claim goes, [`Names::denied`] | ← the undo of `Reserve` | |
-//! | [`give_up`]: the claim goes | `Release` → | free, if it was this claim's |
+//! | | `Confirm` → | the name is confirmed |
+//! | or the claim is removed, [`Names::denied`] | ← the undo of `Reserve` | |
+//! | [`give_up`]: removes the claim | `Release` → | freed, if this claim held it |
 //!
-//! A reservation that stays unconfirmed does not end by itself: `Check` has the claimant asked. It confirms what it claims, and
-//! whatever it does not claim it never will: a claim has an id of its own that no other claim ever has, so one that is gone is
-//! durably gone, and only that frees the name. A timer of the name's asks every [`OVERDUE_AFTER`]. Names are an account's own; what
-//! is unique in the whole cluster is an entity that all accounts share (`services::url`).
+//! An unconfirmed reservation does not expire. After [`OVERDUE_AFTER`], and then at doubling intervals, a timer of the
+//! name sends `Check`, which asks the claimant. The claimant confirms the claim if it still has it, and releases the
+//! name otherwise. Claim ids are never reused, so a claim that is gone cannot come back. For a name that is unique in
+//! the whole cluster, use a `shared` entity, as the `url` service does.
 
 use crate::{Error, Key, Read, Reason, Request, Result, Row, Service, Table, Time, Tx};
 use schemars::JsonSchema;
@@ -24,28 +23,29 @@ use std::marker::PhantomData;
 use std::time::Duration;
 use wire::endpoint::kind;
 
-/// A reservation older than this has its claimant asked.
+/// The claimant is asked about a reservation that is still unconfirmed after this time.
 pub const OVERDUE_AFTER: Duration = Duration::from_secs(30);
 
 /// The timer of a name that is reserved and not confirmed.
 const OVERDUE: &str = "reserved";
 
-/// A service's names; the type says nothing more, `struct Emails;` will do.
+/// Configures a service's unique names. Implement it on a unit struct such as `struct Emails;`.
 pub trait Names: Clone + Default + Send + Sync + 'static {
-    /// The service's name.
+    /// The name of the service.
     const SERVICE: &'static str;
-    /// What the second one hears, of a command that `settles`.
+    /// The error for a name that is taken. The caller gets it if the command is declared `settles`.
     const TAKEN: Reason;
 
-    /// The whole refusal: for a service with names of several kinds, each with a reason of its own.
+    /// Builds the error for a name that is taken. Override it if different kinds of names need different reasons.
     fn taken(name: &str) -> Error {
         Self::TAKEN.because(format!("{name} is taken"))
     }
 
-    /// Runs on the claimant: the name is its own. It must not refuse.
+    /// Runs on the claimant when it has been granted the name. It must not return a refusal.
     fn granted(tx: &mut Tx, name: &str) -> Result<()>;
 
-    /// Runs on the claimant: the name is another's, and the claim gone. It must not refuse.
+    /// Runs on the claimant when another entity has the name and the claim has been removed. It must not return a
+    /// refusal.
     fn denied(tx: &mut Tx, name: &str) -> Result<()>;
 }
 
@@ -69,14 +69,14 @@ struct Claim {
     granted: bool,
 }
 
-/// How far a claim is.
+/// The state of a claim.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Claimed {
     Asked,
     Granted,
 }
 
-/// What a name hears.
+/// A message to a name's entity.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, bound = "")]
 #[schemars(bound = "")]
@@ -89,7 +89,7 @@ pub struct NameRequest<N: Names> {
     of: PhantomData<fn() -> N>,
 }
 
-/// What a claimant hears.
+/// A message to a claimant.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, bound = "")]
 #[schemars(bound = "")]
@@ -119,7 +119,7 @@ enum ClaimWord {
     Asked,
 }
 
-/// It was heard.
+/// The empty reply to a message about a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Heard {}
 
@@ -148,13 +148,13 @@ impl<N: Names> Request for ClaimRequest<N> {
 }
 
 impl Service {
-    /// Names of `N`: two internal endpoints, which stand in no `api.rs`, and their tables.
+    /// Adds the tables and the two internal endpoints that unique names need. They do not appear in `api.rs`.
     pub fn names<N: Names>(self) -> Service {
         self.row(&HOLDER).table(&CLAIMS).command(name::<N>).command(claim::<N>)
     }
 }
 
-/// In a command of the claimant: wants `name`. What is claimed already is not asked for again.
+/// Claims `name` for the command's entity. If it has claimed the name already, this only returns the claim's state.
 pub fn take<N: Names>(tx: &mut Tx, name: &str) -> Result<Claimed> {
     if let Some(claimed) = claimed(tx, name)? {
         return Ok(claimed);
@@ -166,29 +166,29 @@ pub fn take<N: Names>(tx: &mut Tx, name: &str) -> Result<Claimed> {
     Ok(Claimed::Asked)
 }
 
-/// In a command of the claimant: does not want `name` any more, granted or not yet. No error if it never did. An entity that is
-/// deleted gives up its names first, for nobody asks after one that is confirmed.
+/// Releases the entity's claim of `name`, if it has one, whether or not it was granted. An entity must release its
+/// names before it is deleted, because a confirmed name is never checked again.
 pub fn give_up<N: Names>(tx: &mut Tx, name: &str) -> Result<()> {
     let Some(claim) = tx.get_at(&CLAIMS, &name.to_string())? else { return Ok(()) };
     tx.delete_at(&CLAIMS, &name.to_string())?;
     let claimant = tx.key().to_string();
-    // Behind the reservation, should that still be under way.
+    // Messages are ordered, so this arrives after a reservation that is still in flight.
     tx.send(to_name::<N>(&claimant, name, &claim.id, NameWord::Release))?.or_parked();
     Ok(())
 }
 
-/// On the claimant: how far its claim of `name` is; `None` = it has none.
+/// Returns the state of this entity's claim of `name`, or `None` if it has none.
 pub fn claimed(rows: &impl Read, name: &str) -> Result<Option<Claimed>> {
     let claim = rows.get_at(&CLAIMS, &name.to_string())?;
     Ok(claim.map(|claim| if claim.granted { Claimed::Granted } else { Claimed::Asked }))
 }
 
-/// On the name: whose it is. One that is only reserved is nobody's yet.
+/// Returns the entity that holds this name. Call it on the name's entity. An unconfirmed reservation does not count.
 pub fn holder(rows: &impl Read) -> Result<Option<String>> {
     Ok(rows.get(&HOLDER)?.filter(|holder| holder.confirmed).map(|holder| holder.claimant))
 }
 
-/// The command that has the claimant of `name` asked, if its reservation is overdue.
+/// Returns the command that asks the claimant of `name` about an overdue reservation.
 pub fn check<N: Names>(name: &str) -> NameRequest<N> {
     to_name("", name, "", NameWord::Check)
 }

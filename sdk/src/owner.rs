@@ -1,15 +1,15 @@
-//! An account as a service may know it: to be kept and compared, and to say nothing.
+//! [`Owner`], an opaque identifier of an account that a service can store and compare.
 
 use crate::runtime::seal::{derive, frame};
 use serde::{Deserialize, Serialize};
 
-/// An account, in rows of entities that all accounts share ([`Read::caller`](crate::Read::caller)). Made under the cluster's
-/// own key: nobody can tell from it who that is, nor make one.
+/// Identifies an account in the rows of shared entities. See [`Read::caller`](crate::Read::caller). It is derived with
+/// the cluster's data key, so it cannot be forged and does not reveal the account's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Owner([u8; 16]);
 
 impl Owner {
-    /// Stands in an export, which is of no cluster.
+    /// Replaces the owner in an export, which must not depend on a cluster's key.
     pub(crate) const NOBODY: Owner = Owner([0; 16]);
 
     pub(crate) fn of(key: &[u8; 32], account: &str) -> Owner {

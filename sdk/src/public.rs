@@ -1,10 +1,10 @@
-//! Public routes: what a browser may ask of a service without a key.
+//! Public routes, through which a browser can reach a service without a token.
 //!
-//! A service declares a [`Route`] and turns each [`Visit`] into the request of an `internal` endpoint that answers [`Served`].
-//! [`Links`] makes the addresses. The door does the rest: whose account it is, signatures, `ETag`, `Range`, and the headers that keep
-//! users' content from running as a page of the node. `services/src/file/public.rs` is the one to copy from.
+//! A service declares a [`Route`] and converts each [`PublicRequest`] to the request of an `internal` endpoint that
+//! returns [`Served`]. [`Links`] builds the URLs. The ingress handles the account, signatures, `ETag`, `Range`, and the
+//! headers that stop user content from running as a page of the node. The `file` service is the one to copy.
 //!
-//! Absent on purpose: a way for a service to set a header, or to name the account that a visit runs as.
+//! A service deliberately cannot set a header or choose the account that a public request runs as.
 
 mod links;
 mod served;
@@ -17,15 +17,15 @@ pub use served::Served;
 use crate::{Endpoint, Reason, Request, Result, Service};
 use std::sync::Arc;
 
-/// The account that visits of a [`Route::shared`] run as. No real account has this name.
+/// The account that requests to a [`Route::shared`] run as. No real account has this name.
 pub const ANYBODY: &str = "~public";
 
-/// This cluster made no such address.
+/// This cluster did not create the URL.
 pub const NO_SUCH_LINK: Reason = Reason::not_found("no_such_link");
-/// The link has expired, or its signature is not for this address.
+/// The link has expired, or its signature does not match the URL.
 pub const LINK_EXPIRED: Reason = Reason::forbidden("link_expired");
 
-/// All addresses below `/NAME/`, and those of the host `NAME.` + the public URL's host.
+/// A public route: all URLs under `/NAME/`, and those of the subdomain `NAME` of the public URL's host.
 #[derive(Clone, Copy, Debug)]
 pub struct Route {
     name: &'static str,
@@ -41,64 +41,67 @@ enum Access {
 }
 
 impl Route {
-    /// `GET /NAME/PATH`, as no account: for `shared` entities.
+    /// Serves `GET /NAME/PATH` without an account. Use it for `shared` entities.
     pub const fn shared(name: &'static str) -> Route {
         Route { name, access: Access::Shared }
     }
 
-    /// `GET /NAME/ACCOUNT/PATH`, as the account that made the link. Whoever has one link can change its path: the endpoint has to
-    /// check that what it serves is public.
+    /// Serves `GET /NAME/ACCOUNT/PATH` as the account that made the link. Anyone who has one link can change its path,
+    /// so the endpoint must check that what it serves is public.
     pub const fn owned(name: &'static str) -> Route {
         Route { name, access: Access::Owned }
     }
 
-    /// As [`Route::owned`], but only for the very addresses that [`Links::signed`] made, until they expire.
+    /// Works like [`Route::owned`], but serves only the exact URLs that [`Links::signed`] made, until they expire.
     pub const fn signed(name: &'static str) -> Route {
         Route { name, access: Access::Signed }
     }
 
-    /// As [`Route::signed`], for `PUT`: one visit for each piece of the body, which may come twice. The answer's `size` is how much
-    /// has arrived; a visit without content that is not the last only asks for that.
+    /// Works like [`Route::signed`], but for `PUT`. The endpoint gets one request for each piece of the body, and a
+    /// piece may come twice. The `size` of its reply is the number of bytes received. A request that has no content and
+    /// is not the last only asks for that size.
     pub const fn upload(name: &'static str) -> Route {
         Route { name, access: Access::Upload }
     }
 
-    /// The first segment of its paths.
+    /// Returns the first segment of the route's paths.
     pub fn name(&self) -> &'static str {
         self.name
     }
 
-    /// Whether it takes `PUT` instead of `GET`.
+    /// Returns whether the route takes `PUT` instead of `GET`.
     pub fn is_upload(&self) -> bool {
         self.access == Access::Upload
     }
 
-    /// Whether its links carry a signature.
+    /// Returns whether the route's links carry a signature.
     pub fn is_signed(&self) -> bool {
         matches!(self.access, Access::Signed | Access::Upload)
     }
 }
 
-/// What somebody asks of a route.
+/// A request to a public route.
 #[derive(Clone, Debug, Default)]
 pub struct Visit {
-    /// The path that the link was made with: decoded, without control characters or a segment `.` or `..`.
+    /// The decoded path that the link was made with. It has no control characters and no `.` or `..` segments.
     pub path: String,
-    /// The first byte wanted; of an upload, how many come before `content`.
+    /// The offset of the first byte to return or, in an upload, the offset of `content`.
     pub at: i64,
-    /// When the door asks for a further piece: the tag of the content that it has begun to send. Never a visitor's own word.
+    /// The tag of the content that the ingress has started to send, when it asks for a further piece. The client cannot
+    /// set it.
     pub etag: String,
-    /// It is a `HEAD`, which must change nothing.
+    /// Whether this is a `HEAD` request, which must change nothing.
     pub is_head: bool,
     /// A piece of an upload.
     pub content: Vec<u8>,
-    /// The upload ends with this piece.
+    /// Whether this is the last piece of an upload.
     pub is_last: bool,
     params: Vec<(String, String)>,
 }
 
 impl Visit {
-    /// A query parameter; empty if there is none. A signed visit has none, since no signature covers them.
+    /// Returns a query parameter, or an empty string. A signed request has none, because the signature does not cover
+    /// them.
     pub fn param(&self, name: &str) -> &str {
         self.params.iter().find(|(given, _)| given == name).map_or("", |(_, value)| value)
     }
@@ -106,7 +109,7 @@ impl Visit {
 
 type RequestFn = dyn Fn(&Visit) -> Result<Vec<u8>> + Send + Sync;
 
-/// A route and the endpoint behind it, for doors.
+/// A route with the endpoint that serves it, for the ingress.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Routed {
@@ -116,7 +119,7 @@ pub struct Routed {
 }
 
 impl Service {
-    /// Opens `route` to everybody: `request` says what each visit asks of an `internal` endpoint.
+    /// Makes `route` public. `request` converts each public request to a request of an `internal` endpoint.
     pub fn route<R: Request<Response = Served>>(mut self, route: &Route, request: fn(&Visit) -> Result<R>) -> Service {
         assert!(
             R::INTERNAL && R::SERVICE == self.name(),

@@ -1,4 +1,4 @@
-//! Reading the rows of one entity.
+//! Read access to the rows of one entity.
 
 use crate::public::{Links, Site};
 use crate::runtime::keys::RowKey;
@@ -10,7 +10,7 @@ use crate::tx::Scope;
 use crate::{Format, Index, Limit, Owner, Reason, Result, Row, Table, TableKey, Time};
 use bytes::Bytes;
 
-/// What commands and queries have in common. A row at or behind its due moment is not there.
+/// The methods that commands ([`Tx`](crate::Tx)) and queries ([`View`]) share. An expired row is treated as absent.
 pub trait Read {
     #[doc(hidden)]
     fn scope(&self) -> &Scope;
@@ -32,36 +32,38 @@ pub trait Read {
         self.active_format() >= format
     }
 
-    /// The key this call is about.
+    /// Returns the id of the entity that this call is about.
     fn key(&self) -> &str {
         &self.scope().entity
     }
 
-    /// Whoever calls. For entities that all accounts share: whose one is, is a field of its row.
+    /// Returns the calling account. A shared entity can store it in a row to record its owner.
     fn caller(&self) -> Owner {
         let scope = self.scope();
         Owner::of(&scope.key, &scope.caller)
     }
 
-    /// Makes public addresses for whoever calls. Keep paths in rows, not addresses: the public URL may change.
+    /// Returns a builder of public URLs for the calling account. Store paths and not URLs, because the public URL may
+    /// change.
     fn links(&self) -> Links {
         let scope = self.scope();
         Site::new(scope.key, scope.public_url.clone()).links(scope.caller.clone())
     }
 
-    /// A digest of `bytes` that only this cluster can make, the same for all accounts and entities of the service: for a lot
-    /// that all nodes draw alike and nobody foresees. Not for rows, which may be exported to another cluster.
+    /// Returns a digest of `bytes` that only this cluster can compute, and that is the same for all accounts and
+    /// entities of the service. Use it for an unpredictable choice that all nodes must agree on. Do not store it,
+    /// because rows may be exported to another cluster.
     fn cluster_digest(&self, bytes: &[u8]) -> [u8; 32] {
         let scope = self.scope();
         derive(&scope.key, &frame(&[b"cluster digest", scope.service.as_bytes(), bytes]))
     }
 
-    /// Now, on the group's clock, which never goes back.
+    /// Returns the time on the group's clock, which never goes back.
     fn now(&self) -> Time {
         self.scope().now
     }
 
-    /// The row, if it is there.
+    /// Returns the row, if it exists.
     fn get<V: Stored>(&self, row: &Row<V>) -> Result<Option<V>>
     where
         Self: Sized,
@@ -69,7 +71,7 @@ pub trait Read {
         self.live(row.name(), &[])?.map(|stored| row.layout.decode(&stored)).transpose()
     }
 
-    /// The row, or the service's word for its absence.
+    /// Returns the row, or an error with the reason `absent` if it does not exist.
     fn need<V: Stored>(&self, row: &Row<V>, absent: Reason, detail: &str) -> Result<V>
     where
         Self: Sized,
@@ -77,7 +79,7 @@ pub trait Read {
         self.get(row)?.ok_or_else(|| absent.because(detail))
     }
 
-    /// The row, or the default of its type.
+    /// Returns the row, or the default of its type if it does not exist.
     fn get_or_default<V: Stored + Default>(&self, row: &Row<V>) -> Result<V>
     where
         Self: Sized,
@@ -85,7 +87,7 @@ pub trait Read {
         Ok(self.get(row)?.unwrap_or_default())
     }
 
-    /// When the row will be gone; `None` = never, or it is not there.
+    /// Returns when the row expires, or `None` if it never does or does not exist.
     fn due<V: Stored>(&self, row: &Row<V>) -> Result<Option<Time>>
     where
         Self: Sized,
@@ -93,7 +95,7 @@ pub trait Read {
         Ok(self.live(row.name(), &[])?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
     }
 
-    /// The table's row under `key`, if it is there.
+    /// Returns the table's row under `key`, if it exists.
     fn get_at<K: TableKey, V: Stored>(&self, table: &Table<K, V>, key: &K) -> Result<Option<V>>
     where
         Self: Sized,
@@ -101,7 +103,7 @@ pub trait Read {
         self.live(table.name(), &key_bytes(key))?.map(|stored| table.layout.decode(&stored)).transpose()
     }
 
-    /// As [`Read::due`], in a table.
+    /// Returns when the table's row under `key` expires. See [`Read::due`].
     fn due_at<K: TableKey, V: Stored>(&self, table: &Table<K, V>, key: &K) -> Result<Option<Time>>
     where
         Self: Sized,
@@ -109,12 +111,13 @@ pub trait Read {
         Ok(self.live(table.name(), &key_bytes(key))?.filter(|v| v.due_ns != 0).map(|v| wire::Rfc3339(v.due_ns)))
     }
 
-    /// What [`Tx::seal`](crate::Tx::seal) sealed for this entity under this `label`; 500 when it was moved or damaged.
+    /// Decrypts what [`Tx::seal`](crate::Tx::seal) encrypted for this entity under `label`. A value that was moved or
+    /// damaged is a 500 error.
     fn open(&self, label: &str, sealed: &wire::Bytes) -> Result<Vec<u8>> {
         crate::seal::open(self.scope(), &crate::runtime::account_key::AccountKey::of(self)?, label, sealed)
     }
 
-    /// The rows of a table in key order, or a part of them.
+    /// Starts a scan of a table in key order.
     fn scan<'a, K: TableKey, V: Stored>(&'a self, table: &'a Table<K, V>) -> Scan<'a, K, V>
     where
         Self: Sized,
@@ -122,7 +125,7 @@ pub trait Read {
         Scan::of(self, table)
     }
 
-    /// The rows of a table in the order of one of its indexes.
+    /// Starts a scan of a table in the order of one of its indexes.
     fn scan_by<'a, K: TableKey, V: Stored, I: TableKey>(
         &'a self,
         table: &'a Table<K, V>,
@@ -134,7 +137,7 @@ pub trait Read {
         Scan::by(self, table, index)
     }
 
-    /// When the entity's timer of this name is due; `None` = there is none.
+    /// Returns when the entity's timer `name` is due, or `None` if it does not exist.
     fn timer(&self, name: &str) -> Result<Option<Time>> {
         crate::timer::due_of(self, name)
     }
@@ -147,7 +150,7 @@ pub trait Read {
     }
 }
 
-/// The page size that a request asks for; ≤ 0 = the default.
+/// Returns the page size for a request's `limit`. A limit of 0 or less means the default.
 pub(crate) fn page_limit(sizes: Limit, limit: i64) -> Result<usize> {
     if limit > i64::from(sizes.max) {
         return Err(wire::error::reasons::BAD_BODY.refuse(format!("limit: {limit} is over {}", sizes.max)));
@@ -155,7 +158,7 @@ pub(crate) fn page_limit(sizes: Limit, limit: i64) -> Result<usize> {
     Ok(if limit <= 0 { sizes.default as usize } else { limit as usize })
 }
 
-/// What a query reads from: committed rows of one moment, nothing staged (P4). It has no way to write.
+/// The read-only context of a query: a consistent snapshot of committed rows, without uncommitted writes (P4).
 pub struct View<'a> {
     scope: Scope,
     rows: &'a dyn Rows,

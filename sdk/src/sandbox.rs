@@ -1,4 +1,4 @@
-//! A service alone in memory: what its rules are tested on, in microseconds.
+//! [`Sandbox`], which runs one service in memory so that its rules can be tested without a node.
 
 mod json;
 mod later;
@@ -36,7 +36,8 @@ use wire::{Endpoint, error::reasons};
 const KEY: [u8; 32] = [7; 32];
 const PUBLIC_URL: &str = "http://localhost:8080";
 
-/// Memory rows, a clock that stands at 0 until moved, seed 0. The same code as on a node stages, merges and expires.
+/// An in-memory runtime for one service. Its clock stays at 0 until it is advanced, and its randomness has a fixed
+/// seed. It stages, merges and expires rows with the same code as a node.
 #[derive(Clone)]
 pub struct Sandbox {
     inner: Arc<Mutex<Inner>>,
@@ -60,7 +61,7 @@ struct Inner {
 }
 
 impl Sandbox {
-    /// No rows yet; calls are those of the account `local`.
+    /// Creates an empty sandbox whose calls are made as the account `local`.
     pub fn new(service: Service) -> Sandbox {
         let inner = Inner {
             service,
@@ -79,7 +80,7 @@ impl Sandbox {
         Sandbox { inner: Arc::new(Mutex::new(inner)), account: "local".into() }
     }
 
-    /// The same rows and clock, as another account sees them.
+    /// Returns a handle to the same sandbox that calls as another account.
     pub fn account(&self, account: &str) -> Sandbox {
         Sandbox { inner: self.inner.clone(), account: account.into() }
     }
@@ -90,7 +91,7 @@ impl Sandbox {
         self.lock().format = format;
     }
 
-    /// Moves the clock on. What is due by then fires then, jobs run.
+    /// Advances the clock, then fires the timers that are due and runs their jobs.
     pub fn advance(&self, by: Duration) {
         {
             let mut inner = self.lock();
@@ -99,19 +100,19 @@ impl Sandbox {
         self.catch_up().expect("timers fire and jobs run");
     }
 
-    /// Calls any endpoint but a stream. Limits of fields are enforced as at a door.
+    /// Calls any endpoint other than a stream. Field limits are enforced as they are on a node.
     pub fn call<R: Request>(&self, request: R) -> Result<R::Response> {
         let reply = self.call_raw(R::ENDPOINT, encode(&request)?.into())?;
         decode(&reply)
     }
 
-    /// What a query of this entity would see, for tests that look at rows.
+    /// Runs `look` with the view that a query of this entity would get, for tests that inspect rows.
     pub fn view<T>(&self, entity: &str, look: impl FnOnce(&View) -> T) -> T {
         let inner = self.lock();
         look(&View::new(inner.scope(&self.account, &self.account, entity), &inner.rows).with_format(inner.format))
     }
 
-    /// Removes due rows, as the runtime does now and then; nobody may notice.
+    /// Deletes expired rows, as a node does periodically. This must have no visible effect.
     pub fn sweep(&self) -> Result<()> {
         let mut inner = self.lock();
         let ops = expiry::sweep(&inner.rows, inner.service.name(), inner.now.0, usize::MAX)?;
@@ -119,18 +120,18 @@ impl Sandbox {
         Ok(())
     }
 
-    /// How many rows there are, index rows included: to see that nothing is left behind.
+    /// Returns the number of rows, including index entries. Use it to check that nothing is left after a deletion.
     pub fn row_count(&self) -> usize {
         self.lock().rows.len()
     }
 
-    /// Every row as it is stored, `key value` in hex: for goldens, so that a changed layout is noticed.
+    /// Returns every stored row as `key value` in hex, for golden tests that detect a changed layout.
     pub fn dump(&self) -> Vec<String> {
         let hex = |bytes: &Bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         self.lock().rows.iter().map(|(key, value)| format!("{} {}", hex(key), hex(value))).collect()
     }
 
-    /// Runs the service's examples in order and compares each answer whole.
+    /// Runs the service's examples in order, and panics unless every reply equals the example's.
     pub fn check_examples(service: Service) {
         let sandbox = Sandbox::new(service.clone());
         for example in service.examples() {
@@ -233,7 +234,7 @@ fn no_such_endpoint(endpoint: &str) -> crate::Error {
     reasons::NO_SUCH_ENDPOINT.refuse(format!("no endpoint {endpoint}"))
 }
 
-/// Runs it to its end. Not an executor's `block_on`: those do not run within each other, and here a stream may wait for an event
+/// Polls a future to completion. An executor's `block_on` cannot be nested, and here a stream may wait for an event
 /// that calls a handler.
 fn finish<T>(work: impl Future<Output = T>) -> T {
     let (mut work, mut context) = (std::pin::pin!(work), Context::from_waker(Waker::noop()));
@@ -244,7 +245,7 @@ fn finish<T>(work: impl Future<Output = T>) -> T {
     }
 }
 
-/// Calls that happen once.
+/// A caller whose calls take effect once under an id.
 struct Under {
     sandbox: Sandbox,
     id: String,

@@ -1,4 +1,4 @@
-//! Reading parts of a table, by its keys or by one of its indexes.
+//! Range scans of a table, by key or by index.
 
 use crate::index::{Sorts, is_live};
 use crate::read::page_limit;
@@ -12,13 +12,14 @@ use std::marker::PhantomData;
 /// How many rows a scan looks at in one go, once it has met expired ones.
 const READ_ON_ROWS: usize = 16;
 
-/// A part of a table, about to be read, in the order of `S`: its keys, or what an index finds by.
+/// A builder for a scan of a table. `S` is the type that the scan is ordered by: the table's key or an index's sort
+/// key.
 pub struct Scan<'a, K, V: 'static, S = K> {
     reader: &'a dyn Read,
     table: &'a Table<K, V>,
     /// Rows lie in the table itself, or in this index are only their keys.
     index: Option<&'static dyn Sorts<V>>,
-    /// The row's key in what stands behind the prefix.
+    /// Extracts the row's key from the bytes after the prefix.
     key_of: fn(&[u8]) -> Option<K>,
     prefix: RowKey,
     from: Vec<u8>,
@@ -28,9 +29,9 @@ pub struct Scan<'a, K, V: 'static, S = K> {
     sort: PhantomData<fn(&S)>,
 }
 
-/// What was read, and whether there may be more behind it.
+/// The rows that were read, and whether more may follow.
 struct Found<K, V> {
-    /// With what stands behind the prefix: a cursor leads there.
+    /// Each row comes with the bytes after the prefix, from which a cursor is made.
     rows: Vec<(Vec<u8>, K, V)>,
     more: bool,
 }
@@ -61,13 +62,13 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         Scan { reader, table, index, key_of, prefix, from, to, order, bytes, sort: PhantomData }
     }
 
-    /// Only from `key` on.
+    /// Starts at `key`, inclusive.
     pub fn from(mut self, key: &S) -> Self {
         self.from = self.at(key).as_bytes().to_vec();
         self
     }
 
-    /// Only behind `key`.
+    /// Starts after `key`.
     pub fn after(mut self, key: &S) -> Self {
         self.from = match self.index {
             // Several rows may have the same.
@@ -77,38 +78,39 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         self
     }
 
-    /// Only before `key`.
+    /// Ends before `key`.
     pub fn before(mut self, key: &S) -> Self {
         self.to = self.at(key).as_bytes().to_vec();
         self
     }
 
-    /// Only what begins with `part`: the key itself, or the first of a pair.
+    /// Reads only the keys that equal `part` or, if they are pairs, whose first element does.
     pub fn only(mut self, part: &impl TableKey) -> Self {
         let part = self.prefix.clone().row(&key_bytes(part));
         (self.from, self.to) = (part.as_bytes().to_vec(), part.end());
         self
     }
 
-    /// Greatest first.
+    /// Reads in descending order.
     pub fn backwards(mut self) -> Self {
         self.order = Order::Descending;
         self
     }
 
-    /// No more rows than so many bytes hold, but for the first.
+    /// Stops before the rows exceed `bytes` in total. The first row is always returned.
     pub fn within(mut self, bytes: usize) -> Self {
         self.bytes = bytes;
         self
     }
 
-    /// Up to `limit` live rows.
+    /// Returns up to `limit` rows that have not expired.
     pub fn take(self, limit: usize) -> Result<Vec<(K, V)>> {
         Ok(self.read(limit)?.rows.into_iter().map(|(_, key, value)| (key, value)).collect())
     }
 
-    /// A page of live rows and the cursor of the next one, empty at the end. `limit` and `cursor` are the request's:
-    /// ≤ 0 and empty are the defaults, a limit over the most and a cursor of another list are refused.
+    /// Returns a page of rows and the cursor of the next page, which is empty at the end. `limit` and `after` come from
+    /// the request, where 0 or less and an empty cursor are the defaults. A limit above the maximum and a cursor of
+    /// another listing are refused.
     pub fn page(mut self, sizes: Limit, limit: i64, after: &str) -> Result<(Vec<(K, V)>, String)> {
         let limit = page_limit(sizes, limit)?;
         if !after.is_empty() {
@@ -127,7 +129,7 @@ impl<'a, K: TableKey, V: Stored, S: TableKey> Scan<'a, K, V, S> {
         Ok((rows.into_iter().map(|(_, key, value)| (key, value)).collect(), cursor))
     }
 
-    /// The first live row.
+    /// Returns the first row that has not expired.
     pub fn first(self) -> Result<Option<(K, V)>> {
         Ok(self.take(1)?.pop())
     }

@@ -1,14 +1,16 @@
-//! Secrets in rows: sealed by the command that writes them, opened by whoever may read the row.
+//! Encrypted values in rows. The command that writes a row encrypts the value, and any reader of the row can decrypt
+//! it.
 //!
-//! | bytes | |
+//! | bytes | field |
 //! |---|---|
 //! | 1 | version of this layout, 1 |
-//! | 4 | which of all clusters' keys it was sealed under: a part of a digest of it |
+//! | 4 | id of the cluster's data key, which is part of a digest of that key |
 //! | 12 | nonce |
 //! | rest | ciphertext and tag ([`runtime::seal`](crate::runtime::seal)) |
 //!
-//! The key is that of one account and service ([`AccountKey`]). The cluster's is random, made once, and kept in the meta group
-//! wrapped under the cluster's secret (P19): to change the secret wraps it anew, so all that is sealed opens as before.
+//! The key belongs to one account and service ([`AccountKey`]). It is derived from the cluster's data key, which is
+//! random and is stored in the meta group wrapped under the cluster secret (P19). Rotating the secret only wraps the
+//! data key again, so existing values still decrypt.
 
 use crate::read::Read;
 use crate::runtime::Scope;
@@ -18,12 +20,12 @@ use crate::{Bytes, Result, Tx};
 use wire::error::reasons;
 
 const VERSION: u8 = 1;
-/// What a sealed value takes more than its plain text.
+/// The number of bytes that encryption adds to a value.
 pub const SEAL_BYTES: usize = 1 + KEY_ID_BYTES + NONCE_BYTES + 16;
 
 impl Tx<'_> {
-    /// Encrypts `plain` for a row of this entity: [`Read::open`] opens it there under the same `label`, and nowhere else. The
-    /// label is what the author wants it bound to besides, such as a version; it is not kept.
+    /// Encrypts `plain` for a row of this entity. [`Read::open`] decrypts it only in the same entity and with the same
+    /// `label`. The label binds the value to extra context, such as a version, and is not stored.
     pub fn seal(&mut self, label: &str, plain: &[u8]) -> Bytes {
         let mut nonce = [0; NONCE_BYTES];
         self.fill(&mut nonce);
@@ -56,7 +58,7 @@ fn place(scope: &Scope, key: &AccountKey, label: &str) -> Vec<u8> {
     frame(&[key.account.as_bytes(), scope.service.as_bytes(), scope.entity.as_bytes(), label.as_bytes()])
 }
 
-/// Two digits a byte, in lower case.
+/// Encodes bytes as lower-case hexadecimal.
 pub fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

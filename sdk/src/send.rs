@@ -1,27 +1,27 @@
-//! Messages to other entities: staged by a command beside its rows, so that both happen or neither does (P7).
+//! Messages to other entities. A command stages them with its rows, so that both are committed or neither is (P7).
 
 use crate::{Key, Request, Result, Tx};
 use serde_json::Value;
 use wire::endpoint::kind;
 use wire::{Endpoint, Error, error::reasons};
 
-/// A command to be run on another entity, of any service, as the account of the command that sends it.
+/// A command to run on another entity of any service, as the account of the command that sends it.
 #[derive(Clone)]
 pub struct Letter {
     pub endpoint: Endpoint,
     pub entity: String,
-    /// The request as JSON: a message may wait for a newer program, whose types are other ones.
+    /// The request as JSON, because a newer release with other types may deliver it.
     pub body: Vec<u8>,
 }
 
-/// A letter, and what follows if its receiver refuses it.
+/// A message, and the undo to run if its receiver refuses it.
 #[derive(Clone)]
 pub struct Outgoing {
     pub letter: Letter,
     pub undo: Option<Letter>,
 }
 
-/// What [`Tx::send`] staged.
+/// A message that [`Tx::send`] has staged.
 #[must_use = "say what happens if it is refused: .if_refused(undo), or .or_parked()"]
 pub struct Sent<'t> {
     outgoing: &'t mut Outgoing,
@@ -40,7 +40,7 @@ impl Letter {
         Ok(Letter { endpoint, entity, body })
     }
 
-    /// The request of a letter, in the binary of `endpoint` as this program has it.
+    /// Converts a stored JSON request to the binary encoding that `endpoint` has in this binary.
     pub fn request(endpoint: &Endpoint, body: &[u8]) -> Result<Vec<u8>, Error> {
         let json: Value = serde_json::from_slice(body).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         (endpoint.request_from_json)(json)
@@ -48,8 +48,8 @@ impl Letter {
 }
 
 impl Sent<'_> {
-    /// If the receiver refuses, `undo` is run, once, as soon as it can be: an `internal` command of this service, which must
-    /// not refuse. One that does is a mistake of its author's and is parked.
+    /// Runs `undo` once if the receiver refuses the message. It is an `internal` command of this service and must not
+    /// refuse. An undo that does is a bug, and is parked.
     pub fn if_refused<U: Request<Kind = kind::Command>>(self, undo: U) -> Result<()> {
         assert!(U::INTERNAL && U::SERVICE == self.service, "an undo is an internal command of the service that sends");
         assert!(!U::SHARED, "an undo is of an entity of the caller's account");
@@ -62,14 +62,15 @@ impl Sent<'_> {
         Ok(())
     }
 
-    /// If the receiver refuses, the message is parked, where an operator sees it and may send it again or drop it. Of an
-    /// endpoint that settles, the caller hears the refusal instead.
+    /// Parks the message as a dead letter if the receiver refuses it, so that an operator can resend or drop it. If the
+    /// sending endpoint `settles`, its caller gets the refusal instead.
     pub fn or_parked(self) {}
 }
 
 impl<'a> Tx<'a> {
-    /// Sends a command to another entity: in this command's own commit, exactly once, in the order in which this entity sends to
-    /// that one. The account is the caller's. A request that breaks a limit of its fields is refused by its receiver.
+    /// Sends a command to another entity, as the calling account. The message is committed with this command and
+    /// delivered exactly once, in order with this entity's other messages to the same receiver. The receiver refuses a
+    /// request that breaks its field limits.
     pub fn send<R: Request<Kind = kind::Command>>(&mut self, request: R) -> Result<Sent<'_>> {
         let letter = Letter::of(&request, self)?;
         let service = self.service();

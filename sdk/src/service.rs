@@ -1,4 +1,4 @@
-//! A service: its endpoints' functions, its tables, its examples.
+//! [`Service`], the builder that collects a service's functions, tables and examples.
 
 use crate::job::{self, Job};
 use crate::read::{View, page_limit};
@@ -16,10 +16,10 @@ use wire::error::reasons;
 use wire::extension::{self, Versions};
 use wire::{Endpoint, Reason};
 
-/// Lines that an `offset` can leave out: each group reads them all.
+/// The largest `offset` of a gather. Every group has to read all skipped items.
 const SKIP_MAX: usize = 10_000;
 
-/// Built once, at start; see `services/src/wallet/mod.rs`.
+/// The definition of a service, which is built once at startup. The `wallet` service is a good example.
 #[derive(Clone)]
 pub struct Service {
     name: &'static str,
@@ -37,20 +37,20 @@ pub struct Service {
     jobs: Vec<(Endpoint, Arc<JobFn>)>,
 }
 
-/// A call and its answer: a test, and what the docs show.
+/// A request and its reply, which serve as a test and are shown in the docs.
 #[derive(Clone, Debug)]
 pub struct Example {
     pub title: &'static str,
     /// The endpoint's name.
     pub endpoint: &'static str,
     pub request: Value,
-    /// The items in an array, for a stream.
+    /// The reply or, for a stream, an array of its items.
     pub response: Value,
     pub(crate) body: Vec<u8>,
 }
 
 impl Service {
-    /// `name` in lower case, as in its paths; `summary` is one line for people.
+    /// Creates a service. `name` is in lower case, as in its paths, and `summary` is a one-line description.
     pub fn new(name: &'static str, summary: &'static str) -> Service {
         Service {
             name,
@@ -68,17 +68,17 @@ impl Service {
         }
     }
 
-    /// Which shelf of the catalogue it stands on: `storage`, `messaging`, …
+    /// Sets the service's category in the catalogue, such as `storage` or `messaging`.
     pub fn category(self, category: &'static str) -> Service {
         Service { category, ..self }
     }
 
-    /// Its name as a heading, where that is not its name with a capital letter: `Hello World`.
+    /// Sets the name for headings, such as `Hello World`. The default is the capitalised name.
     pub fn display_name(self, display_name: &'static str) -> Service {
         Service { display_name, ..self }
     }
 
-    /// Declares a row: only what is declared can be touched.
+    /// Declares a row. A service can access only the rows and tables that it declares.
     pub fn row<V: Stored>(self, row: &'static Row<V>) -> Service {
         let mut service = self.declare(Declared::row(row));
         service.types.push(TableType::row(row));
@@ -108,7 +108,7 @@ impl Service {
         assert!(!name.is_empty() && !name.contains(['\0', '~']), "{name:?} is no name of a table");
     }
 
-    /// The function of an endpoint that reads and writes one entity.
+    /// Registers the function of a command, which reads and writes one entity.
     pub fn command<R: Request<Kind = kind::Command>>(self, f: fn(&mut Tx, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Command(Arc::new(move |tx, body| {
             // The call was admitted by a node that knows this format to be active, even if this node lags.
@@ -121,12 +121,12 @@ impl Service {
         })))
     }
 
-    /// The function of an endpoint that reads one entity.
+    /// Registers the function of a query, which reads one entity.
     pub fn query<R: Request<Kind = kind::Query>>(self, f: fn(&View, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Query(Arc::new(move |view, body| encode(&f(view, decode(body)?)?))))
     }
 
-    /// The listing behind an endpoint that reads all entities, page by page.
+    /// Registers the listing of a gather, which reads all entities in pages.
     pub fn gather<R: Page, V: Stored>(self, listing: Listing<R, V>) -> Service {
         let run = Run::Gather {
             order: listing.order(),
@@ -138,12 +138,12 @@ impl Service {
         self.add(Endpoint::paged::<R>(), run)
     }
 
-    /// The function of an endpoint that needs no entity: its request, and the clock and randomness of the node it runs on.
+    /// Registers the function of a stateless endpoint, which gets its request and the node's clock and randomness.
     pub fn local<R: Request<Kind = kind::Local>>(self, f: fn(&Here, R) -> Result<R::Response>) -> Service {
         self.entry::<R>(Run::Local(Arc::new(move |here, body| encode(&f(here, decode(body)?)?))))
     }
 
-    /// The async function of an endpoint that calls others.
+    /// Registers the async function of a handler, which can call other endpoints.
     pub fn handler<R, F, Fut>(self, f: F) -> Service
     where
         R: Request<Kind = kind::Handler>,
@@ -155,8 +155,8 @@ impl Service {
         })))
     }
 
-    /// The async function of a job, which [`Tx::start`] starts: it runs on some node, again after a failure as its
-    /// [`Retry`](crate::Retry) says, and on another node when its own dies.
+    /// Registers the async function of a job, which [`Tx::start`] starts. The job runs on some node, is retried
+    /// according to its [`Retry`](crate::Retry), and moves to another node if its node dies.
     pub fn job<R, F, Fut>(self, f: F) -> Service
     where
         R: Request<Kind = kind::Handler>,
@@ -171,7 +171,7 @@ impl Service {
         service
     }
 
-    /// The async function of an endpoint that yields items; its response type is that of each item.
+    /// Registers the async function of a stream. The endpoint's response type is the type of each item.
     pub fn stream<R, F, Fut>(self, f: F) -> Service
     where
         R: Request<Kind = kind::Stream>,
@@ -183,25 +183,26 @@ impl Service {
         })))
     }
 
-    /// Declared in the table, answered with 501 until it is built: `why` says what it waits for.
+    /// Registers an endpoint that is not implemented yet. Calls fail with 501, and `why` says what is missing.
     pub fn not_yet<R: Request>(self, why: &'static str) -> Service {
         self.entry::<R>(Run::NotYet(why))
     }
 
-    /// Why an endpoint refuses: told to callers in the docs. Where there is a list, the [`Sandbox`](crate::Sandbox) fails on
-    /// a refusal that is not on it.
+    /// Lists the reasons with which an endpoint can refuse a call, for the docs. If an endpoint has such a list, the
+    /// [`Sandbox`](crate::Sandbox) panics on a refusal that is not in it.
     pub fn refuses<R: Request>(mut self, reasons: &'static [Reason]) -> Service {
         assert!(self.refusals(R::ENDPOINT).is_none(), "the refusals of {} are there twice", R::ENDPOINT);
         self.refusals.push((R::ENDPOINT, reasons));
         self
     }
 
-    /// Run in order on a fresh [`Sandbox`](crate::Sandbox) by the tests, and compared whole.
+    /// Adds an example. Tests run the examples in order on a new [`Sandbox`](crate::Sandbox) and compare each whole
+    /// reply.
     pub fn example<R: Request>(self, title: &'static str, request: R, response: R::Response) -> Service {
         self.add_example(title, request, json(&response))
     }
 
-    /// As [`Service::example`], for a stream: all its items, up to its end.
+    /// Adds an example of a stream, with all of its items. See [`Service::example`].
     pub fn stream_example<R>(self, title: &'static str, request: R, items: Vec<R::Response>) -> Service
     where
         R: Request<Kind = kind::Stream>,
@@ -215,15 +216,17 @@ impl Service {
         self
     }
 
+    /// Returns the service's name.
     pub fn name(&self) -> &'static str {
         self.name
     }
 
+    /// Returns the service's one-line description.
     pub fn summary(&self) -> &'static str {
         self.summary
     }
 
-    /// In the order in which they were added.
+    /// Returns all endpoints, including internal ones and extensions, in the order of their registration.
     pub fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
         self.entries.iter().map(|(endpoint, _)| endpoint)
     }
@@ -234,11 +237,12 @@ impl Service {
         Some(Versions::of(released, self.endpoints()))
     }
 
+    /// Returns the examples in the order in which they run.
     pub fn examples(&self) -> &[Example] {
         &self.examples
     }
 
-    /// What [`Service::refuses`] lists; `None` = nobody said.
+    /// Returns the reasons that [`Service::refuses`] lists for an endpoint, or `None` if it has no list.
     pub fn refusals(&self, endpoint: &str) -> Option<&'static [Reason]> {
         self.refusals.iter().find(|(name, _)| *name == endpoint).map(|(_, reasons)| *reasons)
     }

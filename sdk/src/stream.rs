@@ -1,4 +1,4 @@
-//! The two ends of a stream: what its code says, and what its reader takes.
+//! The two ends of a stream: the sink that a service writes to, and the items that the ingress reads.
 
 use crate::Result;
 use bytes::Bytes;
@@ -9,13 +9,13 @@ use std::pin::pin;
 use std::sync::Arc;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 
-/// Bytes of items that may wait for their reader, but for one that is larger than all of it.
+/// The most bytes of items that may wait for the reader. A single larger item is allowed.
 const AHEAD_BYTES: usize = 512 << 10;
 
-/// What is said, and the room it takes while it waits.
+/// An item, and the buffer space that it holds while it waits.
 type Said = (Result<Bytes>, OwnedSemaphorePermit);
 
-/// A stream whose code may be `ahead` items further than its reader has asked, or half a megabyte.
+/// Creates a stream that buffers at most `ahead` items or 512 KiB.
 pub fn pipe(ahead: usize) -> (RawSink, RawItems) {
     let (out, items) = mpsc::channel(ahead);
     let room = Arc::new(Semaphore::new(AHEAD_BYTES));
@@ -24,7 +24,7 @@ pub fn pipe(ahead: usize) -> (RawSink, RawItems) {
     (RawSink { out, room, live, taken: has_taken }, RawItems { items, live: is_live, taken, first: None })
 }
 
-/// Where the items go, encoded.
+/// The sending end of a stream of encoded items.
 pub struct RawSink {
     out: mpsc::Sender<Said>,
     room: Arc<Semaphore>,
@@ -32,7 +32,7 @@ pub struct RawSink {
     taken: watch::Receiver<u64>,
 }
 
-/// Where a door gets them. Dropped, it ends the stream.
+/// The receiving end of a stream of encoded items. Dropping it ends the stream.
 pub struct RawItems {
     items: mpsc::Receiver<Said>,
     live: watch::Receiver<bool>,
@@ -41,13 +41,13 @@ pub struct RawItems {
 }
 
 impl RawItems {
-    /// Returns once nothing more is missed. An error that comes before is the answer of the whole call.
+    /// Waits until the stream is live. An error before that is the result of the whole call.
     pub async fn begun(&mut self) -> Result<()> {
         let first = {
             let live = async { self.live.wait_for(|live| *live).await.map(drop) };
             match select(pin!(live), pin!(self.items.recv())).await {
                 Either::Left((Ok(()), _)) => return Ok(()),
-                // Its code has ended without a word about that; what it said is there.
+                // The stream's code ended without marking it live, but its items are still buffered.
                 Either::Left((Err(_), first)) => first.await,
                 Either::Right((first, _)) => first,
             }
@@ -56,7 +56,8 @@ impl RawItems {
         Ok(())
     }
 
-    /// The next item, or the error that ends the stream; `None`: it ended well. May be dropped at any time.
+    /// Returns the next item or the error that ends the stream, and `None` after a normal end. This method is
+    /// cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes>> {
         match self.first.take() {
             Some(first) => Some(Ok(first)),
@@ -64,17 +65,17 @@ impl RawItems {
         }
     }
 
-    /// The next item, if it is there.
+    /// Returns the next item if one is buffered.
     pub fn ready(&mut self) -> Option<Result<Bytes>> {
         self.first.take().map(Ok).or_else(|| self.items.try_recv().ok().map(|(item, _)| item))
     }
 
-    /// The reader has taken so many more items: the next reader need not get them again.
+    /// Records that the reader has consumed `items` more items, so that a later reader need not get them again.
     pub fn took(&self, items: u64) {
         self.taker().took(items);
     }
 
-    /// Says what was taken while somebody else waits for the next item.
+    /// Returns a handle that records consumed items while another task waits for the next item.
     pub fn taker(&self) -> Taker {
         Taker(self.taken.clone())
     }
@@ -85,14 +86,14 @@ impl RawItems {
 pub struct Taker(watch::Sender<u64>);
 
 impl Taker {
-    /// [`RawItems::took`]
+    /// See [`RawItems::took`].
     pub fn took(&self, items: u64) {
         self.0.send_modify(|taken| *taken += items);
     }
 }
 
 impl RawSink {
-    /// An item, or why there are no more.
+    /// Sends an item, or the error that ends the stream.
     pub async fn send(&self, item: Result<Bytes>) -> Result<(), Closed> {
         let bytes = item.as_ref().map_or(0, |item| item.len()).min(AHEAD_BYTES);
         let room = pin!(self.room.clone().acquire_many_owned(bytes as u32));
@@ -102,51 +103,52 @@ impl RawSink {
         }
     }
 
-    /// [`Sink::live`]
+    /// See [`Sink::live`].
     pub fn live(&self) {
         self.live.send_replace(true);
     }
 
-    /// [`Sink::taken`]
+    /// See [`Sink::taken`].
     pub fn taken(&mut self) -> u64 {
         *self.taken.borrow_and_update()
     }
 
-    /// Returns once the reader has taken more than when this or [`RawSink::taken`] said so last, or is gone.
+    /// Waits until the reader is gone or has consumed more items since the last call of this method or
+    /// [`RawSink::taken`].
     pub async fn has_taken(&mut self) {
         let _ = self.taken.changed().await;
     }
 
-    /// Returns once the reader is gone.
+    /// Waits until the reader is gone.
     pub async fn closed(&self) {
         self.out.closed().await;
     }
 
-    /// A second way to the reader's end, for whoever runs the stream's code.
+    /// Returns a second handle to the same stream, for the runtime that runs the stream's code.
     pub fn again(&self) -> RawSink {
         RawSink { out: self.out.clone(), room: self.room.clone(), live: self.live.clone(), taken: self.taken.clone() }
     }
 }
 
-/// Where a stream's items go. Awaiting `send` is the reader's credit.
+/// The sink for a stream's items. [`Sink::send`] waits for the reader, which provides backpressure.
 ///
-/// When the reader leaves, the code has a second to end by itself.
+/// When the reader disconnects, the stream's code has one second to return.
 pub struct Sink<T> {
     raw: RawSink,
     item: PhantomData<fn(T)>,
 }
 
-/// The reader is gone: return.
+/// The reader is gone, and the stream's code should return.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Closed;
 
-/// What ended a wait.
+/// The result of [`Sink::wait`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Waited<W> {
     Done(W),
-    /// The reader has taken something meanwhile.
+    /// The reader has consumed an item in the meantime.
     Taken,
-    /// The reader is gone: return.
+    /// The reader is gone, and the stream's code should return.
     Closed,
 }
 
@@ -155,18 +157,19 @@ impl<T: Serialize> Sink<T> {
         Sink { raw, item: PhantomData }
     }
 
-    /// The reader is told that the stream is open: nothing that happens from now on is missed. The first item says so too;
-    /// a stream that has neither said this nor sent one when the call's time is over has failed.
+    /// Tells the reader that the stream is open and that it will miss nothing from now on. Sending the first item does
+    /// the same. A stream fails if it has done neither by the call's deadline.
     pub fn live(&self) {
         self.raw.live();
     }
 
-    /// Waits until the reader can take it.
+    /// Sends an item, and waits if the reader is not ready for it.
     pub async fn send(&mut self, item: T) -> Result<(), Closed> {
         self.raw.send(wire::endpoint::encode(&item).map(Bytes::from)).await
     }
 
-    /// As [`Sink::send`]; `beside` goes on while the reader takes its time, and may end the wait.
+    /// Sends an item while also polling `beside`. If `beside` finishes first, the send is cancelled and its output is
+    /// the error.
     pub async fn send_beside<E>(&mut self, item: T, beside: impl Future<Output = E>) -> Result<Result<(), Closed>, E> {
         match select(pin!(self.send(item)), pin!(beside)).await {
             Either::Left((sent, _)) => Ok(sent),
@@ -174,13 +177,13 @@ impl<T: Serialize> Sink<T> {
         }
     }
 
-    /// How many items the reader has taken: over RPC, those behind which it has asked for more; over HTTP and WebSockets,
-    /// those that were written to it.
+    /// Returns how many items the reader has consumed. Over RPC, an item counts once the reader has asked for a later
+    /// one. Over HTTP and WebSockets, it counts once it has been written.
     pub fn taken(&mut self) -> u64 {
         self.raw.taken()
     }
 
-    /// Waits for `work`, until the reader takes something or leaves; then `work` is dropped.
+    /// Waits for `work`, but drops it if the reader consumes an item or disconnects first.
     pub async fn wait<W>(&mut self, work: impl Future<Output = W>) -> Waited<W> {
         let RawSink { out, taken, .. } = &mut self.raw;
         let (closed, taken) = (pin!(out.closed()), pin!(taken.changed()));
@@ -191,7 +194,7 @@ impl<T: Serialize> Sink<T> {
         }
     }
 
-    /// Waits for `work` as long as there is a reader.
+    /// Waits for `work`, but drops it if the reader disconnects first.
     pub async fn unless_closed<W>(&mut self, work: impl Future<Output = W>) -> Result<W, Closed> {
         match select(pin!(self.raw.out.closed()), pin!(work)).await {
             Either::Left(_) => Err(Closed),

@@ -1,4 +1,4 @@
-//! What an entity holds: single rows and ordered tables, declared as statics.
+//! The storage of an entity: single rows and ordered tables, which services declare as statics.
 
 use crate::index::Sorts;
 use crate::runtime::{broken_row, cursor, keys, value, value::Value};
@@ -7,7 +7,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use std::marker::PhantomData;
 use wire::codec;
 
-/// What can stand in a row: any plain data.
+/// A type that can be stored in a row. Every serde type is one.
 pub trait Stored: Serialize + DeserializeOwned + 'static {}
 
 impl<T: Serialize + DeserializeOwned + 'static> Stored for T {}
@@ -17,7 +17,7 @@ pub struct Layout<V: 'static> {
     pub(crate) name: &'static str,
     pub(crate) version: u8,
     pub(crate) expiring: bool,
-    /// One value an entity.
+    /// Whether each entity has a single value.
     pub(crate) single: bool,
     large: bool,
     older: [Option<(u8, ReadOlder<V>)>; 4],
@@ -72,13 +72,14 @@ impl<V: Stored> Layout<V> {
 
 macro_rules! versions {
     () => {
-        /// The version of the value's type: raise it with every change, and say how the one before is read with `from`.
+        /// Sets the version of the value's type. Raise it with every change, and declare with `from` how older versions
+        /// are read.
         pub const fn version(mut self, version: u8) -> Self {
             self.layout.version = version;
             self
         }
 
-        /// Rows of an older `version` hold an `Old` and are read through `V: From<Old>`.
+        /// Declares that rows of an older `version` hold an `Old`, which is converted with `From`.
         pub const fn from<Old: DeserializeOwned>(mut self, version: u8) -> Self
         where
             V: From<Old>,
@@ -91,19 +92,19 @@ macro_rules! versions {
             self
         }
 
-        /// Its rows may have an end: needed for `put_until`, costs a look at the old row on every write.
+        /// Allows rows to expire, which `put_until` needs. Every write then reads the old row first.
         pub const fn expiring(mut self) -> Self {
             self.layout.expiring = true;
             self
         }
 
-        /// Its rows hold up to 1 MiB each, not 64 KiB: fewer of them are read at once.
+        /// Allows rows of up to 1 MiB instead of 64 KiB. Scans then read fewer rows in each batch.
         pub const fn large(mut self) -> Self {
             self.layout.large = true;
             self
         }
 
-        /// Its rows are found by this as well.
+        /// Adds a secondary index.
         pub const fn index<I: TableKey>(mut self, index: &'static Index<V, I>) -> Self {
             let mut slot = 0;
             while self.layout.indexes[slot].is_some() {
@@ -113,19 +114,20 @@ macro_rules! versions {
             self
         }
 
+        /// Returns the name that is part of every stored key.
         pub fn name(&self) -> &'static str {
             self.layout.name
         }
     };
 }
 
-/// One value an entity.
+/// A single value for each entity.
 pub struct Row<V: 'static> {
     pub(crate) layout: Layout<V>,
 }
 
 impl<V: Stored> Row<V> {
-    /// `name` is part of every key: unique within the service, never changed.
+    /// Declares a row. `name` is part of every stored key, so it must be unique within the service and never change.
     pub const fn new(name: &'static str) -> Row<V> {
         Row { layout: Layout::new(name, true) }
     }
@@ -133,24 +135,24 @@ impl<V: Stored> Row<V> {
     versions!();
 }
 
-/// Many values an entity, in key order.
+/// Many values for each entity, ordered by key.
 pub struct Table<K, V: 'static> {
     pub(crate) layout: Layout<V>,
     key: PhantomData<fn() -> K>,
 }
 
 impl<K: TableKey, V: Stored> Table<K, V> {
-    /// `name` is part of every key: unique within the service, never changed.
+    /// Declares a table. `name` is part of every stored key, so it must be unique within the service and never change.
     pub const fn new(name: &'static str) -> Table<K, V> {
         Table { layout: Layout::new(name, false), key: PhantomData }
     }
 
-    /// The cursor of a page that ended with `last`, for a function that makes its pages itself.
+    /// Returns the cursor of the page after the key `last`, for a function that builds its own pages.
     pub fn cursor(&self, last: &K) -> String {
         cursor::write(&key_bytes(last))
     }
 
-    /// The key behind which the page of this cursor begins; `None` = from the start.
+    /// Returns the key after which the page of `cursor` begins, or `None` for an empty cursor.
     pub fn behind(&self, cursor: &str) -> Result<Option<K>> {
         if cursor.is_empty() {
             return Ok(None);
@@ -161,12 +163,13 @@ impl<K: TableKey, V: Stored> Table<K, V> {
     versions!();
 }
 
-/// A key whose bytes sort as its values do.
+/// A key type whose encoded bytes sort in the same order as its values.
 pub trait TableKey: Sized {
+    /// Appends the encoded key to `out`.
     fn write(&self, out: &mut Vec<u8>);
-    /// The key at the front of `bytes`, and the rest.
+    /// Decodes the key at the front of `bytes`, and returns it with the remaining bytes.
     fn read(bytes: &[u8]) -> Option<(Self, &[u8])>;
-    /// How an export shows it to people.
+    /// Returns the key as an export shows it to people.
     fn json(&self) -> serde_json::Value {
         crate::hex(&key_bytes(self)).into()
     }

@@ -1,8 +1,8 @@
-//! Timers of an entity: a command of its own that runs when its moment has come, once, on the group's clock.
+//! Timers, which run a command of an entity once, at a given time on the group's clock.
 //!
-//! A timer is a row of the entity and a place in the order in which timers are due. To fire is one log entry: both go,
-//! and what the command wants happens with that. So it fires never early, never twice, and behind a time in which
-//! nobody led its group at once.
+//! A timer is a row of the entity and an entry in an index that is ordered by due time. Firing is one log entry that
+//! deletes both and applies the command's writes. A timer therefore never fires early or twice. One that became due
+//! while its group had no leader fires as soon as there is one.
 
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::{Op, broken_row, value::Value};
@@ -12,22 +12,22 @@ use serde::{Deserialize, Serialize};
 use wire::endpoint::kind;
 use wire::{Key, codec, error::reasons};
 
-/// The table timers lie in; no service can declare it.
+/// The table that stores timers. No service can declare it.
 pub const TIMERS: &str = "~timers";
 
-/// What a timer's row holds.
+/// The content of a timer's row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Timer {
-    /// A command of the service.
+    /// The name of a command of the service.
     pub endpoint: String,
-    /// Its request as JSON: a timer may wait for a newer program, whose types are other ones.
+    /// The request as JSON, because a newer release with other types may run it.
     pub body: wire::Bytes,
 }
 
 /// A timer that is due, as the runtime finds it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Due {
-    /// Key of its row.
+    /// The key of the timer's row.
     pub row: Bytes,
     pub due: Time,
     pub account: String,
@@ -36,12 +36,12 @@ pub struct Due {
 }
 
 impl Timer {
-    /// The timer that an index row leads to. `Ok(None)`: the index row is all that is left of it.
+    /// Returns the timer that an index entry refers to, or `None` if the entry is stale.
     pub fn find(service: &str, index: &[u8], row: Option<Bytes>, now_ns: i64) -> Result<Option<Due>> {
         let (Some(stored), Some((_, key))) = (row, keys::parse_timer(service, index)) else { return Ok(None) };
         let value = Value::decode(TIMERS, stored)?;
         if !value.is_due(now_ns) {
-            // It was set anew behind a range that took it: it has another place.
+            // The timer was set again after a range deletion, so it has another index entry.
             return Ok(None);
         }
         let (account, entity, _) =
@@ -53,9 +53,11 @@ impl Timer {
 }
 
 impl Tx<'_> {
-    /// Runs `request` on this entity at `due`, as the account of this command, or at once if that is over: an `internal`
-    /// command of this service. A timer of the same `name` is replaced. Should the command refuse, the timer is gone all the
-    /// same; should it panic, it is parked after three tries, where an operator finds it.
+    /// Schedules `request`, an `internal` command of this service, to run on this entity at `due` as this command's
+    /// account. A time in the past fires at once, and a timer with the same `name` is replaced.
+    ///
+    /// If the command refuses, the timer is still removed. If it panics three times, the timer is parked for an
+    /// operator.
     pub fn set_timer<R: Request<Kind = kind::Command>>(&mut self, name: &str, due: Time, request: R) -> Result<()> {
         assert!(R::INTERNAL && R::SERVICE == self.service(), "a timer runs an internal command of its own service");
         assert!(request.key() == Key::Entity(self.key().into()), "a timer runs a command of its own entity");
@@ -63,7 +65,7 @@ impl Tx<'_> {
         self.set_raw_timer(name, due, R::ENDPOINT, body)
     }
 
-    /// No error when there is none.
+    /// Cancels a timer, if it exists.
     pub fn cancel_timer(&mut self, name: &str) -> Result<()> {
         let row = self.timer_key(name);
         self.forget_timer(&row)?;
@@ -71,7 +73,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// In a command that a timer runs: when that was due.
+    /// Returns the due time of the timer that runs this command, or `None` if no timer does.
     pub fn fired(&self) -> Option<Time> {
         self.fired
     }
@@ -88,7 +90,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// For the runtime: what this command does includes that the timer is gone.
+    /// Adds the removal of the timer to this command's writes. This is for runtimes.
     #[doc(hidden)]
     pub fn fire(&mut self, due: &Due) {
         self.fired = Some(due.due);
@@ -100,7 +102,7 @@ impl Tx<'_> {
         RowKey::entity(&scope.account, scope.service, TIMERS, &scope.entity).row(name.as_bytes())
     }
 
-    /// Its place among those that are due.
+    /// Deletes the timer's entry in the timer index.
     fn forget_timer(&mut self, row: &RowKey) -> Result<()> {
         if let Some(old) = self.raw_get(row)? {
             let due_ns = Value::decode(TIMERS, old)?.due_ns;
@@ -110,7 +112,7 @@ impl Tx<'_> {
     }
 }
 
-/// The effects that take a timer away.
+/// Returns the writes that remove a timer.
 pub fn gone(service: &str, due: &Due) -> [Op; 2] {
     let index = keys::timer(service, due.due.0, &due.row);
     [Op::Delete { key: index }, Op::Delete { key: due.row.clone() }]

@@ -1,4 +1,4 @@
-//! What a command works on: its entity's rows, as all commands before it leave them.
+//! [`Tx`], the transaction in which a command reads and writes its entity's rows.
 
 use crate::index::Change;
 use crate::job::JOBS;
@@ -15,29 +15,29 @@ use rand::{RngCore, SeedableRng, rngs::StdRng};
 use std::cell::OnceCell;
 use std::sync::Arc;
 
-/// Whose rows a function sees, and when it is.
+/// The account, entity and time with which a command or query runs.
 #[derive(Clone)]
 pub struct Scope {
-    /// The account whose rows they are; empty: those of an entity that all accounts share ([`wire::Request::SHARED`]).
+    /// The account that owns the rows. It is empty for a shared entity ([`wire::Request::SHARED`]).
     pub account: Arc<str>,
     /// The account that calls.
     pub caller: Arc<str>,
     pub service: &'static str,
     pub entity: Arc<str>,
     pub now: Time,
-    /// Where browsers reach the cluster.
+    /// The cluster's public URL.
     pub public_url: Arc<str>,
-    /// The cluster's own key; never in rows, replies or logs.
+    /// The cluster's data key. It must never appear in rows, replies or logs.
     pub key: [u8; 32],
     /// The tables the service declares.
     pub tables: Arc<[Declared]>,
 }
 
-/// A table of a service.
+/// A row or table that a service has declared.
 #[derive(Clone, Copy)]
 pub struct Declared {
     pub name: &'static str,
-    /// A row that stands elsewhere too, in an order of entities.
+    /// The row, if it also has entries in an entity index.
     indexed: Option<&'static dyn Erase>,
 }
 
@@ -65,7 +65,8 @@ impl From<&'static str> for Declared {
 }
 
 impl Scope {
-    /// As [`wire::Endpoint::space`], for every call.
+    /// Returns the account that owns the entities of a call, like [`wire::Endpoint::space`] but without copying the
+    /// name.
     pub fn space(endpoint: &wire::Endpoint, caller: &Arc<str>) -> Arc<str> {
         if endpoint.shared { endpoint.space(caller).into() } else { caller.clone() }
     }
@@ -86,7 +87,8 @@ impl Scope {
     }
 }
 
-/// A command's view and its effects. Nothing happens until the command returns `Ok`; then all of it does, or none.
+/// The context of a command. It sees the writes of all earlier commands and its own. Its effects are applied atomically
+/// if the command returns `Ok`, and discarded otherwise.
 pub struct Tx<'a> {
     scope: Scope,
     base: &'a dyn Rows,
@@ -101,14 +103,14 @@ pub struct Tx<'a> {
     pub(crate) failed: OnceCell<crate::Error>,
 }
 
-/// All that a command wants to happen, beside its reply.
+/// The effects of a command, apart from its reply.
 pub struct Effects {
     pub delta: Delta,
-    /// In the order in which they were sent.
+    /// The messages, in the order in which they were sent.
     pub outgoing: Vec<Outgoing>,
-    /// Async code that is to run on some node once all this is committed; lost if that node is.
+    /// Async calls to start on some node after the commit. They are lost if that node dies.
     pub launches: Vec<Letter>,
-    /// What [`Tx::keep_reply_until`] said.
+    /// The time that was passed to [`Tx::keep_reply_until`].
     pub reply_until: Option<Time>,
 }
 
@@ -145,29 +147,29 @@ impl<'a> Tx<'a> {
         self.scope.service
     }
 
-    /// Writes the row, over whatever was there; it does not expire.
+    /// Writes the row without an expiry, replacing any existing value.
     pub fn put<V: Stored>(&mut self, row: &Row<V>, value: &V) -> Result<()> {
         self.write(&row.layout, &[], value, 0)
     }
 
-    /// As [`Tx::put`]; the row is gone for every reader from `due` on, to the nanosecond. `None` = it stays, so that
-    /// `put_until(row, value, tx.due(row)?)` keeps the end that the row had.
+    /// Writes the row, which expires for every reader exactly at `due`. With `None` it never expires, so
+    /// `put_until(row, value, tx.due(row)?)` keeps the row's current expiry.
     pub fn put_until<V: Stored>(&mut self, row: &Row<V>, value: &V, due: impl Into<Option<Time>>) -> Result<()> {
         assert!(row.layout.expiring, "row {} is not declared .expiring()", row.name());
         self.write(&row.layout, &[], value, due_ns(due.into()))
     }
 
-    /// No error when there is none.
+    /// Deletes the row, if it exists.
     pub fn delete<V: Stored>(&mut self, row: &Row<V>) -> Result<()> {
         self.erase(&row.layout, &[])
     }
 
-    /// As [`Tx::put`], in a table.
+    /// Writes a row of a table. See [`Tx::put`].
     pub fn put_at<K: TableKey, V: Stored>(&mut self, table: &Table<K, V>, key: &K, value: &V) -> Result<()> {
         self.write(&table.layout, &key_bytes(key), value, 0)
     }
 
-    /// As [`Tx::put_until`], in a table.
+    /// Writes an expiring row of a table. See [`Tx::put_until`].
     pub fn put_at_until<K: TableKey, V: Stored>(
         &mut self,
         table: &Table<K, V>,
@@ -179,14 +181,14 @@ impl<'a> Tx<'a> {
         self.write(&table.layout, &key_bytes(key), value, due_ns(due.into()))
     }
 
-    /// As [`Tx::delete`], in a table.
+    /// Deletes a row of a table, if it exists.
     pub fn delete_at<K: TableKey, V: Stored>(&mut self, table: &Table<K, V>, key: &K) -> Result<()> {
         self.erase(&table.layout, &key_bytes(key))
     }
 
-    /// Every row of the table with `from ≤ key < to`: one effect, however many there are. (Their places in the due index
-    /// go when they are due: to find them now would mean to read every row. Nor can the rows of a table with indexes go
-    /// like this, but for the whole of it.)
+    /// Deletes every row of the table with `from ≤ key < to` in a single write. Their entries in the expiry index stay
+    /// until they are due, because finding them would mean reading every row. The table must have no indexes; use
+    /// [`Tx::delete_table`] or delete such rows one by one.
     pub fn delete_range<K: TableKey, V: Stored>(&mut self, table: &Table<K, V>, from: &K, to: &K) {
         assert!(!table.layout.is_indexed(), "table {} has indexes: delete its rows one by one", table.name());
         let prefix = self.scope.row_key(table.name());
@@ -194,13 +196,13 @@ impl<'a> Tx<'a> {
         self.delta.stage(0, Op::DeleteRange { from: bound(from), to: bound(to) });
     }
 
-    /// The whole table of this entity.
+    /// Deletes all of this entity's rows in the table.
     pub fn delete_table<K: TableKey, V: Stored>(&mut self, table: &Table<K, V>) {
         self.erase_all(self.scope.row_key(table.name()));
         table.layout.indexes().for_each(|index| self.erase_all(self.scope.row_key(index.name())));
     }
 
-    /// Everything this entity has, in every table of the service; its timers and jobs too.
+    /// Deletes all of this entity's rows in every table of the service, and its timers and jobs.
     pub fn delete_all(&mut self) -> Result<()> {
         for table in self.scope.tables.clone().iter() {
             table.indexed.map_or(Ok(()), |row| row.erase(self))?;
@@ -212,36 +214,37 @@ impl<'a> Tx<'a> {
         Ok(())
     }
 
-    /// A random number. Commands run once, on the leader, and their effects are what is replicated: random is fine.
+    /// Returns a random number. This is safe because a command runs once, on the leader, and only its effects are
+    /// replicated.
     pub fn random(&mut self) -> u64 {
         self.random.next_u64()
     }
 
-    /// A new id nobody else has: a random UUID (version 4).
+    /// Returns a new unique id, which is a random (version 4) UUID.
     pub fn new_id(&mut self) -> String {
         let mut bytes = [0; 16];
         self.random.fill_bytes(&mut bytes);
         uuid(bytes)
     }
 
-    /// Fills `out` with bytes nobody can guess.
+    /// Fills `out` with cryptographically secure random bytes.
     pub fn fill(&mut self, out: &mut [u8]) {
         self.random.fill_bytes(out);
     }
 
-    /// A digest of `bytes` that takes the account's key to make, and another one in every entity: what a row keeps of a secret
-    /// that is too short to be hashed plainly.
+    /// Returns a digest of `bytes` that needs the account's key and differs for each entity. Store it in place of a
+    /// secret that is too short for a plain hash.
     pub fn keyed_digest(&self, bytes: &[u8]) -> [u8; 32] {
         derive(&self.account_key().key, &frame(&[b"digest", self.scope.entity.as_bytes(), bytes]))
     }
 
-    /// The reply carries something that ends at `due`: what is kept of it under the call's request id goes then, if not
-    /// before.
+    /// Deletes the call's idempotency record at `due` at the latest. Use it when the reply contains something that
+    /// expires.
     pub fn keep_reply_until(&mut self, due: Time) {
         self.reply_until = Some(due);
     }
 
-    /// For the runtime's own rows.
+    /// Stages a raw write. This is for the runtime's own rows.
     #[doc(hidden)]
     pub fn stage(&mut self, op: Op) {
         self.delta.stage(0, op);
@@ -281,7 +284,7 @@ impl<'a> Tx<'a> {
         self.reindex(layout, row_key, &Change { old, new, due_ns })
     }
 
-    /// Writes a row, and its place among those that are due.
+    /// Writes a row and its entry in the expiry index.
     pub(crate) fn place(&mut self, key: RowKey, stored: Bytes, due_ns: i64, expiring: bool) -> Result<()> {
         self.forget_due(&key, expiring)?;
         if due_ns != 0 {
@@ -292,7 +295,7 @@ impl<'a> Tx<'a> {
         Ok(())
     }
 
-    /// Takes away a row, and its place among those that are due.
+    /// Deletes a row and its entry in the expiry index.
     pub(crate) fn displace(&mut self, key: RowKey, expiring: bool) -> Result<()> {
         self.forget_due(&key, expiring)?;
         self.delta.stage(0, Op::Delete { key: key.into_bytes() });
@@ -337,7 +340,7 @@ pub(crate) fn due_ns(due: Option<Time>) -> i64 {
     due.map_or(0, |due| if due.0 == 0 { -1 } else { due.0 })
 }
 
-/// RFC 9562 version 4 from sixteen random bytes.
+/// Formats sixteen random bytes as a version 4 UUID (RFC 9562).
 pub fn uuid(mut bytes: [u8; 16]) -> String {
     bytes[6] = bytes[6] & 0x0f | 0x40;
     bytes[8] = bytes[8] & 0x3f | 0x80;

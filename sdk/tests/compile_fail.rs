@@ -1,4 +1,4 @@
-//! What must not compile, and in which words: one mistake a file.
+//! Tests that mistakes in a service do not compile, and checks the compiler's messages. Each file has one mistake.
 //!
 //! After a change of compiler or kit: `TRYBUILD=overwrite cargo test -p sdk --test compile_fail`, then read the diff.
 

@@ -1,16 +1,17 @@
-//! The one binary codec: a version byte, then bincode 2. Nothing else in the house names bincode.
+//! The binary codec: a version byte followed by bincode 2. No other module of the workspace names bincode.
 //!
-//! Not self-describing: a field added to a type is a new version of it, with a `From` of the old.
+//! The encoding is not self-describing. Adding a field to a plain struct makes a new version of the type, which needs a
+//! `From` conversion from the old one. Structs of [`api_types!`](crate::api_types) can grow in place.
 
 use serde::{Serialize, de::DeserializeOwned};
 
-/// First byte of every encoded value.
+/// The first byte of every encoded value.
 pub const VERSION: u8 = 1;
 
-/// The most a single value may decode to; a length field that lies cannot make us allocate more.
+/// The most bytes that one value may decode to. A false length field cannot cause a larger allocation.
 pub const DECODED_BYTES_MAX: usize = 16 << 20;
 
-/// Why bytes are not the value they should be.
+/// The reason why a value could not be encoded or decoded.
 #[derive(Debug, thiserror::Error)]
 pub enum CodecError {
     #[error("nothing to decode")]
@@ -39,21 +40,21 @@ fn config() -> impl bincode::config::Config {
     bincode::config::standard().with_limit::<DECODED_BYTES_MAX>()
 }
 
-/// Version byte and value.
+/// Encodes a value, starting with the version byte.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, CodecError> {
     let mut out = Vec::with_capacity(256);
     encode_into(value, &mut out)?;
     Ok(out)
 }
 
-/// As [`encode`], appended to `out`.
+/// Encodes a value like [`encode`] and appends it to `out`.
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, out: &mut Vec<u8>) -> Result<(), CodecError> {
     out.push(VERSION);
     bincode::serde::encode_into_std_write(value, out, config())?;
     Ok(())
 }
 
-/// Refuses other versions and bytes left over.
+/// Decodes a value. Another version byte and trailing bytes are errors.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, CodecError> {
     let (&version, body) = bytes.split_first().ok_or(CodecError::Empty)?;
     if version != VERSION {

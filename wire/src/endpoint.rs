@@ -1,4 +1,5 @@
-//! The table of a service's endpoints: one definition, from which route, schema, CLI command, form and client method come.
+//! The endpoint table. Each endpoint is defined once, and its route, schema, CLI command, form and client method are
+//! derived from that definition.
 
 mod convert;
 mod macros;
@@ -17,23 +18,23 @@ use std::sync::{Arc, OnceLock};
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Kind {
-    /// Reads and writes one entity, one at a time, on the group's leader.
+    /// Reads and writes one entity on its group's leader. The commands of an entity run one at a time.
     Command,
     /// Reads one entity, linearizably.
     Query,
-    /// A query of all groups, merged in order, page by page.
+    /// Queries all groups and merges the results in order, one page at a time (scatter-gather).
     Gather,
-    /// Async, on the node that took the call; reaches state through commands and queries.
+    /// Runs async code on the node that received the call. It reaches state through commands and queries.
     Handler,
-    /// Async, yields items as fast as the reader takes them.
+    /// Runs async code that yields items as fast as the reader takes them.
     Stream,
-    /// A function of its request and of the clock and randomness of the node that took the call; no state.
+    /// Has no state. It uses only its request and the clock and randomness of the node that received the call.
     Local,
 }
 
-/// The kinds as types, so that the wrong function for an endpoint does not compile.
+/// The endpoint kinds as types, so that registering the wrong kind of function does not compile.
 pub mod kind {
-    /// One of the six types of this module.
+    /// Implemented by the six types of this module.
     pub trait EndpointKind: 'static {
         const KIND: super::Kind;
     }
@@ -50,19 +51,19 @@ pub mod kind {
     kinds!(Command, Query, Gather, Handler, Stream, Local);
 }
 
-/// Which entity a request is about.
+/// The entity that a request is about.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Key {
-    /// None: any node answers, or all groups do.
+    /// The request has no entity. Any node answers it, or all groups do.
     None,
-    /// The entity of this name.
+    /// The entity with this id.
     Entity(String),
-    /// A new one: the node that takes the call names it, the same at every retry (P12).
+    /// A new entity. The node that receives the call chooses its id, and chooses the same id on every retry (P12).
     New,
 }
 
 impl Key {
-    /// For the macro's `key field`.
+    /// Implements `key field` in the endpoint table.
     #[doc(hidden)]
     pub fn of(field: &str) -> Key {
         Key::Entity(field.to_string())
@@ -79,32 +80,36 @@ impl Key {
     }
 }
 
-/// The largest request of an endpoint that declares no other, in binary.
+/// The default limit on the size of a request in the binary encoding.
 pub const BODY_BYTES_MAX: usize = 1 << 20;
 
-/// A request: what the client sends and what comes back. The `endpoints!` macro writes this; by hand it is as short.
+/// The request type of an endpoint, which also determines its response type and properties. The
+/// [`endpoints!`](crate::endpoints) macro implements this trait.
 pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone + Send + Sync + 'static {
+    /// The type of the reply, or of each item of a stream.
     type Response: Serialize + DeserializeOwned + JsonSchema + Send + Sync + 'static;
+    /// The kind of the endpoint.
     type Kind: kind::EndpointKind;
-    /// The service's name, lower case.
+    /// The name of the service, in lower case.
     const SERVICE: &'static str;
-    /// The endpoint's name as in its path: `Credit`.
+    /// The name of the endpoint as it appears in its path, such as `Credit`.
     const ENDPOINT: &'static str;
-    /// How the key is found, in words: `id or "default"`.
+    /// A description of how the entity id is found, such as `id or "default"`.
     const KEY: &'static str = "";
-    /// Reachable from other services only.
+    /// Whether only other services can call the endpoint.
     const INTERNAL: bool = false;
-    /// Request and reply are secrets: never traced or logged; a kept reply is sealed.
+    /// Whether the request and reply are secret. They are then never traced or logged, and a stored reply is encrypted.
     const SENSITIVE: bool = false;
-    /// It only takes away: allowed on a full disk, which is how one gets room again.
+    /// Whether the endpoint only deletes data. It is then allowed on a full disk, so that users can free space.
     const FREES: bool = false;
-    /// It changes nothing, so a token that may only read may call it. A handler or a stream has to say so.
+    /// Whether the endpoint changes nothing, so that a read-only token may call it. A handler or stream must declare
+    /// this.
     const READS: bool = matches!(<Self::Kind as kind::EndpointKind>::KIND, Kind::Query | Kind::Gather | Kind::Local);
-    /// Its reply is held until all messages it sent, and those they sent, have ended (P9).
+    /// Whether the reply waits until all messages that the command sent, and those that they sent, have finished (P9).
     const SETTLES: bool = false;
-    /// Its entities are the whole cluster's, whoever calls: one name, one entity.
+    /// Whether the entities belong to the whole cluster, so that an id means the same entity for every account.
     const SHARED: bool = false;
-    /// The largest request, in binary.
+    /// The limit on the size of the request in the binary encoding.
     const BODY_BYTES_MAX: usize = BODY_BYTES_MAX;
     /// The name of the released endpoint that this one [extends](crate::extension).
     const EXTENDS: Option<&'static str> = None;
@@ -113,34 +118,38 @@ pub trait Request: Serialize + DeserializeOwned + JsonSchema + Default + Clone +
     /// The format that must be active before this endpoint can be called.
     const SINCE: Format = if Self::EXTENDS.is_some() { Format::V4 } else { Format(0) };
 
+    /// Returns the entity that this request is about.
     fn key(&self) -> Key {
         Key::None
     }
 }
 
-/// A gather whose answer comes in pages: the runtime owns limit, cursor and merge.
+/// A gather whose results come in pages. The runtime handles the limit, the cursor and the merge.
 pub trait Page: Request<Kind = kind::Gather> {
+    /// The type of one result.
     type Item: Serialize + DeserializeOwned + Send + 'static;
-    /// Items when the request asks for none, and the most a page may have.
+    /// The default and maximum page size.
     const LIMIT: Limit;
 
-    /// What the request asks for: `limit` (≤ 0 = the default) and `cursor` (empty = from the start).
+    /// Returns the request's `limit` and `cursor`. A limit of 0 or less means the default, and an empty cursor the
+    /// start.
     fn wanted(&self) -> (i64, &str);
-    /// Items to leave out before the first: the request's `offset`, where the original has one.
+    /// Returns how many items to skip. This is the request's `offset`, for endpoints that have one.
     fn skip(&self) -> i64 {
         0
     }
+    /// Builds the response from one page of items and the cursor of the next page.
     fn page(items: Vec<Self::Item>, cursor: String) -> Self::Response;
 }
 
-/// How many items a page has.
+/// The default and maximum number of items on a page.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
     pub default: u32,
     pub max: u32,
 }
 
-/// An endpoint with its types erased: what doors, CLI, console and docs loop over. Every call carries clones of it.
+/// An endpoint with its types erased, which the ingress, CLI, console and docs iterate over. It is cheap to clone.
 #[derive(Clone)]
 pub struct Endpoint(Arc<Erased>);
 
@@ -152,32 +161,36 @@ impl std::ops::Deref for Endpoint {
     }
 }
 
-/// Changes this one, and none of its clones.
+/// A mutation affects only this value and none of its clones.
 impl std::ops::DerefMut for Endpoint {
     fn deref_mut(&mut self) -> &mut Erased {
         Arc::make_mut(&mut self.0)
     }
 }
 
-/// What is known of an [`Endpoint`].
+/// The properties of an [`Endpoint`].
 #[derive(Clone)]
 pub struct Erased {
+    /// See [`Request::SERVICE`].
     pub service: &'static str,
+    /// See [`Request::ENDPOINT`].
     pub name: &'static str,
     pub kind: Kind,
+    /// See [`Request::KEY`].
     pub key: &'static str,
+    /// See [`Request::INTERNAL`].
     pub internal: bool,
-    /// [`Request::SENSITIVE`]
+    /// See [`Request::SENSITIVE`].
     pub sensitive: bool,
-    /// [`Request::FREES`]
+    /// See [`Request::FREES`].
     pub frees: bool,
-    /// [`Request::READS`]
+    /// See [`Request::READS`].
     pub reads: bool,
-    /// [`Request::SETTLES`]
+    /// See [`Request::SETTLES`].
     pub settles: bool,
-    /// [`Request::SHARED`]
+    /// See [`Request::SHARED`].
     pub shared: bool,
-    /// [`Request::BODY_BYTES_MAX`]
+    /// See [`Request::BODY_BYTES_MAX`].
     pub body_bytes_max: usize,
     /// See [`Request::EXTENDS`].
     pub extends: Option<&'static str>,
@@ -185,20 +198,24 @@ pub struct Erased {
     pub replaces: bool,
     /// See [`Request::SINCE`].
     pub since: Format,
+    /// The page sizes of a gather.
     pub limit: Option<Limit>,
-    /// JSON Schemas (2020-12) of request and response, with docs.
+    /// Returns the JSON Schema (draft 2020-12) of the request, including its doc comments.
     pub request: fn() -> Value,
+    /// Returns the JSON Schema of the response.
     pub response: fn() -> Value,
-    /// Hash of both schemas' structure: equal on both sides = binary may travel.
+    /// Returns a hash of the structure of both schemas. Two peers may use the binary encoding if their hashes are
+    /// equal.
     pub schema_hash: fn() -> u64,
+    /// Returns the entity that a binary request is about.
     pub key_of: fn(&[u8]) -> Result<Key, Error>,
-    /// Strict JSON to binary and back: leniency is the door's.
+    /// Converts a request from strict JSON to binary. Use [`crate::coerce`] first for lenient JSON.
     pub request_from_json: fn(Value) -> Result<Vec<u8>, Error>,
     pub request_to_json: fn(&[u8]) -> Result<Value, Error>,
     pub response_from_json: fn(Value) -> Result<Vec<u8>, Error>,
     pub response_to_json: fn(&[u8]) -> Result<Value, Error>,
     check: fn(&[u8], &Limits) -> Result<(), Error>,
-    /// Compiled at the first use; clones share it.
+    /// The limits are compiled on first use and shared between clones.
     limits: Arc<OnceLock<Limits>>,
 }
 
@@ -240,27 +257,29 @@ impl Erased {
 }
 
 impl Endpoint {
+    /// Returns the endpoint of the request type `R`.
     pub fn of<R: Request>() -> Endpoint {
         Erased::of::<R>().shared()
     }
 
-    /// As [`Endpoint::of`], for a gather that comes in pages.
+    /// Returns the endpoint of a gather, including its page sizes.
     pub fn paged<R: Page>() -> Endpoint {
         Erased { limit: Some(R::LIMIT), request: page_schema_of::<R>, ..Erased::of::<R>() }.shared()
     }
 
-    /// The account whose the entities are, of a call by `caller`: no account has the empty name.
+    /// Returns the account that owns the entities when `caller` calls. For shared entities this is the empty string,
+    /// which is no account's name.
     pub fn space<'a>(&self, caller: &'a str) -> &'a str {
         if self.shared { "" } else { caller }
     }
 
-    /// The limits of the request's fields.
+    /// Returns the limits of the request's fields.
     pub fn limits(&self) -> &Limits {
         self.limits.get_or_init(|| Limits::of(&(self.request)()))
     }
 
-    /// Refuses a request, in binary, that is none or has a field out of its limits. Doors ask once, whatever codec the
-    /// request came in; so does who calls past them.
+    /// Refuses a binary request that does not decode or has a field outside its limits. The ingress calls this once for
+    /// every request, and so must any caller that bypasses the ingress.
     pub fn check(&self, request: &[u8]) -> Result<(), Error> {
         (self.check)(request, self.limits())
     }
@@ -288,19 +307,19 @@ impl Endpoint {
         format!("{}.{}", self.service, self.public_name()).to_lowercase()
     }
 
-    /// First line of the request type's docs.
+    /// Returns the first line of the request type's doc comment.
     pub fn summary(&self) -> String {
         let schema = (self.request)();
         schema["description"].as_str().unwrap_or_default().lines().next().unwrap_or_default().to_string()
     }
 }
 
-/// Binary to value; what does not decode is the caller's fault.
+/// Decodes a binary value. Bytes that do not decode are reported as the caller's error, 400 `bad_body`.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     codec::decode(bytes).map_err(bad_body)
 }
 
-/// Value to binary.
+/// Encodes a value in binary.
 pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error> {
     codec::encode(value).map_err(bad_body)
 }
@@ -313,7 +332,7 @@ fn schema_of<T: JsonSchema>() -> Value {
     SchemaSettings::draft2020_12().into_generator().into_root_schema_for::<T>().to_value()
 }
 
-/// A page's size is bounded in the endpoint table, its cursor by what the longest key makes of it.
+/// Adds two limits to a gather's schema: the page size from the endpoint table, and the longest possible cursor.
 fn page_schema_of<R: Page>() -> Value {
     let mut schema = schema_of::<R>();
     let bounds = [
@@ -328,12 +347,12 @@ fn page_schema_of<R: Page>() -> Value {
     schema
 }
 
-/// XXH3 of both schemas without their prose and limits: rewording a doc comment or widening a limit changes no wire format.
+/// Hashes both schemas with XXH3. Descriptions and limits are left out, because they do not affect the encoding.
 fn schema_hash<R: Request>() -> u64 {
     hash_of([schema_of::<R>, schema_of::<R::Response>])
 }
 
-/// Once in the program, not once an endpoint.
+/// This is not generic, so that the binary contains it once and not once for each endpoint.
 #[inline(never)]
 fn hash_of(schemas: [fn() -> Value; 2]) -> u64 {
     let mut both = schemas.map(|schema| schema());

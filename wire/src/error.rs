@@ -1,23 +1,23 @@
-//! The one error a caller ever sees, over every door.
+//! The error type that callers see, over every protocol.
 
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
 use std::fmt;
 
-/// Did the call happen? Decides what a client may do next.
+/// Whether the call took effect. This decides what a client may do next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Outcome {
-    /// It did not and will not: trying again is safe, under any request id.
+    /// The call did not run and will not run. It is safe to retry under any request id.
     #[default]
     NotRun,
-    /// It did; this is its answer, or only the answer is missing.
+    /// The call ran. Either this error is its result, or only its reply is missing.
     Ran,
-    /// Nobody can tell yet: try again only under the *same* request id.
+    /// It is not known yet whether the call ran. Retry it only under the same request id.
     Unknown,
 }
 
-/// Who answers: the service's own rules, or the cluster in front of them.
+/// Where an error comes from: the service's own rules, or the cluster that runs the service.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Source {
@@ -26,25 +26,26 @@ pub enum Source {
     Service,
 }
 
-/// A failed call. In JSON: `id`, `code`, `detail`, `status`, then `reason`, `outcome`, `source`.
+/// A failed call. Its JSON starts with `id`, `code`, `detail` and `status`, followed by `reason`, `outcome` and
+/// `source`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "Shown", from = "Shown")]
 pub struct Error {
-    /// `service.endpoint` in lower case; `v1` for the API's own.
+    /// The endpoint as `service.endpoint` in lower case, or `v1` for errors of the API itself.
     pub id: String,
     /// The HTTP status.
     pub code: u16,
-    /// For people: names the field and the rule.
+    /// A message for people, which names the field and the rule.
     pub detail: String,
-    /// For programs: a stable word, see [`Reason`].
+    /// A stable code for programs. See [`Reason`].
     pub reason: Cow<'static, str>,
     pub outcome: Outcome,
     pub source: Source,
-    /// When trying again may help, in milliseconds; 0 = not said. Sent as `Retry-After` over HTTP.
+    /// The milliseconds after which a retry may succeed, or 0 if unknown. Over HTTP it is also sent as `Retry-After`.
     pub retry_after_ms: u32,
 }
 
-/// As it goes over the wire: with the standard phrase of its code.
+/// The serialized form of [`Error`], which adds the reason phrase of the status code.
 #[derive(Serialize, Deserialize)]
 struct Shown {
     id: String,
@@ -92,17 +93,17 @@ impl From<Shown> for Error {
 }
 
 impl Error {
-    /// The standard phrase of the code.
+    /// Returns the standard reason phrase of the status code.
     pub fn status(&self) -> &'static str {
         phrase(self.code)
     }
 
-    /// Is it this reason? Clients match the constant, never the text.
+    /// Returns whether the error has this reason. Clients should use this instead of matching the text.
     pub fn is(&self, reason: &Reason) -> bool {
         self.code == reason.code && self.reason == reason.word
     }
 
-    /// Names who failed, unless it is named already.
+    /// Sets the error's `id`, unless it has one already.
     pub fn at(mut self, id: &str) -> Error {
         if self.id.is_empty() {
             self.id = id.to_string();
@@ -110,23 +111,26 @@ impl Error {
         self
     }
 
+    /// Sets the outcome.
     pub fn with_outcome(mut self, outcome: Outcome) -> Error {
         self.outcome = outcome;
         self
     }
 
-    /// The cluster says it, not the service's rules.
+    /// Marks the error as coming from the cluster and not from the service's rules.
     pub fn by_cluster(mut self) -> Error {
         self.source = Source::Cluster;
         self
     }
 
+    /// Sets the delay after which a retry may succeed.
     pub fn retry_after_ms(mut self, ms: u32) -> Error {
         self.retry_after_ms = ms;
         self
     }
 
-    /// A refusal is the service's own decision and final; anything else may pass (P8).
+    /// Returns whether this is a *refusal*: a final decision of the service, which is stored like a reply. Any other
+    /// error may be temporary (P8).
     pub fn is_refusal(&self) -> bool {
         self.source == Source::Service && self.outcome == Outcome::Ran
     }
@@ -140,11 +144,11 @@ impl fmt::Display for Error {
 
 impl std::error::Error for Error {}
 
-/// Why a service refuses: a constant beside its types, that clients match.
+/// The status and code of an error. Services declare their reasons as constants, which clients can match.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reason {
     pub code: u16,
-    /// Stable, snake_case.
+    /// The machine-readable code, in snake_case. It never changes.
     pub word: &'static str,
 }
 
@@ -161,7 +165,7 @@ impl Reason {
     reasons!(bad_request 400, unauthorized 401, forbidden 403, not_found 404, conflict 409, too_large 413, unprocessable 422,
         too_many 429, internal 500, not_implemented 501, unavailable 503, timeout 504);
 
-    /// The error a service returns: the runtime adds the endpoint's id.
+    /// Creates an error of the service, with the outcome `ran`. The runtime adds the endpoint's id.
     pub fn because(&self, detail: impl Into<String>) -> Error {
         Error {
             code: self.code,
@@ -173,67 +177,70 @@ impl Reason {
         }
     }
 
-    /// The same said by the cluster about a call that never reached the service.
+    /// Creates an error of the cluster, with the outcome `not_run`, for a call that did not reach the service.
     pub fn refuse(&self, detail: impl Into<String>) -> Error {
         self.because(detail).by_cluster().with_outcome(Outcome::NotRun)
     }
 }
 
-/// The words of the cluster itself.
+/// The reasons that the cluster itself gives.
 pub mod reasons {
     use super::Reason;
-    /// A field has the wrong type, or the body is no JSON object.
+    /// A field has the wrong type, or the body is not a JSON object.
     pub const BAD_BODY: Reason = Reason::bad_request("bad_body");
-    /// A field is out of its [limits](crate::limits); where a service has a word of its own for that, the error bears it.
+    /// A field is outside its [limits](crate::limits), and the service declares no reason of its own for that.
     pub const BAD_FIELD: Reason = Reason::bad_request("bad_field");
     /// The request has a field that the endpoint lacks, and ignoring it is not safe. See [`crate::unknown`].
     pub const UNKNOWN_FIELD: Reason = Reason::bad_request("unknown_field");
     /// The call needs a format that becomes active only when every node of the cluster has been upgraded.
     pub const UPGRADE_PENDING: Reason = Reason::unavailable("upgrade_pending");
-    /// The caller's types are of another version: the same call travels as JSON.
+    /// The caller's types have another schema hash. The client should send the same call as JSON.
     pub const OTHER_SCHEMA: Reason = Reason::bad_request("other_schema");
     /// The request id is empty, too long or malformed.
     pub const BAD_REQUEST_ID: Reason = Reason::bad_request("bad_request_id");
-    /// No key or a bad one.
+    /// The token is missing or invalid.
     pub const UNAUTHORIZED: Reason = Reason::unauthorized("unauthorized");
-    /// A web page elsewhere tried to drive this node.
+    /// A web page of another origin sent the request.
     pub const FOREIGN_ORIGIN: Reason = Reason::forbidden("foreign_origin");
+    /// There is no service with this name.
     pub const NO_SUCH_SERVICE: Reason = Reason::not_found("no_such_service");
+    /// The service has no endpoint with this name.
     pub const NO_SUCH_ENDPOINT: Reason = Reason::not_found("no_such_endpoint");
+    /// The request, or a row that it would write, is too large.
     pub const TOO_LARGE: Reason = Reason::too_large("too_large");
-    /// The same request id came with another payload (P5).
+    /// The request id was used before with another payload (P5).
     pub const ID_REUSED: Reason = Reason::unprocessable("request_id_reused");
-    /// Its caller asked for the outcome of this id with a fence: no call under it will run any more (P6).
+    /// The caller fenced this request id when asking for its outcome, so no call under it will run any more (P6).
     pub const ID_GIVEN_UP: Reason = Reason::conflict("request_id_given_up");
-    /// A queue is full: by count or by bytes.
+    /// A queue has reached its limit of items or bytes.
     pub const OVERLOADED: Reason = Reason::too_many("overloaded");
-    /// Too many messages wait for the entity this call would send to.
+    /// Too many messages are waiting for the entity that this call would send to.
     pub const BACKLOG: Reason = Reason::unavailable("backlog");
-    /// The service's code failed.
+    /// The service's code panicked.
     pub const PANICKED: Reason = Reason::internal("panicked");
     /// The node could not read or write its own disk.
     pub const STORAGE: Reason = Reason::internal("storage");
-    /// What is sealed in a row was moved or damaged, or is another cluster's.
+    /// An encrypted value was moved, is damaged, or belongs to another cluster.
     pub const CANNOT_DECRYPT: Reason = Reason::internal("cannot_decrypt");
-    /// Declared, documented, and not there yet.
+    /// The endpoint is declared and documented, but not implemented yet.
     pub const NOT_YET: Reason = Reason::not_implemented("not_yet");
-    /// Nobody leads the group just now.
+    /// The group has no leader at the moment.
     pub const NO_LEADER: Reason = Reason::unavailable("no_leader");
-    /// The node hears from too few others to know who leads: it is cut off, and others may go on without it (P22).
+    /// The node reaches too few peers to know the leader. The rest of the cluster may be working without it (P22).
     pub const NO_QUORUM: Reason = Reason::unavailable("no_quorum");
-    /// The disk is full, and the command would only fill it: delete something, or add a node.
+    /// The disk is full and the command would add data. Delete something or add a node.
     pub const DISK_FULL: Reason = Reason::unavailable("disk_full");
-    /// No node that can be reached runs the service's code: see `commons start --services`.
+    /// No reachable node runs the service. See `commons start --services`.
     pub const NOT_RUN: Reason = Reason::unavailable("not_run");
-    /// The node's clock is too far off its peers' to serve what it leads (P13).
+    /// The node's clock differs too much from its peers' clocks for it to serve the groups that it leads (P13).
     pub const CLOCK_OFF: Reason = Reason::unavailable("clock_off");
-    /// Leadership was lost while the call was under way.
+    /// Leadership was lost while the call was in flight.
     pub const LEADER_LOST: Reason = Reason::unavailable("leader_lost");
     /// The node is stopping.
     pub const STOPPING: Reason = Reason::unavailable("stopping");
-    /// The call's time is over.
+    /// The call's deadline has passed.
     pub const DEADLINE: Reason = Reason::timeout("deadline");
-    /// The call ran; what it sent has not ended, and its reply is kept for then (P9).
+    /// The call ran, but its messages have not finished. A retry returns the reply once they have (P9).
     pub const SETTLING: Reason = Reason::timeout("settling");
 }
 

@@ -24,7 +24,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::str::FromStr;
 
-/// What is written, and how: a line of the table above.
+/// A format number: one line of the table in the [module documentation](self).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Format(pub u32);
@@ -36,7 +36,7 @@ impl Format {
     pub const V4: Format = Format(4);
 }
 
-/// Neighbouring formats that somebody knows.
+/// An inclusive range of formats that a binary can read and write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Formats {
     pub oldest: Format,
@@ -44,30 +44,31 @@ pub struct Formats {
 }
 
 impl Formats {
-    /// Those of this program.
+    /// The formats of this binary.
     pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V4 };
 
-    /// One alone.
+    /// Returns the range that contains only `format`.
     pub const fn only(format: Format) -> Formats {
         Formats { oldest: format, newest: format }
     }
 
+    /// Returns whether the range contains `format`.
     pub fn has(self, format: Format) -> bool {
         (self.oldest..=self.newest).contains(&format)
     }
 
-    /// The newest that both know.
+    /// Returns the newest format that is in both ranges.
     pub fn common(self, other: Formats) -> Option<Format> {
         let newest = self.newest.min(other.newest);
         (newest >= self.oldest.max(other.oldest)).then_some(newest)
     }
 
-    /// Without those below `active`: nobody writes them any more.
+    /// Removes the formats older than `active`, which no node writes any more.
     pub fn since(self, active: Format) -> Formats {
         Formats { oldest: self.oldest.max(active), ..self }
     }
 
-    /// What helps where a program knows these and `active` is what is written; `None`: it knows it.
+    /// Returns advice for the operator if a binary with these formats cannot work in the `active` format.
     pub fn amiss(self, active: Format) -> Option<String> {
         let what = match self.has(active) {
             true => return None,
@@ -95,7 +96,7 @@ impl fmt::Display for Formats {
     }
 }
 
-/// `2` or `2-3`.
+/// Parses one format, such as `2`, or a range, such as `2-3`.
 impl FromStr for Formats {
     type Err = String;
 

@@ -1,44 +1,44 @@
-//! Frames: what travels over a connection between nodes and Rust clients.
+//! Frames, the units of the RPC protocol between Rust clients and nodes.
 //!
 //! | bytes | field |
 //! |---|---|
-//! | 4 | length of all that follows, little endian |
+//! | 4 | length of the rest of the frame, little endian |
 //! | 1 | version |
 //! | 1 | kind |
 //! | 8 | stream: which call of this connection it belongs to |
-//! | 4 | time left in milliseconds; 0 = not said (P14: each hop makes its own instant of it) |
+//! | 4 | time left in milliseconds; 0 means none. Each hop derives its own deadline from it (P14) |
 //! | 16 + 8 | trace id and span id (W3C Trace Context) |
 //! | rest | payload: one value of [`crate::rpc`], by kind |
 
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 
-/// First byte behind the length.
+/// The protocol version, which is the first byte after the length.
 pub const VERSION: u8 = 1;
-/// Bytes of a frame before its payload, without the length.
+/// The size of a frame's header, not counting the length field.
 pub const HEADER_BYTES: usize = 1 + 1 + 8 + 4 + 24;
-/// The longest frame taken. A length beyond it ends the connection before anything is allocated.
+/// The longest frame that is accepted. A larger length closes the connection before anything is allocated.
 pub const FRAME_BYTES_MAX: usize = 9 << 20;
 
-/// What a frame is.
+/// The type of a frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Kind {
-    /// First frame of a client: who it is.
+    /// The client's first frame, which identifies it.
     Hello = 1,
-    /// The node's answer to it.
+    /// The node's response to `Hello`.
     Welcome = 2,
     Call = 3,
     Reply = 4,
     Error = 5,
     /// One item of a stream.
     Item = 6,
-    /// The stream ended well.
+    /// The stream ended without an error.
     End = 7,
-    /// The reader can take more items: the first time as many as this says, then as many as it has taken since.
+    /// Flow control for a stream. The first credit sets the window, and each later one adds the items consumed since.
     Credit = 8,
-    /// The caller no longer wants the answer.
+    /// The caller no longer wants the reply.
     Cancel = 9,
-    /// The stream is open: its reader misses nothing from now on.
+    /// The stream is open, and its reader will miss nothing from now on.
     Live = 10,
 }
 
@@ -51,13 +51,14 @@ impl Kind {
     }
 }
 
-/// Where in a trace a frame belongs; all zero = untraced.
+/// The trace and span that a frame belongs to. All zeros means that it is not traced.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Trace {
     pub trace: [u8; 16],
     pub span: [u8; 8],
 }
 
+/// One frame. The [module documentation](self) describes its fields.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Frame {
     pub kind: Kind,
@@ -67,7 +68,7 @@ pub struct Frame {
     pub payload: Bytes,
 }
 
-/// The other side does not speak our language: close the connection.
+/// A violation of the protocol, after which the connection must be closed.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 pub enum FrameError {
     #[error("frame of {0} bytes; at most {FRAME_BYTES_MAX} are taken")]
@@ -81,11 +82,12 @@ pub enum FrameError {
 }
 
 impl Frame {
+    /// Creates a frame without a deadline or a trace.
     pub fn new(kind: Kind, stream: u64, payload: impl Into<Bytes>) -> Frame {
         Frame { kind, stream, time_left_ms: 0, trace: Trace::default(), payload: payload.into() }
     }
 
-    /// Appends the frame to `out`, length first.
+    /// Appends the frame to `out`, starting with its length.
     pub fn encode(&self, out: &mut BytesMut) {
         out.reserve(4 + HEADER_BYTES + self.payload.len());
         out.put_u32_le((HEADER_BYTES + self.payload.len()) as u32);
@@ -98,7 +100,7 @@ impl Frame {
         out.put_slice(&self.payload);
     }
 
-    /// Takes one whole frame off the front of `input`; `None` until there is one.
+    /// Removes one frame from the front of `input`. Returns `None` until a whole frame has arrived.
     pub fn decode(input: &mut BytesMut) -> Result<Option<Frame>, FrameError> {
         let Some(length) = input.first_chunk::<4>().map(|bytes| u32::from_le_bytes(*bytes) as usize) else {
             return Ok(None);
@@ -110,7 +112,7 @@ impl Frame {
             return Err(FrameError::TooShort(length));
         }
         if input.len() < 4 + length {
-            // Room for as much again as has come, never for what a length claims: it may lie.
+            // Reserve at most as much again as has arrived, because the length field may be false.
             input.reserve((4 + length - input.len()).min(input.len()));
             return Ok(None);
         }

@@ -1,4 +1,4 @@
-//! Who is who: the numbers that nodes, groups and replicas go by.
+//! The identifiers of clusters, nodes, groups and replicas, and the positions in a Raft log.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -19,36 +19,37 @@ macro_rules! id {
 }
 
 id!(
-    /// One process's place in the cluster; kept in its data folder, the same over restarts.
+    /// Identifies a node. It is stored in the data directory and stays the same across restarts.
     NodeId, "n"
 );
 id!(
-    /// A Raft group: it owns a range of slots. Group 0 is the meta group.
+    /// Identifies a Raft group, which owns a range of slots. Group 0 is the meta group.
     GroupId, "g"
 );
 id!(
-    /// One copy of one group. Handed out by meta, used once, ever (RAFT.md §4): never a node id.
+    /// Identifies one replica of one group. The meta group assigns it and never reuses it (Raft §4). It is not a node
+    /// id.
     ReplicaId, "r"
 );
 id!(
-    /// Which life of a node this is; one higher at every start.
+    /// Counts the runs of a node's process. It rises by one at every start.
     Incarnation, "i"
 );
 id!(
-    /// Raft term: a leader's era.
+    /// A Raft term.
     Term, "t"
 );
 id!(
-    /// Position of an entry in a group's log.
+    /// The position of an entry in a group's log.
     Index, "@"
 );
 
 impl GroupId {
-    /// The group that holds registry, topology and settings.
+    /// The group that stores the node registry, the topology and the settings.
     pub const META: GroupId = GroupId(0);
 }
 
-/// Which cluster a folder, a frame or a datagram belongs to. Random, made once.
+/// Identifies the cluster that a data directory, frame or datagram belongs to. It is chosen at random, once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ClusterId(pub [u8; 16]);
 

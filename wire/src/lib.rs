@@ -1,6 +1,6 @@
-//! What both ends of a connection share: ids, values, errors, the codec, frames, and the table of a service's endpoints.
+//! The types that clients and nodes share: ids, values, errors, the binary codec, frames and the endpoint table.
 //!
-//! Light on purpose: no runtime, no storage, no actors. A client links this and the services' types, nothing else.
+//! This crate has no runtime, storage or actors, so that a client needs to link only it and the services' API types.
 
 pub mod codec;
 pub mod endpoint;
@@ -24,7 +24,7 @@ pub use format::{Format, Formats};
 pub use growable::GROWABLE;
 pub use value::{Bytes, Json, JsonObject, Rfc3339, UnixSecs};
 
-/// What the `endpoints!` macro needs in the crate that calls it.
+/// Items that this crate's macros need in the crate that calls them.
 #[doc(hidden)]
 pub mod __private {
     pub use crate::growable::is_default;

@@ -1,81 +1,81 @@
-//! The payloads of frames, one type a kind.
+//! The payloads of [frames](crate::frame), with one type for each kind of frame.
 
 use crate::ids::{ClusterId, NodeId};
 use crate::value::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// [`crate::frame::Kind::Hello`]: the first frame of a client.
+/// The payload of [`crate::frame::Kind::Hello`], a client's first frame.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Hello {
-    /// `cmn_…`; empty = none (dev mode).
+    /// The bearer token, which starts with `cmn_`. It may be empty in dev mode.
     pub token: String,
-    /// Refuse to talk to any other cluster.
+    /// If set, a node of any other cluster refuses the connection.
     pub cluster: Option<ClusterId>,
-    /// For the log: program and version.
+    /// The client's name and version, for the node's log.
     pub agent: String,
 }
 
-/// [`crate::frame::Kind::Welcome`].
+/// The payload of [`crate::frame::Kind::Welcome`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Welcome {
     pub cluster: ClusterId,
     pub node: NodeId,
-    /// Version of the program.
+    /// The version of the node's binary.
     pub version: String,
 }
 
-/// [`crate::frame::Kind::Call`].
+/// The payload of [`crate::frame::Kind::Call`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Call {
     pub service: String,
     pub endpoint: String,
     pub request_id: RequestId,
     pub body: Body,
-    /// A query or gather may be answered from the node's own rows as they are (P22).
+    /// Whether a query or gather may be answered from the node's local rows, which may be stale (P22).
     pub stale_ok: bool,
 }
 
-/// A request or reply, in one of the two codecs.
+/// A request or reply in one of the two encodings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body {
-    /// [`crate::codec`], of the type whose schema has this hash ([`crate::Endpoint::schema_hash`]).
+    /// The [binary encoding](crate::codec) of the type with this [schema hash](crate::endpoint::Erased::schema_hash).
     Binary { schema: u64, bytes: Bytes },
-    /// JSON text; what travels when the two sides' types differ.
+    /// JSON text, which is used when the two peers have different types.
     Json(Bytes),
 }
 
-/// Under which name a call is done once (P5).
+/// The id under which a call takes effect only once (P5).
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum RequestId {
-    /// None: at most once by luck only; leaves no row.
+    /// The call has no id. Nothing is stored for it, so a retry may run it again.
     #[default]
     None,
-    /// One the caller gave (`Idempotency-Key`), kept for 24 hours.
+    /// An id that the caller chose (`Idempotency-Key`). Its reply is stored for 24 hours.
     Caller(String),
-    /// One the client library made.
+    /// An id that the client library generated.
     Session {
-        /// Random, one a client.
+        /// A random number that identifies the client.
         client: u128,
-        /// 1, 2, 3 …
+        /// The sequence number of the call, starting at 1.
         n: u64,
-        /// The lowest `n` not answered yet: replies below are no longer needed.
+        /// The lowest `n` that has no reply yet. Stored replies below it are no longer needed.
         low: u64,
     },
 }
 
-/// Longest request id of a caller, in bytes.
+/// The maximum length in bytes of a request id that a caller chooses.
 pub const REQUEST_ID_BYTES_MAX: usize = 255;
 
-/// [`crate::frame::Kind::Reply`] and [`crate::frame::Kind::Item`].
+/// The payload of [`crate::frame::Kind::Reply`] and [`crate::frame::Kind::Item`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Reply {
-    /// In the codec the call came in.
+    /// The reply, in the same encoding as the call.
     pub body: Body,
-    /// The rows it is of may be behind: only for who said `stale_ok`.
+    /// Whether the reply may be stale. It is set only if the call had `stale_ok`.
     pub stale: bool,
 }
 
-/// [`crate::frame::Kind::Credit`]: how many more items may be sent.
+/// The payload of [`crate::frame::Kind::Credit`]: how many more items the node may send.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Credit {
     pub items: u32,

@@ -1,12 +1,13 @@
-//! Which slot an entity belongs to. Frozen: rows are where this function said they are.
+//! The mapping from entities to hash slots and from slots to groups. It must never change, because it decides where
+//! rows are stored.
 
 use crate::ids::GroupId;
 use xxhash_rust::xxh3::Xxh3Default;
 
-/// Slots of a cluster; a group owns a range of them.
+/// The number of slots in a cluster. Each group owns a range of them.
 pub const SLOTS: u16 = 16_384;
 
-/// The slot of an entity: XXH3-64 over the length-prefixed account, service and key, modulo [`SLOTS`].
+/// Returns the slot of an entity: XXH3-64 of the length-prefixed account, service and key, modulo [`SLOTS`].
 ///
 /// The lengths (u32, little endian) keep `("ab", "c")` and `("a", "bc")` apart.
 pub fn slot(account: &str, service: &str, key: &str) -> u16 {
@@ -18,7 +19,8 @@ pub fn slot(account: &str, service: &str, key: &str) -> u16 {
     (hash.digest() % u64::from(SLOTS)) as u16
 }
 
-/// The group that owns an entity, of a cluster of so many groups (meta aside): each owns an even range of slots.
+/// Returns the group that owns an entity. `groups` does not count the meta group, and each owns an equal range of
+/// slots.
 pub fn owner(groups: u16, account: &str, service: &str, key: &str) -> GroupId {
     GroupId(1 + u64::from(slot(account, service, key)) * u64::from(groups) / u64::from(SLOTS))
 }

@@ -1,4 +1,4 @@
-//! Values that JSON and the binary codec write differently.
+//! Field types that are written differently in JSON and in the binary encoding.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -8,7 +8,7 @@ use std::fmt;
 use std::time::Duration;
 use time::{OffsetDateTime, format_description::well_known};
 
-/// Free JSON: itself in JSON, its text in binary (bincode cannot tell types from bytes).
+/// Any JSON value. The binary encoding stores its text, because bincode is not self-describing.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Json(pub serde_json::Value);
 
@@ -40,11 +40,11 @@ impl JsonSchema for Json {
     }
 }
 
-/// A free JSON object, written as [`Json`] is.
+/// Any JSON object. It is encoded like [`Json`].
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct JsonObject(pub serde_json::Map<String, serde_json::Value>);
 
-/// `[("type".into(), Json(json!("signup")))].into()`, as for a map.
+/// Builds an object from pairs, like a map: `[("type".into(), Json(json!("signup")))].into()`.
 impl<const N: usize> From<[(String, Json); N]> for JsonObject {
     fn from(fields: [(String, Json); N]) -> JsonObject {
         JsonObject(fields.into_iter().map(|(name, value)| (name, value.0)).collect())
@@ -82,7 +82,7 @@ impl JsonSchema for JsonObject {
     }
 }
 
-/// Bytes: base64 in JSON, themselves in binary.
+/// A byte string, which is base64 in JSON and raw in the binary encoding.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Bytes(pub Vec<u8>);
 
@@ -130,23 +130,23 @@ impl JsonSchema for Bytes {
     }
 }
 
-/// A moment, in nanoseconds since 1970 UTC: RFC 3339 text in JSON, the number in binary.
+/// A timestamp in nanoseconds since 1970 UTC. It is RFC 3339 text in JSON and a number in the binary encoding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Rfc3339(pub i64);
 
 impl Rfc3339 {
-    /// So much later; the last moment there is (in 2262) when that is too far.
+    /// Adds a duration. The result saturates at the latest timestamp, which is in 2262.
     pub fn plus(self, by: Duration) -> Rfc3339 {
         Rfc3339(self.0.saturating_add(i64::try_from(by.as_nanos()).unwrap_or(i64::MAX)))
     }
 
-    /// How long until `later`; nothing when that is past.
+    /// Returns the time until `later`, or zero if that is in the past.
     pub fn until(self, later: Rfc3339) -> Duration {
         Duration::from_nanos(u64::try_from(i128::from(later.0) - i128::from(self.0)).unwrap_or(0))
     }
 }
 
-/// As in JSON.
+/// Formats the timestamp as RFC 3339 text.
 impl fmt::Display for Rfc3339 {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let moment = OffsetDateTime::from_unix_timestamp_nanos(self.0.into()).map_err(|_| fmt::Error)?;

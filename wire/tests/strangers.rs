@@ -1,5 +1,5 @@
-//! Frames and payloads as a stranger may send them: drawn at random, or valid ones with something wrong. Whatever comes is a
-//! value or an error, never a panic, and room is made for what has come, not for what is claimed.
+//! Tests decoding of untrusted frames and payloads, both random and corrupted ones. The result must be a value or an
+//! error and never a panic, and memory is allocated for the bytes that arrived and not for a claimed length.
 
 use bytes::BytesMut;
 use proptest::collection::vec;

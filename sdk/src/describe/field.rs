@@ -1,30 +1,30 @@
-//! Fields as people read them: name, type, meaning, limits, and what is inside.
+//! Descriptions of fields: their names, types, docs, limits and nested fields.
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wire::fit::Fit;
 use wire::limits::words;
 
-/// How deep fields inside fields are told of.
+/// How many levels of nested fields are described.
 const DEPTH_MAX: usize = 4;
 
 /// A field of a request or reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Field {
     pub name: String,
-    /// `64-bit integer`, `list of Account`, …
+    /// The type, such as `64-bit integer` or `list of Account`.
     #[serde(rename = "type")]
     pub kind: String,
     pub doc: String,
-    /// Each a phrase: `1 to 512 bytes`.
+    /// One phrase for each limit, such as `1 to 512 bytes`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub limits: Vec<String>,
-    /// What an object, or each one in a list or map, holds.
+    /// The fields of the object, or of each object in a list or map.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub fields: Vec<Field>,
 }
 
-/// The fields of a root schema, in the order of their declaration.
+/// Describes the fields of a root schema, in the order of their declaration.
 pub fn of(schema: &Value) -> Vec<Field> {
     let mut open = vec![];
     fields(schema, schema, &mut open)

@@ -1,6 +1,6 @@
-//! What people are told of services: fields, limits, examples, and the [OpenAPI](openapi) document.
+//! Descriptions of services for people and tools: fields, limits, examples and the [OpenAPI](openapi) document.
 //!
-//! All of it comes from the endpoint table, its types and the examples; nothing here needs a node.
+//! Everything is derived from the endpoint table, its types and its examples, so no node is needed.
 
 pub mod field;
 pub mod openapi;
@@ -17,11 +17,11 @@ use wire::fit::{Fit, Origin};
 use wire::limits::keyword;
 use wire::{Endpoint, Kind};
 
-/// A service as `commons describe`, the console and the catalogue routes tell of it.
+/// The description of a service that `commons describe`, the console and the catalogue routes show.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Described {
     pub name: String,
-    /// As a heading: `Hello World`.
+    /// The name for headings, such as `Hello World`.
     #[serde(default)]
     pub display_name: String,
     #[serde(default)]
@@ -30,58 +30,59 @@ pub struct Described {
     pub endpoints: Vec<DescribedEndpoint>,
 }
 
-/// An endpoint in words, schemas and examples.
+/// The description of an endpoint, with its schemas and examples.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DescribedEndpoint {
     pub name: String,
     pub summary: String,
-    /// What follows the summary in the request's docs.
+    /// The rest of the request type's doc comment, after the summary.
     #[serde(default)]
     pub doc: String,
-    /// What the reply, or each item of a stream, is.
+    /// The doc comment of the reply, or of each item of a stream.
     #[serde(default)]
     pub reply: String,
     pub kind: Kind,
-    /// How the entity is found, in words.
+    /// A description of how the entity id is found.
     pub key: String,
-    /// Never logged, its kept reply sealed.
+    /// Whether calls are never logged and stored replies are encrypted.
     #[serde(default)]
     pub sensitive: bool,
-    /// The largest request.
+    /// The limit on the size of a request in the binary encoding.
     #[serde(default)]
     pub body_bytes_max: usize,
-    /// Why it answers 501; empty = it is built.
+    /// Why the endpoint fails with 501. It is empty if the endpoint is implemented.
     #[serde(default)]
     pub not_yet: String,
     #[serde(default)]
     pub fields: Vec<Field>,
     #[serde(default)]
     pub reply_fields: Vec<Field>,
-    /// Refusals of its own: what its fields' limits say, and what the service lists.
+    /// The endpoint's own errors: those that its field limits declare and those that the service lists.
     #[serde(default)]
     pub errors: Vec<DescribedError>,
-    /// The service lists all that its code refuses.
+    /// Whether the service lists every reason with which this endpoint's code refuses.
     #[serde(default)]
     pub lists_errors: bool,
     pub examples: Vec<DescribedExample>,
-    /// JSON Schemas.
+    /// The JSON Schema of the request.
     pub request: Value,
+    /// The JSON Schema of the reply.
     pub response: Value,
 }
 
-/// A refusal that the service itself decides on.
+/// The status and reason of an error that the service itself returns.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DescribedError {
     pub code: u16,
     pub reason: String,
 }
 
-/// A call and its answer, and how to make it.
+/// An example request and reply, with the code that makes the call.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct DescribedExample {
     pub title: String,
     pub request: Value,
-    /// As callers see it; a stream's items in a list.
+    /// The reply as JSON callers see it or, for a stream, an array of its items.
     pub response: Value,
     #[serde(default)]
     pub cli: String,
@@ -92,13 +93,13 @@ pub struct DescribedExample {
 }
 
 impl Described {
-    /// `Wallet.Credit`: how M3O's catalogue names an endpoint.
+    /// Returns an endpoint's name as M3O's catalogue has it, such as `Wallet.Credit`.
     pub fn long_name(&self, endpoint: &str) -> String {
         format!("{}.{endpoint}", capital(&self.name))
     }
 }
 
-/// The services of a binary, by name; internal endpoints are told to nobody.
+/// Describes services, sorted by name. Internal endpoints are left out.
 pub fn describe(services: &[Service]) -> Vec<Described> {
     let mut all: Vec<Described> = services.iter().map(one).collect();
     all.sort_by(|a, b| a.name.cmp(&b.name));
@@ -124,7 +125,7 @@ fn display_name(service: &Service) -> String {
     if service.display_name.is_empty() { capital(service.name()) } else { service.display_name.to_string() }
 }
 
-/// `wallet` → `Wallet`, as in the long form of paths.
+/// Capitalises a name, as the long form of a path does: `wallet` becomes `Wallet`.
 pub fn capital(name: &str) -> String {
     let mut letters = name.chars();
     letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect()
@@ -160,7 +161,7 @@ fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
     }
 }
 
-/// What its code refuses, as the service lists it, and what its fields' limits do.
+/// Collects the errors that the service lists for an endpoint and those that its field limits declare.
 fn errors(service: &Service, versions: &[&Endpoint]) -> Vec<DescribedError> {
     let listed = versions.iter().filter_map(|version| service.refusals(version.name)).flatten();
     let mut all: Vec<_> = listed.map(|r| DescribedError { code: r.code, reason: r.word.to_string() }).collect();
@@ -209,7 +210,7 @@ fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
     .collect()
 }
 
-/// The request of a caller who says nothing.
+/// Returns the request that an empty JSON object stands for.
 fn unsaid(endpoint: &Endpoint, takes: &Fit) -> Value {
     let nothing = takes.take(json!({}), Origin::Json).ok();
     let bytes = nothing.and_then(|nothing| (endpoint.request_from_json)(nothing).ok());

@@ -1,10 +1,10 @@
-//! A call as it stands in a Rust program, derived from the request's schema.
+//! Generates the Rust source of an example call from the request's schema.
 
 use super::shell::WIDTH;
 use serde_json::{Map, Value};
 use wire::{Bytes, Kind, Rfc3339};
 
-/// `request` holds only what has to be said.
+/// Returns the Rust source of a call. `request` should hold only the fields that differ from their defaults.
 pub fn call(service: &str, kind: Kind, schema: &Value, request: &Value) -> String {
     let writer = Writer { service, root: schema };
     let (before, after) = match kind {

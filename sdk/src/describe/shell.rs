@@ -1,12 +1,13 @@
-//! A call as it is typed into a shell.
+//! Generates the shell commands for an example call.
 
 use serde_json::Value;
 use wire::fit::FieldInfo;
 
-/// Lines longer than this are broken: terminals and phones are narrow.
+/// The width at which commands are wrapped, for narrow terminals and phones.
 pub const WIDTH: usize = 78;
 
-/// `commons call wallet Credit --amount 5`; `request` holds only what has to be said.
+/// Returns a command such as `commons call wallet Credit --amount 5`. `request` should hold only the fields that differ
+/// from their defaults.
 pub fn command(service: &str, endpoint: &str, fields: &[FieldInfo], request: &Value) -> String {
     let flags = request.as_object().into_iter().flatten().map(|(name, value)| {
         // Free JSON is read as JSON: a string there needs its quotes.
@@ -20,7 +21,7 @@ pub fn command(service: &str, endpoint: &str, fields: &[FieldInfo], request: &Va
     broken(std::iter::once(format!("commons call {service} {endpoint}")).chain(flags))
 }
 
-/// `curl localhost:8080/v1/wallet/Credit -H … -d '{"amount":5}'`
+/// Returns a command such as `curl localhost:8080/v1/wallet/Credit -H … -d '{"amount":5}'`.
 pub fn curl(service: &str, endpoint: &str, request: &Value) -> String {
     broken([
         format!("curl localhost:8080/v1/{service}/{endpoint}"),
@@ -45,7 +46,7 @@ fn broken(parts: impl IntoIterator<Item = String>) -> String {
     lines.join(" \\\n  ")
 }
 
-/// For a POSIX shell.
+/// Quotes text for a POSIX shell, if it needs quoting.
 pub fn quoted(text: &str) -> String {
     let plain = |letter: char| letter.is_ascii_alphanumeric() || "-_./:@%+,".contains(letter);
     if !text.is_empty() && text.chars().all(plain) {

@@ -1,4 +1,4 @@
-//! What is told, on a service with types of every shape.
+//! Tests descriptions and OpenAPI on a service with types of every shape.
 
 use super::openapi::{Key, Options, Paths, document, openapi};
 use super::*;

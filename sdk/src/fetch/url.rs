@@ -1,28 +1,29 @@
-//! URLs as far as a client of HTTP needs them, and stricter: what two readers could understand differently is refused.
+//! A strict parser for HTTP URLs. It refuses any URL that two parsers could read differently.
 
 use super::URL_MAX;
 use core::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::fmt;
 
-/// Where a request goes.
+/// A parsed `http` or `https` URL.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Url {
     pub https: bool,
     pub host: Host,
     pub port: u16,
-    /// With the query, from `/` on; without a fragment, which is nobody's business but the caller's.
+    /// The path and query, starting with `/`. The fragment is removed, because it is never sent.
     pub path: String,
 }
 
+/// The host of a URL.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Host {
-    /// In lower case.
+    /// A domain name in lower case.
     Name(String),
     Address(IpAddr),
 }
 
 impl Url {
-    /// Reads an absolute URL; otherwise what is wrong with it.
+    /// Parses an absolute URL. The error says what is wrong with it.
     pub fn parse(text: &str) -> Result<Url, String> {
         if text.len() > URL_MAX {
             return Err(format!("has more than {URL_MAX} bytes"));
@@ -65,7 +66,7 @@ impl Url {
         Ok(Url { https, host, port, path })
     }
 
-    /// The URL that a reference names, seen from this one.
+    /// Resolves a reference, such as a `Location` header, against this URL.
     pub fn join(&self, reference: &str) -> Result<Url, String> {
         let mut clean = String::new();
         for c in reference.trim().chars() {
@@ -90,7 +91,7 @@ impl Url {
         })
     }
 
-    /// Host and port as the `Host` header has them.
+    /// Returns the host and port in the form of a `Host` header.
     pub fn authority(&self) -> String {
         if self.port == Url::usual_port(self.https) {
             self.host.to_string()
@@ -99,6 +100,7 @@ impl Url {
         }
     }
 
+    /// Returns whether both URLs have the same scheme, host and port.
     pub fn is_same_server(&self, other: &Url) -> bool {
         (self.https, &self.host, self.port) == (other.https, &other.host, other.port)
     }

@@ -1,9 +1,11 @@
-//! Durable jobs: async code that a command starts, that some node runs, and that survives that node (P12).
+//! Durable jobs: async code that a command starts, that runs on some node, and that survives the loss of that node
+//! (P12).
 //!
-//! A job is a row of the entity that started it, and a timer. The timer's command leases the job to an attempt and has
-//! it launched; the attempt renews its lease while it works. An attempt that is cut off, by a crash or by leadership
-//! that went, stops renewing, and the timer starts the next. What an attempt did is not done again by the next: calls
-//! to other endpoints are kept under the job's id, outside effects in its journal ([`Job::run`], [`Job::run_once`]).
+//! A job is a row and a timer of the entity that started it. The timer's command leases the job to an *attempt* and
+//! launches it, and the attempt renews the lease while it works. If a crash or a change of leader interrupts the
+//! attempt, the lease expires and the timer starts the next one. Completed work is not repeated: calls to endpoints are
+//! deduplicated under the job's id, and external effects are recorded in the job's journal ([`Job::run`],
+//! [`Job::run_once`]).
 
 mod row;
 mod words;
@@ -20,26 +22,27 @@ use wire::{Endpoint, Key, Reason, error::reasons};
 pub(crate) use words::add;
 pub use work::Job;
 
-/// An effect of the job may have happened or not, and it is none that may happen twice.
+/// An effect that must not happen twice may or may not have happened.
 pub const JOB_UNKNOWN: Reason = Reason::internal("job_unknown");
 
-/// Attempts that end without a word, their nodes having died under them: so many, and the job has failed.
+/// A job fails after this many attempts have begun, which bounds retries when its nodes keep dying.
 const LAUNCHES_MAX: u32 = 100;
-/// So long the calls of a job are found again by its later attempts; none begins when that is nearly over.
+/// How long a job's calls are deduplicated. No attempt starts when this time is nearly over.
 pub const JOB_CALLS_KEPT: Duration = Duration::from_secs(7 * 86_400);
 
-/// How often a job that fails is tried again. Errors with a code below 500 are final at once, 429 aside.
+/// The retry policy of a job. An error with a status below 500, other than 429, is never retried.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Retry {
     waits_ms: Vec<u64>,
 }
 
 impl Retry {
+    /// Does not retry.
     pub fn never() -> Retry {
         Retry { waits_ms: vec![] }
     }
 
-    /// After each failure the next of these waits, until there is none.
+    /// Retries once for each of `waits`, after that delay.
     pub fn after(waits: &[Duration]) -> Retry {
         Retry { waits_ms: waits.iter().map(|wait| wait.as_millis() as u64).collect() }
     }
@@ -52,9 +55,11 @@ pub struct Started<'t, 'a> {
 }
 
 impl<'a> Tx<'a> {
-    /// Starts the job that `request` is for, once this command is committed: an `internal Handler` of this service, given to
-    /// [`crate::Service::job`]. It runs as the account of this command. A job of the same `name` of this entity is replaced:
-    /// what it has begun may still happen outside, its end is not heard.
+    /// Starts a job once this command has committed. `request` belongs to an `internal Handler` of this service that is
+    /// registered with [`crate::Service::job`]. The job runs as this command's account.
+    ///
+    /// It replaces a job of this entity with the same `name`. External effects that the old job has begun may still
+    /// happen, but its result is ignored.
     pub fn start<'t, R: Request<Kind = kind::Handler>>(
         &'t mut self,
         name: &'t str,
@@ -69,28 +74,28 @@ impl<'a> Tx<'a> {
         Ok(Started { tx: self, name })
     }
 
-    /// No error when there is none. What it has begun may still happen outside; its end is not heard.
+    /// Cancels a job, if it exists. External effects that it has begun may still happen, but its result is ignored.
     pub fn cancel_job(&mut self, name: &str) -> Result<()> {
         row::delete(self, name);
         self.cancel_timer(&words::timer(name))
     }
 
-    /// How the job of this name stands; `None` = there is none, or it has ended well.
+    /// Returns the state of a job, or `None` if it does not exist or has succeeded.
     pub fn job(&self, name: &str) -> Result<Option<JobState>> {
         Ok(Row::read(self, name)?.map(|row| row.state))
     }
 }
 
 impl crate::View<'_> {
-    /// As [`Tx::job`].
+    /// See [`Tx::job`].
     pub fn job(&self, name: &str) -> Result<Option<JobState>> {
         Ok(Row::read(self, name)?.map(|row| row.state))
     }
 }
 
 impl Started<'_, '_> {
-    /// Should the job fail for good, this runs on the entity that started it: an `internal` command of the service. Its field
-    /// `why`, a string, is filled in with the last error.
+    /// Sets an `internal` command of this service to run on the same entity if the job fails permanently. The request's
+    /// string field `why` is set to the last error.
     pub fn if_failed<R: Request<Kind = kind::Command>>(self, request: R) -> Result<()> {
         assert!(R::INTERNAL && R::SERVICE == self.tx.service(), "it is an internal command of its own service");
         assert!(request.key() == Key::Entity(self.tx.key().into()), "it is a command of the job's own entity");
@@ -115,7 +120,7 @@ where
     (Endpoint::of::<R>(), Arc::new(run))
 }
 
-/// Whoever calls a job as if it were a handler.
+/// Rejects an attempt to call a job as if it were a handler.
 pub(crate) fn not_called(_: Cx, _: bytes::Bytes) -> futures::future::BoxFuture<'static, Result<Vec<u8>>> {
     Box::pin(async { Err(reasons::NO_SUCH_ENDPOINT.refuse("this is a job: commands start it, nobody calls it")) })
 }

@@ -1,4 +1,4 @@
-//! What is kept of a job while it lasts.
+//! The row that stores a job's request, state and journal.
 
 use crate::runtime::keys::RowKey;
 use crate::runtime::value::{ROW_BYTES_MAX, Value};
@@ -8,22 +8,22 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::{Bytes, codec, error::reasons};
 
-/// The table jobs lie in; no service can declare it.
+/// The table that stores jobs. No service can declare it.
 pub const JOBS: &str = "~jobs";
 
-/// How a job stands.
+/// The state of a job.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobState {
-    /// For its first attempt, or for the next.
+    /// The job is waiting for its first or next attempt.
     Waiting,
     Running,
-    /// For good; the last error's words.
+    /// The job has failed permanently with this error.
     Failed(String),
-    /// One of its effects may have happened or not, and nobody does it again by itself.
+    /// One of the job's effects may or may not have happened, and it is not retried automatically.
     Unknown(String),
 }
 
-/// A request that runs later, as JSON: a newer program may run it.
+/// A request that runs later. It is stored as JSON, because a newer release may run it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Stored {
     pub(super) endpoint: String,
@@ -58,18 +58,18 @@ pub(super) struct Row {
     pub(super) steps: BTreeMap<String, Step>,
 }
 
-/// What an operator may see of a job: neither its request nor its journal.
+/// What an operator may see of a job. It excludes the request and the journal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct JobSummary {
     pub endpoint: String,
     pub state: JobState,
-    /// Those that have begun.
+    /// The number of attempts that have begun.
     pub attempts: u32,
     pub last_error: String,
 }
 
 impl JobSummary {
-    /// From a row of [`JOBS`].
+    /// Decodes a row of [`JOBS`].
     pub fn decode(stored: bytes::Bytes) -> Result<JobSummary> {
         let Row { job, state, begun, last_error, .. } = Row::decode(stored)?;
         Ok(JobSummary { endpoint: job.endpoint, state, attempts: begun, last_error })

@@ -1,5 +1,6 @@
-//! What is said of a job, as commands of its entity, and the way it is launched. All of them name an attempt: what one says
-//! that is over is not heard.
+//! The internal commands that change a job's state and launch its attempts. Each event names its attempt, and events of
+//! an attempt that has been superseded are rejected. The field `word` and the variant names are stored as JSON in
+//! timers.
 
 use super::row::{JobState, Row, Step, Stored};
 use super::{JOB_CALLS_KEPT, JOB_UNKNOWN, LAUNCHES_MAX, work};
@@ -13,16 +14,16 @@ use std::time::Duration;
 use wire::endpoint::{decode, encode, kind};
 use wire::{Bytes, Endpoint, Error, Key, Outcome, Reason, error::reasons};
 
-/// An attempt that has not said for so long that it works is taken for dead.
+/// An attempt that has not renewed its lease for this long is considered dead.
 pub(super) const LEASE: Duration = Duration::from_secs(10);
 
-/// Of an error's words, what is kept and told.
+/// The most bytes of an error message that are stored.
 const WHY_BYTES_MAX: usize = 1024;
 
 /// The attempt is over: another one has begun, or the job was cancelled.
 pub(super) const OVER: Reason = Reason::conflict("job_attempt_over");
 
-/// One word about one attempt.
+/// One event of one attempt.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JobRequest {
@@ -31,16 +32,16 @@ pub struct JobRequest {
     pub id: String,
     pub attempt: u32,
     pub word: Word,
-    /// Of a word about a step.
+    /// The name of the step, for an event about a step.
     pub step: String,
     /// What the step ended with.
     pub result: Bytes,
-    /// How the attempt ended; empty = well.
+    /// The attempt's error, which is empty on success.
     pub error: String,
     pub code: u16,
 }
 
-/// What is said.
+/// An event in the life of a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Word {
     /// It is time for an attempt.
@@ -48,18 +49,18 @@ pub enum Word {
     Dispatch,
     /// The attempt begins.
     Begin,
-    /// It goes on.
+    /// The attempt renews its lease.
     Renew,
     /// An effect is about to happen.
     StepBegun,
-    /// It is certain that it did not.
+    /// The effect certainly did not happen.
     StepNot,
     StepEnded,
     /// The attempt ended.
     Ended,
 }
 
-/// What an attempt that begins is told.
+/// The job's request and journal, for an attempt that begins.
 #[derive(Clone, Debug, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JobResponse {
@@ -135,7 +136,7 @@ pub(super) fn timer(name: &str) -> String {
     format!("~job/{name}")
 }
 
-/// The next attempt begins then, unless one says before that it works.
+/// Schedules the next attempt for `at`. Renewing the lease postpones it.
 pub(super) fn dispatch_at(tx: &mut Tx, name: &str, row: &Row, at: Time) -> Result<()> {
     let (entity, id) = (tx.key().to_string(), row.id.clone());
     let word = JobRequest { entity, name: name.into(), id, ..JobRequest::default() };
@@ -230,7 +231,7 @@ fn failed(tx: &mut Tx, name: &str, row: &mut Row, code: u16, why: String) -> Res
     dispatch_at(tx, name, row, tx.now().plus(Duration::from_millis(wait)))
 }
 
-/// For good, and not well.
+/// Ends the job permanently as failed or unknown.
 fn end(tx: &mut Tx, name: &str, row: &mut Row, state: JobState) -> Result<()> {
     let (JobState::Failed(why) | JobState::Unknown(why)) = &state else { return Ok(()) };
     if let Some(Stored { endpoint, body }) = row.if_failed.take() {
@@ -244,7 +245,7 @@ fn end(tx: &mut Tx, name: &str, row: &mut Row, state: JobState) -> Result<()> {
     row.write(tx, name)
 }
 
-/// What an attempt's error says of it: an empty one ended well.
+/// Returns the status and message of an attempt's result. Success is 0 and an empty message.
 pub(super) fn ended(ended: Result<()>) -> (u16, String) {
     match ended {
         Ok(()) => (0, String::new()),

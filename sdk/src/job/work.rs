@@ -1,4 +1,4 @@
-//! One attempt at a job, on the node that runs it.
+//! Runs one attempt of a job on this node.
 
 use super::JOB_UNKNOWN;
 use super::words::{self, JobRequest, JobResponse, OVER, Word, WorkRequest};
@@ -16,15 +16,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use wire::{Bytes, Endpoint, Outcome, codec, error::reasons};
 
-/// How often an attempt says that it works.
+/// How often an attempt renews its lease.
 const RENEW: Duration = Duration::from_secs(3);
-/// Rests before a word that may have been heard is said again.
+/// The delays before an event with an unknown outcome is sent again.
 const AGAIN: [Duration; 3] = [Duration::from_millis(50), Duration::from_millis(200), Duration::from_millis(800)];
-/// It stops by itself when it could not say so for this long: before another one may begin.
+/// An attempt stops if it could not renew its lease for this long, which is before the next attempt can begin.
 const SILENT_MAX: Duration = Duration::from_secs(8);
 
-/// What a job's code holds. Calls to endpoints ([`Cx::call`]) happen once over all attempts, as long as the code makes the
-/// same ones in the same order.
+/// The context of a job's attempt. Calls to endpoints ([`Cx::call`]) take effect once across all attempts, provided
+/// that every attempt makes the same calls in the same order.
 pub struct Job {
     cx: Cx,
     words: Words,
@@ -33,7 +33,7 @@ pub struct Job {
     steps: Mutex<BTreeMap<String, Option<Bytes>>>,
 }
 
-/// The way to the job's row.
+/// Sends an attempt's events to the job's row.
 #[derive(Clone)]
 struct Words {
     cx: Cx,
@@ -50,24 +50,25 @@ impl Deref for Job {
 }
 
 impl Job {
-    /// The same in all attempts, and of no other job: what a receiver outside may tell repetitions by.
+    /// Returns the job's unique id, which is the same in all attempts. An external receiver can use it to detect
+    /// duplicates.
     pub fn id(&self) -> &str {
         &self.request.id
     }
 
-    /// 1, 2, 3 …
+    /// Returns the number of this attempt, starting at 1.
     pub fn attempt(&self) -> u32 {
         self.request.attempt
     }
 
-    /// Attempts before this one that ended with an error.
+    /// Returns how many earlier attempts ended with an error.
     pub fn failures(&self) -> u32 {
         self.failures
     }
 
-    /// An outside effect whose result is kept: a later attempt gets it and does nothing. At least once: should the attempt be
-    /// cut off on the way, the next repeats it; [`Job::id`] with the step's name is for the receiver to notice. `step`: of no
-    /// other effect of this job.
+    /// Runs an external effect at least once and records its result, which later attempts get without running it. If
+    /// the attempt is interrupted, the next one repeats the effect; the receiver can detect that from [`Job::id`] and
+    /// the step's name. `step` must be unique within the job.
     pub async fn run<T, F>(&self, step: &str, effect: F) -> Result<T>
     where
         T: Serialize + DeserializeOwned,
@@ -79,8 +80,9 @@ impl Job {
         }
     }
 
-    /// As [`Job::run`], at most once: that it begins is written down first. Should the attempt be cut off on the way, or the
-    /// effect's error not say that nothing happened (outcome `not_run`), the job ends as *unknown*: nobody repeats it by itself.
+    /// Runs an external effect like [`Job::run`], but at most once, by first recording that it begins. If the attempt
+    /// is interrupted, or the effect fails with an outcome other than `not_run`, the job ends as *unknown* and is not
+    /// retried.
     pub async fn run_once<T, F>(&self, step: &str, effect: F) -> Result<T>
     where
         T: Serialize + DeserializeOwned,
@@ -126,7 +128,7 @@ impl Words {
         self.tell(JobRequest { word, step: step.into(), result, ..self.attempt.clone() }).await
     }
 
-    /// Said twice it is said once, so what may have been heard is said again.
+    /// Sends an event. Events are idempotent, so one with an unknown outcome is sent again.
     async fn tell(&self, said: JobRequest) -> Result<JobResponse> {
         for wait in AGAIN {
             match self.cx.call_as(words::of::<JobRequest>(self.service), said.clone()).await {
@@ -137,7 +139,8 @@ impl Words {
         self.cx.call_as(words::of::<JobRequest>(self.service), said).await
     }
 
-    /// Returns when the attempt may work no longer. `heard`: before it asked for what was granted last.
+    /// Renews the lease, and returns when it is lost. `heard` is a time before the last successful renewal was
+    /// requested.
     async fn renew(&self, mut heard: Time) {
         loop {
             let ends = heard.plus(SILENT_MAX);
@@ -159,7 +162,7 @@ impl Words {
     }
 }
 
-/// Begins the attempt, runs its code, says how it ended. An error: nobody may hear of this attempt any more.
+/// Begins the attempt, runs the job's code and reports the result. After an error, the attempt's events are rejected.
 pub(super) async fn work(
     cx: Cx,
     service: &'static str,

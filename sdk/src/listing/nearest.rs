@@ -1,7 +1,8 @@
-//! Gathers in the order of a distance from something that the request names.
+//! Listings that are ordered by distance from a point that the request gives.
 //!
-//! Best-first search (Hjaltason and Samet, 1999) over an index whose keys lie on a space-filling curve: a range of keys is halved
-//! only when it may hold what is nearest, so a page costs what it shows, however many entities there are.
+//! This is a best-first search (Hjaltason and Samet, 1999) over an index whose keys lie on a space-filling curve. A
+//! range of keys is split only if it may contain the nearest entity, so the cost of a page depends on its size and not
+//! on the number of entities.
 
 use super::{GatherScope, Listing, Part};
 use crate::runtime::keys::{self, RowKey};
@@ -18,22 +19,22 @@ const PORTION: usize = 16;
 /// Keys that a group reads for one page at most: only a crowd that is equally far away comes to that.
 const KEYS_MAX: usize = 200_000;
 
-/// Orders entities by a class, then by their point on a curve.
+/// An index that orders entities by a class and then by their point on a space-filling curve.
 pub type CurveIndex<V> = Index<V, (String, u64)>;
 
 type Class<V> = (&'static CurveIndex<V>, String);
 
 /// See [`Listing::nearest`].
 pub struct Nearest<R, V: 'static> {
-    /// Where to look: an index of the row, and a class in it. It may refuse the request.
+    /// Returns the index of the row and the class to search. It may refuse the request.
     pub among: fn(&R) -> Result<Class<V>>,
-    /// How far away the points of a range, which are all those with the same first bits, are at least and at most; `None`: none
-    /// of them is wanted. Of a single point, both are its distance.
+    /// Returns the least and greatest distance of a range of points that share their leading bits, or `None` if none of
+    /// them is wanted. For a single point, both bounds are its distance.
     pub distances: fn(&R, RangeInclusive<u64>) -> Option<RangeInclusive<u64>>,
 }
 
 impl<R: Page, V: Stored> Listing<R, V> {
-    /// The nearest first, those at the same distance by their names. In place of any other order or prefix.
+    /// Orders the entities by distance, and those at equal distance by id. This replaces any other order or prefix.
     pub fn nearest(self, nearest: Nearest<R, V>) -> Listing<R, V> {
         Listing { nearest: Some(nearest), ..self }
     }

@@ -1,8 +1,8 @@
-//! Public addresses, made and read: `/ROUTE/ACCOUNT/PATH?expires=SECONDS&signature=MAC`.
+//! Builds and parses public URLs of the form `/ROUTE/ACCOUNT/PATH?expires=SECONDS&signature=MAC`.
 //!
-//! `ACCOUNT` is the account's name, sealed for that route under the cluster's key. So every node reads it without a look-up, and
-//! nobody else can read it, make one, or carry it to another route. The signature is HMAC-SHA256 over route (and so method),
-//! account, path and expiry.
+//! `ACCOUNT` is the account's name, encrypted for that route under the cluster's data key. Every node can read it
+//! without a lookup, and nobody else can read it, forge it or move it to another route. The signature is HMAC-SHA256
+//! over the route (which implies the method), account, path and expiry.
 
 use super::{ANYBODY, Access, LINK_EXPIRED, NO_SUCH_LINK, Route, Visit};
 use crate::runtime::seal::{NONCE_BYTES, Seal, derive, frame};
@@ -14,11 +14,11 @@ use sha2::Sha256;
 use std::sync::Arc;
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'/').remove(b'-').remove(b'.').remove(b'_').remove(b'~');
-/// Addresses must be stable. With a fixed nonce GCM-SIV tells only that two names are equal, which is what is wanted.
+/// URLs must be stable. With a fixed nonce, GCM-SIV reveals only whether two names are equal, which is intended.
 const NONCE: [u8; NONCE_BYTES] = [0; NONCE_BYTES];
 const SECOND_NS: i64 = 1_000_000_000;
 
-/// The cluster as browsers see it, for runtimes.
+/// The cluster's public URL and the key for its links, for runtimes.
 #[doc(hidden)]
 #[derive(Clone)]
 pub struct Site {
@@ -26,14 +26,14 @@ pub struct Site {
     url: Arc<str>,
 }
 
-/// Makes the public addresses of the account that calls: from `cx.links()`, `tx.links()` or `view.links()`.
+/// Builds the public URLs of the calling account. Get it from `cx.links()`, `tx.links()` or `view.links()`.
 pub struct Links {
     site: Site,
     account: Arc<str>,
 }
 
 impl Links {
-    /// The lasting address of `path`, which has no slash in front.
+    /// Returns the permanent URL of `path`, which has no leading slash.
     pub fn to(&self, route: &Route, path: &str) -> String {
         let (url, name, path) = (&self.site.url, route.name, utf8_percent_encode(path, ESCAPED));
         if route.access == Access::Shared {
@@ -43,7 +43,7 @@ impl Links {
         format!("{url}/{name}/{}/{path}", URL_SAFE_NO_PAD.encode(&sealed[NONCE_BYTES..]))
     }
 
-    /// An address that opens `path` and nothing else, until the whole second at or before `until`.
+    /// Returns a signed URL for exactly `path`. It expires at `until`, rounded down to a whole second.
     pub fn signed(&self, route: &Route, path: &str, until: Time) -> String {
         assert!(route.is_signed(), "nobody checks signatures of /{}: make it a Route::signed", route.name);
         let expires = until.0 / SECOND_NS;
@@ -53,7 +53,7 @@ impl Links {
 }
 
 impl Site {
-    /// `key`: the cluster's own. `url`: without a slash at its end.
+    /// Takes the cluster's data key and its public URL without a trailing slash.
     pub fn new(key: [u8; 32], url: Arc<str>) -> Site {
         Site { key, url }
     }
@@ -66,7 +66,8 @@ impl Site {
         Links { site: self.clone(), account }
     }
 
-    /// Whose an address is, and what it asks for. `rest`: all behind `/ROUTE/` as it was sent, with the query.
+    /// Returns the account and the request that a URL stands for. `rest` is the raw text after `/ROUTE/`, with the
+    /// query.
     pub fn open(&self, route: &Route, rest: &str, now: Time) -> Result<(Arc<str>, Visit)> {
         let read = self.read(route, rest);
         if !route.is_signed() {
@@ -108,7 +109,8 @@ impl Site {
 }
 
 impl Route {
-    /// Whether a link can have this path: browsers and proxies rewrite `.` and `..`, so that it would lead elsewhere.
+    /// Returns whether a link can have this path. It must have no control characters, and no `.` or `..` segments,
+    /// which browsers and proxies rewrite.
     pub fn carries(path: &str) -> bool {
         !path.contains(char::is_control) && !path.split('/').any(|segment| matches!(segment, "." | ".."))
     }

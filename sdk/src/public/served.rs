@@ -1,4 +1,4 @@
-//! What a public route answers.
+//! [`Served`], the reply of a public route.
 
 use crate::blob::{self, Blob, Blobs};
 use crate::{Bytes, Read, Result, TableKey, hex};
@@ -8,40 +8,41 @@ use sha2::{Digest, Sha256};
 
 const YEAR_SECS: u32 = 365 * 86_400;
 
-/// A redirect, or content, or a piece of content.
+/// A redirect, or content, or one piece of content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Served {
-    /// where the visitor is sent; empty = here is the content
+    /// The target of a redirect. It is empty if the reply has content.
     pub location: String,
-    /// the content's media type
+    /// The media type of the content.
     pub content_type: String,
-    /// changes whenever the content does; without quotes
+    /// A tag, without quotes, that changes whenever the content does.
     pub etag: String,
-    /// the length of the whole content
+    /// The length of the whole content.
     pub size: u64,
-    /// where in the whole this piece begins
+    /// The offset of this piece in the whole content.
     pub at: u64,
-    /// the piece
+    /// The bytes of this piece.
     pub content: Bytes,
-    /// seconds for which caches may keep it; 0 = they ask each time
+    /// The seconds for which caches may keep the content. With 0 they revalidate every time.
     pub max_age: u32,
-    /// this address never has other content
+    /// Whether this URL always has the same content.
     pub immutable: bool,
 }
 
 impl Served {
-    /// 302, which no cache keeps.
+    /// Returns a 302 redirect, which is not cached.
     pub fn redirect(location: impl Into<String>) -> Served {
         Served { location: location.into(), ..Served::default() }
     }
 
-    /// Content that is small enough for one reply.
+    /// Returns content that is small enough for one reply.
     pub fn content(content_type: &str, content: Vec<u8>) -> Served {
         let (etag, size) = (hex(&Sha256::digest(&content)[..16]), content.len() as u64);
         Served { content_type: content_type.into(), etag, size, content: Bytes(content), ..Served::default() }
     }
 
-    /// The piece of a blob that begins `at`. The door asks again for the next, and breaks off if that is of other content.
+    /// Returns the piece of a blob at offset `at`. The ingress then asks for the next piece, and aborts the response if
+    /// the content has changed.
     pub fn blob<K: TableKey + Clone + 'static>(
         rows: &impl Read,
         of: &Blobs<K>,
@@ -55,12 +56,12 @@ impl Served {
         Ok(Served { content_type: content_type.into(), etag, size: blob.bytes, at, content, ..Served::default() })
     }
 
-    /// Any cache may keep it for so many seconds.
+    /// Lets any cache keep the content for `max_age` seconds.
     pub fn cached(self, max_age: u32) -> Served {
         Served { max_age, ..self }
     }
 
-    /// Any cache may keep it for good.
+    /// Marks the content as immutable, and lets any cache keep it for a year.
     pub fn immutable(self) -> Served {
         Served { max_age: YEAR_SECS, immutable: true, ..self }
     }

@@ -1,7 +1,8 @@
-//! The key of one account in one service: what its rows' secrets are sealed and digested under.
+//! The key under which one account's secrets in one service are encrypted and digested.
 //!
-//! It is derived from the cluster's, unless the account was imported and brought its own. Then it is a row in every group,
-//! wrapped under the cluster's. So rows move between clusters as they are, and no cluster's key ever leaves it.
+//! The key is derived from the cluster's data key, unless the account was imported with its own. An imported key is
+//! stored as a row in every group, wrapped under the data key. Rows can therefore move between clusters unchanged, and
+//! a cluster's data key never leaves it.
 
 use super::keys::RowKey;
 use super::seal::{NONCE_BYTES, Seal, derive, frame};
@@ -12,11 +13,11 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use wire::endpoint::{decode, encode};
 
-/// The table that an imported key lies in; no service can declare it.
+/// The table that stores an imported key. No service can declare it.
 pub const KEY: &str = "~key";
 pub(crate) const KEY_ID_BYTES: usize = 4;
 
-/// Opens all that one account has sealed in one service, and nothing else.
+/// The key for everything that one account has encrypted in one service.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct AccountKey {
     pub(crate) key: [u8; 32],
@@ -27,7 +28,7 @@ pub struct AccountKey {
 }
 
 impl AccountKey {
-    /// That of `account` in `service`, by the rows of any group.
+    /// Returns the key of `account` in `service`. `rows` may be those of any group.
     pub fn read(rows: &dyn Rows, cluster_key: &[u8; 32], account: &str, service: &str) -> Result<AccountKey> {
         AccountKey::from_row(rows.get(row(account, service).as_bytes())?, cluster_key, account, service)
     }
@@ -47,7 +48,7 @@ impl AccountKey {
         decode(&opened.ok_or_else(|| broken_row(KEY, "it does not open under this cluster's key"))?)
     }
 
-    /// Makes it the key of the command's account and service, in the command's group.
+    /// Stores this as the key of the command's account and service, in the command's group.
     pub fn install(&self, tx: &mut Tx) -> Result<()> {
         let (row, mut nonce) = (row(&tx.scope().account, tx.service()), [0; NONCE_BYTES]);
         tx.fill(&mut nonce);
@@ -58,8 +59,8 @@ impl AccountKey {
 }
 
 impl Tx<'_> {
-    /// For what returns no error to its author. If the key cannot be read the whole command fails, so nobody ever sees what was
-    /// made with the wrong one.
+    /// Returns the account's key for methods that cannot fail. If the key cannot be read, this returns a dummy and
+    /// makes the whole command fail, so nothing made with the dummy is ever stored or returned.
     pub(crate) fn account_key(&self) -> AccountKey {
         AccountKey::of(self).unwrap_or_else(|error| {
             self.failed.get_or_init(|| error);

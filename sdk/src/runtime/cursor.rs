@@ -1,12 +1,12 @@
-//! Where a page ended, as callers hold it: opaque to them, never empty, the same on every node.
+//! Cursors, which tell a caller where a page ended. A cursor is opaque, never empty, and valid on every node.
 
 use crate::{Error, Result};
 use wire::error::reasons;
 
-/// First letter, so that what a cursor holds can change.
+/// The first character of a cursor, which allows its layout to change.
 const VERSION: char = '1';
 
-/// The cursor behind the item of this key.
+/// Returns the cursor of the page that starts after the key `last`.
 pub fn write(last: &[u8]) -> String {
     let mut cursor = String::with_capacity(1 + 2 * last.len());
     cursor.push(VERSION);
@@ -14,7 +14,7 @@ pub fn write(last: &[u8]) -> String {
     cursor
 }
 
-/// The key in a cursor.
+/// Returns the key in a cursor.
 pub fn read(cursor: &str) -> Result<Vec<u8>> {
     let digits = cursor.strip_prefix(VERSION).filter(|digits| digits.len() % 2 == 0).ok_or_else(foreign)?.as_bytes();
     digits
@@ -24,7 +24,7 @@ pub fn read(cursor: &str) -> Result<Vec<u8>> {
         .ok_or_else(foreign)
 }
 
-/// The refusal of a cursor that no page of this list gave.
+/// Returns the error for a cursor that this listing did not produce.
 pub fn foreign() -> Error {
     reasons::BAD_BODY.refuse("cursor: not one that this endpoint gave")
 }

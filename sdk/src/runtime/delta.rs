@@ -1,10 +1,10 @@
-//! Staged writes: what a command wants to happen to rows, and what several of them want together.
+//! Staged writes: the uncommitted changes of one or more commands.
 
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-/// One effect on rows, in the order it was staged.
+/// One change to rows.
 #[derive(Clone, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum Op {
     Put { key: Bytes, value: Bytes },
@@ -17,14 +17,15 @@ pub enum Op {
 pub enum Staged<'a> {
     Put(&'a Bytes),
     Deleted,
-    /// Nothing: ask what lies beneath.
+    /// The key has no staged write, so the underlying rows decide.
     Unknown,
 }
 
-/// Writes staged but not yet visible to queries, each under a stamp (the proposal that carries it).
+/// Writes that are staged but not yet visible to queries. Each has a *stamp*, which identifies the proposal that
+/// carries it.
 ///
-/// Ranges come before points: a point inside a staged range is always newer than the range, since staging a range
-/// drops the points it covers.
+/// Range deletions apply before single keys. A key inside a staged range is always newer than the range, because
+/// staging a range drops the keys that it covers.
 #[derive(Clone, Debug, Default)]
 pub struct Delta {
     points: BTreeMap<Bytes, (u64, Option<Bytes>)>,
@@ -32,7 +33,7 @@ pub struct Delta {
 }
 
 impl Delta {
-    /// Stages `op` under `stamp`; stamps never fall.
+    /// Stages `op` under `stamp`. Stamps must never decrease.
     pub fn stage(&mut self, stamp: u64, op: Op) {
         match op {
             Op::Put { key, value } => drop(self.points.insert(key, (stamp, Some(value)))),
@@ -51,13 +52,14 @@ impl Delta {
         }
     }
 
-    /// Forgets what was staged under stamps up to and with `stamp`: it is applied, the rows beneath have it.
+    /// Forgets the writes with stamps up to and including `stamp`, once they have been applied to the underlying rows.
     pub fn settle(&mut self, stamp: u64) {
         // Few stamps are staged at a time: to pass all keys costs less than to look for those of one.
         self.points.retain(|_, (staged, _)| *staged > stamp);
         self.ranges.retain(|(staged, ..)| *staged > stamp);
     }
 
+    /// Returns the staged state of `key`.
     pub fn get(&self, key: &[u8]) -> Staged<'_> {
         match self.points.get(key) {
             Some((_, Some(value))) => Staged::Put(value),
@@ -69,7 +71,7 @@ impl Delta {
         }
     }
 
-    /// Staged points with `from ≤ key < to`, in order; `None` = deleted.
+    /// Returns the staged single keys with `from ≤ key < to`, in order. A value of `None` is a deletion.
     pub fn points(&self, from: &[u8], to: &[u8]) -> impl DoubleEndedIterator<Item = (&Bytes, &Option<Bytes>)> {
         let bounds = if from < to {
             (Bound::Included(from), Bound::Excluded(to))
@@ -79,11 +81,12 @@ impl Delta {
         self.points.range::<[u8], _>(bounds).map(|(key, (_, value))| (key, value))
     }
 
+    /// Returns whether nothing is staged.
     pub fn is_empty(&self) -> bool {
         self.points.is_empty() && self.ranges.is_empty()
     }
 
-    /// Everything staged as effects: ranges first, then points.
+    /// Returns all staged writes, with range deletions first.
     pub fn into_ops(self) -> Vec<Op> {
         let ranges = self.ranges.into_iter().map(|(_, from, to)| Op::DeleteRange { from, to });
         let points = self.points.into_iter().map(|(key, (_, value))| match value {

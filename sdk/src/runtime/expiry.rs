@@ -1,12 +1,12 @@
-//! Taking away rows whose moment has come: bounded work, as ordinary effects (P15).
+//! Deletes expired rows in bounded batches of ordinary writes (P15).
 
 use super::value::Value;
 use super::{Op, Order, Rows, keys};
 use crate::Result;
 
-/// Effects that remove up to `limit` due rows of `service`; empty when nothing is due.
+/// Returns the writes that delete up to `limit` expired rows of `service`.
 ///
-/// An index row may be stale (its row was rewritten or range-deleted): then it alone goes.
+/// An entry of the expiry index is stale if its row was rewritten or range-deleted. Only the entry is deleted then.
 pub fn sweep(rows: &dyn Rows, service: &str, now_ns: i64, limit: usize) -> Result<Vec<Op>> {
     let (from, to) = keys::due_until(service, now_ns);
     let mut ops = Vec::new();
@@ -22,7 +22,7 @@ pub fn sweep(rows: &dyn Rows, service: &str, now_ns: i64, limit: usize) -> Resul
     Ok(ops)
 }
 
-/// When the next row of `service` is due, if any ever is.
+/// Returns when the next row of `service` expires, if any does.
 pub fn next_due(rows: &dyn Rows, service: &str) -> Result<Option<i64>> {
     let (from, to) = keys::due_until(service, i64::MAX);
     let first = rows.scan(&from, &to, Order::Ascending, 1)?;

@@ -1,17 +1,17 @@
-//! Where rows live, relative to their group.
+//! The layout of keys within a group. It must never change.
 //!
 //! | key | value |
 //! |---|---|
 //! | `1` account `service\0` `table\0` entity row-key | [`super::value`] |
-//! | `2` `service\0` due(8, big endian, ns) then the row's key | empty: the row is due at that moment |
-//! | `3` … | replies kept for a client's session: the runtime's |
-//! | `4` account id `service\0` `endpoint\0` entity | the reply kept under a request id: found by the id alone |
-//! | `5` … `9` | messages: the runtime's |
-//! | `10` `service\0` due(8, big endian, ns) then the timer's key | empty: the timer fires at that moment |
-//! | `11` account `service\0` `index\0` sort key, entity | a header alone: the entity's place in this order |
+//! | `2` `service\0` due(8, big endian, ns) then the row's key | empty; the expiry index |
+//! | `3` … | idempotency records of client sessions, written by the runtime |
+//! | `4` account id `service\0` `endpoint\0` entity | the idempotency record of a request id, found by the id alone |
+//! | `5` … `9` | messages, written by the runtime |
+//! | `10` `service\0` due(8, big endian, ns) then the timer's key | empty; the timer index |
+//! | `11` account `service\0` `index\0` sort key, entity | only a row header; an entity index |
 //!
-//! Account and entity are escaped (`00` → `00 ff`) and end in `00 01`, so that keys sort as their parts do and no part
-//! can reach into the next. Table before entity: a gather reads one dense range.
+//! The account and entity are escaped (`00` becomes `00 ff`) and end in `00 01`, so that keys sort by their parts and
+//! no part can run into the next. The table comes before the entity, so that a gather reads one contiguous range.
 
 use bytes::Bytes;
 
@@ -24,12 +24,12 @@ const ORDERED: u8 = 11;
 /// Ends an escaped part.
 const END: [u8; 2] = [0, 1];
 
-/// Key of a row, or the prefix of many: only the kit and the runtime can make one.
+/// The key of a row, or a prefix of such keys. Only the SDK and the runtime can create one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct RowKey(Vec<u8>);
 
 impl RowKey {
-    /// All rows of an account in a service.
+    /// Returns the prefix of an account's rows in a service.
     pub fn service(account: &str, service: &str) -> RowKey {
         let mut key = Vec::with_capacity(96 + account.len());
         key.push(ROW);
@@ -38,26 +38,26 @@ impl RowKey {
         RowKey(key)
     }
 
-    /// All rows of `table` in an account: what a gather scans.
+    /// Returns the prefix of an account's rows in `table`, which a gather scans.
     pub fn table(account: &str, service: &str, table: &str) -> RowKey {
         let mut key = RowKey::service(account, service);
         name(table, &mut key.0);
         key
     }
 
-    /// All rows of one entity in `table`.
+    /// Returns the prefix of one entity's rows in `table`.
     pub fn entity(account: &str, service: &str, table: &str, entity: &str) -> RowKey {
         let mut key = RowKey::table(account, service, table);
         escape(entity.as_bytes(), &mut key.0);
         key
     }
 
-    /// All rows of the entities in `table` whose names begin with `prefix`.
+    /// Returns the prefix of the rows in `table` whose entity id starts with `prefix`.
     pub fn entities(account: &str, service: &str, table: &str, prefix: &str) -> RowKey {
         RowKey::table(account, service, table).beginning(prefix)
     }
 
-    /// The entities of an account in the order of `index`.
+    /// Returns the prefix of an account's entries in the entity index `index`.
     pub fn ordered(account: &str, service: &str, index: &str) -> RowKey {
         let mut key = begin(ORDERED);
         escape(account.as_bytes(), &mut key);
@@ -66,19 +66,19 @@ impl RowKey {
         RowKey(key)
     }
 
-    /// For [`RowKey::ordered`], behind the sort key.
+    /// Appends the entity id, which follows the sort key in an entry of [`RowKey::ordered`].
     pub fn entity_at_end(mut self, entity: &str) -> RowKey {
         escape(entity.as_bytes(), &mut self.0);
         self
     }
 
-    /// All rows below this prefix whose next part, a string, begins with `part`.
+    /// Narrows the prefix to keys whose next part, a string, starts with `part`.
     pub fn beginning(mut self, part: &str) -> RowKey {
         escape_open(part.as_bytes(), &mut self.0);
         self
     }
 
-    /// One row below this prefix.
+    /// Appends a row's own key.
     pub fn row(mut self, row_key: &[u8]) -> RowKey {
         self.0.extend_from_slice(row_key);
         self
@@ -92,18 +92,18 @@ impl RowKey {
         self.0.into()
     }
 
-    /// The first key behind every key with this prefix.
+    /// Returns the first key after all keys with this prefix.
     pub fn end(&self) -> Vec<u8> {
         successor(&self.0)
     }
 }
 
-/// Key of the row's place in the due-ordered index.
+/// Returns the key of a row's entry in the expiry index.
 pub fn due(service: &str, due_ns: i64, row: &[u8]) -> Bytes {
     at(DUE, service, due_ns, row)
 }
 
-/// Key of the timer's place among those of its service. `timer`: the key of its row.
+/// Returns the key of a timer's entry in its service's timer index. `timer` is the key of the timer's row.
 pub fn timer(service: &str, due_ns: i64, timer: &[u8]) -> Bytes {
     at(TIMER, service, due_ns, timer)
 }
@@ -115,7 +115,8 @@ fn at(tag: u8, service: &str, due_ns: i64, row: &[u8]) -> Bytes {
     key.into()
 }
 
-/// Key of what is kept of a call under its request id. Endpoint and entity empty: the id's tombstone in this service.
+/// Returns the key of a call's idempotency record. With an empty endpoint and entity, it is the key of the request id's
+/// tombstone in this service.
 pub fn once(account: &str, id: &str, service: &str, endpoint: &str, entity: &str) -> Bytes {
     let mut key = once_prefix(account, id);
     name(service, &mut key);
@@ -124,7 +125,7 @@ pub fn once(account: &str, id: &str, service: &str, endpoint: &str, entity: &str
     key.into()
 }
 
-/// All that is kept under one request id.
+/// Returns the prefix of all idempotency records of one request id.
 pub fn once_prefix(account: &str, id: &str) -> Vec<u8> {
     let mut key = begin(ONCE);
     escape(account.as_bytes(), &mut key);
@@ -132,20 +133,21 @@ pub fn once_prefix(account: &str, id: &str) -> Vec<u8> {
     key
 }
 
-/// All that is kept of the calls a handler made under the id: theirs are the handler's, a space, and a number.
+/// Returns the prefix of the idempotency records of a handler's inner calls. Their ids are the handler's id, a space
+/// and a number.
 pub fn once_inner(account: &str, id: &str) -> Vec<u8> {
     let mut key = once_prefix(account, &format!("{id} "));
     key.truncate(key.len() - END.len());
     key
 }
 
-/// The request id of a key that [`once`] made.
+/// Returns the request id in a key that [`once`] made.
 pub fn once_id(key: &[u8]) -> Option<String> {
     let (_account, rest) = unescape(key.strip_prefix(&[ONCE])?)?;
     String::from_utf8(unescape(rest)?.0).ok()
 }
 
-/// Service, endpoint and entity of a key that [`once`] made.
+/// Returns the service, endpoint and entity in a key that [`once`] made.
 pub fn parse_once(key: &[u8]) -> Option<(String, String, String)> {
     let (_account, rest) = unescape(key.strip_prefix(&[ONCE])?)?;
     let (_id, rest) = unescape(rest)?;
@@ -155,12 +157,12 @@ pub fn parse_once(key: &[u8]) -> Option<(String, String, String)> {
     Some((text(service)?, text(endpoint)?, text(&unescape(entity)?.0)?))
 }
 
-/// Every index row of `service` that is due at `now_ns`.
+/// Returns the range of the expiry index of `service` that is due at `now_ns`.
 pub fn due_until(service: &str, now_ns: i64) -> (Vec<u8>, Vec<u8>) {
     until(DUE, service, now_ns)
 }
 
-/// Every timer of `service` that is due at `now_ns`.
+/// Returns the range of the timer index of `service` that is due at `now_ns`.
 pub fn timers_until(service: &str, now_ns: i64) -> (Vec<u8>, Vec<u8>) {
     until(TIMER, service, now_ns)
 }
@@ -171,12 +173,12 @@ fn until(tag: u8, service: &str, now_ns: i64) -> (Vec<u8>, Vec<u8>) {
     (from, to)
 }
 
-/// Due moment and row key of an index row.
+/// Returns the expiry time and the row key in an entry of the expiry index.
 pub fn parse_due<'a>(service: &str, key: &'a [u8]) -> Option<(i64, &'a [u8])> {
     parse_at(DUE, service, key)
 }
 
-/// Due moment of a timer, and the key of its row.
+/// Returns the due time and the row key in an entry of the timer index.
 pub fn parse_timer<'a>(service: &str, key: &'a [u8]) -> Option<(i64, &'a [u8])> {
     parse_at(TIMER, service, key)
 }
@@ -187,7 +189,7 @@ fn parse_at<'a>(tag: u8, service: &str, key: &'a [u8]) -> Option<(i64, &'a [u8])
     Some((i64::try_from(u64::from_be_bytes(*due)).ok()?, row))
 }
 
-/// Account, entity and the rest of the key of a row in `table`.
+/// Splits the key of a row in `table` into the account, the entity and the row's own key.
 pub fn parse_row(service: &str, table: &str, key: &[u8]) -> Option<(String, String, Vec<u8>)> {
     let (account, rest) = unescape(key.strip_prefix(&[ROW])?)?;
     let mut names = vec![];
@@ -197,7 +199,7 @@ pub fn parse_row(service: &str, table: &str, key: &[u8]) -> Option<(String, Stri
     Some((String::from_utf8(account).ok()?, String::from_utf8(entity).ok()?, row.to_vec()))
 }
 
-/// Names an entity among all of a group's, for whoever waits for a change of its rows.
+/// Returns the key that identifies an entity within a group, for callers that wait for its rows to change.
 pub fn place(account: &str, service: &str, entity: &str) -> Vec<u8> {
     let mut place = Vec::with_capacity(account.len() + service.len() + entity.len() + 8);
     escape(account.as_bytes(), &mut place);
@@ -206,7 +208,7 @@ pub fn place(account: &str, service: &str, entity: &str) -> Vec<u8> {
     place
 }
 
-/// The [`place`] that a row's key belongs to; `None`: it is no row of an entity.
+/// Returns the [`watch_key`] of the entity that a row belongs to, or `None` if `key` is not an entity's row.
 pub fn place_of(key: &[u8]) -> Option<Vec<u8>> {
     let rest = key.strip_prefix(&[ROW])?;
     let service = escaped_end(rest)?;
@@ -216,7 +218,7 @@ pub fn place_of(key: &[u8]) -> Option<Vec<u8>> {
     Some([&rest[..table], &rest[entity..end]].concat())
 }
 
-/// What the keys of an account's rows begin with; `None`: those of all accounts.
+/// Returns the prefix of an account's rows, or of all accounts' rows for `None`.
 pub fn rows_within(account: Option<&str>) -> Vec<u8> {
     let mut prefix = vec![ROW];
     if let Some(account) = account {
@@ -225,7 +227,7 @@ pub fn rows_within(account: Option<&str>) -> Vec<u8> {
     prefix
 }
 
-/// Account and service of a row's key, and the prefix that all their rows share.
+/// Returns the account and service in a row's key, and the prefix that all their rows share.
 pub fn parse_service(key: &[u8]) -> Option<(String, String, &[u8])> {
     let (account, rest) = unescape(key.strip_prefix(&[ROW])?)?;
     let service = &rest[..rest.iter().position(|byte| *byte == 0)?];
@@ -233,12 +235,12 @@ pub fn parse_service(key: &[u8]) -> Option<(String, String, &[u8])> {
     Some((String::from_utf8(account).ok()?, String::from_utf8(service.to_vec()).ok()?, prefix))
 }
 
-/// Prefixes of all that an account stores: its rows, and its orders of entities.
+/// Returns the prefixes of everything that an account stores: its rows and its entity indexes.
 pub fn stored_by(account: &str) -> [Vec<u8>; 2] {
     [of_account(ROW, account), of_account(ORDERED, account)]
 }
 
-/// Prefix of all that is kept under an account's request ids.
+/// Returns the prefix of all idempotency records of an account.
 pub fn once_of(account: &str) -> Vec<u8> {
     of_account(ONCE, account)
 }
@@ -249,7 +251,7 @@ fn of_account(tag: u8, account: &str) -> Vec<u8> {
     key
 }
 
-/// The service whose shard writes a key, of any tag.
+/// Returns the service whose shard writes `key`, which may have any tag.
 pub fn service_of(key: &[u8]) -> Option<String> {
     let rest = match key.split_first()? {
         (&ROW | &ORDERED, rest) => &rest[escaped_end(rest)?..],
@@ -259,7 +261,7 @@ pub fn service_of(key: &[u8]) -> Option<String> {
     String::from_utf8(rest.split(|byte| *byte == 0).next()?.to_vec()).ok()
 }
 
-/// The parts of a row's key, but for its service.
+/// The parts of a row's key, other than the service.
 pub struct Parsed {
     pub account: String,
     pub table: String,
@@ -267,7 +269,7 @@ pub struct Parsed {
     pub row: Vec<u8>,
 }
 
-/// `None`: it is no row of an entity.
+/// Splits a row's key into its parts. Returns `None` if it is not an entity's row.
 pub fn parse(key: &[u8]) -> Option<Parsed> {
     let (account, rest) = unescape(key.strip_prefix(&[ROW])?)?;
     let mut parts = rest.splitn(3, |byte| *byte == 0).skip(1);
@@ -289,7 +291,7 @@ fn escaped_end(bytes: &[u8]) -> Option<usize> {
     }
 }
 
-/// The entity in a row key that begins with `table`.
+/// Returns the entity in a row key that starts with the prefix `table`.
 pub fn entity_of(table: &RowKey, key: &[u8]) -> Option<String> {
     String::from_utf8(unescape(key.strip_prefix(table.as_bytes())?)?.0).ok()
 }
@@ -306,7 +308,7 @@ fn name(name: &str, out: &mut Vec<u8>) {
     out.push(0);
 }
 
-/// Appends `part` so that it sorts as itself and ends where it ends.
+/// Appends `part` in an order-preserving, self-delimiting encoding.
 pub fn escape(part: &[u8], out: &mut Vec<u8>) {
     escape_open(part, out);
     out.extend_from_slice(&END);
@@ -322,7 +324,7 @@ fn escape_open(part: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// The escaped part at the front of `bytes`, and what follows it.
+/// Decodes the escaped part at the front of `bytes`, and returns it with the remaining bytes.
 pub fn unescape(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     let mut part = Vec::new();
     let mut rest = bytes;
@@ -342,7 +344,7 @@ pub fn unescape(bytes: &[u8]) -> Option<(Vec<u8>, &[u8])> {
     }
 }
 
-/// The smallest key greater than all that begin with `prefix`. Prefixes here never are all `ff`.
+/// Returns the smallest key after all keys that start with `prefix`. The prefix must not consist only of `ff` bytes.
 pub fn successor(prefix: &[u8]) -> Vec<u8> {
     let mut end = prefix.to_vec();
     while let Some(last) = end.pop() {

@@ -1,11 +1,11 @@
-//! Rows with staged writes on top.
+//! A view of committed rows with staged writes applied on top.
 
 use super::delta::{Delta, Staged};
 use super::{Order, Rows};
 use crate::Result;
 use bytes::Bytes;
 
-/// `base` as it will be once `delta` is applied.
+/// The rows of `base` as they will be once `delta` has been applied.
 pub struct Layered<'a> {
     pub base: &'a dyn Rows,
     pub delta: &'a Delta,
@@ -28,7 +28,7 @@ impl Rows for Layered<'_> {
         let mut found = Vec::new();
         while found.len() < limit && from < to {
             let page = self.base.scan(&from, &to, order, limit)?;
-            // Behind a full page there may be more rows beneath: merge only as far as it reaches.
+            // More base rows may follow a full page, so merge only up to its last key.
             let reach = (page.len() == limit).then(|| page[limit - 1].0.clone());
             let (low, high) = match (&reach, order) {
                 (Some(last), Order::Ascending) => (from.clone(), after(last)),
@@ -46,7 +46,7 @@ impl Rows for Layered<'_> {
     }
 }
 
-/// The smallest key behind `key`.
+/// Returns the smallest key after `key`.
 fn after(key: &[u8]) -> Vec<u8> {
     [key, &[0]].concat()
 }

@@ -1,6 +1,8 @@
-//! The seam between the kit and whatever runs it: the node's shards and the [`Sandbox`](crate::Sandbox).
+//! The interface between the SDK and the runtimes that execute services: a node's shards and the
+//! [`Sandbox`](crate::Sandbox).
 //!
-//! For runtimes only: a service that names this module breaks its own isolation, and `xtask tidy` refuses it.
+//! This module is for runtimes only. A service that used it could break its own isolation, so `xtask tidy` forbids
+//! that.
 
 pub mod account_key;
 pub mod cursor;
@@ -34,7 +36,7 @@ pub use crate::stream::{RawItems, RawSink, Taker, pipe};
 pub use crate::timer::{Due, TIMERS, Timer, gone};
 pub use crate::tx::{Declared, Effects, Scope, uuid};
 
-/// Direction of a scan.
+/// The direction of a scan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Order {
     Ascending,
@@ -42,65 +44,66 @@ pub enum Order {
 }
 
 impl Order {
-    /// Of two keys; less is the one that comes first.
+    /// Compares two keys. The one that comes first in this order is less.
     pub fn compare(self, a: &[u8], b: &[u8]) -> std::cmp::Ordering {
         if self == Order::Ascending { a.cmp(b) } else { b.cmp(a) }
     }
 }
 
-/// The ordered rows of one group as some moment has them. Keys are those of [`keys`].
+/// A snapshot of the ordered rows of one group. [`keys`] describes their keys.
 pub trait Rows {
+    /// Returns the value under `key`.
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>>;
-    /// Up to `limit` rows with `from ≤ key < to`.
+    /// Returns up to `limit` rows with `from ≤ key < to`.
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>>;
 }
 
-/// [`Run::Command`].
+/// The function of [`Run::Command`].
 pub type CommandFn = dyn Fn(&mut Tx, &[u8]) -> Result<Vec<u8>> + Send + Sync;
-/// [`Run::Query`].
+/// The function of [`Run::Query`].
 pub type QueryFn = dyn Fn(&View, &[u8]) -> Result<Vec<u8>> + Send + Sync;
-/// [`Run::Gather`].
+/// The function that reads one group's part of a [`Run::Gather`].
 pub type PartFn = dyn Fn(&GatherScope, &[u8]) -> Result<Part> + Send + Sync;
-/// [`Run::Local`].
+/// The function of [`Run::Local`].
 pub type LocalFn = dyn Fn(&Here, &[u8]) -> Result<Vec<u8>> + Send + Sync;
-/// [`Run::Handler`].
+/// The function of [`Run::Handler`].
 pub type HandlerFn = dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>>> + Send + Sync;
-/// A job's code.
+/// The function of a job.
 pub type JobFn = dyn Fn(crate::Job, Bytes) -> BoxFuture<'static, Result<()>> + Send + Sync;
-/// [`Run::Stream`].
+/// The function of [`Run::Stream`].
 pub type StreamFn = dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<()>> + Send + Sync;
 
-/// A page's item, binary to JSON and back.
+/// Converts the items of a page between binary and JSON.
 #[derive(Clone, Copy)]
 pub struct ItemJson {
     pub to: fn(&[u8]) -> Result<serde_json::Value>,
     pub from: fn(serde_json::Value) -> Result<Vec<u8>>,
 }
 
-/// An endpoint's function with its types erased; bytes are [`wire::codec`]'s.
+/// An endpoint's function with its types erased. Requests and replies are in the [binary encoding](wire::codec).
 #[derive(Clone)]
 pub enum Run {
     Command(Arc<CommandFn>),
     Query(Arc<QueryFn>),
     Gather {
-        /// One group's part of a page.
+        /// Reads one group's part of a page.
         part: Arc<PartFn>,
         order: Order,
-        /// What the request asks for; its limit is checked.
+        /// Returns the page that a request asks for, after checking its limit.
         wanted: fn(&[u8]) -> Result<Wanted>,
-        /// The merged page as a response.
+        /// Builds the response from the merged page.
         page: fn(Vec<Gathered>, String) -> Result<Vec<u8>>,
-        /// A line's item as JSON and back, for nodes whose types are of another version.
+        /// Converts items to and from JSON, for nodes whose types have another schema hash.
         item: ItemJson,
     },
     Local(Arc<LocalFn>),
     Handler(Arc<HandlerFn>),
     Stream(Arc<StreamFn>),
-    /// Declared, and answered with 501 and this sentence.
+    /// The endpoint is declared but not implemented. Calls fail with 501 and this message.
     NotYet(&'static str),
 }
 
-/// A row that does not decode: damage, or a newer program wrote it. Never the caller's fault.
+/// Returns the error for a row that does not decode, because it is damaged or a newer release wrote it.
 pub(crate) fn broken_row(table: &str, why: impl std::fmt::Display) -> Error {
     wire::error::reasons::STORAGE.refuse(format!("a row of table {table} does not decode: {why}"))
 }

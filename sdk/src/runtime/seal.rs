@@ -1,38 +1,41 @@
-//! Sealing: what is a secret lies in rows and in the log only as ciphertext.
+//! Authenticated encryption and key derivation for the secrets in rows and in the log.
 //!
-//! AES-256-GCM-SIV (RFC 8452): GCM's sibling that survives a nonce that comes twice, for nonces are random and keys live as
-//! long as their cluster.
+//! The cipher is AES-256-GCM-SIV (RFC 8452). It tolerates a repeated nonce, which matters because nonces are random and
+//! a key lives as long as its cluster.
 
 use aes_gcm_siv::aead::{Aead, KeyInit, Payload};
 use aes_gcm_siv::{Aes256GcmSiv, Key, Nonce};
 use hmac::{Hmac, Mac};
 use sha2::Sha256;
 
-/// Bytes of randomness that each sealing takes.
+/// The length of a nonce.
 pub const NONCE_BYTES: usize = 12;
 
-/// Seals under one key: whoever gets rows or log without it learns nothing but lengths.
+/// A cipher with one key. Without the key, its output reveals only lengths.
 pub struct Seal(Aes256GcmSiv);
 
 impl Seal {
+    /// Creates a cipher from its key.
     pub fn new(key: &[u8; 32]) -> Seal {
         Seal(Aes256GcmSiv::new(Key::<Aes256GcmSiv>::from_slice(key)))
     }
 
-    /// `place`: where it lies; elsewhere it does not open. `nonce`: random.
+    /// Encrypts `plain` with a random `nonce`. `place` is associated data that says where the value is stored, and
+    /// decryption needs the same.
     pub fn seal(&self, place: &[u8], plain: &[u8], nonce: [u8; NONCE_BYTES]) -> Vec<u8> {
         let sealed = self.0.encrypt(Nonce::from_slice(&nonce), Payload { msg: plain, aad: place });
         [&nonce[..], &sealed.expect("a row is far below the cipher's 64 GiB")].concat()
     }
 
-    /// `None`: it was sealed under another key or for another place, or is damaged; nobody can tell which.
+    /// Decrypts a value. Returns `None` if the key or `place` differs or the value is damaged; these cannot be told
+    /// apart.
     pub fn open(&self, place: &[u8], sealed: &[u8]) -> Option<Vec<u8>> {
         let (nonce, sealed) = sealed.split_first_chunk::<NONCE_BYTES>()?;
         self.0.decrypt(Nonce::from_slice(nonce), Payload { msg: sealed, aad: place }).ok()
     }
 }
 
-/// A key of its own for what `info` says: HKDF-SHA256 (RFC 5869), without salt, of the cluster's key.
+/// Derives the key for the purpose `info` from the cluster's data key, with HKDF-SHA256 (RFC 5869) and no salt.
 pub fn derive(cluster_key: &[u8; 32], info: &[u8]) -> [u8; 32] {
     expand(&hmac(&[0; 32], &[cluster_key]), info)
 }
@@ -48,7 +51,7 @@ fn hmac(key: &[u8], parts: &[&[u8]]) -> [u8; 32] {
     mac.finalize().into_bytes().into()
 }
 
-/// Parts as one, so that no two lists of parts are the same bytes.
+/// Joins parts with length prefixes, so that different lists of parts give different bytes.
 pub fn frame(parts: &[&[u8]]) -> Vec<u8> {
     let framed = |part: &&[u8]| [&(part.len() as u64).to_le_bytes()[..], part].concat();
     parts.iter().flat_map(framed).collect()

@@ -1,4 +1,4 @@
-//! The counters behind [`crate::Here::stamp`]: one of these a node.
+//! The counters that implement [`crate::NodeContext::stamp`]. Each node has one set.
 
 use crate::{Reason, Result, Stamp, Time};
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ pub struct Stamps {
 }
 
 impl Stamps {
-    /// See [`crate::Here::stamp`]; `random` is asked once a unit.
+    /// See [`crate::NodeContext::stamp`]. `random` is called once for each unit.
     pub fn next(
         &self,
         counter: &'static str,

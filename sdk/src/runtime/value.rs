@@ -1,4 +1,4 @@
-//! What stands in a row: `format(1) row-version(1) due(8, big endian, ns; 0 = never) payload`.
+//! The layout of a stored row: `format(1) row-version(1) due(8, big endian, ns; 0 = never) payload`.
 
 use crate::Result;
 use bytes::{BufMut, Bytes};
@@ -6,27 +6,27 @@ use bytes::{BufMut, Bytes};
 const FORMAT: u8 = 1;
 const HEADER_BYTES: usize = 10;
 
-/// Largest payload of one row. What is larger still is a [blob](crate::blob).
+/// The largest payload of one row. Store anything larger as a [blob](crate::blob).
 pub const ROW_BYTES_MAX: usize = (64 << 10) + 1024;
-/// The same of a table that is declared `.large()`: all that a request of the usual size can bring.
+/// The largest payload in a table that is declared `.large()`. It holds any request within the default size limit.
 pub const LARGE_ROW_BYTES_MAX: usize = (1 << 20) + 1024;
-/// Rows that are read in one go: 16 MiB when each is as large as it may be.
+/// The number of rows that are read in one batch, which is about 16 MiB if each has the maximum size.
 pub const PORTION: usize = 256;
-/// The same of large ones.
+/// The number of rows that are read in one batch from a `.large()` table.
 pub const LARGE_PORTION: usize = 16;
 
-/// A row's value, opened.
+/// A stored row, split into its header and payload.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Value {
-    /// Which version of its type wrote it.
+    /// The version of the type that wrote the row.
     pub version: u8,
-    /// From this moment on nobody sees it; 0 = never due.
+    /// When the row expires, in nanoseconds since 1970. 0 means never.
     pub due_ns: i64,
     pub payload: Bytes,
 }
 
 impl Value {
-    /// The stored bytes.
+    /// Returns the bytes to store for a row.
     pub fn encode(version: u8, due_ns: i64, payload: &[u8]) -> Bytes {
         let mut out = Vec::with_capacity(HEADER_BYTES + payload.len());
         out.put_u8(FORMAT);
@@ -36,7 +36,7 @@ impl Value {
         out.into()
     }
 
-    /// Opens a row of `table`; 500 when its header is not whole or not of this format.
+    /// Parses a row of `table`. A header that is incomplete or has another format is a 500 error.
     pub fn decode(table: &str, bytes: Bytes) -> Result<Value> {
         let Some((head, _)) = bytes.split_first_chunk::<HEADER_BYTES>() else {
             return Err(super::broken_row(table, "it is shorter than a row's header"));
@@ -48,7 +48,7 @@ impl Value {
         Ok(Value { version: head[1], due_ns, payload: bytes.slice(HEADER_BYTES..) })
     }
 
-    /// Has its moment come?
+    /// Returns whether the row has expired at `now_ns`.
     pub fn is_due(&self, now_ns: i64) -> bool {
         self.due_ns != 0 && now_ns >= self.due_ns
     }

@@ -1,4 +1,4 @@
-//! What a sandbox does later: timers that the clock has reached, and jobs.
+//! Timers and jobs in a sandbox.
 
 use super::{Inner, Sandbox};
 use crate::runtime::{Due, Letter, Order, Rows, Run, Timer, gone, keys};
@@ -12,15 +12,15 @@ use wire::error::reasons;
 #[derive(Default)]
 pub(super) struct Jobs {
     pub(super) launches: VecDeque<(Arc<str>, Letter)>,
-    /// The next attempt's node dies behind so many calls.
+    /// The number of calls after which the next attempt's node dies.
     dies_after: Option<u32>,
     /// Calls that the running attempt may still make.
     left: Option<u32>,
 }
 
 impl Sandbox {
-    /// The node that runs the next attempt at a job dies when that has made `calls` calls (each of what it says to its own
-    /// row is one): nothing it does from then on is heard.
+    /// Simulates the loss of the node that runs the next attempt of a job, after that attempt has made `calls` calls.
+    /// Each update of the job's own row counts as a call. Later calls of the attempt fail.
     pub fn lose_node_after(&self, calls: u32) {
         self.lock().jobs.dies_after = Some(calls);
     }
@@ -102,7 +102,7 @@ impl Inner {
     }
 }
 
-/// The word of a node that is gone.
+/// Returns the error for a call from a node that has died.
 pub(super) fn dead() -> crate::Error {
     reasons::STOPPING.refuse("the node is gone")
 }

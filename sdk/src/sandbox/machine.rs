@@ -1,4 +1,4 @@
-//! The node a sandbox pretends to be: its clock stands still until moved, its randomness has seed 0.
+//! The simulated node of a sandbox. Its clock moves only when it is advanced, and its randomness has a fixed seed.
 
 use super::Sandbox;
 use crate::fetch::{Fetch, Fetched, Url};
@@ -39,7 +39,7 @@ impl Machine for Sandbox {
         inner.stamps.next(counter, unit, per_unit, now, || random)
     }
 
-    /// Nobody waits: the clock goes on, once others had their turn.
+    /// Advances the clock instead of waiting, after other futures have been polled once.
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()> {
         let sandbox = self.clone();
         Box::pin(async move {

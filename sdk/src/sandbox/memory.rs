@@ -1,4 +1,4 @@
-//! Rows in a map: what the Sandbox stands on, and the model that the kit's own tests compare with.
+//! In-memory rows. They store a sandbox's data, and are the reference model in the SDK's own tests.
 
 use crate::Result;
 use crate::runtime::{Op, Order, Rows};

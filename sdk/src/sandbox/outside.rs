@@ -1,4 +1,4 @@
-//! The servers and other services a sandbox pretends there are.
+//! The simulated HTTP servers and other services around a sandbox.
 
 use super::Sandbox;
 use crate::Result;
@@ -16,12 +16,12 @@ pub(super) struct Outside {
 }
 
 impl Sandbox {
-    /// From now on `answer` is what every server says to `cx.fetch`. Before that nobody answers, as with `--outbound off`.
+    /// Sets the function that answers every `cx.fetch`. Until it is set, fetches fail as they do with `--outbound off`.
     pub fn answer_fetches(&self, answer: impl Fn(&Fetch) -> Result<Fetched> + Send + Sync + 'static) {
         self.lock().outside.answer = Some(Arc::new(answer));
     }
 
-    /// What handlers ask of the service in `neighbour` is answered there, as the same account.
+    /// Routes calls to the service of `neighbour` to that sandbox, as the same account.
     pub fn beside(self, neighbour: &Sandbox) -> Sandbox {
         self.lock().outside.neighbours.push(neighbour.clone());
         self
@@ -32,7 +32,7 @@ impl Sandbox {
         all.iter().find(|other| other.lock().service.name() == service).map(|other| other.account(&self.account))
     }
 
-    /// What was fetched so far, in order, answered or not.
+    /// Returns all outbound requests so far, in order, whether or not they were answered.
     pub fn fetches(&self) -> Vec<Fetch> {
         self.lock().outside.asked.clone()
     }

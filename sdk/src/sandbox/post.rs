@@ -1,5 +1,5 @@
-//! Messages between the entities of a sandbox: delivered at once, in order, after the command that sent them; or when the test
-//! says so, in any order that a cluster could deliver them in.
+//! Messages between the entities of a sandbox. By default they are delivered in order, right after the command that
+//! sent them. A test can also hold them and deliver them in any order that a cluster could.
 
 use super::{Inner, Sandbox};
 use crate::runtime::{Letter, Outgoing, Run};
@@ -10,10 +10,10 @@ use std::sync::Arc;
 use wire::error::reasons;
 use wire::{Endpoint, Outcome};
 
-/// A message that is under way, or stays outside of what the sandbox can run.
+/// A message that is in flight, parked, or addressed to another service.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Message {
-    /// Such as `wallet.credit`.
+    /// The receiving endpoint, such as `wallet.credit`.
     pub endpoint: String,
     pub entity: String,
     pub request: Value,
@@ -28,13 +28,13 @@ pub(super) struct Post {
     parked: Vec<Message>,
 }
 
-/// A message that nobody has yet.
+/// A message that has not been delivered yet.
 struct UnderWay {
     account: Arc<str>,
     /// The entity that sent it.
     from: Arc<str>,
     outgoing: Outgoing,
-    /// Part of a call that settles: somebody hears of a refusal.
+    /// Whether it belongs to a call that `settles`, whose caller is told of a refusal.
     heard: bool,
     /// It must not be refused.
     is_undo: bool,
@@ -48,30 +48,31 @@ impl Message {
 }
 
 impl Sandbox {
-    /// Messages to other services, in the order in which they were sent: a sandbox holds one service, which hears its own.
+    /// Returns the messages to other services, in the order of sending. A sandbox delivers only those to its own
+    /// service.
     pub fn sent(&self) -> Vec<Message> {
         self.lock().post.sent.clone()
     }
 
-    /// Messages that were refused with no undo declared.
+    /// Returns the messages that were refused and had no undo (dead letters).
     pub fn parked(&self) -> Vec<Message> {
         self.lock().post.parked.clone()
     }
 
-    /// From now on messages wait for [`Sandbox::deliver`]; a call that settles and has sent some ends as it does when its time
-    /// is over.
+    /// Holds all further messages until [`Sandbox::deliver`] is called. A call that `settles` and sends messages then
+    /// fails with `settling`, as it does when its deadline passes.
     pub fn hold_messages(&self) {
         self.lock().post.held = true;
     }
 
-    /// Messages that wait, undos too.
+    /// Returns the held messages, including undos.
     pub fn waiting(&self) -> Vec<Message> {
         let waiting = self.lock();
         waiting.post.waiting.iter().map(|it| Message::of(&it.outgoing.letter).expect("it was sent")).collect()
     }
 
-    /// Delivers one that waits, by its place in [`Sandbox::waiting`]; or the first that the same entity sent to the same one, if
-    /// that is another: those never overtake each other.
+    /// Delivers the held message at index `place` of [`Sandbox::waiting`]. If an earlier one has the same sender and
+    /// receiver, that is delivered instead, because such messages stay in order.
     pub fn deliver(&self, place: usize) -> Result<()> {
         let mut inner = self.lock();
         let end = |it: &UnderWay| (it.account.clone(), it.from.clone(), it.outgoing.letter.entity.clone());
@@ -81,12 +82,12 @@ impl Sandbox {
         inner.arrive(message).map(drop)
     }
 
-    /// One that waits is never delivered, as if an operator had dropped it: by its place in [`Sandbox::waiting`].
+    /// Discards the held message at index `place` of [`Sandbox::waiting`], as if an operator had dropped it.
     pub fn lose(&self, place: usize) {
         self.lock().post.waiting.remove(place).expect("there is no such message");
     }
 
-    /// Delivers all that wait and what they send; later ones are delivered at once again.
+    /// Delivers all held messages and those that they send, and stops holding messages.
     pub fn release_messages(&self) -> Result<()> {
         let mut inner = self.lock();
         inner.post.held = false;
@@ -95,7 +96,7 @@ impl Sandbox {
 }
 
 impl Inner {
-    /// What a command has sent leaves; an error if the call's reply is another one for that.
+    /// Dispatches a command's messages. Returns an error if their outcome replaces the call's reply.
     pub(super) fn settle(
         &mut self,
         account: &Arc<str>,

@@ -1,4 +1,4 @@
-//! A browser at the service's public routes.
+//! Requests to the public routes of a sandbox's service.
 
 use super::{KEY, PUBLIC_URL, Sandbox};
 use crate::Result;
@@ -11,7 +11,7 @@ pub(super) fn site() -> Site {
 }
 
 impl Sandbox {
-    /// `GET` of a public address, without a key: the redirect, or the whole content.
+    /// Sends a `GET` to a public URL without a token, and returns the redirect or the whole content.
     pub fn visit(&self, url: &str) -> Result<Served> {
         let mut whole = self.visit_with(url, |_| {})?;
         while (whole.content.0.len() as u64) < whole.size {
@@ -23,7 +23,7 @@ impl Sandbox {
         Ok(whole)
     }
 
-    /// `PUT` of all this content to the address of an upload.
+    /// Sends `content` with a `PUT` to an upload URL.
     pub fn upload(&self, url: &str, content: &[u8]) -> Result<Served> {
         let mut at = 0;
         loop {
@@ -37,7 +37,7 @@ impl Sandbox {
         }
     }
 
-    /// One visit as `change` leaves it: a `HEAD`, or a single piece.
+    /// Sends one public request after `change` has modified it, for example to a `HEAD` or a single piece.
     pub fn visit_with(&self, url: &str, change: impl FnOnce(&mut Visit)) -> Result<Served> {
         let found = self.lock().service.routes().iter().find_map(|routed| {
             Some((routed.clone(), url.strip_prefix(&format!("{PUBLIC_URL}/{}/", routed.route.name()))?))

@@ -1,4 +1,4 @@
-//! Streams in a sandbox: read to the moment at which they would wait for ever.
+//! Streams in a sandbox. A stream is read until it ends or would wait forever.
 
 use super::Sandbox;
 use crate::bus::{Hear, Heard, Line, Lines};
@@ -29,19 +29,19 @@ pub(super) struct Streams {
 }
 
 impl Sandbox {
-    /// When a stream next waits for something to happen, this does; several in the order in which they were given. A stream
-    /// that waits with nothing to come ends there.
+    /// Queues `event` to run when a stream next waits. Events run in the order in which they were queued, and a stream
+    /// that waits when none is left ends.
     pub fn meanwhile(&self, event: impl FnOnce(&Sandbox) + Send + 'static) {
         self.lock().streams.to_come.push_back(Box::new(event));
     }
 
-    /// Reads a stream to its end, or to where it would wait for ever.
+    /// Reads a stream until it ends or would wait forever.
     pub fn items<R: Request>(&self, request: R) -> Result<Vec<R::Response>> {
         self.first_items(request, usize::MAX)
     }
 
-    /// Reads up to `limit` items of a stream, then leaves without having asked for another: the last one does not count as
-    /// taken. The stream has to notice, or this never returns.
+    /// Reads up to `limit` items and then disconnects, so the last item does not count as consumed. This returns only
+    /// if the stream's code notices the disconnect.
     pub fn first_items<R: Request>(&self, request: R, limit: usize) -> Result<Vec<R::Response>> {
         let items = self.items_raw(R::ENDPOINT, encode(&request)?.into(), limit)?;
         items.iter().map(|item| decode(item)).collect()

@@ -1,4 +1,4 @@
-//! Mistakes of an author that only show when the service is built: each panics and names what is wrong.
+//! Tests that each mistake in a service's definition causes a panic that names it.
 
 use crate::{Here, Result, Row, Sandbox, Service};
 use schemars::JsonSchema;

@@ -1,4 +1,4 @@
-//! `cx.compute`: its result, and its panic.
+//! Tests the result of `cx.compute` and its handling of a panic.
 
 use crate::Sandbox;
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Staged writes over rows that catch up: at any moment the two together are all that was staged, in order.
+//! Tests that staged writes and the rows beneath them always add up to all writes in order.
 
 use super::{pick, random};
 use crate::runtime::{Delta, Layered, Op, Order, Rows};

@@ -1,4 +1,4 @@
-//! Rows with an end: exact for every reader, a due index that is exact too, sweeps that leave nothing behind.
+//! Tests that rows expire exactly on time, that the expiry index is exact and that sweeps leave nothing.
 
 use super::{pick, random, run, scope, view};
 use crate::runtime::{Order, Rows, expiry, keys, keys::RowKey};

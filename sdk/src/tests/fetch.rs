@@ -1,4 +1,4 @@
-//! URLs, what may be sent, and the servers a sandbox pretends there are.
+//! Tests URL parsing, the checks on outbound requests and the sandbox's simulated servers.
 
 use crate::fetch::{BAD_FETCH, FORBIDDEN_ADDRESS, Fetch, Fetched, Host, Method, OUTBOUND_OFF, Url};
 use crate::{Cx, Result, Sandbox, Service};

@@ -1,4 +1,4 @@
-//! Indexes against a model: other orders of the same rows, true after every command, with nothing left behind.
+//! Tests against a model that indexes match their rows after every command and leave no stale entries.
 
 use super::{pick, random};
 use crate::runtime::Order;

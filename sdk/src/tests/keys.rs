@@ -1,4 +1,4 @@
-//! Keys of rows: they sort as their parts do, stay apart, and come back.
+//! Tests that row keys sort by their parts, never overlap and can be decoded.
 
 use super::{pick, random};
 use crate::TableKey;

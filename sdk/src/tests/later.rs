@@ -1,4 +1,4 @@
-//! Timers and jobs on the sandbox.
+//! Tests timers and jobs in the sandbox.
 
 use crate::prelude::*;
 use crate::{JobState, Retry, Sandbox};

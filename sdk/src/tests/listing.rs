@@ -1,4 +1,4 @@
-//! Gathers over several groups: every entity once, the implicit one in its place, pages that stay true while rows change.
+//! Tests that gathers over several groups list every entity once and in order, also while rows change.
 
 use super::{declared, random};
 use crate::runtime::{GatherScope, Run, Scope, merge};

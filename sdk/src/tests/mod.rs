@@ -1,4 +1,4 @@
-//! The kit against models: random operations, with the seed in every message.
+//! Tests of the SDK. Many compare random operations with a model, and print the seed on failure.
 
 mod builder;
 mod compute;

@@ -1,4 +1,4 @@
-//! Names, by people who want to be called so.
+//! Tests unique names with a service whose users claim them.
 
 use crate::Sandbox;
 use crate::names::{self, Claimed, Names};

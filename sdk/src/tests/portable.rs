@@ -1,4 +1,4 @@
-//! Rows that leave one cluster and come into another.
+//! Tests exporting rows from one cluster and importing them into another.
 
 use super::{run, scope};
 use crate::runtime::account_key::AccountKey;

@@ -1,4 +1,4 @@
-//! Parts of a table: both ways, from any key, with expired rows in between, in pages that stay true while rows change.
+//! Tests scans in both directions, from any key, across expired rows and in pages while rows change.
 
 use super::{pick, random, run, scope, view};
 use crate::sandbox::Memory;

@@ -1,4 +1,4 @@
-//! What is sealed opens for its own entity, under its own label, in its own cluster.
+//! Tests that an encrypted value decrypts only in its own entity and cluster and under its own label.
 
 use super::{run, scope, view};
 use crate::runtime::Scope;

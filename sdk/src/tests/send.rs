@@ -1,4 +1,4 @@
-//! Messages, by a service that passes coins on.
+//! Tests messages between entities with a service that transfers coins.
 
 use crate::Sandbox;
 use crate::prelude::*;

@@ -1,4 +1,4 @@
-//! Async endpoints: a stream is paid by its reader and ends with it; a handler calls others as the same account.
+//! Tests that a stream follows its reader's pace and ends with it, and that a handler calls as the same account.
 
 use crate::{Cx, Error, Reason, Result, Row, Sandbox, Service, Sink, Tx};
 use crate::{Read, View};

@@ -1,4 +1,4 @@
-//! Commands: all of it or nothing, reads that see own writes, and never another entity's row.
+//! Tests that commands are atomic, read their own writes and never see another entity's rows.
 
 use super::{run, scope, view};
 use crate::runtime::{Rows, Run, Scope};

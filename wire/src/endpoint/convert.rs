@@ -1,4 +1,5 @@
-//! Between JSON and binary. All that is generic here is in the program once for each request and response: so little is.
+//! Conversion between JSON and the binary encoding. Generic code here is compiled once for every request and response
+//! type, so there is as little of it as possible.
 
 use super::{decode, encode};
 use crate::error::{Error, reasons};
@@ -20,7 +21,8 @@ pub fn bad_body(why: impl ToString) -> Error {
     reasons::BAD_BODY.refuse(why.to_string())
 }
 
-/// Read as a [`Value`] would be, which also has code for each struct to come from an array, field by field: a MiB, and not allowed.
+/// A deserializer that accepts only JSON objects. Deserializing from a [`Value`] would also accept a struct written as
+/// an array, and the code for that would add a MiB to the binary.
 struct Object(Map<String, Value>);
 
 impl Object {

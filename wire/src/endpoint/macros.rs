@@ -1,6 +1,6 @@
-//! `endpoints!`: the table at the head of a service's `api.rs`.
+//! The `endpoints!` macro, which declares the endpoint table at the top of a service's `api.rs`.
 
-/// Writes [`Request`](crate::Request) for each line, and `endpoints()`, the list of them all.
+/// Implements [`Request`](crate::Request) for each line, and defines `endpoints()`, which lists all of them.
 ///
 /// ```
 /// use schemars::JsonSchema;
@@ -29,13 +29,19 @@
 /// assert_eq!(endpoints()[0].id(), "greeter.greet");
 /// ```
 ///
-/// A line is `Kind Name(Request) -> Response`, then for commands and queries one of
-/// `key field` · `key field or "default"` · `key field or new` · `key new` · `key(function, "in words")`,
-/// for gathers `page(field: Item, default..max)`, for the rest nothing. In front may stand `internal` (no door knows it),
-/// `sensitive` (never logged, its kept reply sealed), `frees` (it only takes away, so a full disk does not refuse it),
-/// `reads` (a handler or stream that changes nothing: the scope `service:read` is enough for it),
-/// `settles` (its reply waits until what it sent has ended), `shared` (its entities are the whole cluster's, not the
-/// caller's) and `body(bytes)` (a larger request than 1 MiB).
+/// A line has the form `Kind Name(Request) -> Response`. A command or query continues with its key, which is one of
+/// `key field`, `key field or "default"`, `key field or new`, `key new` and `key(function, "description")`. A gather
+/// continues with `page(field: Item, default..max)`.
+///
+/// A line can start with these modifiers:
+///
+/// - `internal`: only services can call the endpoint.
+/// - `sensitive`: calls are never logged, and stored replies are encrypted.
+/// - `frees`: the endpoint only deletes data, so it is allowed on a full disk.
+/// - `reads`: the handler or stream changes nothing, so the scope `service:read` is enough.
+/// - `settles`: the reply waits until the command's messages have finished.
+/// - `shared`: the entities belong to the whole cluster and not to the caller's account.
+/// - `body(bytes)`: the request may be larger than 1 MiB.
 ///
 /// Three more modifiers keep upgrades safe:
 ///
@@ -55,44 +61,44 @@ macro_rules! endpoints {
         }
     };
     (@lines $service:ident [$($done:expr,)*] $($rest:tt)*) => {
-        $crate::endpoints!(@words $service [$($done,)*] {} $($rest)*);
+        $crate::endpoints!(@modifiers $service [$($done,)*] {} $($rest)*);
     };
-    // The words in front of a line become constants of its request.
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} internal $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const INTERNAL: bool = true;} $($rest)*);
+    // The modifiers of a line become constants of its request.
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} internal $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const INTERNAL: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} sensitive $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SENSITIVE: bool = true;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} sensitive $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SENSITIVE: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} frees $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const FREES: bool = true;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} frees $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const FREES: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} reads $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const READS: bool = true;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} reads $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const READS: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} settles $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SETTLES: bool = true;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} settles $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SETTLES: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} shared $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SHARED: bool = true;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} shared $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SHARED: bool = true;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} since($format:expr) $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} since($format:expr) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
     };
     // `EXTENDS` goes first, where `@from_page` looks for it.
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {
             const EXTENDS: Option<&'static str> = Some(<$released as $crate::Request>::ENDPOINT);
             $($consts)*
         } $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
-        $crate::endpoints!(@words $s [$($done,)*] {$($consts)* const REPLACES: bool = true;} extends($released) $($rest)*);
+    (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
+        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const REPLACES: bool = true;} extends($released) $($rest)*);
     };
-    (@words $s:ident [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
+    (@modifiers $s:ident [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
         $crate::endpoints!(@line $s [$($done,)*] $consts $($rest)*);
     };
     (@line $s:ident [$($done:expr,)*] $consts:tt Gather $name:ident($req:ty) -> $resp:ty, page($field:ident: $item:ty, $default:literal..$max:literal $(, $skip:ident)?); $($rest:tt)*) => {

@@ -1,8 +1,9 @@
-//! Leniency by schema: what a door accepts beyond strict JSON, and how it shows a reply.
+//! Schema-driven coercion between the lenient JSON that callers use and the strict JSON that serde expects.
 //!
-//! In: 64-bit integers as numbers or decimal strings, `"true"` for a bool, camelCase names, `null` and missing fields as
-//! zero values, unknown fields ignored. Out: 64-bit integers as decimal strings, every zero value there. The types
-//! themselves stay plain derives. A schema is compiled once, at start.
+//! A request may give 64-bit integers as numbers or decimal strings, booleans as `"true"`, and names in camelCase.
+//! Missing and `null` fields take their zero value, and unknown fields are dropped (see [`crate::unknown`]). A reply
+//! has 64-bit integers as decimal strings and includes every field. The Rust types need only plain derives. Each schema
+//! is compiled once, at startup.
 
 pub(crate) mod shape;
 mod show;
@@ -13,81 +14,84 @@ use serde_json::Value;
 use shape::Shape;
 use std::fmt;
 
-/// A type's schema, ready to fit values to it.
+/// A compiled JSON Schema that coerces values to its type.
 #[derive(Debug)]
 pub struct Fit {
-    /// What `$ref` names; the first is the type itself.
+    /// The shapes that `$ref` can refer to. The first is the type itself.
     shapes: Vec<Shape>,
 }
 
 /// Where a value comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// A JSON body: types must be right, but for the spellings above.
+    /// A JSON body. Values must have the right type, apart from the spellings that the [module](self) lists.
     Json,
-    /// Query parameters, forms, command lines: every value arrives as text and is read as its field's type.
+    /// Query parameters, a form or a command line. Every value arrives as text and is parsed as its field's type.
     Text,
 }
 
-/// Why a value does not fit: names the field and the rule.
+/// The reason why a value has the wrong type or is outside its limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Misfit {
-    /// `account.tags[2]`; empty = the whole body.
+    /// The path of the field, such as `account.tags[2]`. It is empty if the whole body is wrong.
     pub field: String,
+    /// The rule that the value breaks.
     pub rule: String,
+    /// How the error is reported to the caller.
     pub told: Told,
 }
 
-/// How a misfit is told to the caller.
+/// How a [`CoercionError`] is reported to the caller.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Told {
-    /// The type is wrong: `bad_body`.
+    /// The type is wrong. The reason is `bad_body`.
     #[default]
     Type,
-    /// The value is out of the field's [limits](crate::limits): `bad_field`.
+    /// The value is outside the field's [limits](crate::limits). The reason is `bad_field`.
     Limit,
-    /// The same, in words of the service's own: the rule is the whole text.
+    /// The value is outside limits for which the service declares its own status and reason. The rule is the whole
+    /// detail.
     As { code: u16, reason: String },
 }
 
-/// A field, for help and forms.
+/// A description of a field, for help texts and forms.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldInfo {
     pub name: String,
-    /// `64-bit integer`, `list of string`, …
+    /// The type, such as `64-bit integer` or `list of string`.
     pub kind: String,
     pub doc: String,
-    /// Each limit as a phrase: `1 to 512 bytes`; see [`crate::limits::words`].
+    /// One phrase for each limit, such as `1 to 512 bytes`. See [`crate::limits::describe`].
     pub limits: Vec<String>,
-    /// It must be given.
+    /// Whether the field must be given.
     pub required: bool,
-    /// A flag without a value means `true`.
+    /// Whether the field is a boolean, so that a flag without a value means `true`.
     pub is_bool: bool,
 }
 
 impl Fit {
-    /// Compiles a JSON Schema as [`crate::Endpoint::request`] gives it.
+    /// Compiles a JSON Schema, such as the [request schema](crate::endpoint::Erased::request) of an endpoint.
     pub fn of(schema: &Value) -> Fit {
         shape::compile(schema)
     }
 
-    /// Strict JSON out of lenient: every required field there, every value of its type.
+    /// Converts lenient JSON to strict JSON, in which every required field is present and every value has its type.
     pub fn take(&self, value: Value, origin: Origin) -> Result<Value, Misfit> {
         take::take(self, value, take::How { origin, fill: true })
     }
 
-    /// As [`Fit::take`], with only the fields that were given: parts of one request are merged before they are filled up.
+    /// Coerces only the fields that were given, so that several parts of a request can be [merged](merge) first.
     pub fn take_part(&self, value: Value, origin: Origin) -> Result<Value, Misfit> {
         take::take(self, value, take::How { origin, fill: false })
     }
 
-    /// A strict value as callers see it.
+    /// Converts a strict value to the form that callers see.
     pub fn show(&self, mut value: Value) -> Value {
         show::show(self, self.root(), &mut value);
         value
     }
 
-    /// The fields of the type itself, in the order of its declaration.
+    /// Returns the top-level fields in the order of their declaration.
     pub fn fields(&self) -> Vec<FieldInfo> {
         let Shape::Message(message) = self.resolve(self.root()) else { return vec![] };
         let info = |field: &shape::Field| FieldInfo {
@@ -106,7 +110,7 @@ impl Fit {
     }
 }
 
-/// `over` wins over `under`, field by field.
+/// Merges two values recursively. Where both have a field, `over` wins.
 pub fn merge(under: Value, over: Value) -> Value {
     match (under, over) {
         (Value::Object(mut under), Value::Object(over)) => {
@@ -128,7 +132,7 @@ impl Misfit {
         Misfit { field: String::new(), rule: rule.into(), told: Told::Type }
     }
 
-    /// One step outwards: the field is inside `outer`.
+    /// Prefixes the field's path with the field or index that contains it.
     pub(crate) fn inside(mut self, outer: &str) -> Misfit {
         self.field = match self.field.chars().next() {
             None => outer.to_string(),

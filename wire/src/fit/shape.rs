@@ -1,4 +1,4 @@
-//! A JSON Schema compiled to what fitting asks of it.
+//! Shapes: the parts of a JSON Schema that coercion needs, in compiled form.
 
 use super::Fit;
 use crate::limits;
@@ -28,7 +28,7 @@ pub enum Shape {
     Message(Message),
     /// `null` is a value of its own.
     Maybe(Box<Shape>),
-    /// Position in [`Fit`]'s list: types may contain themselves.
+    /// An index into the coercer's list of shapes, which lets a type contain itself.
     Ref(usize),
 }
 
@@ -230,7 +230,7 @@ impl Fit {
         }
     }
 
-    /// What a person calls this type.
+    /// Returns the name of the type for people.
     pub(super) fn word(&self, shape: &Shape, depth: u8) -> String {
         match self.bare(shape) {
             Shape::Any | Shape::Ref(_) | Shape::Maybe(_) => "JSON".into(),

@@ -1,4 +1,4 @@
-//! Outwards: a strict value as callers see it.
+//! Rendering of a strict JSON reply in the form that callers see.
 
 use super::Fit;
 use super::shape::{Int, Shape};

@@ -1,4 +1,4 @@
-//! Inwards: lenient JSON or text to strict JSON.
+//! Coercion of a request from lenient JSON or text to strict JSON.
 
 use super::shape::{Int, Message, Shape};
 use super::show::zero;
@@ -88,7 +88,7 @@ fn fields(fit: &Fit, message: &Message, given: Map<String, Value>, how: How) -> 
     for (field, place) in message.fields.iter().zip(places) {
         let value = match place {
             Some(value) => match one(fit, &field.shape, value, how).map_err(|misfit| misfit.inside(&field.name))? {
-                // Text says null in words of its own.
+                // Empty text, or the text `null`, was parsed as null.
                 Value::Null if !field.required => continue,
                 value => value,
             },
@@ -100,7 +100,8 @@ fn fields(fit: &Fit, message: &Message, given: Map<String, Value>, how: How) -> 
     Ok(Value::Object(out))
 }
 
-/// What only text can mean: lists with commas, JSON inside, an empty value for "not said". `None`: read it as a JSON string.
+/// Parses the forms that only text has: comma-separated lists, embedded JSON, and an empty value for a field that is
+/// not given. Returns `None` if the text should be read as a JSON string.
 fn text_as(fit: &Fit, shape: &Shape, text: &str, how: How) -> Option<Taken> {
     let json = |opening: char| text.trim_start().starts_with(opening).then(|| serde_json::from_str::<Value>(text));
     match shape {
@@ -219,7 +220,7 @@ fn with_article(word: &str) -> String {
     }
 }
 
-/// The value as JSON, cut where it is long: an error is no echo of a megabyte.
+/// Formats a value for an error message, shortened so that an error never repeats a large request.
 fn shown(value: &Value) -> String {
     let text = match value {
         Value::Array(_) | Value::Object(_) => return kind(value).to_string(),

@@ -1,11 +1,12 @@
-//! A limit written once and put on many fields.
+//! [`Bound`], a limit that is declared once and applied to many fields.
 
 use super::keyword;
 use crate::Reason;
 use schemars::{Schema, transform::Transform};
 use serde_json::{Value, json};
 
-/// `const KEY: Bound = Bound::bytes(1, 512);`, then `#[schemars(transform = KEY.on())]` on each field it bounds.
+/// A reusable limit. Declare it as `const KEY: Bound = Bound::bytes(1, 512);` and apply it to a field with
+/// `#[schemars(transform = KEY.on())]`.
 #[derive(Clone, Copy, Debug)]
 pub struct Bound {
     of: Of,
@@ -34,79 +35,80 @@ impl Bound {
         Bound { of, min, max, zero: None, missing: None, refused: None, each: None, names: None }
     }
 
-    /// Of a string, in bytes of UTF-8, or of bytes. `min` 1: it must be given.
+    /// Limits the length in bytes of a string or byte string. A `min` above 0 makes the field required.
     pub const fn bytes(min: usize, max: usize) -> Bound {
         Bound::new(Of::Bytes, min as i128, max as i128)
     }
 
-    /// Of a string, in characters.
+    /// Limits the length of a string in characters.
     pub const fn chars(min: usize, max: usize) -> Bound {
         Bound::new(Of::Chars, min as i128, max as i128)
     }
 
-    /// Of a list.
+    /// Limits the number of items in a list.
     pub const fn items(min: usize, max: usize) -> Bound {
         Bound::new(Of::Items, min as i128, max as i128)
     }
 
-    /// Of a map.
+    /// Limits the number of entries in a map.
     pub const fn entries(min: usize, max: usize) -> Bound {
         Bound::new(Of::Entries, min as i128, max as i128)
     }
 
-    /// Of an integer. `min` above 0: it must be given.
+    /// Limits an integer. A `min` above 0 makes the field required.
     pub const fn range(min: i64, max: i64) -> Bound {
         Bound::new(Of::Number, min as i128, max as i128)
     }
 
-    /// Of an integer; whatever is below the range of a page or a time counts as 0.
+    /// Limits an integer from above only. Use it for page sizes and times, where a negative value counts as 0.
     pub const fn up_to(max: i64) -> Bound {
         Bound::new(Of::Number, i64::MIN as i128, max as i128)
     }
 
-    /// Every integer of its type is fine, and this says that somebody thought about it.
+    /// Allows every integer, and records that this is deliberate.
     pub const fn any() -> Bound {
         Bound::range(i64::MIN, i64::MAX)
     }
 
-    /// Empty or 0 is fine as well: it means `what`, such as "the default".
+    /// Also allows an empty or zero value. `what` says what it means, such as "the default".
     pub const fn or_zero(mut self, what: &'static str) -> Bound {
         self.zero = Some(what);
         self
     }
 
-    /// How it is refused when it is not given.
+    /// Sets the error for a field that is not given.
     pub const fn missing(mut self, reason: Reason, detail: &'static str) -> Bound {
         self.missing = Some((reason, detail));
         self
     }
 
-    /// How it is refused otherwise; when not given too, unless [`Bound::missing`] says another word.
+    /// Sets the error for a field that breaks the limit. It also applies to a missing field, unless [`Bound::missing`]
+    /// is set.
     pub const fn refused(mut self, reason: Reason, detail: &'static str) -> Bound {
         self.refused = Some((reason, detail));
         self
     }
 
-    /// The bound of each item of a list, or each value of a map.
+    /// Limits each item of a list, or each value of a map.
     pub const fn each(mut self, each: &'static Bound) -> Bound {
         self.each = Some(each);
         self
     }
 
-    /// The bound of a map's names.
+    /// Limits the keys of a map.
     pub const fn names(mut self, names: &'static Bound) -> Bound {
         self.names = Some(names);
         self
     }
 
-    /// For `#[schemars(transform = KEY.on())]`.
+    /// Returns the transform for `#[schemars(transform = KEY.on())]`.
     pub const fn on(self) -> On {
         On(self)
     }
 
     fn put(&self, schema: &mut serde_json::Map<String, Value>) {
         let (low, high) = match self.of {
-            // One byte and one character are the same question.
+            // A string has at least one byte exactly if it has at least one character.
             Of::Bytes if self.min <= 1 => ("minLength", keyword::MAX_BYTES),
             Of::Bytes => (keyword::MIN_BYTES, keyword::MAX_BYTES),
             Of::Chars => ("minLength", "maxLength"),
@@ -145,7 +147,7 @@ fn number(n: i128) -> Value {
     i64::try_from(n).map(Value::from).or_else(|_| u64::try_from(n).map(Value::from)).unwrap_or_default()
 }
 
-/// A [`Bound`] as schemars takes it.
+/// A [`Bound`] as a schemars transform.
 #[derive(Clone, Copy, Debug)]
 pub struct On(Bound);
 

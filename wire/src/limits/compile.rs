@@ -1,10 +1,10 @@
-//! A JSON Schema compiled to the places where it limits something; all else is not walked.
+//! Compiles a JSON Schema to a tree of the parts that have limits. The checker skips all other parts.
 
 use super::own::Own;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
-/// A place in a type.
+/// A part of a type: the type itself, a field, an item or a map value.
 #[derive(Debug)]
 pub struct Node {
     pub own: Option<Box<Own>>,

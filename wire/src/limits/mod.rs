@@ -1,7 +1,7 @@
-//! Limits of fields, as a type's JSON Schema states them: enforced once, at the door, and printed in the docs.
+//! Limits on fields. They are declared in a type's JSON Schema, enforced once at the ingress, and printed in the docs.
 //!
-//! A limit is an attribute: `#[schemars(length(max = 128))]` (characters), `range(min = 4, max = 10)`, `regex(pattern = …)`,
-//! or a [`Bound`], which also knows bytes, the entries of a map, what zero means and the words of its refusal:
+//! A limit is an attribute such as `#[schemars(length(max = 128))]` (in characters), `range(min = 4, max = 10)` or
+//! `regex(pattern = …)`. A [`Bound`] can also limit bytes and map entries, give zero a meaning, and set the error:
 //!
 //! ```
 //! use wire::limits::{Bound, Limits};
@@ -17,9 +17,9 @@
 //! assert_eq!(misfit.to_string(), "key: must be 1 to 512 bytes, it has 600");
 //! ```
 //!
-//! **A field that is empty or 0 was not given.** A lower bound above that therefore means "must be given"; without one, or
-//! with [`Bound::or_zero`], a field may be left out. `None` is always allowed. Fields are looked at in the order of the type;
-//! the first that breaks a limit is named. Limits are no wire format: changing one changes no schema hash.
+//! **A field that is empty or 0 counts as not given.** A lower bound above zero therefore makes a field required,
+//! unless it has [`Bound::or_zero`]. `None` is always allowed. Fields are checked in the order of their declaration,
+//! and the error names the first one that breaks a limit. Changing a limit does not change the schema hash.
 
 mod bound;
 mod compile;
@@ -37,23 +37,24 @@ use compile::Node;
 use serde::Serialize;
 use serde_json::Value;
 
-/// The schema's words for what the standard has none for.
+/// Schema keywords for limits that JSON Schema cannot express.
 pub mod keyword {
-    /// UTF-8, or raw bytes of a base64 field.
+    /// The minimum length in bytes of UTF-8, or in decoded bytes for a base64 field.
     pub const MIN_BYTES: &str = "x-min-bytes";
+    /// The maximum length, counted like [`MIN_BYTES`].
     pub const MAX_BYTES: &str = "x-max-bytes";
-    /// Empty or 0 is allowed beside the range, and means this.
+    /// Allows an empty or zero value outside the range. The keyword's value says what that means.
     pub const ZERO: &str = "x-zero";
-    /// Code, reason and detail of the refusal when the field is not given.
+    /// The status, reason and detail of the error when the field is not given.
     pub const MISSING: &str = "x-missing";
-    /// The same when it breaks another limit.
+    /// The status, reason and detail of the error when the field breaks another limit.
     pub const REFUSED: &str = "x-refused";
 }
 
-/// The longest cursor a page gives: two digits a byte of the longest key.
+/// The maximum length of a cursor, which has two hex digits for each byte of the longest key.
 pub const CURSOR_BYTES_MAX: usize = 4096;
 
-/// What [`Limits`] enforces, and so what the schema hash leaves out.
+/// The keywords that [`Limits`] enforces and the schema hash leaves out.
 pub(crate) const KEYWORDS: &[&str] = &[
     "minLength",
     "maxLength",
@@ -72,20 +73,20 @@ pub(crate) const KEYWORDS: &[&str] = &[
     keyword::REFUSED,
 ];
 
-/// A type's limits, compiled once.
+/// The compiled limits of a type.
 #[derive(Debug)]
 pub struct Limits {
-    /// What `$ref` names; the first is the type itself.
+    /// The nodes that `$ref` can refer to. The first is the type itself.
     nodes: Vec<Node>,
 }
 
 impl Limits {
-    /// Compiles a JSON Schema as [`crate::Endpoint::request`] gives it.
+    /// Compiles a JSON Schema, such as the [request schema](crate::endpoint::Erased::request) of an endpoint.
     pub fn of(schema: &Value) -> Limits {
         Limits { nodes: compile::compile(schema) }
     }
 
-    /// Walks the value, whatever codec it came in; the first field out of its limits is the error.
+    /// Checks a value, and returns an error for the first field that is outside its limits.
     pub fn check<T: Serialize + ?Sized>(&self, value: &T) -> Result<(), Misfit> {
         walk::check(&self.nodes, value)
     }

@@ -1,11 +1,11 @@
-//! The limits of one place in a type, and how a value that breaks them is told.
+//! The constraints on one part of a type, and the errors for values that break them.
 
 use super::{keyword, words};
 use crate::fit::{Misfit, Told};
 use regex_lite::Regex;
 use serde_json::Value;
 
-/// What the schema of one place says.
+/// The constraints that the schema puts on one part of a type.
 #[derive(Debug)]
 pub struct Own {
     chars: Span,
@@ -21,10 +21,10 @@ pub struct Own {
     words: String,
 }
 
-/// From, to.
+/// An inclusive minimum and maximum.
 type Span = Option<(usize, usize)>;
 
-/// A refusal in the service's own words.
+/// An error that the service declared for a limit.
 #[derive(Clone, Debug)]
 struct Refusal {
     code: u16,

@@ -1,4 +1,4 @@
-//! Each kind of limit on both sides of its bound, its words, its standard spelling; random values against a naive checker.
+//! Tests each kind of limit on both sides of its bound, with its description and its OpenAPI form.
 
 mod naive;
 

@@ -1,4 +1,4 @@
-//! A value walked as its type serializes it: nothing is written, nothing is copied, places without limits are not entered.
+//! Checks limits with a serde `Serializer` that writes and copies nothing, and skips the parts without limits.
 
 use super::compile::{Inside, Node};
 use super::own::Own;

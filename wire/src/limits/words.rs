@@ -1,9 +1,9 @@
-//! Limits as people read them, and as standard OpenAPI has them.
+//! Descriptions of limits, as phrases for people and as standard keywords for OpenAPI.
 
 use super::keyword;
 use serde_json::{Map, Value, json};
 
-/// Each limit of a field's schema as a phrase: `1 to 512 bytes`, `each up to 64 characters`; empty = none.
+/// Returns one phrase for each limit in a field's schema, such as `1 to 512 bytes` or `each up to 64 characters`.
 pub fn words(schema: &Value) -> Vec<String> {
     let mut all: Vec<String> = own(schema).into_iter().collect();
     all.extend(schema["pattern"].as_str().map(|pattern| format!("matching {pattern}")));
@@ -14,7 +14,7 @@ pub fn words(schema: &Value) -> Vec<String> {
     all
 }
 
-/// Size or range of the place itself: what "must be" goes on with.
+/// Describes the size or range of the value itself, as a phrase that can follow "must be".
 pub(super) fn own(schema: &Value) -> Option<String> {
     let bound = |word: &str| schema[word].as_u64();
     let bytes = match (bound(keyword::MIN_BYTES), bound(keyword::MAX_BYTES)) {
@@ -36,7 +36,7 @@ pub(super) fn own(schema: &Value) -> Option<String> {
     (!parts.is_empty()).then(|| parts.join(", "))
 }
 
-/// `minLength` 1 beside a limit in bytes: one byte and one character are the same question.
+/// Returns whether `minLength` is 1 next to a limit in bytes, where it only means that the value is not empty.
 pub(super) fn only_not_empty(schema: &Value) -> bool {
     schema["minLength"] == 1
         && schema["maxLength"].is_null()
@@ -44,7 +44,7 @@ pub(super) fn only_not_empty(schema: &Value) -> bool {
         && schema[keyword::MAX_BYTES].is_u64()
 }
 
-/// Does it have to be given? Then it belongs into the `required` of a standard document.
+/// Returns whether a field's limits reject its zero value, so that the field must be given.
 pub fn is_required(schema: &Value) -> bool {
     let above_zero = |word: &str| schema[word].as_f64().is_some_and(|min| min > 0.0);
     let lower = [keyword::MIN_BYTES, "minLength", "minItems", "minProperties", "minimum"];
@@ -54,8 +54,8 @@ pub fn is_required(schema: &Value) -> bool {
         && (lower.into_iter().any(above_zero) || schema["maximum"].as_f64().is_some_and(|max| max < 0.0))
 }
 
-/// Rewrites a whole schema to words that every reader of OpenAPI knows: bytes become the characters they could be, a
-/// zero that means something stands beside its range, and what must be given is `required`.
+/// Rewrites a schema to use only standard keywords. Byte limits become the widest matching character limits, an allowed
+/// zero becomes an alternative to the range, and fields that must be given become `required`.
 pub fn open_api(schema: &mut Value) {
     match schema {
         Value::Array(parts) => parts.iter_mut().for_each(open_api),

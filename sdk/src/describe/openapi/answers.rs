@@ -1,10 +1,10 @@
-//! What an endpoint may answer: its reply, or the error object under each status it can have.
+//! The responses of an operation: its reply, and the error object under each status that it can return.
 
 use crate::describe::DescribedEndpoint;
 use serde_json::{Map, Value, json};
 use wire::Kind;
 
-/// Status, name of the component, what it means.
+/// The status, component name and description of each error response.
 const ERRORS: &[(u16, &str, &str)] = &[
     (
         400,
@@ -86,12 +86,12 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     response
 }
 
-/// It reads rows, and may read those of the node that was asked as they are.
+/// Returns whether the endpoint can be answered from a node's local rows, which may be stale.
 pub fn may_be_stale(endpoint: &DescribedEndpoint) -> bool {
     matches!(endpoint.kind, Kind::Query | Kind::Gather)
 }
 
-/// Repeating it would change something: it can be named, and is then done once.
+/// Returns whether the endpoint can have effects, so that it takes a request id.
 pub fn takes_request_id(endpoint: &DescribedEndpoint) -> bool {
     matches!(endpoint.kind, Kind::Command | Kind::Handler)
 }

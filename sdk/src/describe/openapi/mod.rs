@@ -1,7 +1,8 @@
-//! OpenAPI 3.1 from the endpoint table.
+//! Generates an OpenAPI 3.1 document from the endpoint table.
 //!
-//! It says what callers see: 64-bit integers are strings in replies and either in requests, zero values are always sent, so
-//! every field of a reply is there; limits are the schema's own. `services/openapi.json` is this, checked in.
+//! The document describes the JSON that callers see. 64-bit integers are strings in replies, and strings or numbers in
+//! requests. Replies include fields with zero values, and limits come from the schemas. `services/openapi.json` is a
+//! checked-in copy.
 
 mod answers;
 mod operation;
@@ -11,10 +12,10 @@ use super::{Described, capital, describe};
 use crate::Service;
 use serde_json::{Map, Value, json};
 
-/// How a document differs from `services/openapi.json`.
+/// Options for a document. The defaults produce `services/openapi.json`.
 #[derive(Clone, Debug)]
 pub struct Options {
-    /// The address that is called.
+    /// The server's base URL.
     pub server: String,
     pub paths: Paths,
     pub key: Key,
@@ -23,20 +24,20 @@ pub struct Options {
 /// Which of an endpoint's two paths is listed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Paths {
-    /// `/v1/wallet/Credit`
+    /// The short form, such as `/v1/wallet/Credit`.
     Short,
-    /// `/wallet/Wallet/Credit` below a server `…/v1`: M3O's own documents have it so.
+    /// The long form, such as `/wallet/Wallet/Credit`, under a server URL that ends in `/v1`. M3O's documents use it.
     Long,
 }
 
-/// Who may call.
+/// How callers authenticate.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Key {
-    /// Whoever shows the key, as Bearer or as the password of Basic.
+    /// A token is required, as a bearer token or as the password of basic authentication.
     Needed,
-    /// As above, under M3O's one scheme.
+    /// A bearer token is required, which is M3O's only scheme.
     Bearer,
-    /// Dev mode: callers of this machine need none.
+    /// A token is optional, as it is for local callers in dev mode.
     Optional,
 }
 
@@ -46,11 +47,12 @@ impl Default for Options {
     }
 }
 
-/// The document of these services as it is checked in.
+/// Returns the document for these services with the default options.
 pub fn openapi(services: &[Service], version: &str) -> Value {
     document(&describe(services), version, &Options::default())
 }
 
+/// Returns the document for services that are already described.
 pub fn document(services: &[Described], version: &str, options: &Options) -> Value {
     let mut schemas = schema::Schemas::default();
     let mut paths = Map::new();

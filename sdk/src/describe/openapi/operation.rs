@@ -1,4 +1,4 @@
-//! A path and its operations.
+//! The OpenAPI path item of an endpoint, with its operations and parameters.
 
 use super::answers::{self, Method};
 use super::schema::{self, Names, Schemas, Side};
@@ -80,7 +80,7 @@ fn description(endpoint: &DescribedEndpoint) -> String {
     parts.join("\n\n")
 }
 
-/// What a kind promises to its caller.
+/// Describes what an endpoint of this kind guarantees to its caller.
 pub fn meaning(kind: Kind) -> &'static str {
     match kind {
         Kind::Command => "Changes state: its reply comes when the change is on disk.",

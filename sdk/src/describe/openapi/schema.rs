@@ -1,4 +1,4 @@
-//! Types as callers see them, each once, under `service.Type`.
+//! The OpenAPI component schemas. Each type appears once, as `service.Type`, in the form that JSON callers see.
 
 use crate::describe::{Described, DescribedEndpoint};
 use serde_json::{Map, Value, json};

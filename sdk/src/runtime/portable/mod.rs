@@ -1,7 +1,7 @@
-//! An account's rows apart from any cluster: what an export holds, and how it becomes rows again.
+//! Export and import of an account's rows, in a form that does not depend on a cluster.
 //!
-//! Nothing of it names a group, an account or a cluster. What follows from a row (its place among those that are due, in orders
-//! of entities) is left out, and made anew.
+//! An exported row names no group, account or cluster. Its entries in the expiry, timer and entity indexes are left
+//! out, and are rebuilt on import.
 
 mod types;
 
@@ -19,36 +19,36 @@ use serde::{Deserialize, Serialize};
 use std::sync::Arc;
 use wire::error::reasons;
 
-/// Longer JSON is left out: a page must fit into a frame.
+/// Longer JSON is left out, because a page must fit into a frame.
 const JSON_BYTES_MAX: usize = 3 << 20;
 
-/// One row of an account.
+/// One exported row of an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Portable {
-    /// its table
+    /// The row's table.
     pub table: String,
-    /// the entity it belongs to
+    /// The entity that the row belongs to.
     pub entity: String,
-    /// its key within the entity's table
+    /// The row's key within the entity's table.
     pub key: Bytes,
-    /// the entity's name is the whole cluster's, like that of a short link
+    /// Whether the entity is shared by the whole cluster, like a short link.
     pub shared: bool,
-    /// the version of its type
+    /// The version of the row's type.
     pub version: u8,
-    /// when it expires, or fires if it is a timer, in nanoseconds since 1970; 0 = never
+    /// When the row expires or the timer fires, in nanoseconds since 1970. 0 means never.
     pub due_ns: i64,
-    /// its value as it is stored; of a piece of a blob, the plain content
+    /// The stored value or, for a piece of a blob, its plain content.
     pub content: Bytes,
-    /// it is a piece of a blob: the last four bytes of `key` are its number
+    /// Whether the row is a piece of a blob. The last four bytes of `key` are then its number.
     pub piece: bool,
-    /// the key as JSON, for people; may be empty, and an import ignores it
+    /// The key as JSON, for people. It may be empty, and an import ignores it.
     pub key_json: String,
-    /// the same of the value
+    /// The value as JSON, for people. It may be empty, and an import ignores it.
     pub value_json: String,
 }
 
-/// What one account holds in one service.
+/// Exports, imports and erases the data of one account in one service.
 #[derive(Clone)]
 pub struct Holding {
     service: Arc<Service>,
@@ -56,7 +56,7 @@ pub struct Holding {
     owner: Owner,
 }
 
-/// A row as it would lie in this cluster.
+/// An imported row with its index entries, ready to be written to this cluster.
 pub struct Placed {
     key: RowKey,
     shared: bool,
@@ -65,18 +65,19 @@ pub struct Placed {
 }
 
 impl Holding {
-    /// `key`: the cluster's own.
+    /// Takes the service, the account and the cluster's data key.
     pub fn new(service: Arc<Service>, account: &str, key: &[u8; 32]) -> Holding {
         Holding { service, account: account.into(), owner: Owner::of(key, account) }
     }
 
-    /// Prefixes of the shared tables in which some rows may be the account's.
+    /// Returns the prefixes of the shared tables whose rows can belong to an account.
     pub fn shared(service: &Service) -> impl Iterator<Item = RowKey> {
         let owned = service.types.iter().filter(|table| table.hand_over.is_some());
         owned.map(|table| RowKey::table("", service.name(), table.values.name()))
     }
 
-    /// A row of the account or of [`Holding::shared`], to take along; `None`: it is another's, or over at `now_ns`.
+    /// Exports a row of the account or of [`AccountData::shared`]. Returns `None` if it belongs to another account, has
+    /// expired at `now_ns`, or holds an imported key.
     pub fn export(&self, key: &[u8], stored: bytes::Bytes, now_ns: i64) -> Result<Option<Portable>> {
         let at = keys::parse(key).ok_or_else(|| broken_row("of an export", "its key makes no sense"))?;
         let (mut value, typed) = (Value::decode(&at.table, stored)?, self.service.type_of(&at.table));
@@ -106,7 +107,7 @@ impl Holding {
         }))
     }
 
-    /// Where and how `row` would lie; 400 unless this program can read it.
+    /// Prepares `row` for import. A row that this binary cannot read is a 400 error.
     pub fn place(&self, row: &Portable) -> Result<Placed> {
         self.placed(row).map_err(|error| {
             let (service, Portable { table, entity, .. }) = (self.service.name(), row);
@@ -142,7 +143,7 @@ impl Holding {
             return Err(bad("pieces of blobs lie in tables of blobs, and nothing else does"));
         }
         match row.table.as_str() {
-            // A timer runs past the doors: it may name only what the service itself could have set.
+            // A timer bypasses the ingress, so it may name only a command that the service itself could have scheduled.
             TIMERS => match self.service.run(&wire::endpoint::decode::<Timer>(&row.content.0)?.endpoint) {
                 Some((endpoint, Run::Command(_))) if endpoint.internal && !endpoint.shared => Ok(()),
                 _ => Err(bad("a timer runs an internal command of its own entity")),
@@ -153,7 +154,7 @@ impl Holding {
         }
     }
 
-    /// Does another account hold the place?
+    /// Returns whether another account owns a live shared row with the same key.
     pub fn is_taken(&self, rows: &impl Read, placed: &Placed) -> Result<bool> {
         let there = if placed.shared { rows.raw_get(&placed.key)? } else { None };
         let Some(stored) = there else { return Ok(false) };
@@ -161,12 +162,12 @@ impl Holding {
         Ok(is_live && !self.owns(placed.key.as_bytes(), stored)?)
     }
 
-    /// Is this row of [`Holding::shared`] the account's?
+    /// Returns whether this row of [`AccountData::shared`] belongs to the account.
     pub fn owns(&self, key: &[u8], stored: bytes::Bytes) -> Result<bool> {
         Ok(self.export(key, stored, i64::MIN)?.is_some())
     }
 
-    /// Deletes a row of [`Holding::shared`] and what follows from it, if it is still the account's.
+    /// Deletes a row of [`AccountData::shared`] and its index entries, if it still belongs to the account.
     pub fn erase_shared(&self, tx: &mut Tx, key: &[u8]) -> Result<()> {
         for (_, stored) in tx.raw_scan(key, &[key, &[0]].concat(), super::Order::Ascending, 1)? {
             if let Some(row) = self.export(key, stored, i64::MIN)? {
@@ -183,13 +184,13 @@ impl Holding {
 }
 
 impl Placed {
-    /// Over whatever was there.
+    /// Writes the row and its index entries, replacing any existing row.
     pub fn write(&self, tx: &mut Tx) {
         self.rows.iter().cloned().for_each(|(key, value)| tx.stage(Op::Put { key, value }));
     }
 }
 
-/// The key that stands for a row among those that expire, or for a timer among timers.
+/// Returns the key of a row's entry in the expiry index, or of a timer's entry in the timer index.
 pub fn due_place(service: &str, key: &[u8], stored: &bytes::Bytes) -> Option<bytes::Bytes> {
     let due_ns = Value::decode("", stored.clone()).ok().filter(|value| value.due_ns != 0)?.due_ns;
     let place = if keys::parse_row(service, TIMERS, key).is_some() { keys::timer } else { keys::due };

@@ -1,4 +1,4 @@
-//! What export and import must know of a table's types, with these erased.
+//! The type-erased operations on a table that export and import need.
 
 use crate::runtime::value::Value;
 use crate::table::{Layout, whole_key};
@@ -59,8 +59,8 @@ impl TableType {
 }
 
 impl Service {
-    /// Says which field of a `shared` entity's row names the account it belongs to: the row is exported, imported and erased
-    /// with that account. Other shared rows are the cluster's, and stay. It must hold nothing sealed.
+    /// Declares which field of a `shared` entity's row names its owner. The row is then exported, imported and erased
+    /// with that account, and must hold nothing encrypted. Other shared rows belong to the cluster and stay.
     pub fn owned<V: Stored>(mut self, row: &'static Row<V>, owner: fn(&mut V) -> &mut Owner) -> Service {
         self.type_mut(row.name()).hand_over = Some(Arc::new(move |stored, to| {
             let mut value = row.layout.decode(stored)?;

@@ -1,4 +1,4 @@
-//! Random values of a type against the plainest reading of the same schema: as JSON, field by field.
+//! Compares the checker, on random values, with a naive one that reads the same schema field by field.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
