@@ -45,14 +45,14 @@ impl Cx {
 
     /// Subscribes to a topic. The listener receives what is published from now on, on any node.
     pub async fn listen<M: Serialize + DeserializeOwned>(&self, bus: &Bus<M>, topic: &str) -> Result<Listener<M>> {
-        let heard = self.caller().listen(bus.name, topic.into()).await?;
-        Ok(Listener { heard, message: PhantomData })
+        let subscription = self.caller().listen(bus.name, topic.into()).await?;
+        Ok(Listener { subscription, message: PhantomData })
     }
 }
 
 /// A subscription to a topic, which ends when it is dropped.
 pub struct Listener<M> {
-    heard: Box<dyn Heard>,
+    subscription: Box<dyn Subscription>,
     message: PhantomData<fn() -> M>,
 }
 
@@ -60,25 +60,25 @@ impl<M: DeserializeOwned> Listener<M> {
     /// Waits for the next message. The error [`SLOW_READER`] means that messages were lost and no more will come. This
     /// method is cancel-safe.
     pub async fn next(&mut self) -> Result<M> {
-        decode(&self.heard.next().await?)
+        decode(&self.subscription.next().await?)
     }
 }
 
 /// The runtime's side of a [`Listener`].
-pub trait Heard: Send {
+pub trait Subscription: Send {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes>>;
 }
 
 /// Creates the channels to a node's listeners, and bounds the bytes that are queued in all of them.
 #[derive(Clone, Default)]
-pub struct Lines(Arc<AtomicUsize>);
+pub struct BusChannels(Arc<AtomicUsize>);
 
-impl Lines {
+impl BusChannels {
     /// Creates a bounded channel to one listener.
-    pub fn line(&self) -> (Hear, Line) {
+    pub fn channel(&self) -> (BusSender, BusReceiver) {
         let (out, messages) = mpsc::unbounded_channel();
         let waiting = Arc::new(Waiting { here: AtomicUsize::new(0), all: self.0.clone() });
-        (Hear { out, waiting: waiting.clone() }, Line { messages, waiting })
+        (BusSender { out, waiting: waiting.clone() }, BusReceiver { messages, waiting })
     }
 }
 
@@ -110,21 +110,21 @@ impl Drop for Waiting {
 
 /// The sending end of the channel to one listener.
 #[derive(Clone)]
-pub struct Hear {
+pub struct BusSender {
     out: mpsc::UnboundedSender<Bytes>,
     waiting: Arc<Waiting>,
 }
 
 /// The receiving end of the channel to one listener.
-pub struct Line {
+pub struct BusReceiver {
     messages: mpsc::UnboundedReceiver<Bytes>,
     waiting: Arc<Waiting>,
 }
 
-impl Hear {
+impl BusSender {
     /// Queues a message. Returns false if the listener is gone or too far behind. The caller should then drop this
     /// sender, so that the listener gets the queued messages and then [`SLOW_READER`].
-    pub fn tell(&self, message: Bytes) -> bool {
+    pub fn send(&self, message: Bytes) -> bool {
         self.waiting.add(message.len() + MESSAGE_BYTES) && self.out.send(message).is_ok()
     }
 
@@ -134,14 +134,14 @@ impl Hear {
     }
 }
 
-impl Line {
+impl BusReceiver {
     /// Stops accepting messages.
     pub fn close(&mut self) {
         self.messages.close();
     }
 }
 
-impl Heard for Line {
+impl Subscription for BusReceiver {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async {
             let message = self.messages.recv().await.ok_or_else(|| {

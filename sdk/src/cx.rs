@@ -1,8 +1,8 @@
 //! [`Cx`], the context through which handlers, streams and jobs call other endpoints.
 
 use crate::public::Links;
-use crate::runtime::{Heard, Work};
-use crate::{Here, Request, Result};
+use crate::runtime::{Subscription, Work};
+use crate::{NodeContext, Request, Result};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
@@ -30,7 +30,7 @@ pub trait Caller: Send + Sync {
     /// Sends a message to the account's listeners of `topic` on `bus`. See [`Cx::publish`].
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<()>>;
     /// See [`Cx::listen`].
-    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>>>;
+    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>>;
 }
 
 /// After this long without a change, the runtime checks that it would still be notified of one.
@@ -40,23 +40,23 @@ const FOLLOWS_FOR: Duration = Duration::from_secs(10);
 #[derive(Clone)]
 pub struct Cx {
     caller: Arc<dyn Caller>,
-    here: Here,
+    node: NodeContext,
 }
 
 impl Cx {
     #[doc(hidden)]
-    pub fn new(caller: Arc<dyn Caller>, here: Here) -> Cx {
-        Cx { caller, here }
+    pub fn new(caller: Arc<dyn Caller>, node: NodeContext) -> Cx {
+        Cx { caller, node }
     }
 
     /// Returns the clock and randomness of the node that runs this code.
-    pub fn here(&self) -> &Here {
-        &self.here
+    pub fn node_context(&self) -> &NodeContext {
+        &self.node
     }
 
     /// Returns whether `format` is active. See [`Read::is_active`](crate::Read::is_active).
     pub fn is_active(&self, format: crate::Format) -> bool {
-        self.here.is_active(format)
+        self.node.is_active(format)
     }
 
     /// Returns a builder of public URLs for the calling account.
@@ -106,7 +106,7 @@ impl Cx {
     }
 
     pub(crate) fn under(&self, id: &str) -> Cx {
-        Cx { caller: self.caller.under(id), here: self.here.clone() }
+        Cx { caller: self.caller.under(id), node: self.node.clone() }
     }
 
     /// Makes all calls concurrently, and returns their results in the order of the requests.

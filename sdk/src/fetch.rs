@@ -236,6 +236,6 @@ impl crate::Cx {
     /// outcome says whether the request may have arrived.
     pub async fn fetch(&self, fetch: Fetch) -> Result<Fetched> {
         let url = fetch.check()?;
-        self.here().machine().fetch(fetch, url).await
+        self.node_context().services().fetch(fetch, url).await
     }
 }

@@ -11,14 +11,15 @@ mod compute;
 mod cx;
 pub mod describe;
 pub mod fetch;
-mod here;
 mod index;
 mod job;
 mod listing;
 pub mod names;
+mod node_context;
 mod owner;
 pub mod public;
 mod read;
+mod renamed;
 pub mod runtime;
 mod sandbox;
 mod scan;
@@ -37,12 +38,14 @@ mod tests;
 pub use bus::{Bus, Listener, SLOW_READER};
 pub use cx::Cx;
 pub use fetch::{Fetch, Fetched};
-pub use here::{Here, Stamp};
 pub use index::Index;
 pub use job::{JOB_UNKNOWN, Job, JobState, Retry};
 pub use listing::{CurveIndex, Listing, Nearest};
+pub use node_context::{NodeContext, Stamp};
 pub use owner::Owner;
 pub use read::{Read, View};
+#[allow(deprecated)]
+pub use renamed::Here;
 pub use sandbox::{Message, Sandbox};
 pub use scan::Scan;
 pub use seal::{SEAL_BYTES, hex};
@@ -62,9 +65,11 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// The items that a service's `api.rs` and `commands.rs` usually need.
 pub mod prelude {
+    #[allow(deprecated)]
+    pub use crate::Here;
     pub use crate::{
-        Bytes, Cx, Error, Here, Index, Job, Json, JsonObject, Listing, Read, Reason, Result, Row, Service, Sink, Table,
-        Time, Tx, UnixSecs, View, api_types, endpoints,
+        Bytes, Cx, Error, Index, Job, Json, JsonObject, Listing, NodeContext, Read, Reason, Result, Row, Service, Sink,
+        Table, Time, Tx, UnixSecs, View, api_types, endpoints,
     };
     pub use schemars::JsonSchema;
     pub use serde::{Deserialize, Serialize};

@@ -247,7 +247,7 @@ impl Part {
 
 /// The page that a request asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Wanted {
+pub struct PageRequest {
     pub limit: usize,
     /// The number of lines to skip before the first.
     pub skip: usize,
@@ -255,7 +255,7 @@ pub struct Wanted {
     pub cursor: String,
 }
 
-impl Wanted {
+impl PageRequest {
     /// Returns how many lines to request from each group. One extra line shows whether there is another page.
     pub fn of_each(&self) -> usize {
         self.skip + self.limit + 1
@@ -267,13 +267,13 @@ impl Wanted {
     }
 
     /// Returns the place after which the page begins, or `None` for the first page.
-    pub fn behind(&self) -> Result<Option<Vec<u8>>> {
+    pub fn after(&self) -> Result<Option<Vec<u8>>> {
         if self.cursor.is_empty() { Ok(None) } else { cursor::read(&self.cursor).map(Some) }
     }
 }
 
 /// Removes the lines that do not fit into one reply, and records in each part where it now ends.
-pub fn fit<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
+pub fn trim_to_page<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
     let mut parts: Vec<&mut Part> = parts.collect();
     if parts.iter().map(|part| part.bytes()).sum::<usize>() <= PAGE_BYTES_MAX {
         return;
@@ -294,8 +294,8 @@ pub fn fit<'p>(parts: impl Iterator<Item = &'p mut Part>, order: Order) {
 }
 
 /// Merges the groups' parts, each of up to [`PageRequest::of_each`] lines. Returns the page and the cursor of the next.
-pub fn merge(mut parts: Vec<Part>, wanted: &Wanted, order: Order) -> (Vec<Gathered>, String) {
-    fit(parts.iter_mut(), order);
+pub fn merge(mut parts: Vec<Part>, wanted: &PageRequest, order: Order) -> (Vec<Gathered>, String) {
+    trim_to_page(parts.iter_mut(), order);
     let before = |a: &[u8], b: &[u8]| order.compare(a, b).is_lt();
     let looked = parts.iter().filter_map(|part| part.looked_to.clone());
     let looked_to = looked.reduce(|a, b| if before(&a, &b) { a } else { b });

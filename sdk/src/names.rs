@@ -121,10 +121,11 @@ enum ClaimWord {
 
 /// The empty reply to a message about a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct Heard {}
+#[schemars(rename = "Heard")]
+pub struct Ack {}
 
 impl<N: Names> Request for NameRequest<N> {
-    type Response = Heard;
+    type Response = Ack;
     type Kind = kind::Command;
     const SERVICE: &'static str = N::SERVICE;
     const ENDPOINT: &'static str = "~Name";
@@ -136,7 +137,7 @@ impl<N: Names> Request for NameRequest<N> {
 }
 
 impl<N: Names> Request for ClaimRequest<N> {
-    type Response = Heard;
+    type Response = Ack;
     type Kind = kind::Command;
     const SERVICE: &'static str = N::SERVICE;
     const ENDPOINT: &'static str = "~Claim";
@@ -193,7 +194,7 @@ pub fn check<N: Names>(name: &str) -> NameRequest<N> {
     to_name("", name, "", NameWord::Check)
 }
 
-fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Heard> {
+fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Ack> {
     let NameRequest { name, claimant, claim, word, .. } = req;
     let holder = tx.get(&HOLDER)?;
     let is_its = holder.as_ref().is_some_and(|holder| holder.claim == claim);
@@ -225,10 +226,10 @@ fn name<N: Names>(tx: &mut Tx, req: NameRequest<N>) -> Result<Heard> {
         // Free, another claim's, confirmed or not overdue.
         (NameWord::Confirm | NameWord::Release | NameWord::Check, _) => {}
     }
-    Ok(Heard {})
+    Ok(Ack {})
 }
 
-fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Heard> {
+fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Ack> {
     let ClaimRequest { claimant, name, claim: id, word, .. } = req;
     let claim = tx.get_at(&CLAIMS, &name)?.filter(|claim| claim.id == id);
     match (word, claim) {
@@ -250,7 +251,7 @@ fn claim<N: Names>(tx: &mut Tx, req: ClaimRequest<N>) -> Result<Heard> {
             tx.send(to_name::<N>(&claimant, &name, &id, NameWord::Release))?.or_parked();
         }
     }
-    Ok(Heard {})
+    Ok(Ack {})
 }
 
 fn to_name<N: Names>(claimant: &str, name: &str, claim: &str, word: NameWord) -> NameRequest<N> {
@@ -260,3 +261,6 @@ fn to_name<N: Names>(claimant: &str, name: &str, claim: &str, word: NameWord) ->
 fn to_claimant<N: Names>(claimant: &str, name: &str, claim: &str, word: ClaimWord) -> ClaimRequest<N> {
     ClaimRequest { claimant: claimant.into(), name: name.into(), claim: claim.into(), word, of: PhantomData }
 }
+
+#[deprecated(note = "renamed to `Ack`")]
+pub type Heard = Ack;

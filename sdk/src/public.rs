@@ -82,7 +82,7 @@ impl Route {
 
 /// A request to a public route.
 #[derive(Clone, Debug, Default)]
-pub struct Visit {
+pub struct PublicRequest {
     /// The decoded path that the link was made with. It has no control characters and no `.` or `..` segments.
     pub path: String,
     /// The offset of the first byte to return or, in an upload, the offset of `content`.
@@ -99,7 +99,7 @@ pub struct Visit {
     params: Vec<(String, String)>,
 }
 
-impl Visit {
+impl PublicRequest {
     /// Returns a query parameter, or an empty string. A signed request has none, because the signature does not cover
     /// them.
     pub fn param(&self, name: &str) -> &str {
@@ -107,7 +107,7 @@ impl Visit {
     }
 }
 
-type RequestFn = dyn Fn(&Visit) -> Result<Vec<u8>> + Send + Sync;
+type RequestFn = dyn Fn(&PublicRequest) -> Result<Vec<u8>> + Send + Sync;
 
 /// A route with the endpoint that serves it, for the ingress.
 #[doc(hidden)]
@@ -120,13 +120,17 @@ pub struct Routed {
 
 impl Service {
     /// Makes `route` public. `request` converts each public request to a request of an `internal` endpoint.
-    pub fn route<R: Request<Response = Served>>(mut self, route: &Route, request: fn(&Visit) -> Result<R>) -> Service {
+    pub fn route<R: Request<Response = Served>>(
+        mut self,
+        route: &Route,
+        request: fn(&PublicRequest) -> Result<R>,
+    ) -> Service {
         assert!(
             R::INTERNAL && R::SERVICE == self.name(),
             "/{} must lead to an internal endpoint of its own",
             route.name
         );
-        let request = Arc::new(move |visit: &Visit| wire::endpoint::encode(&request(visit)?));
+        let request = Arc::new(move |visit: &PublicRequest| wire::endpoint::encode(&request(visit)?));
         self.routes.push(Routed { route: *route, endpoint: Endpoint::of::<R>(), request });
         self
     }
@@ -136,3 +140,6 @@ impl Service {
         &self.routes
     }
 }
+
+#[deprecated(note = "renamed to `PublicRequest`")]
+pub type Visit = PublicRequest;

@@ -2,25 +2,25 @@
 
 mod json;
 mod later;
-mod machine;
 mod memory;
+mod messages;
+mod node;
 mod outside;
-mod post;
 mod public;
 mod streams;
 
 use crate::public::Links;
 use crate::runtime::{
-    Caller, CommandFn, Delta, Effects, GatherScope, Heard, Outgoing, Run, Scope, Stamps, expiry, merge,
+    Caller, CommandFn, Delta, Effects, GatherScope, Outgoing, Run, Scope, Stamps, Subscription, expiry, merge,
 };
-use crate::{Cx, Example, Format, Here, Key, Request, Result, Service, Time, Tx, View};
+use crate::{Cx, Example, Format, Key, NodeContext, Request, Result, Service, Time, Tx, View};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use later::Jobs;
 pub(crate) use memory::Memory;
+pub use messages::Message;
+use messages::Outbox;
 use outside::Outside;
-pub use post::Message;
-use post::Post;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::collections::BTreeMap;
@@ -52,7 +52,7 @@ struct Inner {
     calls: u64,
     random: StdRng,
     stamps: Stamps,
-    post: Post,
+    outbox: Outbox,
     jobs: Jobs,
     /// Replies of calls that happen once.
     kept: BTreeMap<String, Result<Bytes>>,
@@ -71,7 +71,7 @@ impl Sandbox {
             calls: 0,
             random: StdRng::from_seed([0; 32]),
             stamps: Stamps::default(),
-            post: Post::default(),
+            outbox: Outbox::default(),
             jobs: Jobs::default(),
             kept: BTreeMap::new(),
             outside: Outside::default(),
@@ -155,7 +155,7 @@ impl Sandbox {
         endpoint.check(&body).map_err(|e| e.at(&endpoint.id()))?;
         let reply = match run {
             Run::Handler(run) => finish(run(self.cx(), body)),
-            Run::Local(run) => run(&self.here(), &body),
+            Run::Local(run) => run(&self.node_context(), &body),
             Run::Stream(_) => panic!("{} is a stream: read its items", endpoint.name),
             run => self.lock().run(&self.account, &endpoint, &run, &body),
         };
@@ -186,11 +186,11 @@ impl Sandbox {
     }
 
     fn cx(&self) -> Cx {
-        Cx::new(Arc::new(self.clone()), self.here())
+        Cx::new(Arc::new(self.clone()), self.node_context())
     }
 
-    fn here(&self) -> Here {
-        Here::new(Arc::new(self.clone()))
+    fn node_context(&self) -> NodeContext {
+        NodeContext::new(Arc::new(self.clone()))
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, Inner> {
@@ -224,9 +224,9 @@ impl Caller for Sandbox {
         Box::pin(async { Ok(()) })
     }
 
-    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>>> {
-        let heard = self.listen_raw(bus, topic);
-        Box::pin(async { Ok(heard) })
+    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
+        let subscription = self.listen_raw(bus, topic);
+        Box::pin(async { Ok(subscription) })
     }
 }
 
@@ -289,7 +289,7 @@ impl Caller for Under {
         self.sandbox.publish(bus, topic, message)
     }
 
-    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>>> {
+    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
         self.sandbox.listen(bus, topic)
     }
 }
@@ -316,7 +316,7 @@ impl Inner {
                     service: endpoint.service,
                     rows: &self.rows,
                     now: self.now,
-                    after: wanted.behind()?,
+                    after: wanted.after()?,
                     limit: wanted.of_each(),
                     rows_max: wanted.rows_max(),
                     owns: &|_| true,

@@ -7,7 +7,7 @@ use wire::{Endpoint, Error, error::reasons};
 
 /// A command to run on another entity of any service, as the account of the command that sends it.
 #[derive(Clone)]
-pub struct Letter {
+pub struct Envelope {
     pub endpoint: Endpoint,
     pub entity: String,
     /// The request as JSON, because a newer release with other types may deliver it.
@@ -17,8 +17,8 @@ pub struct Letter {
 /// A message, and the undo to run if its receiver refuses it.
 #[derive(Clone)]
 pub struct Outgoing {
-    pub letter: Letter,
-    pub undo: Option<Letter>,
+    pub letter: Envelope,
+    pub undo: Option<Envelope>,
 }
 
 /// A message that [`Tx::send`] has staged.
@@ -28,8 +28,8 @@ pub struct Sent<'t> {
     service: &'static str,
 }
 
-impl Letter {
-    pub(crate) fn of<R: Request>(request: &R, tx: &mut Tx) -> Result<Letter> {
+impl Envelope {
+    pub(crate) fn of<R: Request>(request: &R, tx: &mut Tx) -> Result<Envelope> {
         let endpoint = Endpoint::of::<R>();
         let entity = match request.key() {
             Key::Entity(key) => key,
@@ -37,7 +37,7 @@ impl Letter {
             Key::None => String::new(),
         };
         let body = serde_json::to_vec(request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        Ok(Letter { endpoint, entity, body })
+        Ok(Envelope { endpoint, entity, body })
     }
 
     /// Converts a stored JSON request to the binary encoding that `endpoint` has in this binary.
@@ -58,7 +58,7 @@ impl Sent<'_> {
             Key::New | Key::None => panic!("an undo names its entity"),
         };
         let body = serde_json::to_vec(&undo).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-        self.outgoing.undo = Some(Letter { endpoint: Endpoint::of::<U>(), entity: key, body });
+        self.outgoing.undo = Some(Envelope { endpoint: Endpoint::of::<U>(), entity: key, body });
         Ok(())
     }
 
@@ -72,7 +72,7 @@ impl<'a> Tx<'a> {
     /// delivered exactly once, in order with this entity's other messages to the same receiver. The receiver refuses a
     /// request that breaks its field limits.
     pub fn send<R: Request<Kind = kind::Command>>(&mut self, request: R) -> Result<Sent<'_>> {
-        let letter = Letter::of(&request, self)?;
+        let letter = Envelope::of(&request, self)?;
         let service = self.service();
         self.outgoing.push(Outgoing { letter, undo: None });
         let outgoing = self.outgoing.last_mut().expect("just pushed");

@@ -3,10 +3,10 @@
 use crate::job::{self, Job};
 use crate::read::{View, page_limit};
 use crate::runtime::portable::TableType;
-use crate::runtime::{Gathered, ItemJson, JobFn, Run, Wanted};
+use crate::runtime::{Gathered, ItemJson, JobFn, PageRequest, Run};
 use crate::table::Stored;
 use crate::tx::Declared;
-use crate::{Cx, Here, Listing, Page, Request, Result, Row, Sink, Table, TableKey, Tx};
+use crate::{Cx, Listing, NodeContext, Page, Request, Result, Row, Sink, Table, TableKey, Tx};
 use serde::Serialize;
 use serde_json::Value;
 use std::future::Future;
@@ -139,8 +139,8 @@ impl Service {
     }
 
     /// Registers the function of a stateless endpoint, which gets its request and the node's clock and randomness.
-    pub fn local<R: Request<Kind = kind::Local>>(self, f: fn(&Here, R) -> Result<R::Response>) -> Service {
-        self.entry::<R>(Run::Local(Arc::new(move |here, body| encode(&f(here, decode(body)?)?))))
+    pub fn local<R: Request<Kind = kind::Local>>(self, f: fn(&NodeContext, R) -> Result<R::Response>) -> Service {
+        self.entry::<R>(Run::Local(Arc::new(move |node, body| encode(&f(node, decode(body)?)?))))
     }
 
     /// Registers the async function of a handler, which can call other endpoints.
@@ -282,14 +282,14 @@ fn json<T: Serialize>(value: &T) -> Value {
     serde_json::to_value(value).expect("an example is plain data")
 }
 
-fn wanted<R: Page>(body: &[u8]) -> Result<Wanted> {
+fn wanted<R: Page>(body: &[u8]) -> Result<PageRequest> {
     let request: R = decode(body)?;
     let (limit, cursor) = request.wanted();
     let skip = usize::try_from(request.skip()).unwrap_or(0);
     if skip > SKIP_MAX {
         return Err(reasons::BAD_BODY.refuse(format!("offset: {skip} is over {SKIP_MAX}: go on with the cursor")));
     }
-    Ok(Wanted { limit: page_limit(R::LIMIT, limit)?, skip, cursor: cursor.to_string() })
+    Ok(PageRequest { limit: page_limit(R::LIMIT, limit)?, skip, cursor: cursor.to_string() })
 }
 
 fn page<R: Page>(lines: Vec<Gathered>, cursor: String) -> Result<Vec<u8>> {

@@ -13,7 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, watch};
 const AHEAD_BYTES: usize = 512 << 10;
 
 /// An item, and the buffer space that it holds while it waits.
-type Said = (Result<Bytes>, OwnedSemaphorePermit);
+type Buffered = (Result<Bytes>, OwnedSemaphorePermit);
 
 /// Creates a stream that buffers at most `ahead` items or 512 KiB.
 pub fn pipe(ahead: usize) -> (RawSink, RawItems) {
@@ -26,7 +26,7 @@ pub fn pipe(ahead: usize) -> (RawSink, RawItems) {
 
 /// The sending end of a stream of encoded items.
 pub struct RawSink {
-    out: mpsc::Sender<Said>,
+    out: mpsc::Sender<Buffered>,
     room: Arc<Semaphore>,
     live: watch::Sender<bool>,
     taken: watch::Receiver<u64>,
@@ -34,7 +34,7 @@ pub struct RawSink {
 
 /// The receiving end of a stream of encoded items. Dropping it ends the stream.
 pub struct RawItems {
-    items: mpsc::Receiver<Said>,
+    items: mpsc::Receiver<Buffered>,
     live: watch::Receiver<bool>,
     taken: watch::Sender<u64>,
     first: Option<Bytes>,

@@ -153,7 +153,7 @@ impl<K: TableKey, V: Stored> Table<K, V> {
     }
 
     /// Returns the key after which the page of `cursor` begins, or `None` for an empty cursor.
-    pub fn behind(&self, cursor: &str) -> Result<Option<K>> {
+    pub fn parse_cursor(&self, cursor: &str) -> Result<Option<K>> {
         if cursor.is_empty() {
             return Ok(None);
         }
@@ -294,10 +294,10 @@ mod tests {
     fn a_cursor_leads_back_to_its_key() {
         let table: Table<(String, u16), ()> = Table::new("t");
         let key = ("a\0".to_string(), 7);
-        assert_eq!(table.behind(&table.cursor(&key)).unwrap(), Some(key));
-        assert_eq!(table.behind("").unwrap(), None);
+        assert_eq!(table.parse_cursor(&table.cursor(&key)).unwrap(), Some(key));
+        assert_eq!(table.parse_cursor("").unwrap(), None);
         for foreign in ["0", "1ff", &format!("{}00", table.cursor(&("a".into(), 7)))] {
-            assert_eq!(table.behind(foreign).unwrap_err().code, 400, "{foreign}");
+            assert_eq!(table.parse_cursor(foreign).unwrap_err().code, 400, "{foreign}");
         }
     }
 

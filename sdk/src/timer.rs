@@ -94,7 +94,7 @@ impl Tx<'_> {
     #[doc(hidden)]
     pub fn fire(&mut self, due: &Due) {
         self.fired = Some(due.due);
-        gone(self.service(), due).into_iter().for_each(|op| self.stage(op));
+        timer_removal(self.service(), due).into_iter().for_each(|op| self.stage(op));
     }
 
     fn timer_key(&self, name: &str) -> RowKey {
@@ -113,7 +113,7 @@ impl Tx<'_> {
 }
 
 /// Returns the writes that remove a timer.
-pub fn gone(service: &str, due: &Due) -> [Op; 2] {
+pub fn timer_removal(service: &str, due: &Due) -> [Op; 2] {
     let index = keys::timer(service, due.due.0, &due.row);
     [Op::Delete { key: index }, Op::Delete { key: due.row.clone() }]
 }

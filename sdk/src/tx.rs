@@ -6,7 +6,7 @@ use crate::read::Read;
 use crate::runtime::keys::{self, RowKey};
 use crate::runtime::seal::{derive, frame};
 use crate::runtime::{Delta, Layered, Op, Order, Rows, value::Value};
-use crate::send::{Letter, Outgoing};
+use crate::send::{Envelope, Outgoing};
 use crate::table::{Layout, Stored, key_bytes};
 use crate::timer::TIMERS;
 use crate::{Format, Result, Row, Table, TableKey, Time};
@@ -98,7 +98,7 @@ pub struct Tx<'a> {
     pub(crate) format: Format,
     pub(crate) outgoing: Vec<Outgoing>,
     pub(crate) fired: Option<Time>,
-    pub(crate) launches: Vec<Letter>,
+    pub(crate) launches: Vec<Envelope>,
     /// Why the command fails, whatever it returns.
     pub(crate) failed: OnceCell<crate::Error>,
 }
@@ -109,7 +109,7 @@ pub struct Effects {
     /// The messages, in the order in which they were sent.
     pub outgoing: Vec<Outgoing>,
     /// Async calls to start on some node after the commit. They are lost if that node dies.
-    pub launches: Vec<Letter>,
+    pub launches: Vec<Envelope>,
     /// The time that was passed to [`Tx::keep_reply_until`].
     pub reply_until: Option<Time>,
 }

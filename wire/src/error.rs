@@ -47,7 +47,7 @@ pub struct Error {
 
 /// The serialized form of [`Error`], which adds the reason phrase of the status code.
 #[derive(Serialize, Deserialize)]
-struct Shown {
+struct WireError {
     id: String,
     code: u16,
     detail: String,
@@ -63,9 +63,9 @@ struct Shown {
     retry_after_ms: u32,
 }
 
-impl From<Error> for Shown {
-    fn from(e: Error) -> Shown {
-        Shown {
+impl From<Error> for WireError {
+    fn from(e: Error) -> WireError {
+        WireError {
             status: phrase(e.code).to_string(),
             id: e.id,
             code: e.code,
@@ -78,8 +78,8 @@ impl From<Error> for Shown {
     }
 }
 
-impl From<Shown> for Error {
-    fn from(e: Shown) -> Error {
+impl From<WireError> for Error {
+    fn from(e: WireError) -> Error {
         Error {
             id: e.id,
             code: e.code,

@@ -69,7 +69,7 @@ impl Formats {
     }
 
     /// Returns advice for the operator if a binary with these formats cannot work in the `active` format.
-    pub fn amiss(self, active: Format) -> Option<String> {
+    pub fn mismatch_advice(self, active: Format) -> Option<String> {
         let what = match self.has(active) {
             true => return None,
             false if self.newest < active => "it is too old",
@@ -78,6 +78,11 @@ impl Formats {
         Some(format!(
             "{what}: start this node on the same folder with a program that knows {active} (`commons version` tells what a program knows)"
         ))
+    }
+
+    #[deprecated(note = "renamed to `mismatch_advice`")]
+    pub fn amiss(self, active: Format) -> Option<String> {
+        self.mismatch_advice(active)
     }
 }
 
@@ -134,9 +139,9 @@ mod tests {
 
     #[test]
     fn who_does_not_know_what_is_written_is_told_what_helps() {
-        assert_eq!(formats("2-3").amiss(Format(2)), None);
-        assert!(formats("2-3").amiss(Format(4)).unwrap().contains("too old"));
-        assert!(formats("2-3").amiss(Format(1)).unwrap().contains("knows format 1"));
+        assert_eq!(formats("2-3").mismatch_advice(Format(2)), None);
+        assert!(formats("2-3").mismatch_advice(Format(4)).unwrap().contains("too old"));
+        assert!(formats("2-3").mismatch_advice(Format(1)).unwrap().contains("knows format 1"));
     }
 
     #[test]

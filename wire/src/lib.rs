@@ -3,10 +3,12 @@
 //! This crate has no runtime, storage or actors, so that a client needs to link only it and the services' API types.
 
 pub mod codec;
+pub mod coerce;
 pub mod endpoint;
 pub mod error;
 pub mod exact;
 pub mod extension;
+#[path = "coerce/renamed.rs"]
 pub mod fit;
 pub mod format;
 pub mod frame;

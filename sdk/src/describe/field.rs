@@ -2,8 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use wire::fit::Fit;
-use wire::limits::words;
+use wire::coerce::Coercer;
+use wire::limits::describe;
 
 /// How many levels of nested fields are described.
 const DEPTH_MAX: usize = 4;
@@ -34,7 +34,7 @@ pub fn of(schema: &Value) -> Vec<Field> {
 fn fields(root: &Value, part: &Value, open: &mut Vec<String>) -> Vec<Field> {
     let mut alone = part.clone();
     alone["$defs"] = root.get("$defs").cloned().unwrap_or_else(|| json!({}));
-    let info = Fit::of(&alone).fields();
+    let info = Coercer::of(&alone).fields();
     let told = info.into_iter().map(|info| {
         let schema = &part["properties"][&info.name];
         let inner = named(schema);
@@ -61,7 +61,7 @@ fn limits(schema: &Value) -> Vec<String> {
         Value::String(word) => format!("default {word}"),
         default => format!("default {default}"),
     });
-    words(schema).into_iter().chain(default).collect()
+    describe(schema).into_iter().chain(default).collect()
 }
 
 fn is_zero(value: &Value) -> bool {

@@ -13,7 +13,7 @@ use crate::Service;
 use crate::runtime::Run;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use wire::fit::{Fit, Origin};
+use wire::coerce::{Coercer, Origin};
 use wire::limits::keyword;
 use wire::{Endpoint, Kind};
 
@@ -189,7 +189,7 @@ fn add_refusals(schema: &Value, out: &mut Vec<DescribedError>) {
 
 fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
     let (request, response) = (&(endpoint.request)(), &(endpoint.response)());
-    let (takes, shows) = (Fit::of(request), Fit::of(response));
+    let (takes, shows) = (Coercer::of(request), Coercer::of(response));
     let unsaid = unsaid(endpoint, &takes);
     let fields = takes.fields();
     let own = service.examples().iter().filter(|example| example.endpoint == endpoint.name);
@@ -202,8 +202,8 @@ fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
             rust: rust::call(service.name(), endpoint.kind, request, &said),
             request: example.request.clone(),
             response: match example.response.clone() {
-                Value::Array(items) => items.into_iter().map(|item| shows.show(item)).collect(),
-                reply => shows.show(reply),
+                Value::Array(items) => items.into_iter().map(|item| shows.render(item)).collect(),
+                reply => shows.render(reply),
             },
         }
     })
@@ -211,8 +211,8 @@ fn examples(service: &Service, endpoint: &Endpoint) -> Vec<DescribedExample> {
 }
 
 /// Returns the request that an empty JSON object stands for.
-fn unsaid(endpoint: &Endpoint, takes: &Fit) -> Value {
-    let nothing = takes.take(json!({}), Origin::Json).ok();
+fn unsaid(endpoint: &Endpoint, takes: &Coercer) -> Value {
+    let nothing = takes.coerce(json!({}), Origin::Json).ok();
     let bytes = nothing.and_then(|nothing| (endpoint.request_from_json)(nothing).ok());
     bytes.and_then(|bytes| (endpoint.request_to_json)(&bytes).ok()).unwrap_or_default()
 }

@@ -22,7 +22,7 @@ pub fn call(service: &str, kind: Kind, schema: &Value, request: &Value) -> Strin
 
 /// Source that can be laid out on one line or on several.
 enum Code {
-    Word(String),
+    JobEvent(String),
     /// An expression followed by method calls with one argument each.
     Chain {
         start: String,
@@ -40,7 +40,7 @@ enum Code {
 impl Code {
     fn flat(&self) -> String {
         match self {
-            Code::Word(word) => word.clone(),
+            Code::JobEvent(word) => word.clone(),
             Code::Chain { start, calls } => {
                 calls.iter().fold(start.clone(), |out, (name, code)| format!("{out}.{name}({})", code.flat()))
             }
@@ -197,7 +197,7 @@ impl Writer<'_> {
 }
 
 fn word(text: impl Into<String>) -> Code {
-    Code::Word(text.into())
+    Code::JobEvent(text.into())
 }
 
 fn is_map(schema: &Value) -> bool {

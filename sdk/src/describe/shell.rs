@@ -1,7 +1,7 @@
 //! Generates the shell commands for an example call.
 
 use serde_json::Value;
-use wire::fit::FieldInfo;
+use wire::coerce::FieldInfo;
 
 /// The width at which commands are wrapped, for narrow terminals and phones.
 pub const WIDTH: usize = 78;

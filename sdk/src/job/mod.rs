@@ -7,19 +7,19 @@
 //! deduplicated under the job's id, and external effects are recorded in the job's journal ([`Job::run`],
 //! [`Job::run_once`]).
 
+mod events;
 mod row;
-mod words;
 mod work;
 
 use crate::runtime::JobFn;
 use crate::{Cx, Read, Request, Result, Tx};
+pub(crate) use events::add;
 pub use row::{JOBS, JobState, JobSummary};
 use row::{Row, Stored};
 use std::sync::Arc;
 use std::time::Duration;
 use wire::endpoint::kind;
 use wire::{Endpoint, Key, Reason, error::reasons};
-pub(crate) use words::add;
 pub use work::Job;
 
 /// An effect that must not happen twice may or may not have happened.
@@ -70,14 +70,14 @@ impl<'a> Tx<'a> {
         let body = serde_json::to_vec(&request).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         let row = Row::new(self.new_id(), Stored::new(R::ENDPOINT, body), retry.waits_ms);
         row.write(self, name)?;
-        words::dispatch_at(self, name, &row, self.now())?;
+        events::dispatch_at(self, name, &row, self.now())?;
         Ok(Started { tx: self, name })
     }
 
     /// Cancels a job, if it exists. External effects that it has begun may still happen, but its result is ignored.
     pub fn cancel_job(&mut self, name: &str) -> Result<()> {
         row::delete(self, name);
-        self.cancel_timer(&words::timer(name))
+        self.cancel_timer(&events::timer(name))
     }
 
     /// Returns the state of a job, or `None` if it does not exist or has succeeded.

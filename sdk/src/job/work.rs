@@ -1,8 +1,8 @@
 //! Runs one attempt of a job on this node.
 
 use super::JOB_UNKNOWN;
-use super::words::{self, JobRequest, JobResponse, OVER, Word, WorkRequest};
-use crate::runtime::{JobFn, Letter};
+use super::events::{self, JobEvent, JobRequest, JobResponse, OVER, WorkRequest};
+use crate::runtime::{Envelope, JobFn};
 use crate::{Cx, Result, Time};
 use futures::FutureExt;
 use futures::future::{Either, select};
@@ -27,7 +27,7 @@ const SILENT_MAX: Duration = Duration::from_secs(8);
 /// that every attempt makes the same calls in the same order.
 pub struct Job {
     cx: Cx,
-    words: Words,
+    reporter: Reporter,
     request: WorkRequest,
     failures: u32,
     steps: Mutex<BTreeMap<String, Option<Bytes>>>,
@@ -35,7 +35,7 @@ pub struct Job {
 
 /// Sends an attempt's events to the job's row.
 #[derive(Clone)]
-struct Words {
+struct Reporter {
     cx: Cx,
     service: &'static str,
     attempt: JobRequest,
@@ -93,13 +93,13 @@ impl Job {
             Some(None) => return Err(unsure(step, "the attempt that began it was cut off")),
             None => {}
         }
-        self.words.say(Word::StepBegun, step, Bytes::default()).await?;
+        self.reporter.report(JobEvent::StepBegun, step, Bytes::default()).await?;
         // Whoever drops this and asks again, after a time-out say, is told that it may have happened.
         self.lock().insert(step.into(), None);
         match effect.await {
             Ok(result) => self.keep(step, result).await,
             Err(error) if error.outcome == Outcome::NotRun => {
-                self.words.say(Word::StepNot, step, Bytes::default()).await?;
+                self.reporter.report(JobEvent::StepNot, step, Bytes::default()).await?;
                 self.lock().remove(step);
                 Err(error)
             }
@@ -109,7 +109,7 @@ impl Job {
 
     async fn keep<T: Serialize>(&self, step: &str, result: T) -> Result<T> {
         let bytes = codec::encode(&result).map_err(|e| reasons::BAD_BODY.refuse(format!("step {step}: {e}")))?;
-        self.words.say(Word::StepEnded, step, Bytes(bytes.clone())).await?;
+        self.reporter.report(JobEvent::StepEnded, step, Bytes(bytes.clone())).await?;
         self.lock().insert(step.into(), Some(Bytes(bytes)));
         Ok(result)
     }
@@ -123,37 +123,37 @@ impl Job {
     }
 }
 
-impl Words {
-    async fn say(&self, word: Word, step: &str, result: Bytes) -> Result<JobResponse> {
-        self.tell(JobRequest { word, step: step.into(), result, ..self.attempt.clone() }).await
+impl Reporter {
+    async fn report(&self, word: JobEvent, step: &str, result: Bytes) -> Result<JobResponse> {
+        self.send(JobRequest { word, step: step.into(), result, ..self.attempt.clone() }).await
     }
 
     /// Sends an event. Events are idempotent, so one with an unknown outcome is sent again.
-    async fn tell(&self, said: JobRequest) -> Result<JobResponse> {
+    async fn send(&self, event: JobRequest) -> Result<JobResponse> {
         for wait in AGAIN {
-            match self.cx.call_as(words::of::<JobRequest>(self.service), said.clone()).await {
+            match self.cx.call_as(events::of::<JobRequest>(self.service), event.clone()).await {
                 Err(error) if error.outcome == Outcome::Unknown => self.cx.sleep(wait).await,
-                told => return told,
+                result => return result,
             }
         }
-        self.cx.call_as(words::of::<JobRequest>(self.service), said).await
+        self.cx.call_as(events::of::<JobRequest>(self.service), event).await
     }
 
-    /// Renews the lease, and returns when it is lost. `heard` is a time before the last successful renewal was
+    /// Renews the lease, and returns when it is lost. `renewed_at` is a time before the last successful renewal was
     /// requested.
-    async fn renew(&self, mut heard: Time) {
+    async fn renew(&self, mut renewed_at: Time) {
         loop {
-            let ends = heard.plus(SILENT_MAX);
-            self.cx.sleep(RENEW.min(self.cx.here().now().until(ends))).await;
-            let asked = self.cx.here().now();
+            let ends = renewed_at.plus(SILENT_MAX);
+            self.cx.sleep(RENEW.min(self.cx.node_context().now().until(ends))).await;
+            let asked = self.cx.node_context().now();
             // Refusals may come so fast that nothing below is ever late.
             if asked >= ends {
                 return;
             }
             // An answer that is late is none: it may come when another attempt works already.
             let late = self.cx.sleep(asked.until(ends));
-            match select(pin!(self.say(Word::Renew, "", Bytes::default())), pin!(late)).await {
-                Either::Left((Ok(_), _)) => heard = asked,
+            match select(pin!(self.report(JobEvent::Renew, "", Bytes::default())), pin!(late)).await {
+                Either::Left((Ok(_), _)) => renewed_at = asked,
                 // Nobody leads just now: the next one may get through.
                 Either::Left((Err(error), _)) if !error.is(&OVER) => {}
                 Either::Left(_) | Either::Right(_) => return,
@@ -171,30 +171,31 @@ pub(super) async fn work(
 ) -> Result<()> {
     let WorkRequest { entity, name, id, attempt } = request.clone();
     let attempt = JobRequest { entity, name, id, attempt, ..JobRequest::default() };
-    let words = Words { cx: cx.clone(), service, attempt };
-    let asked = cx.here().now();
-    let JobResponse { endpoint, body, steps, failures } = words.say(Word::Begin, "", Bytes::default()).await?;
+    let reporter = Reporter { cx: cx.clone(), service, attempt };
+    let asked = cx.node_context().now();
+    let JobResponse { endpoint, body, steps, failures } =
+        reporter.report(JobEvent::Begin, "", Bytes::default()).await?;
     let known = jobs.iter().find(|(known, _)| known.name == endpoint);
     let steps = Mutex::new(steps.into_iter().collect());
     let cx = cx.under(&format!(" job {}", request.id));
-    let job = Job { cx, words: words.clone(), request, failures, steps };
+    let job = Job { cx, reporter: reporter.clone(), request, failures, steps };
     let code = async {
         let Some((endpoint, run)) = known else {
             let detail = format!("this node's program has no job {endpoint}");
             return Err(reasons::NOT_RUN.refuse(detail));
         };
-        let body = Letter::request(endpoint, &body.0)?;
+        let body = Envelope::request(endpoint, &body.0)?;
         match AssertUnwindSafe(run(job, body.into())).catch_unwind().await {
             Ok(ended) => ended,
             Err(_) => Err(reasons::PANICKED.refuse("the job's code failed")),
         }
     };
-    let ended = match select(pin!(code), pin!(words.renew(asked))).await {
+    let ended = match select(pin!(code), pin!(reporter.renew(asked))).await {
         Either::Left((ended, _)) => ended,
         Either::Right(_) => return Err(OVER.because("the attempt lost its lease")),
     };
-    let (code, error) = words::ended(ended);
-    words.tell(JobRequest { word: Word::Ended, code, error, ..words.attempt.clone() }).await.map(drop)
+    let (code, error) = events::ended(ended);
+    reporter.send(JobRequest { word: JobEvent::Ended, code, error, ..reporter.attempt.clone() }).await.map(drop)
 }
 
 fn read<T: DeserializeOwned>(result: &Bytes) -> Result<T> {
@@ -210,8 +211,8 @@ fn unsure(step: &str, why: &str) -> wire::Error {
 mod tests {
     use super::*;
     use crate::fetch::{Fetch, Fetched, Url};
-    use crate::runtime::{Caller, Heard, Machine};
-    use crate::{Here, Stamp};
+    use crate::runtime::{Caller, NodeServices, Subscription};
+    use crate::{NodeContext, Stamp};
     use futures::future::BoxFuture;
 
     /// A node that is cut off once an attempt has begun: whoever asks anything waits, or is refused at once, and the clock goes
@@ -226,10 +227,10 @@ mod tests {
         fn call(&self, _: Endpoint, body: bytes::Bytes) -> BoxFuture<'static, Result<bytes::Bytes>> {
             let (asked, refuses): (JobRequest, _) = (wire::endpoint::decode(&body).unwrap(), self.1);
             Box::pin(async move {
-                if asked.word != Word::Begin && refuses {
+                if asked.word != JobEvent::Begin && refuses {
                     return Err(reasons::NO_QUORUM.refuse("cut off"));
                 }
-                if asked.word != Word::Begin {
+                if asked.word != JobEvent::Begin {
                     futures::future::pending::<()>().await;
                 }
                 let (endpoint, body) = ("Chore".into(), Bytes(b"{}".to_vec()));
@@ -255,12 +256,12 @@ mod tests {
             unreachable!("an attempt publishes nothing")
         }
 
-        fn listen(&self, _: &'static str, _: String) -> BoxFuture<'static, Result<Box<dyn Heard>>> {
+        fn listen(&self, _: &'static str, _: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
             unreachable!("an attempt listens to nothing")
         }
     }
 
-    impl Machine for CutOff {
+    impl NodeServices for CutOff {
         fn now(&self) -> Time {
             *self.0.lock().unwrap()
         }
@@ -299,14 +300,14 @@ mod tests {
 
     fn stops(refuses: bool) {
         let node = Arc::new(CutOff(Mutex::default(), refuses));
-        let cx = Cx::new(node.clone(), Here::new(node.clone()));
-        let mut endpoint = words::of::<WorkRequest>("demo");
+        let cx = Cx::new(node.clone(), NodeContext::new(node.clone()));
+        let mut endpoint = events::of::<WorkRequest>("demo");
         endpoint.name = "Chore";
         let run: Arc<JobFn> = Arc::new(|_, _| Box::pin(futures::future::pending()));
         // What it says is in no hurry; that it has to stop is.
         let ended = work(cx, "demo", WorkRequest::default(), &[(endpoint, run)]).now_or_never();
         let error = ended.expect("it still works").unwrap_err();
         assert!(error.is(&OVER), "{error}");
-        assert!(node.now() < Time::default().plus(words::LEASE), "{:?}", node.now());
+        assert!(node.now() < Time::default().plus(events::LEASE), "{:?}", node.now());
     }
 }

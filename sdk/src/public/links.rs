@@ -4,7 +4,7 @@
 //! without a lookup, and nobody else can read it, forge it or move it to another route. The signature is HMAC-SHA256
 //! over the route (which implies the method), account, path and expiry.
 
-use super::{ANYBODY, Access, LINK_EXPIRED, NO_SUCH_LINK, Route, Visit};
+use super::{ANYBODY, Access, LINK_EXPIRED, NO_SUCH_LINK, PublicRequest, Route};
 use crate::runtime::seal::{NONCE_BYTES, Seal, derive, frame};
 use crate::{Result, Time};
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
@@ -68,17 +68,17 @@ impl Site {
 
     /// Returns the account and the request that a URL stands for. `rest` is the raw text after `/ROUTE/`, with the
     /// query.
-    pub fn open(&self, route: &Route, rest: &str, now: Time) -> Result<(Arc<str>, Visit)> {
+    pub fn open(&self, route: &Route, rest: &str, now: Time) -> Result<(Arc<str>, PublicRequest)> {
         let read = self.read(route, rest);
         if !route.is_signed() {
             return read.ok_or_else(|| NO_SUCH_LINK.refuse("not found"));
         }
-        let valid = read.filter(|(account, visit)| self.is_valid(route, account, visit, now));
-        let (account, visit) = valid.ok_or_else(|| LINK_EXPIRED.refuse("link expired, or its signature is wrong"))?;
-        Ok((account, Visit { params: vec![], ..visit }))
+        let valid = read.filter(|(account, request)| self.is_valid(route, account, request, now));
+        let (account, request) = valid.ok_or_else(|| LINK_EXPIRED.refuse("link expired, or its signature is wrong"))?;
+        Ok((account, PublicRequest { params: vec![], ..request }))
     }
 
-    fn read(&self, route: &Route, rest: &str) -> Option<(Arc<str>, Visit)> {
+    fn read(&self, route: &Route, rest: &str) -> Option<(Arc<str>, PublicRequest)> {
         let (path, query) = rest.split_once('?').unwrap_or((rest, ""));
         let (account, path) = if route.access == Access::Shared {
             (ANYBODY.into(), path)
@@ -88,14 +88,15 @@ impl Site {
             (String::from_utf8(self.seal().open(route.name.as_bytes(), &sealed)?).ok()?.into(), path)
         };
         let path = percent_decode_str(path).decode_utf8().ok()?.into_owned();
-        Route::carries(&path).then(|| (account, Visit { path, params: params(query), ..Visit::default() }))
+        Route::carries(&path)
+            .then(|| (account, PublicRequest { path, params: params(query), ..PublicRequest::default() }))
     }
 
-    fn is_valid(&self, route: &Route, account: &str, visit: &Visit, now: Time) -> bool {
-        let Ok(expires) = visit.param("expires").parse() else { return false };
-        let Ok(signature) = URL_SAFE_NO_PAD.decode(visit.param("signature")) else { return false };
+    fn is_valid(&self, route: &Route, account: &str, request: &PublicRequest, now: Time) -> bool {
+        let Ok(expires) = request.param("expires").parse() else { return false };
+        let Ok(signature) = URL_SAFE_NO_PAD.decode(request.param("signature")) else { return false };
         // Compares in constant time.
-        self.mac(route, account, &visit.path, expires).verify_slice(&signature).is_ok() && now.0 / SECOND_NS < expires
+        self.mac(route, account, &request.path, expires).verify_slice(&signature).is_ok() && now.0 / SECOND_NS < expires
     }
 
     fn seal(&self) -> Seal {

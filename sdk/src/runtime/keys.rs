@@ -200,7 +200,7 @@ pub fn parse_row(service: &str, table: &str, key: &[u8]) -> Option<(String, Stri
 }
 
 /// Returns the key that identifies an entity within a group, for callers that wait for its rows to change.
-pub fn place(account: &str, service: &str, entity: &str) -> Vec<u8> {
+pub fn watch_key(account: &str, service: &str, entity: &str) -> Vec<u8> {
     let mut place = Vec::with_capacity(account.len() + service.len() + entity.len() + 8);
     escape(account.as_bytes(), &mut place);
     name(service, &mut place);
@@ -209,7 +209,7 @@ pub fn place(account: &str, service: &str, entity: &str) -> Vec<u8> {
 }
 
 /// Returns the [`watch_key`] of the entity that a row belongs to, or `None` if `key` is not an entity's row.
-pub fn place_of(key: &[u8]) -> Option<Vec<u8>> {
+pub fn watch_key_of(key: &[u8]) -> Option<Vec<u8>> {
     let rest = key.strip_prefix(&[ROW])?;
     let service = escaped_end(rest)?;
     let table = service + rest[service..].iter().position(|byte| *byte == 0)? + 1;
@@ -363,6 +363,11 @@ fn begin(tag: u8) -> Vec<u8> {
     key
 }
 
+#[deprecated(note = "renamed to `watch_key`")]
+pub use self::watch_key as place;
+#[deprecated(note = "renamed to `watch_key_of`")]
+pub use self::watch_key_of as place_of;
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -424,15 +429,15 @@ mod tests {
     fn a_rows_key_tells_whose_it_is() {
         for account in ["", "a", "a\0\u{1}b", "\0"] {
             for entity in ["", "e", "e\0\0", "\u{1}", "ÿ\0x"] {
-                let want = Some(place(account, "cache", entity));
+                let want = Some(watch_key(account, "cache", entity));
                 for row in [&b""[..], b"\0\x01", b"row"] {
                     let key = RowKey::entity(account, "cache", "entry", entity).row(row);
-                    assert_eq!(place_of(key.as_bytes()), want, "{account:?} {entity:?} {row:?}");
+                    assert_eq!(watch_key_of(key.as_bytes()), want, "{account:?} {entity:?} {row:?}");
                 }
             }
         }
-        assert_eq!(place_of(&due("cache", 1, RowKey::entity("a", "cache", "entry", "e").as_bytes())), None);
-        assert_eq!(place_of(&[ROW, b'a']), None);
+        assert_eq!(watch_key_of(&due("cache", 1, RowKey::entity("a", "cache", "entry", "e").as_bytes())), None);
+        assert_eq!(watch_key_of(&[ROW, b'a']), None);
     }
 
     #[test]

@@ -19,21 +19,21 @@ pub use delta::{Delta, Op};
 pub use layered::Layered;
 pub use stamps::Stamps;
 
-use crate::{Cx, Error, Here, Result, Tx, View};
+use crate::{Cx, Error, NodeContext, Result, Tx, View};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use std::sync::Arc;
 
-pub use crate::bus::{Hear, Heard, Line, Lines};
+pub use crate::bus::{BusChannels, BusReceiver, BusSender, Subscription};
 pub use crate::compute::Work;
 pub use crate::cx::Caller;
 pub use crate::fetch::{Offline, Outbound};
-pub use crate::here::Machine;
 pub use crate::job::{JOB_CALLS_KEPT, JOBS, JobSummary};
-pub use crate::listing::{GatherScope, Gathered, Part, Wanted, fit, merge};
-pub use crate::send::{Letter, Outgoing};
+pub use crate::listing::{GatherScope, Gathered, PageRequest, Part, merge, trim_to_page};
+pub use crate::node_context::NodeServices;
+pub use crate::send::{Envelope, Outgoing};
 pub use crate::stream::{RawItems, RawSink, Taker, pipe};
-pub use crate::timer::{Due, TIMERS, Timer, gone};
+pub use crate::timer::{Due, TIMERS, Timer, timer_removal};
 pub use crate::tx::{Declared, Effects, Scope, uuid};
 
 /// The direction of a scan.
@@ -65,7 +65,7 @@ pub type QueryFn = dyn Fn(&View, &[u8]) -> Result<Vec<u8>> + Send + Sync;
 /// The function that reads one group's part of a [`Run::Gather`].
 pub type PartFn = dyn Fn(&GatherScope, &[u8]) -> Result<Part> + Send + Sync;
 /// The function of [`Run::Local`].
-pub type LocalFn = dyn Fn(&Here, &[u8]) -> Result<Vec<u8>> + Send + Sync;
+pub type LocalFn = dyn Fn(&NodeContext, &[u8]) -> Result<Vec<u8>> + Send + Sync;
 /// The function of [`Run::Handler`].
 pub type HandlerFn = dyn Fn(Cx, Bytes) -> BoxFuture<'static, Result<Vec<u8>>> + Send + Sync;
 /// The function of a job.
@@ -90,7 +90,7 @@ pub enum Run {
         part: Arc<PartFn>,
         order: Order,
         /// Returns the page that a request asks for, after checking its limit.
-        wanted: fn(&[u8]) -> Result<Wanted>,
+        wanted: fn(&[u8]) -> Result<PageRequest>,
         /// Builds the response from the merged page.
         page: fn(Vec<Gathered>, String) -> Result<Vec<u8>>,
         /// Converts items to and from JSON, for nodes whose types have another schema hash.
@@ -107,3 +107,22 @@ pub enum Run {
 pub(crate) fn broken_row(table: &str, why: impl std::fmt::Display) -> Error {
     wire::error::reasons::STORAGE.refuse(format!("a row of table {table} does not decode: {why}"))
 }
+
+#[deprecated(note = "renamed to `NodeServices`")]
+pub use self::NodeServices as Machine;
+#[deprecated(note = "renamed to `Subscription`")]
+pub use self::Subscription as Heard;
+#[deprecated(note = "renamed to `timer_removal`")]
+pub use self::timer_removal as gone;
+#[deprecated(note = "renamed to `trim_to_page`")]
+pub use self::trim_to_page as fit;
+#[deprecated(note = "renamed to `BusSender`")]
+pub type Hear = BusSender;
+#[deprecated(note = "renamed to `BusReceiver`")]
+pub type Line = BusReceiver;
+#[deprecated(note = "renamed to `BusChannels`")]
+pub type Lines = BusChannels;
+#[deprecated(note = "renamed to `Envelope`")]
+pub type Letter = Envelope;
+#[deprecated(note = "renamed to `PageRequest`")]
+pub type Wanted = PageRequest;

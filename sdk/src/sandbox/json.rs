@@ -3,7 +3,7 @@
 use super::{Sandbox, no_such_endpoint};
 use crate::{Kind, Result};
 use serde_json::Value;
-use wire::fit::Fit;
+use wire::coerce::Coercer;
 use wire::unknown::Strictness;
 
 impl Sandbox {
@@ -16,8 +16,8 @@ impl Sandbox {
         versions.unknown_fields(&request, Strictness::Lenient)?;
         let active = self.lock().format;
         let (endpoint, body) = versions.select(request, active)?;
-        let response = Fit::of(&(endpoint.response)());
-        let to_json = |reply: &[u8]| (endpoint.response_to_json)(reply).map(|reply| response.show(reply));
+        let response = Coercer::of(&(endpoint.response)());
+        let to_json = |reply: &[u8]| (endpoint.response_to_json)(reply).map(|reply| response.render(reply));
         match endpoint.kind {
             Kind::Stream => {
                 self.items_raw(endpoint.name, body.into(), usize::MAX)?.iter().map(|item| to_json(item)).collect()

@@ -1,7 +1,7 @@
 //! Timers and jobs in a sandbox.
 
 use super::{Inner, Sandbox};
-use crate::runtime::{Due, Letter, Order, Rows, Run, Timer, gone, keys};
+use crate::runtime::{Due, Envelope, Order, Rows, Run, Timer, keys, timer_removal};
 use crate::{Result, Tx};
 use bytes::Bytes;
 use std::collections::VecDeque;
@@ -11,7 +11,7 @@ use wire::error::reasons;
 /// Jobs and what disturbs them.
 #[derive(Default)]
 pub(super) struct Jobs {
-    pub(super) launches: VecDeque<(Arc<str>, Letter)>,
+    pub(super) launches: VecDeque<(Arc<str>, Envelope)>,
     /// The number of calls after which the next attempt's node dies.
     dies_after: Option<u32>,
     /// Calls that the running attempt may still make.
@@ -36,7 +36,7 @@ impl Sandbox {
             let Some((account, letter)) = launched else { return Ok(()) };
             let (sandbox, (endpoint, run)) = (Sandbox { account, ..self.clone() }, self.find(letter.endpoint.name)?);
             let Run::Handler(run) = run else { panic!("{} is no handler", endpoint.id()) };
-            let body = Letter::request(&endpoint, &letter.body)?;
+            let body = Envelope::request(&endpoint, &letter.body)?;
             // An attempt that nobody hears of any more is one that another has to follow.
             let _ = super::finish(run(sandbox.cx(), body.into()));
             self.lock().jobs.left = None;
@@ -57,7 +57,7 @@ impl Sandbox {
 }
 
 impl Jobs {
-    fn launch(&mut self) -> Option<(Arc<str>, Letter)> {
+    fn launch(&mut self) -> Option<(Arc<str>, Envelope)> {
         let launched = self.launches.pop_front()?;
         self.left = self.dies_after.take();
         Some(launched)
@@ -87,7 +87,7 @@ impl Inner {
         let Some((endpoint, Run::Command(run))) = known else {
             panic!("{} is no command of this service", due.timer.endpoint)
         };
-        let body = Letter::request(&endpoint, &due.timer.body.0)?;
+        let body = Envelope::request(&endpoint, &due.timer.body.0)?;
         endpoint.check(&body)?;
         let (account, seed): (Arc<str>, _) = (due.account.as_str().into(), self.seed());
         let scope = self.scope(&account, &account, &due.entity);
@@ -95,7 +95,7 @@ impl Inner {
             Ok((_, outgoing)) => self.settle(&account, &endpoint, &due.entity, outgoing),
             Err(error) => {
                 assert!(error.is_refusal() || error.code < 500, "the timer's {} failed: {error}", endpoint.id());
-                self.rows.apply(gone(self.service.name(), due).to_vec());
+                self.rows.apply(timer_removal(self.service.name(), due).to_vec());
                 Ok(())
             }
         }

@@ -1,7 +1,7 @@
 //! Streams in a sandbox. A stream is read until it ends or would wait forever.
 
 use super::Sandbox;
-use crate::bus::{Hear, Heard, Line, Lines};
+use crate::bus::{BusChannels, BusReceiver, BusSender, Subscription};
 use crate::runtime::{Run, pipe};
 use crate::{Reason, Request, Result};
 use bytes::Bytes;
@@ -24,8 +24,8 @@ type Topic = (Arc<str>, &'static str, String);
 #[derive(Default)]
 pub(super) struct Streams {
     to_come: VecDeque<Event>,
-    listeners: BTreeMap<Topic, Vec<Hear>>,
-    lines: Lines,
+    listeners: BTreeMap<Topic, Vec<BusSender>>,
+    channels: BusChannels,
 }
 
 impl Sandbox {
@@ -88,16 +88,16 @@ impl Sandbox {
     pub(super) fn publish_raw(&self, bus: &'static str, topic: String, message: Bytes) {
         let mut inner = self.lock();
         if let Some(listeners) = inner.streams.listeners.get_mut(&(self.account.clone(), bus, topic)) {
-            listeners.retain(|listener| listener.tell(message.clone()));
+            listeners.retain(|listener| listener.send(message.clone()));
         }
     }
 
-    pub(super) fn listen_raw(&self, bus: &'static str, topic: String) -> Box<dyn Heard> {
+    pub(super) fn listen_raw(&self, bus: &'static str, topic: String) -> Box<dyn Subscription> {
         let mut inner = self.lock();
-        let (hear, line) = inner.streams.lines.line();
-        inner.streams.listeners.entry((self.account.clone(), bus, topic)).or_default().push(hear);
+        let (sender, receiver) = inner.streams.channels.channel();
+        inner.streams.listeners.entry((self.account.clone(), bus, topic)).or_default().push(sender);
         drop(inner);
-        Box::new(Listens { sandbox: self.clone(), line })
+        Box::new(Listens { sandbox: self.clone(), receiver })
     }
 
     /// Lets the reader take what it has, then the next event happen.
@@ -121,14 +121,14 @@ pub(super) async fn others_first() {
 
 struct Listens {
     sandbox: Sandbox,
-    line: Line,
+    receiver: BusReceiver,
 }
 
-impl Heard for Listens {
+impl Subscription for Listens {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes>> {
         Box::pin(async {
             loop {
-                if let Some(heard) = self.line.next().now_or_never() {
+                if let Some(heard) = self.receiver.next().now_or_never() {
                     return heard;
                 }
                 self.sandbox.wait().await?;

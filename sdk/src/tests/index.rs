@@ -189,16 +189,16 @@ fn check(sandbox: &Sandbox, model: &Model, seed: u64) {
 
 #[test]
 fn a_page_ends_where_a_group_has_looked_at_enough() {
-    use crate::runtime::{Gathered, Part, Wanted, merge};
+    use crate::runtime::{Gathered, PageRequest, Part, merge};
     let line = |place: &str| Gathered { place: place.into(), item: Default::default() };
     let part = |places: &[&str], to: Option<&str>| Part {
         lines: places.iter().map(|place| line(place)).collect(),
         looked_to: to.map(|to| to.as_bytes().to_vec()),
     };
-    let wanted = |limit| Wanted { limit, skip: 0, cursor: String::new() };
+    let wanted = |limit| PageRequest { limit, skip: 0, cursor: String::new() };
     let places = |(lines, cursor): (Vec<Gathered>, String)| {
         let lines: Vec<_> = lines.into_iter().map(|line| String::from_utf8(line.place).unwrap()).collect();
-        (lines.concat(), Wanted { cursor, ..wanted(0) }.behind().unwrap().map(|at| String::from_utf8(at).unwrap()))
+        (lines.concat(), PageRequest { cursor, ..wanted(0) }.after().unwrap().map(|at| String::from_utf8(at).unwrap()))
     };
     let parts = || vec![part(&["b", "d"], Some("e")), part(&["a", "c", "f"], None), part(&[], Some("c"))];
     assert_eq!(places(merge(parts(), &wanted(9), Order::Ascending)), ("abc".into(), Some("c".into())));

@@ -99,7 +99,7 @@ impl World {
                 service: "demo",
                 rows,
                 now: Rfc3339(NOW),
-                after: wanted.behind()?,
+                after: wanted.after()?,
                 limit: wanted.of_each(),
                 rows_max: wanted.rows_max(),
                 owns: &|entity: &str| group_of(entity) == group,

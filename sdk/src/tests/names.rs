@@ -7,8 +7,8 @@ use rand::{Rng, SeedableRng, rngs::SmallRng};
 use std::time::Duration;
 
 endpoints! { people:
-    settles Command Call(CallRequest) -> Told, key id;
-    Command Drop(DropRequest) -> Told, key id;
+    settles Command Call(CallRequest) -> CoercionErrorKind, key id;
+    Command Drop(DropRequest) -> CoercionErrorKind, key id;
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -24,13 +24,13 @@ struct DropRequest {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-struct Told {}
+struct CoercionErrorKind {}
 
 /// What the hooks were told, in order.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
-struct Heard(Vec<String>);
+struct Subscription(Vec<String>);
 
-static HEARD: Row<Heard> = Row::new("heard");
+static HEARD: Row<Subscription> = Row::new("heard");
 const TAKEN: Reason = Reason::conflict("taken");
 
 #[derive(Clone, Default)]
@@ -38,9 +38,9 @@ struct Called;
 
 impl Called {
     fn note(tx: &mut Tx, word: &str, name: &str) -> Result<()> {
-        let Heard(mut heard) = tx.get_or_default(&HEARD)?;
+        let Subscription(mut heard) = tx.get_or_default(&HEARD)?;
         heard.push(format!("{word} {name}"));
-        tx.put(&HEARD, &Heard(heard))
+        tx.put(&HEARD, &Subscription(heard))
     }
 }
 
@@ -60,8 +60,8 @@ fn people() -> Sandbox {
         Service::new("people", "People who want to be called so.")
             .row(&HEARD)
             .names::<Called>()
-            .command(|tx, req: CallRequest| names::take::<Called>(tx, &req.name).map(|_| Told {}))
-            .command(|tx, req: DropRequest| names::give_up::<Called>(tx, &req.name).map(|()| Told {})),
+            .command(|tx, req: CallRequest| names::take::<Called>(tx, &req.name).map(|_| CoercionErrorKind {}))
+            .command(|tx, req: DropRequest| names::give_up::<Called>(tx, &req.name).map(|()| CoercionErrorKind {})),
     )
 }
 

@@ -2,7 +2,7 @@
 
 use super::{run, scope};
 use crate::runtime::account_key::AccountKey;
-use crate::runtime::portable::{Holding, Portable};
+use crate::runtime::portable::{AccountData, Portable};
 use crate::runtime::{Run, Scope, TIMERS, Timer, keys};
 use crate::sandbox::Memory;
 use crate::{blob::Blobs, prelude::*};
@@ -28,10 +28,10 @@ fn service() -> Service {
 }
 
 /// Account `a` of one cluster, or `b` of another.
-fn of(account: &str) -> (Scope, Holding) {
+fn of(account: &str) -> (Scope, AccountData) {
     let key = [account.as_bytes()[0]; 32];
     let scope = Scope { account: account.into(), key, tables: service().tables().into(), ..scope(&[], 0) };
-    (scope, Holding::new(Arc::new(service()), account, &key))
+    (scope, AccountData::new(Arc::new(service()), account, &key))
 }
 
 fn filled(account: &str) -> Memory {
@@ -54,7 +54,7 @@ fn exported(now_ns: i64) -> Vec<Portable> {
 #[test]
 fn imported_rows_are_as_if_they_had_been_written_there() {
     let (mut rows, (scope, holding)) = (Memory::default(), of("b"));
-    run(&mut rows, scope, |tx| exported(0).iter().for_each(|row| holding.place(row).unwrap().write(tx)));
+    run(&mut rows, scope, |tx| exported(0).iter().for_each(|row| holding.prepare(row).unwrap().write(tx)));
     assert_eq!(rows, filled("b"));
 }
 
@@ -76,7 +76,7 @@ fn rows_that_the_service_could_not_have_written_are_refused() {
         (Portable { content: Bytes(vec![1]), ..good.clone() }, "does not decode"),
         (Portable { table: TIMERS.into(), content: timer, ..good }, "internal command"),
     ] {
-        let error = of("b").1.place(&row).err().expect(why);
+        let error = of("b").1.prepare(&row).err().expect(why);
         assert!(error.code == 400 && error.detail.contains(why), "{error}");
     }
 }

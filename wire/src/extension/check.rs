@@ -1,7 +1,7 @@
 //! The rules that make an extension a safe stand-in for the endpoint that it extends.
 
-use crate::fit::Fit;
-use crate::fit::shape::Shape;
+use crate::coerce::Coercer;
+use crate::coerce::shape::Shape;
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 
@@ -30,14 +30,14 @@ pub fn check(previous: &Endpoint, extension: &Endpoint) -> Result<(), String> {
 }
 
 fn lost_field(side: &str, old: fn() -> Value, new: fn() -> Value) -> Option<String> {
-    let (old, new) = (Fit::of(&old()), Fit::of(&new()));
+    let (old, new) = (Coercer::of(&old()), Coercer::of(&new()));
     let path = Schemas { old: &old, new: &new }.difference(old.root(), new.root(), 0)?;
     Some(format!("{side}{path} is missing or has another type"))
 }
 
 struct Schemas<'a> {
-    old: &'a Fit,
-    new: &'a Fit,
+    old: &'a Coercer,
+    new: &'a Coercer,
 }
 
 impl Schemas<'_> {

@@ -16,8 +16,8 @@ mod check;
 
 pub use check::check;
 
+use crate::coerce::{Coercer, Origin};
 use crate::error::reasons;
-use crate::fit::{Fit, Origin};
 use crate::unknown::{self, Strictness};
 use crate::{Endpoint, Error, Format};
 use serde_json::Value;
@@ -30,7 +30,7 @@ pub struct Versions {
 
 struct Version {
     endpoint: Endpoint,
-    request: Fit,
+    request: Coercer,
 }
 
 impl Versions {
@@ -41,7 +41,7 @@ impl Versions {
         endpoints.sort_by_key(|endpoint| endpoint.since);
         endpoints.insert(0, released);
         let version =
-            |endpoint: &Endpoint| Version { endpoint: endpoint.clone(), request: Fit::of(&(endpoint.request)()) };
+            |endpoint: &Endpoint| Version { endpoint: endpoint.clone(), request: Coercer::of(&(endpoint.request)()) };
         Versions { versions: endpoints.into_iter().map(version).collect() }
     }
 
@@ -119,7 +119,7 @@ impl Versions {
 
 impl Version {
     fn encode(&self, request: Value) -> Result<Vec<u8>, Error> {
-        (self.endpoint.request_from_json)(self.request.take(request, Origin::Json)?)
+        (self.endpoint.request_from_json)(self.request.coerce(request, Origin::Json)?)
     }
 
     /// Encodes the request and checks it against the endpoint's body and field limits.

@@ -1,13 +1,13 @@
 //! Compiles a JSON Schema to a tree of the parts that have limits. The checker skips all other parts.
 
-use super::own::Own;
+use super::constraints::Constraints;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
 
 /// A part of a type: the type itself, a field, an item or a map value.
 #[derive(Debug)]
 pub struct Node {
-    pub own: Option<Box<Own>>,
+    pub own: Option<Box<Constraints>>,
     pub inside: Inside,
 }
 
@@ -19,7 +19,7 @@ pub enum Inside {
     Fields(Vec<(String, Node)>),
     Items(Box<Node>),
     Entries {
-        names: Option<Box<Own>>,
+        names: Option<Box<Constraints>>,
         values: Box<Node>,
     },
     /// Position in the list of nodes: types may contain themselves.
@@ -47,7 +47,7 @@ struct Compiler<'a> {
 
 impl Compiler<'_> {
     fn node(&self, schema: &Value) -> Node {
-        Node { own: Own::of(schema).map(Box::new), inside: self.inside(schema) }
+        Node { own: Constraints::of(schema).map(Box::new), inside: self.inside(schema) }
     }
 
     fn inside(&self, schema: &Value) -> Inside {
@@ -73,7 +73,7 @@ impl Compiler<'_> {
             let limited = fields.iter().any(|(_, node)| !node.is_free());
             return if limited { Inside::Fields(fields) } else { Inside::Nothing };
         }
-        let names = schema.get("propertyNames").and_then(Own::of).map(Box::new);
+        let names = schema.get("propertyNames").and_then(Constraints::of).map(Box::new);
         let patterns = schema.get("patternProperties").and_then(|patterns| patterns.as_object()?.values().next());
         let values = schema.get("additionalProperties").filter(|values| values.is_object()).or(patterns);
         let values = values.map_or(Node { own: None, inside: Inside::Nothing }, |values| self.node(values));

@@ -13,8 +13,8 @@
 //!     key: String,
 //! }
 //! let limits = Limits::of(&schemars::schema_for!(GetRequest).to_value());
-//! let misfit = limits.check(&GetRequest { key: "k".repeat(600) }).unwrap_err();
-//! assert_eq!(misfit.to_string(), "key: must be 1 to 512 bytes, it has 600");
+//! let error = limits.check(&GetRequest { key: "k".repeat(600) }).unwrap_err();
+//! assert_eq!(error.to_string(), "key: must be 1 to 512 bytes, it has 600");
 //! ```
 //!
 //! **A field that is empty or 0 counts as not given.** A lower bound above zero therefore makes a field required,
@@ -23,16 +23,21 @@
 
 mod bound;
 mod compile;
-mod own;
+mod constraints;
+#[deprecated(note = "renamed to `describe`")]
+pub fn words(schema: &Value) -> Vec<String> {
+    describe(schema)
+}
+
+mod describe;
 #[cfg(test)]
 mod tests;
 mod walk;
-mod words;
 
 pub use bound::Bound;
-pub use words::{is_required, open_api, words};
+pub use describe::{describe, is_required, open_api};
 
-use crate::fit::Misfit;
+use crate::coerce::CoercionError;
 use compile::Node;
 use serde::Serialize;
 use serde_json::Value;
@@ -87,7 +92,7 @@ impl Limits {
     }
 
     /// Checks a value, and returns an error for the first field that is outside its limits.
-    pub fn check<T: Serialize + ?Sized>(&self, value: &T) -> Result<(), Misfit> {
+    pub fn check<T: Serialize + ?Sized>(&self, value: &T) -> Result<(), CoercionError> {
         walk::check(&self.nodes, value)
     }
 }

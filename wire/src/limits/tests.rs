@@ -2,8 +2,8 @@
 
 mod naive;
 
-use super::{Bound, Limits, is_required, open_api, words};
-use crate::fit::{Misfit, Told};
+use super::{Bound, Limits, describe, is_required, open_api};
+use crate::coerce::{CoercionError, CoercionErrorKind};
 use crate::value::{Bytes, Json, Rfc3339};
 use crate::{Error, Outcome, Reason, Source, error::reasons};
 use schemars::JsonSchema;
@@ -86,7 +86,7 @@ fn valid() -> Everything {
     Everything { key: "k".into(), ..Everything::default() }
 }
 
-fn misfit(change: impl FnOnce(&mut Everything)) -> Option<Misfit> {
+fn error(change: impl FnOnce(&mut Everything)) -> Option<CoercionError> {
     let mut value = valid();
     change(&mut value);
     Limits::of(&schema()).check(&value).err()
@@ -155,14 +155,14 @@ fn each_limit_on_both_sides() {
         (|v| (v.note, v.limit, v.part.n) = ("éééé".into(), 101, 6), "note: must be up to 3 characters, it has 4"),
     ];
     for (change, want) in rows {
-        let said = misfit(change).map(|misfit| misfit.to_string());
+        let said = error(change).map(|error| error.to_string());
         assert_eq!(said.unwrap_or_default(), *want);
     }
 }
 
 #[test]
 fn an_error_bears_the_services_word_where_it_has_one() {
-    let error = |change: fn(&mut Everything)| Error::from(misfit(change).unwrap());
+    let error = |change: fn(&mut Everything)| Error::from(error(change).unwrap());
     let plain = error(|v| v.note = "éééé".into());
     assert_eq!((plain.code, plain.outcome, plain.source), (400, Outcome::NotRun, Source::Cluster));
     assert!(plain.is(&reasons::BAD_FIELD), "{plain:?}");
@@ -172,14 +172,14 @@ fn an_error_bears_the_services_word_where_it_has_one() {
     assert!(error(|v| v.key = "k".repeat(9)).is(&reasons::BAD_FIELD), "missing() is for what is not given");
     let big = error(|v| v.value = "12345".into());
     assert_eq!((big.code, big.detail.as_str(), big.is(&TOO_BIG)), (413, "value is too big", true));
-    assert_eq!(misfit(|v| v.key.clear()).unwrap().field, "key");
-    assert_eq!(misfit(|v| v.note = "éééé".into()).unwrap().told, Told::Limit);
+    assert_eq!(error(|v| v.key.clear()).unwrap().field, "key");
+    assert_eq!(error(|v| v.note = "éééé".into()).unwrap().told, CoercionErrorKind::Limit);
 }
 
 #[test]
 fn limits_in_words() {
     let schema = schema();
-    let told = |field: &str| words(&schema["properties"][field]);
+    let told = |field: &str| describe(&schema["properties"][field]);
     let rows: &[(&str, &[&str])] = &[
         ("key", &["1 to 8 bytes"]),
         ("note", &["up to 3 characters"]),
@@ -197,10 +197,10 @@ fn limits_in_words() {
     for (field, want) in rows {
         assert_eq!(told(field), *want, "{field}");
     }
-    assert_eq!(words(&json!({"type": "integer", "format": "uint8", "minimum": 0, "maximum": 255})), [""; 0]);
-    assert_eq!(words(&json!({"type": "string", "minLength": 6, "maxLength": 6})), ["exactly 6 characters"]);
-    assert_eq!(words(&json!({"type": "string", "minLength": 1})), ["at least 1 character"]);
-    assert_eq!(words(&json!({"type": "string", "x-max-bytes": 1_000_000})), ["up to 1,000,000 bytes"]);
+    assert_eq!(describe(&json!({"type": "integer", "format": "uint8", "minimum": 0, "maximum": 255})), [""; 0]);
+    assert_eq!(describe(&json!({"type": "string", "minLength": 6, "maxLength": 6})), ["exactly 6 characters"]);
+    assert_eq!(describe(&json!({"type": "string", "minLength": 1})), ["at least 1 character"]);
+    assert_eq!(describe(&json!({"type": "string", "x-max-bytes": 1_000_000})), ["up to 1,000,000 bytes"]);
 }
 
 #[test]

@@ -1,12 +1,12 @@
 //! Checks limits with a serde `Serializer` that writes and copies nothing, and skips the parts without limits.
 
 use super::compile::{Inside, Node};
-use super::own::Own;
-use crate::fit::Misfit;
+use super::constraints::Constraints;
+use crate::coerce::CoercionError;
 use serde::ser::{self, Serialize, Serializer};
 use std::fmt;
 
-pub fn check<T: Serialize + ?Sized>(nodes: &[Node], value: &T) -> Result<(), Misfit> {
+pub fn check<T: Serialize + ?Sized>(nodes: &[Node], value: &T) -> Result<(), CoercionError> {
     match nodes.first() {
         Some(node) => value.serialize(Walker { nodes, node }).map_err(|broken| *broken.0),
         None => Ok(()),
@@ -15,7 +15,7 @@ pub fn check<T: Serialize + ?Sized>(nodes: &[Node], value: &T) -> Result<(), Mis
 
 /// A field out of its limits.
 #[derive(Debug)]
-struct Broken(Box<Misfit>);
+struct Broken(Box<CoercionError>);
 
 type Walked = Result<(), Broken>;
 
@@ -28,7 +28,7 @@ struct Walker<'a> {
 
 impl<'a> Walker<'a> {
     /// Checks here, and where a reference leads from here; the walker it returns stands at no reference.
-    fn each(mut self, check: impl Fn(&Own) -> Result<(), Box<Misfit>>) -> Result<Walker<'a>, Broken> {
+    fn each(mut self, check: impl Fn(&Constraints) -> Result<(), Box<CoercionError>>) -> Result<Walker<'a>, Broken> {
         // A type that is nothing but a reference to itself cannot exist; the bound is for a damaged schema.
         for _ in 0..=self.nodes.len() {
             if let Some(own) = &self.node.own {
@@ -148,10 +148,10 @@ impl<'a> Serializer for Walker<'a> {
         Ok(())
     }
     fn serialize_seq(self, len: Option<usize>) -> Result<Parts<'a>, Broken> {
-        Parts::begin(self, len, Own::items)
+        Parts::begin(self, len, Constraints::items)
     }
     fn serialize_map(self, len: Option<usize>) -> Result<Parts<'a>, Broken> {
-        Parts::begin(self, len, Own::entries)
+        Parts::begin(self, len, Constraints::entries)
     }
     fn serialize_struct(self, _: &'static str, _: usize) -> Result<Parts<'a>, Broken> {
         // Fields are no entries to be counted.
@@ -171,7 +171,7 @@ impl<'a> Serializer for Walker<'a> {
     }
 }
 
-type Count = fn(&Own, usize) -> Result<(), Box<Misfit>>;
+type Count = fn(&Constraints, usize) -> Result<(), Box<CoercionError>>;
 
 /// Inside of a list, map or message.
 struct Parts<'a> {
@@ -229,7 +229,7 @@ impl ser::SerializeMap for Parts<'_> {
                 other => return Err(ser::Error::custom(format!("{other:?} is no name of an entry"))),
             };
             if let Some(names) = names {
-                names.text(&self.name).map_err(|misfit| Broken(misfit).inside(&shown(&self.name)))?;
+                names.text(&self.name).map_err(|error| Broken(error).inside(&shown(&self.name)))?;
             }
         }
         Ok(())
@@ -316,7 +316,7 @@ impl Broken {
 
 impl ser::Error for Broken {
     fn custom<T: fmt::Display>(why: T) -> Broken {
-        Broken(Box::new(Misfit::new(why.to_string())))
+        Broken(Box::new(CoercionError::new(why.to_string())))
     }
 }
 

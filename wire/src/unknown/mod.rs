@@ -17,9 +17,9 @@ mod targets;
 #[cfg(test)]
 mod tests;
 
+use crate::coerce::Coercer;
+use crate::coerce::shape::{Message, Shape};
 use crate::error::reasons;
-use crate::fit::Fit;
-use crate::fit::shape::{Message, Shape};
 use crate::{Endpoint, Error};
 use serde_json::{Map, Value};
 use targets::Targets;
@@ -56,7 +56,7 @@ enum Path<'a> {
 
 pub(crate) fn check(
     endpoint: &Endpoint,
-    schema: &Fit,
+    schema: &Coercer,
     request: &Value,
     strictness: Strictness,
 ) -> Result<Vec<String>, Error> {
@@ -95,7 +95,7 @@ pub(crate) fn check(
 
 /// Calls `found` for each object in `value` that has an unknown field.
 fn visit(
-    schema: &Fit,
+    schema: &Coercer,
     shape: &Shape,
     value: &Value,
     path: &Path,
@@ -129,14 +129,14 @@ fn visit(
 }
 
 /// Returns a copy of `request` without the fields that `schema` lacks, or `None` if it has no such field.
-pub(crate) fn without_unknown(schema: &Fit, request: &Value) -> Option<Value> {
+pub(crate) fn without_unknown(schema: &Coercer, request: &Value) -> Option<Value> {
     visit(schema, schema.root(), request, &Path::Root, &mut |_, _| Err(Error::default())).err()?;
     let mut known = request.clone();
     prune(schema, schema.root(), &mut known);
     Some(known)
 }
 
-fn prune(schema: &Fit, shape: &Shape, value: &mut Value) {
+fn prune(schema: &Coercer, shape: &Shape, value: &mut Value) {
     match (schema.bare(shape), value) {
         (Shape::Message(message), Value::Object(given)) => {
             given.retain(|name, value| message.field(name).map(|field| prune(schema, &field.shape, value)).is_some());

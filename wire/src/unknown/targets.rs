@@ -2,8 +2,8 @@
 
 use super::Object;
 use super::names::{self, has, words};
-use crate::fit::Fit;
-use crate::fit::shape::{Field, Shape};
+use crate::coerce::Coercer;
+use crate::coerce::shape::{Field, Shape};
 use crate::{Endpoint, Kind};
 use serde_json::Value;
 
@@ -48,7 +48,7 @@ struct Target {
 }
 
 impl Targets {
-    pub fn of(endpoint: &Endpoint, schema: &Fit, object: Object, is_root: bool) -> Targets {
+    pub fn of(endpoint: &Endpoint, schema: &Coercer, object: Object, is_root: bool) -> Targets {
         let service = words(endpoint.service).concat();
         let destroys = is_root && (endpoint.frees || words(endpoint.name).iter().any(|word| has(DESTRUCTIVE, word)));
         let filters = is_root && endpoint.reads && endpoint.kind != Kind::Local;
@@ -142,7 +142,7 @@ impl Object<'_> {
 }
 
 /// Lists the targets that are missing from the objects directly inside `object`.
-fn nested(schema: &Fit, object: Object) -> Vec<(String, String)> {
+fn nested(schema: &Coercer, object: Object) -> Vec<(String, String)> {
     let mut missing = vec![];
     for outer in &object.message.fields {
         let Shape::Message(message) = schema.bare(&outer.shape) else { continue };
@@ -157,7 +157,7 @@ fn nested(schema: &Fit, object: Object) -> Vec<(String, String)> {
     missing
 }
 
-fn is_text(schema: &Fit, shape: &Shape) -> bool {
+fn is_text(schema: &Coercer, shape: &Shape) -> bool {
     match schema.bare(shape) {
         Shape::List(item) => matches!(schema.bare(item), Shape::Text),
         shape => matches!(shape, Shape::Text),

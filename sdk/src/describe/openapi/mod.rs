@@ -4,8 +4,8 @@
 //! requests. Replies include fields with zero values, and limits come from the schemas. `services/openapi.json` is a
 //! checked-in copy.
 
-mod answers;
 mod operation;
+mod responses;
 mod schema;
 
 use super::{Described, capital, describe};
@@ -81,10 +81,10 @@ pub fn document(services: &[Described], version: &str, options: &Options) -> Val
         "tags": tags.collect::<Vec<_>>(),
         "paths": paths,
         "components": {
-            "schemas": schemas.with("Error", answers::error_schema()),
-            "responses": answers::components(),
+            "schemas": schemas.with("Error", responses::error_schema()),
+            "responses": responses::components(),
             "parameters": operation::parameters(),
-            "headers": answers::headers(),
+            "headers": responses::headers(),
             "securitySchemes": schemes,
         },
     })

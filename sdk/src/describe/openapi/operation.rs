@@ -1,6 +1,6 @@
 //! The OpenAPI path item of an endpoint, with its operations and parameters.
 
-use super::answers::{self, Method};
+use super::responses::{self, Method};
 use super::schema::{self, Names, Schemas, Side};
 use crate::describe::{Described, DescribedEndpoint};
 use serde_json::{Map, Value, json};
@@ -30,11 +30,11 @@ fn operation(
 ) -> Value {
     let reply = schemas.add(names, &endpoint.response, Side::Reply);
     let mut parameters = vec![];
-    if method == Method::Post && answers::takes_request_id(endpoint) {
+    if method == Method::Post && responses::takes_request_id(endpoint) {
         parameters.push(json!({"$ref": "#/components/parameters/Idempotency-Key"}));
     }
     parameters.push(json!({"$ref": "#/components/parameters/Commons-Timeout-Ms"}));
-    if answers::may_be_stale(endpoint) {
+    if responses::may_be_stale(endpoint) {
         parameters.push(json!({"$ref": "#/components/parameters/Commons-Stale-Ok"}));
     }
     let by_get = if method == Method::Get { "ByGet" } else { "" };
@@ -45,7 +45,7 @@ fn operation(
         "description": description(endpoint),
         "x-commons-kind": endpoint.kind,
         "parameters": parameters,
-        "responses": answers::of(endpoint, method, &reply),
+        "responses": responses::of(endpoint, method, &reply),
     });
     let mut mark = |name: &str, value: Value| out[name] = value;
     if !endpoint.key.is_empty() {

@@ -31,8 +31,8 @@ impl Names<'_> {
             let schemas = service.endpoints.iter().map(side);
             schemas.flat_map(|schema| inner(schema).map(|(name, _)| name.to_string()).chain([title(schema)])).collect()
         };
-        let (asked, told) = (of(|endpoint| &endpoint.request), of(|endpoint| &endpoint.response));
-        Names { service: &service.name, both: asked.intersection(&told).cloned().collect() }
+        let (asked, description) = (of(|endpoint| &endpoint.request), of(|endpoint| &endpoint.response));
+        Names { service: &service.name, both: asked.intersection(&description).cloned().collect() }
     }
 
     fn component(&self, title: &str, side: Side) -> String {
@@ -90,7 +90,7 @@ fn standard(mut schema: Value) -> Value {
 
 /// JSON Schema counts characters: a limit in bytes has to be said.
 fn say_bytes(schema: &mut Value) {
-    let rules = limits::words(schema).join(", ");
+    let rules = limits::describe(schema).join(", ");
     match schema {
         Value::Object(parts) => {
             if parts.contains_key(keyword::MAX_BYTES) || parts.contains_key(keyword::MIN_BYTES) {
@@ -191,12 +191,12 @@ fn bytes(out: &mut Map<String, Value>) {
 fn words(out: &mut Map<String, Value>) {
     let Some(parts) = out.get("oneOf").and_then(Value::as_array) else { return };
     let Some(words) = parts.iter().map(|part| part["const"].as_str()).collect::<Option<Vec<_>>>() else { return };
-    let told = words.iter().zip(parts).map(|(word, part)| match part["description"].as_str() {
+    let description = words.iter().zip(parts).map(|(word, part)| match part["description"].as_str() {
         Some(doc) => format!("\n- `{word}`: {doc}"),
         None => format!("\n- `{word}`"),
     });
     let doc = out.get("description").and_then(Value::as_str).unwrap_or_default();
-    let doc = format!("{doc}{}", told.collect::<String>());
+    let doc = format!("{doc}{}", description.collect::<String>());
     let words = json!(words);
     out.shift_remove("oneOf");
     out.insert("type".into(), "string".into());

@@ -50,24 +50,24 @@ pub struct Portable {
 
 /// Exports, imports and erases the data of one account in one service.
 #[derive(Clone)]
-pub struct Holding {
+pub struct AccountData {
     service: Arc<Service>,
     account: String,
     owner: Owner,
 }
 
 /// An imported row with its index entries, ready to be written to this cluster.
-pub struct Placed {
+pub struct ImportedRow {
     key: RowKey,
     shared: bool,
     /// The row itself, and all that follows from it.
     rows: Vec<(bytes::Bytes, bytes::Bytes)>,
 }
 
-impl Holding {
+impl AccountData {
     /// Takes the service, the account and the cluster's data key.
-    pub fn new(service: Arc<Service>, account: &str, key: &[u8; 32]) -> Holding {
-        Holding { service, account: account.into(), owner: Owner::of(key, account) }
+    pub fn new(service: Arc<Service>, account: &str, key: &[u8; 32]) -> AccountData {
+        AccountData { service, account: account.into(), owner: Owner::of(key, account) }
     }
 
     /// Returns the prefixes of the shared tables whose rows can belong to an account.
@@ -108,14 +108,14 @@ impl Holding {
     }
 
     /// Prepares `row` for import. A row that this binary cannot read is a 400 error.
-    pub fn place(&self, row: &Portable) -> Result<Placed> {
+    pub fn prepare(&self, row: &Portable) -> Result<ImportedRow> {
         self.placed(row).map_err(|error| {
             let (service, Portable { table, entity, .. }) = (self.service.name(), row);
             reasons::BAD_BODY.refuse(format!("rows: {service}, table {table:?}, entity {entity:?}: {}", error.detail))
         })
     }
 
-    fn placed(&self, row: &Portable) -> Result<Placed> {
+    fn placed(&self, row: &Portable) -> Result<ImportedRow> {
         self.check(row)?;
         let payload = if row.piece { Piece::pack(&row.content.0)? } else { row.content.0.clone() };
         let mut value = Value { version: row.version, due_ns: row.due_ns, payload: payload.into() };
@@ -130,9 +130,9 @@ impl Holding {
             let place = RowKey::ordered(space, service, index).row(&sort).entity_at_end(&row.entity);
             rows.push((place.into_bytes(), Value::encode(1, value.due_ns, &[])));
         }
-        let due: Vec<_> = rows.iter().filter_map(|(key, stored)| due_place(service, key, stored)).collect();
+        let due: Vec<_> = rows.iter().filter_map(|(key, stored)| due_key(service, key, stored)).collect();
         rows.extend(due.into_iter().map(|key| (key, bytes::Bytes::new())));
-        Ok(Placed { key, shared: row.shared, rows })
+        Ok(ImportedRow { key, shared: row.shared, rows })
     }
 
     fn check(&self, row: &Portable) -> Result<()> {
@@ -155,7 +155,7 @@ impl Holding {
     }
 
     /// Returns whether another account owns a live shared row with the same key.
-    pub fn is_taken(&self, rows: &impl Read, placed: &Placed) -> Result<bool> {
+    pub fn is_taken(&self, rows: &impl Read, placed: &ImportedRow) -> Result<bool> {
         let there = if placed.shared { rows.raw_get(&placed.key)? } else { None };
         let Some(stored) = there else { return Ok(false) };
         let is_live = !Value::decode("that is shared", stored.clone())?.is_due(rows.now().0);
@@ -183,7 +183,7 @@ impl Holding {
     }
 }
 
-impl Placed {
+impl ImportedRow {
     /// Writes the row and its index entries, replacing any existing row.
     pub fn write(&self, tx: &mut Tx) {
         self.rows.iter().cloned().for_each(|(key, value)| tx.stage(Op::Put { key, value }));
@@ -191,7 +191,7 @@ impl Placed {
 }
 
 /// Returns the key of a row's entry in the expiry index, or of a timer's entry in the timer index.
-pub fn due_place(service: &str, key: &[u8], stored: &bytes::Bytes) -> Option<bytes::Bytes> {
+pub fn due_key(service: &str, key: &[u8], stored: &bytes::Bytes) -> Option<bytes::Bytes> {
     let due_ns = Value::decode("", stored.clone()).ok().filter(|value| value.due_ns != 0)?.due_ns;
     let place = if keys::parse_row(service, TIMERS, key).is_some() { keys::timer } else { keys::due };
     Some(place(service, due_ns, key))
@@ -200,3 +200,10 @@ pub fn due_place(service: &str, key: &[u8], stored: &bytes::Bytes) -> Option<byt
 fn bad(why: &str) -> Error {
     reasons::BAD_BODY.refuse(why)
 }
+
+#[deprecated(note = "renamed to `due_key`")]
+pub use self::due_key as due_place;
+#[deprecated(note = "renamed to `AccountData`")]
+pub type Holding = AccountData;
+#[deprecated(note = "renamed to `ImportedRow`")]
+pub type Placed = ImportedRow;

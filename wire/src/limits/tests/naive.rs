@@ -95,7 +95,7 @@ fn random_values_break_what_the_naive_checker_says() {
     for seed in 0..20_000 {
         let value = any(&mut SmallRng::seed_from_u64(seed));
         let want = broken(&schema, &schema, &serde_json::to_value(&value).unwrap(), "");
-        let got = limits.check(&value).err().map(|misfit| misfit.field);
+        let got = limits.check(&value).err().map(|error| error.field);
         assert_eq!(got, want, "seed {seed}: {value:?}");
         *(if got.is_some() { &mut refused } else { &mut fine }) += 1;
     }

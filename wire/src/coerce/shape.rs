@@ -1,6 +1,6 @@
 //! Shapes: the parts of a JSON Schema that coercion needs, in compiled form.
 
-use super::Fit;
+use super::Coercer;
 use crate::limits;
 use serde_json::{Map, Value};
 use std::collections::BTreeMap;
@@ -69,13 +69,13 @@ pub struct Field {
     pub must_be_given: bool,
 }
 
-pub fn compile(schema: &Value) -> Fit {
+pub fn compile(schema: &Value) -> Coercer {
     let empty = Map::new();
     let defs = schema.get("$defs").and_then(Value::as_object).unwrap_or(&empty);
     let names: BTreeMap<&str, usize> = defs.keys().enumerate().map(|(n, name)| (name.as_str(), n + 1)).collect();
     let compiler = Compiler { names };
     let shapes = std::iter::once(schema).chain(defs.values()).map(|schema| compiler.shape(schema)).collect();
-    Fit { shapes }
+    Coercer { shapes }
 }
 
 struct Compiler<'a> {
@@ -173,7 +173,7 @@ impl Compiler<'_> {
                 shape: self.shape(part),
                 required: required.contains(&name.as_str()),
                 doc: part.get("description").and_then(Value::as_str).unwrap_or_default().to_string(),
-                limits: limits::words(part),
+                limits: limits::describe(part),
                 must_be_given: limits::is_required(part),
                 name: name.clone(),
             });
@@ -209,7 +209,7 @@ pub fn camel_case(name: &str) -> String {
     out
 }
 
-impl Fit {
+impl Coercer {
     /// Follows references.
     pub(super) fn resolve<'a>(&'a self, mut shape: &'a Shape) -> &'a Shape {
         // A type that is nothing but a reference to itself cannot exist; the bound is for a damaged schema.

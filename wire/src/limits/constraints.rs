@@ -1,13 +1,13 @@
 //! The constraints on one part of a type, and the errors for values that break them.
 
-use super::{keyword, words};
-use crate::fit::{Misfit, Told};
+use super::{describe, keyword};
+use crate::coerce::{CoercionError, CoercionErrorKind};
 use regex_lite::Regex;
 use serde_json::Value;
 
 /// The constraints that the schema puts on one part of a type.
 #[derive(Debug)]
-pub struct Own {
+pub struct Constraints {
     chars: Span,
     bytes: Span,
     items: Span,
@@ -18,7 +18,7 @@ pub struct Own {
     zero_is_fine: bool,
     missing: Option<Refusal>,
     refused: Option<Refusal>,
-    words: String,
+    description: String,
 }
 
 /// An inclusive minimum and maximum.
@@ -32,11 +32,11 @@ struct Refusal {
     detail: String,
 }
 
-type Checked = Result<(), Box<Misfit>>;
+type Checked = Result<(), Box<CoercionError>>;
 
-impl Own {
+impl Constraints {
     /// `None`: nothing is limited here.
-    pub fn of(schema: &Value) -> Option<Own> {
+    pub fn of(schema: &Value) -> Option<Constraints> {
         let map = schema.as_object()?;
         if !super::KEYWORDS.iter().any(|word| map.contains_key(*word)) {
             return None;
@@ -52,10 +52,10 @@ impl Own {
             |word| map.get(word).and_then(|n| n.as_i64().map(i128::from).or_else(|| n.as_u64().map(i128::from)));
         let real = |word| map.get(word).and_then(Value::as_f64);
         let (mut chars, mut bytes) = (size("minLength", "maxLength"), size(keyword::MIN_BYTES, keyword::MAX_BYTES));
-        if words::only_not_empty(schema) {
+        if describe::only_not_empty(schema) {
             (chars, bytes) = (None, bytes.map(|(_, max)| (1, max)));
         }
-        Some(Own {
+        Some(Constraints {
             chars,
             bytes,
             items: size("minItems", "maxItems"),
@@ -71,7 +71,7 @@ impl Own {
             zero_is_fine: map.contains_key(keyword::ZERO),
             missing: map.get(keyword::MISSING).and_then(Refusal::of),
             refused: map.get(keyword::REFUSED).and_then(Refusal::of),
-            words: words::own(schema).unwrap_or_default(),
+            description: describe::own(schema).unwrap_or_default(),
         })
     }
 
@@ -109,7 +109,7 @@ impl Own {
         let (min, max) = self.whole;
         match (min..=max).contains(&n) || (n == 0 && self.zero_is_fine) {
             true => Ok(()),
-            false => Err(self.out_of_range(n == 0, words::digits(&n.to_string()))),
+            false => Err(self.out_of_range(n == 0, describe::digits(&n.to_string()))),
         }
     }
 
@@ -128,24 +128,24 @@ impl Own {
                 0 if self.zero_is_fine => Ok(()),
                 0 => Err(self.not_given("is required".into())),
                 size => {
-                    let size = words::digits(&size.to_string());
-                    Err(self.broken(format!("must {verb} {}, it has {size}", self.words)))
+                    let size = describe::digits(&size.to_string());
+                    Err(self.broken(format!("must {verb} {}, it has {size}", self.description)))
                 }
             },
             _ => Ok(()),
         }
     }
 
-    fn out_of_range(&self, is_zero: bool, shown: String) -> Box<Misfit> {
-        let rule = format!("must be {}, it is {shown}", self.words);
+    fn out_of_range(&self, is_zero: bool, shown: String) -> Box<CoercionError> {
+        let rule = format!("must be {}, it is {shown}", self.description);
         if is_zero { self.not_given(rule) } else { self.broken(rule) }
     }
 
-    fn not_given(&self, rule: String) -> Box<Misfit> {
+    fn not_given(&self, rule: String) -> Box<CoercionError> {
         told(self.missing.as_ref().or(self.refused.as_ref()), rule)
     }
 
-    fn broken(&self, rule: String) -> Box<Misfit> {
+    fn broken(&self, rule: String) -> Box<CoercionError> {
         told(self.refused.as_ref(), rule)
     }
 }
@@ -160,10 +160,10 @@ impl Refusal {
     }
 }
 
-fn told(refusal: Option<&Refusal>, rule: String) -> Box<Misfit> {
+fn told(refusal: Option<&Refusal>, rule: String) -> Box<CoercionError> {
     let (rule, told) = match refusal.cloned() {
-        Some(Refusal { code, reason, detail }) => (detail, Told::As { code, reason }),
-        None => (rule, Told::Limit),
+        Some(Refusal { code, reason, detail }) => (detail, CoercionErrorKind::As { code, reason }),
+        None => (rule, CoercionErrorKind::Limit),
     };
-    Box::new(Misfit { field: String::new(), rule, told })
+    Box::new(CoercionError { field: String::new(), rule, told })
 }

@@ -1,23 +1,23 @@
 //! Rendering of a strict JSON reply in the form that callers see.
 
-use super::Fit;
+use super::Coercer;
 use super::shape::{Int, Shape};
 use serde_json::{Map, Value};
 
 /// 64-bit integers become decimal strings, fields left out come back as zero values.
-pub fn show(fit: &Fit, shape: &Shape, value: &mut Value) {
-    match (fit.resolve(shape), value) {
+pub fn render(coercer: &Coercer, shape: &Shape, value: &mut Value) {
+    match (coercer.resolve(shape), value) {
         (Shape::Int(Int { bits: 64, .. }), value @ Value::Number(_)) => *value = Value::String(value.to_string()),
-        (Shape::Maybe(inner), value) if !value.is_null() => show(fit, inner, value),
-        (Shape::List(item), Value::Array(items)) => items.iter_mut().for_each(|value| show(fit, item, value)),
-        (Shape::Map(item), Value::Object(items)) => items.values_mut().for_each(|value| show(fit, item, value)),
+        (Shape::Maybe(inner), value) if !value.is_null() => render(coercer, inner, value),
+        (Shape::List(item), Value::Array(items)) => items.iter_mut().for_each(|value| render(coercer, item, value)),
+        (Shape::Map(item), Value::Object(items)) => items.values_mut().for_each(|value| render(coercer, item, value)),
         (Shape::Message(message), Value::Object(fields)) => {
             for field in &message.fields {
                 match fields.get_mut(&field.name) {
-                    Some(value) => show(fit, &field.shape, value),
+                    Some(value) => render(coercer, &field.shape, value),
                     None => {
-                        let mut value = zero(fit, &field.shape);
-                        show(fit, &field.shape, &mut value);
+                        let mut value = zero(coercer, &field.shape);
+                        render(coercer, &field.shape, &mut value);
                         fields.insert(field.name.clone(), value);
                     }
                 }
@@ -28,8 +28,8 @@ pub fn show(fit: &Fit, shape: &Shape, value: &mut Value) {
 }
 
 /// A type's zero value, strict.
-pub fn zero(fit: &Fit, shape: &Shape) -> Value {
-    match fit.resolve(shape) {
+pub fn zero(coercer: &Coercer, shape: &Shape) -> Value {
+    match coercer.resolve(shape) {
         Shape::Any | Shape::Null | Shape::Maybe(_) | Shape::Ref(_) => Value::Null,
         Shape::Bool => Value::Bool(false),
         Shape::Int(_) => 0.into(),
@@ -42,7 +42,7 @@ pub fn zero(fit: &Fit, shape: &Shape) -> Value {
         // Only required fields: a type cannot require itself, so this ends.
         Shape::Message(message) => {
             let required = message.fields.iter().filter(|field| field.required);
-            Value::Object(required.map(|field| (field.name.clone(), zero(fit, &field.shape))).collect())
+            Value::Object(required.map(|field| (field.name.clone(), zero(coercer, &field.shape))).collect())
         }
     }
 }

@@ -1,8 +1,8 @@
 //! Coercion of a request from lenient JSON or text to strict JSON.
 
+use super::reply::zero;
 use super::shape::{Int, Message, Shape};
-use super::show::zero;
-use super::{Fit, Misfit, Origin};
+use super::{Coercer, CoercionError, Origin};
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, Engine, GeneralPurpose, GeneralPurposeConfig, general_purpose::STANDARD};
 use serde_json::{Map, Value};
@@ -15,58 +15,58 @@ pub struct How {
     pub fill: bool,
 }
 
-type Taken = Result<Value, Misfit>;
+type Coerced = Result<Value, CoercionError>;
 
-pub fn take(fit: &Fit, value: Value, how: How) -> Taken {
-    let object = matches!(fit.resolve(fit.root()), Shape::Message(_) | Shape::Map(_));
+pub fn coerce(coercer: &Coercer, value: Value, how: How) -> Coerced {
+    let object = matches!(coercer.resolve(coercer.root()), Shape::Message(_) | Shape::Map(_));
     if object && !value.is_object() {
-        return Err(Misfit::new(format!("the body must be a JSON object, not {}", kind(&value))));
+        return Err(CoercionError::new(format!("the body must be a JSON object, not {}", kind(&value))));
     }
-    one(fit, fit.root(), value, how)
+    one(coercer, coercer.root(), value, how)
 }
 
-fn one(fit: &Fit, shape: &Shape, value: Value, how: How) -> Taken {
-    let shape = fit.resolve(shape);
+fn one(coercer: &Coercer, shape: &Shape, value: Value, how: How) -> Coerced {
+    let shape = coercer.resolve(shape);
     if let (Origin::Text, Value::String(text)) = (how.origin, &value)
-        && let Some(taken) = text_as(fit, shape, text, how)
+        && let Some(taken) = text_as(coercer, shape, text, how)
     {
         return taken;
     }
     match (shape, value) {
         (Shape::Any | Shape::Ref(_), value) => Ok(value),
         (Shape::Maybe(_) | Shape::Null, Value::Null) => Ok(Value::Null),
-        (Shape::Maybe(inner), value) => one(fit, inner, value, how),
+        (Shape::Maybe(inner), value) => one(coercer, inner, value, how),
         (Shape::Bool, value) => boolean(value),
         (Shape::Int(int), value) => integer(*int, value),
         (Shape::Float { max }, value) => float(*max, value),
         (Shape::Text, value @ Value::String(_)) => Ok(value),
         (Shape::Bytes, Value::String(text)) => bytes(text),
-        (Shape::Time, Value::String(text)) if text.is_empty() => Ok(zero(fit, shape)),
+        (Shape::Time, Value::String(text)) if text.is_empty() => Ok(zero(coercer, shape)),
         (Shape::Time, Value::String(text)) => match OffsetDateTime::parse(&text, &Rfc3339) {
             Ok(_) => Ok(Value::String(text)),
-            Err(_) => misfit(&Value::String(text), "a time like 2026-01-31T12:00:00Z"),
+            Err(_) => wrong_type(&Value::String(text), "a time like 2026-01-31T12:00:00Z"),
         },
-        (Shape::Choice(_), Value::String(text)) if text.is_empty() => Ok(zero(fit, shape)),
+        (Shape::Choice(_), Value::String(text)) if text.is_empty() => Ok(zero(coercer, shape)),
         (Shape::Choice(words), Value::String(text)) if words.contains(&text) => Ok(Value::String(text)),
         (Shape::List(item), Value::Array(items)) => {
             let taken = items.into_iter().enumerate();
             taken
-                .map(|(n, value)| one(fit, item, value, how).map_err(|misfit| misfit.inside(&format!("[{n}]"))))
+                .map(|(n, value)| one(coercer, item, value, how).map_err(|error| error.inside(&format!("[{n}]"))))
                 .collect()
         }
         (Shape::Map(item), Value::Object(items)) => {
-            let taken = items.into_iter().map(|(name, value)| match one(fit, item, value, how) {
+            let taken = items.into_iter().map(|(name, value)| match one(coercer, item, value, how) {
                 Ok(value) => Ok((name, value)),
-                Err(misfit) => Err(misfit.inside(&name)),
+                Err(error) => Err(error.inside(&name)),
             });
             taken.collect::<Result<Map<_, _>, _>>().map(Value::Object)
         }
-        (Shape::Message(message), Value::Object(given)) => fields(fit, message, given, how),
-        (shape, value) => misfit(&value, &with_article(&fit.word(shape, 0))),
+        (Shape::Message(message), Value::Object(given)) => fields(coercer, message, given, how),
+        (shape, value) => wrong_type(&value, &with_article(&coercer.word(shape, 0))),
     }
 }
 
-fn fields(fit: &Fit, message: &Message, given: Map<String, Value>, how: How) -> Taken {
+fn fields(coercer: &Coercer, message: &Message, given: Map<String, Value>, how: How) -> Coerced {
     let mut places: Vec<Option<Value>> = message.fields.iter().map(|_| None).collect();
     let mut camel = vec![];
     for (name, value) in given {
@@ -87,12 +87,12 @@ fn fields(fit: &Fit, message: &Message, given: Map<String, Value>, how: How) -> 
     let mut out = Map::new();
     for (field, place) in message.fields.iter().zip(places) {
         let value = match place {
-            Some(value) => match one(fit, &field.shape, value, how).map_err(|misfit| misfit.inside(&field.name))? {
+            Some(value) => match one(coercer, &field.shape, value, how).map_err(|error| error.inside(&field.name))? {
                 // Empty text, or the text `null`, was parsed as null.
                 Value::Null if !field.required => continue,
                 value => value,
             },
-            None if how.fill && field.required => zero(fit, &field.shape),
+            None if how.fill && field.required => zero(coercer, &field.shape),
             None => continue,
         };
         out.insert(field.name.clone(), value);
@@ -102,42 +102,42 @@ fn fields(fit: &Fit, message: &Message, given: Map<String, Value>, how: How) -> 
 
 /// Parses the forms that only text has: comma-separated lists, embedded JSON, and an empty value for a field that is
 /// not given. Returns `None` if the text should be read as a JSON string.
-fn text_as(fit: &Fit, shape: &Shape, text: &str, how: How) -> Option<Taken> {
+fn text_as(coercer: &Coercer, shape: &Shape, text: &str, how: How) -> Option<Coerced> {
     let json = |opening: char| text.trim_start().starts_with(opening).then(|| serde_json::from_str::<Value>(text));
     match shape {
-        Shape::Bool | Shape::Int(_) | Shape::Float { .. } if text.is_empty() => Some(Ok(zero(fit, shape))),
+        Shape::Bool | Shape::Int(_) | Shape::Float { .. } if text.is_empty() => Some(Ok(zero(coercer, shape))),
         Shape::Bool if text == "1" => Some(Ok(true.into())),
         Shape::Bool if text == "0" => Some(Ok(false.into())),
         Shape::Any => Some(Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))),
         Shape::Maybe(_) if text.is_empty() => Some(Ok(Value::Null)),
         Shape::List(_) if text.is_empty() => Some(Ok(Value::Array(vec![]))),
         Shape::List(item) => Some(match json('[') {
-            Some(Ok(value)) => one(fit, shape, value, How { origin: Origin::Json, ..how }),
-            Some(Err(broken)) => Err(Misfit::new(format!("broken JSON list: {broken}"))),
-            None => text.split(',').map(|part| one(fit, item, part.into(), how)).collect(),
+            Some(Ok(value)) => one(coercer, shape, value, How { origin: Origin::Json, ..how }),
+            Some(Err(broken)) => Err(CoercionError::new(format!("broken JSON list: {broken}"))),
+            None => text.split(',').map(|part| one(coercer, item, part.into(), how)).collect(),
         }),
         Shape::Message(_) | Shape::Map(_) => match json('{') {
-            Some(Ok(value)) => Some(one(fit, shape, value, How { origin: Origin::Json, ..how })),
-            Some(Err(broken)) => Some(Err(Misfit::new(format!("broken JSON object: {broken}")))),
+            Some(Ok(value)) => Some(one(coercer, shape, value, How { origin: Origin::Json, ..how })),
+            Some(Err(broken)) => Some(Err(CoercionError::new(format!("broken JSON object: {broken}")))),
             None => None,
         },
         _ => None,
     }
 }
 
-fn boolean(value: Value) -> Taken {
+fn boolean(value: Value) -> Coerced {
     match value {
         Value::Bool(_) => Ok(value),
         Value::String(text) if text == "true" => Ok(true.into()),
         Value::String(text) if text == "false" => Ok(false.into()),
-        value => misfit(&value, "a bool (true or false)"),
+        value => wrong_type(&value, "a bool (true or false)"),
     }
 }
 
 /// Whole numbers below this are exact as doubles.
 const EXACT_DOUBLE: f64 = 9_007_199_254_740_992.0;
 
-fn integer(int: Int, value: Value) -> Taken {
+fn integer(int: Int, value: Value) -> Coerced {
     let what = with_article(&int.word());
     let number = match &value {
         Value::Number(n) => match (n.as_i64(), n.as_u64(), n.as_f64()) {
@@ -145,12 +145,12 @@ fn integer(int: Int, value: Value) -> Taken {
             (_, Some(n), _) => i128::from(n),
             (_, _, Some(n)) if n.fract() == 0.0 && n.abs() <= EXACT_DOUBLE => n as i128,
             (_, _, Some(n)) if n.fract() == 0.0 => return out_of_range(int, &value),
-            _ => return misfit(&value, &what),
+            _ => return wrong_type(&value, &what),
         },
         Value::String(text) => {
             let digits = text.strip_prefix(['-', '+']).unwrap_or(text);
             if digits.is_empty() || !digits.bytes().all(|byte| byte.is_ascii_digit()) {
-                return misfit(&value, &what);
+                return wrong_type(&value, &what);
             }
             // Too long for 128 bits is too long for 64.
             match text.parse::<i128>() {
@@ -158,7 +158,7 @@ fn integer(int: Int, value: Value) -> Taken {
                 Err(_) => return out_of_range(int, &value),
             }
         }
-        _ => return misfit(&value, &what),
+        _ => return wrong_type(&value, &what),
     };
     if number < int.min || number > int.max {
         return out_of_range(int, &value);
@@ -170,8 +170,8 @@ fn integer(int: Int, value: Value) -> Taken {
     })
 }
 
-fn out_of_range(int: Int, value: &Value) -> Taken {
-    Err(Misfit::new(format!(
+fn out_of_range(int: Int, value: &Value) -> Coerced {
+    Err(CoercionError::new(format!(
         "{} is out of range: {} holds {} to {}",
         shown(value),
         with_article(&int.word()),
@@ -180,7 +180,7 @@ fn out_of_range(int: Int, value: &Value) -> Taken {
     )))
 }
 
-fn float(max: f64, value: Value) -> Taken {
+fn float(max: f64, value: Value) -> Coerced {
     let number = match &value {
         Value::Number(n) => n.as_f64(),
         Value::String(text) => text.parse::<f64>().ok(),
@@ -191,24 +191,24 @@ fn float(max: f64, value: Value) -> Taken {
             Value::Number(_) => Ok(value),
             _ => Ok(n.into()),
         },
-        Some(_) => Err(Misfit::new(format!("{} is out of range: at most {max:e}", shown(&value)))),
-        None => misfit(&value, "a number"),
+        Some(_) => Err(CoercionError::new(format!("{} is out of range: at most {max:e}", shown(&value)))),
+        None => wrong_type(&value, "a number"),
     }
 }
 
 /// Standard and URL alphabets, padded or not; handed on in the standard one.
-fn bytes(text: String) -> Taken {
+fn bytes(text: String) -> Coerced {
     const EITHER: GeneralPurposeConfig =
         GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent);
     let alphabet = if text.contains(['-', '_']) { alphabet::URL_SAFE } else { alphabet::STANDARD };
     match GeneralPurpose::new(&alphabet, EITHER).decode(&text) {
         Ok(decoded) => Ok(STANDARD.encode(decoded).into()),
-        Err(why) => Err(Misfit::new(format!("not base64: {why}"))),
+        Err(why) => Err(CoercionError::new(format!("not base64: {why}"))),
     }
 }
 
-fn misfit(value: &Value, wanted: &str) -> Taken {
-    Err(Misfit::new(format!("{} is not {wanted}", shown(value))))
+fn wrong_type(value: &Value, wanted: &str) -> Coerced {
+    Err(CoercionError::new(format!("{} is not {wanted}", shown(value))))
 }
 
 /// Words that begin with a number are spoken: "an 8-bit", "a 64-bit".

@@ -7,18 +7,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 /// The runtime's side of [`NodeContext`].
-pub trait Machine: Send + Sync {
+pub trait NodeServices: Send + Sync {
     /// See [`NodeContext::now`].
     fn now(&self) -> Time;
     /// Fills `out` with cryptographically secure random bytes.
     fn fill(&self, out: &mut [u8]);
-    /// See [`Here::node`].
+    /// See [`NodeContext::node`].
     fn node(&self) -> u64;
-    /// See [`Here::public_url`].
+    /// See [`NodeContext::public_url`].
     fn public_url(&self) -> &str;
-    /// See [`Here::worker`].
+    /// See [`NodeContext::worker`].
     fn worker(&self) -> Result<u16>;
-    /// See [`Here::stamp`].
+    /// See [`NodeContext::stamp`].
     fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp>;
     /// See [`Cx::sleep`](crate::Cx::sleep).
     fn sleep(&self, time: Duration) -> BoxFuture<'static, ()>;
@@ -33,8 +33,8 @@ pub trait Machine: Send + Sync {
 /// The node that runs a `Local`, `Handler` or `Stream` endpoint. Commands get the time and randomness from
 /// [`crate::Tx`].
 #[derive(Clone)]
-pub struct Here {
-    machine: Arc<dyn Machine>,
+pub struct NodeContext {
+    services: Arc<dyn NodeServices>,
 }
 
 /// A timestamp and sequence number that are unique for one counter on one node. See [`NodeContext::stamp`].
@@ -48,29 +48,29 @@ pub struct Stamp {
     pub random: u128,
 }
 
-impl Here {
+impl NodeContext {
     #[doc(hidden)]
-    pub fn new(machine: Arc<dyn Machine>) -> Here {
-        Here { machine }
+    pub fn new(services: Arc<dyn NodeServices>) -> NodeContext {
+        NodeContext { services }
     }
 
-    pub(crate) fn machine(&self) -> &dyn Machine {
-        &*self.machine
+    pub(crate) fn services(&self) -> &dyn NodeServices {
+        &*self.services
     }
 
     /// Returns whether `format` is active. See [`Read::is_active`](crate::Read::is_active).
     pub fn is_active(&self, format: Format) -> bool {
-        self.machine.active_format() >= format
+        self.services.active_format() >= format
     }
 
     /// Returns the time on the node's clock, which never goes back.
     pub fn now(&self) -> Time {
-        self.machine.now()
+        self.services.now()
     }
 
     /// Fills `out` with cryptographically secure random bytes.
     pub fn fill(&self, out: &mut [u8]) {
-        self.machine.fill(out);
+        self.services.fill(out);
     }
 
     /// Returns `N` cryptographically secure random bytes.
@@ -95,31 +95,31 @@ impl Here {
 
     /// Returns the node's id, which no other node of the cluster ever has.
     pub fn node(&self) -> u64 {
-        self.machine.node()
+        self.services.node()
     }
 
     /// Returns the cluster's public URL without a trailing slash, such as `https://example.com`.
     pub fn public_url(&self) -> &str {
-        self.machine.public_url()
+        self.services.public_url()
     }
 
     /// Returns a number from 0 to 1,023 that no other running node has. It is leased from the meta group and reused
     /// only long after the lease has ended. The call fails with 503 while the lease cannot be renewed.
     pub fn worker(&self) -> Result<u16> {
-        self.machine.worker()
+        self.services.worker()
     }
 
     /// Returns a stamp that is later than all earlier ones of `counter` on this node. Time is counted in `unit`s, and
     /// at most `per_unit` stamps share one. Further stamps use the next unit, up to 50 ms ahead of the clock. Beyond
     /// that the call fails with 503.
     pub fn stamp(&self, counter: &'static str, unit: Duration, per_unit: u64) -> Result<Stamp> {
-        self.machine.stamp(counter, unit, per_unit)
+        self.services.stamp(counter, unit, per_unit)
     }
 }
 
 impl crate::Cx {
     /// Waits for `time`. The call's deadline still applies.
     pub async fn sleep(&self, time: Duration) {
-        self.here().machine.sleep(time).await;
+        self.node_context().services.sleep(time).await;
     }
 }

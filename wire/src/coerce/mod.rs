@@ -5,9 +5,9 @@
 //! has 64-bit integers as decimal strings and includes every field. The Rust types need only plain derives. Each schema
 //! is compiled once, at startup.
 
+mod reply;
+mod request;
 pub(crate) mod shape;
-mod show;
-mod take;
 
 use crate::error::{Error, reasons};
 use serde_json::Value;
@@ -16,7 +16,7 @@ use std::fmt;
 
 /// A compiled JSON Schema that coerces values to its type.
 #[derive(Debug)]
-pub struct Fit {
+pub struct Coercer {
     /// The shapes that `$ref` can refer to. The first is the type itself.
     shapes: Vec<Shape>,
 }
@@ -32,18 +32,18 @@ pub enum Origin {
 
 /// The reason why a value has the wrong type or is outside its limits.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Misfit {
+pub struct CoercionError {
     /// The path of the field, such as `account.tags[2]`. It is empty if the whole body is wrong.
     pub field: String,
     /// The rule that the value breaks.
     pub rule: String,
     /// How the error is reported to the caller.
-    pub told: Told,
+    pub told: CoercionErrorKind,
 }
 
 /// How a [`CoercionError`] is reported to the caller.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub enum Told {
+pub enum CoercionErrorKind {
     /// The type is wrong. The reason is `bad_body`.
     #[default]
     Type,
@@ -69,25 +69,25 @@ pub struct FieldInfo {
     pub is_bool: bool,
 }
 
-impl Fit {
+impl Coercer {
     /// Compiles a JSON Schema, such as the [request schema](crate::endpoint::Erased::request) of an endpoint.
-    pub fn of(schema: &Value) -> Fit {
+    pub fn of(schema: &Value) -> Coercer {
         shape::compile(schema)
     }
 
     /// Converts lenient JSON to strict JSON, in which every required field is present and every value has its type.
-    pub fn take(&self, value: Value, origin: Origin) -> Result<Value, Misfit> {
-        take::take(self, value, take::How { origin, fill: true })
+    pub fn coerce(&self, value: Value, origin: Origin) -> Result<Value, CoercionError> {
+        request::coerce(self, value, request::How { origin, fill: true })
     }
 
     /// Coerces only the fields that were given, so that several parts of a request can be [merged](merge) first.
-    pub fn take_part(&self, value: Value, origin: Origin) -> Result<Value, Misfit> {
-        take::take(self, value, take::How { origin, fill: false })
+    pub fn coerce_partial(&self, value: Value, origin: Origin) -> Result<Value, CoercionError> {
+        request::coerce(self, value, request::How { origin, fill: false })
     }
 
     /// Converts a strict value to the form that callers see.
-    pub fn show(&self, mut value: Value) -> Value {
-        show::show(self, self.root(), &mut value);
+    pub fn render(&self, mut value: Value) -> Value {
+        reply::render(self, self.root(), &mut value);
         value
     }
 
@@ -127,13 +127,13 @@ pub fn merge(under: Value, over: Value) -> Value {
     }
 }
 
-impl Misfit {
-    pub(crate) fn new(rule: impl Into<String>) -> Misfit {
-        Misfit { field: String::new(), rule: rule.into(), told: Told::Type }
+impl CoercionError {
+    pub(crate) fn new(rule: impl Into<String>) -> CoercionError {
+        CoercionError { field: String::new(), rule: rule.into(), told: CoercionErrorKind::Type }
     }
 
     /// Prefixes the field's path with the field or index that contains it.
-    pub(crate) fn inside(mut self, outer: &str) -> Misfit {
+    pub(crate) fn inside(mut self, outer: &str) -> CoercionError {
         self.field = match self.field.chars().next() {
             None => outer.to_string(),
             Some('[') => format!("{outer}{}", self.field),
@@ -143,22 +143,24 @@ impl Misfit {
     }
 }
 
-impl fmt::Display for Misfit {
+impl fmt::Display for CoercionError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (&self.told, self.field.as_str()) {
-            (Told::As { .. }, _) | (_, "") => f.write_str(&self.rule),
+            (CoercionErrorKind::As { .. }, _) | (_, "") => f.write_str(&self.rule),
             (_, field) => write!(f, "{field}: {}", self.rule),
         }
     }
 }
 
-impl From<Misfit> for Error {
-    fn from(misfit: Misfit) -> Error {
-        let detail = misfit.to_string();
-        match misfit.told {
-            Told::Type => reasons::BAD_BODY.refuse(detail),
-            Told::Limit => reasons::BAD_FIELD.refuse(detail),
-            Told::As { code, reason } => Error { code, reason: reason.into(), ..reasons::BAD_FIELD.refuse(detail) },
+impl From<CoercionError> for Error {
+    fn from(error: CoercionError) -> Error {
+        let detail = error.to_string();
+        match error.told {
+            CoercionErrorKind::Type => reasons::BAD_BODY.refuse(detail),
+            CoercionErrorKind::Limit => reasons::BAD_FIELD.refuse(detail),
+            CoercionErrorKind::As { code, reason } => {
+                Error { code, reason: reason.into(), ..reasons::BAD_FIELD.refuse(detail) }
+            }
         }
     }
 }

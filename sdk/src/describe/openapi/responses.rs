@@ -67,7 +67,7 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     if !examples.is_empty() && !is_stream {
         content["examples"] = Value::Object(examples);
     }
-    let told = match is_stream {
+    let description = match is_stream {
         true => format!(
             "{}\n\nJSON objects, one a line, as they come; a blank line now and then says that the stream is alive. An \
              error after the first item is the last line.",
@@ -75,7 +75,7 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
         ),
         false => endpoint.reply.clone(),
     };
-    let mut response = json!({"description": told, "content": {"application/json": content}});
+    let mut response = json!({"description": description, "content": {"application/json": content}});
     if takes_request_id(endpoint) && method == Method::Post {
         let kept = json!({"$ref": "#/components/headers/Commons-Idempotency-Kept-Seconds"});
         response["headers"] = json!({"Commons-Idempotency-Kept-Seconds": kept});
@@ -113,9 +113,9 @@ fn can_be(code: u16, endpoint: &DescribedEndpoint, method: Method) -> bool {
 
 /// `components.responses`
 pub fn components() -> Value {
-    let one = |(code, name, told): &(u16, &str, &str)| {
+    let one = |(code, name, description): &(u16, &str, &str)| {
         if *code == 431 {
-            return (name.to_string(), json!({"description": told}));
+            return (name.to_string(), json!({"description": description}));
         }
         let mut headers = json!({
             "Commons-Outcome": {"$ref": "#/components/headers/Commons-Outcome"},
@@ -125,8 +125,7 @@ pub fn components() -> Value {
             headers["Retry-After"] = json!({"$ref": "#/components/headers/Retry-After"});
         }
         let schema = json!({"$ref": "#/components/schemas/Error"});
-        let response =
-            json!({"description": told, "headers": headers, "content": {"application/json": {"schema": schema}}});
+        let response = json!({"description": description, "headers": headers, "content": {"application/json": {"schema": schema}}});
         (name.to_string(), response)
     };
     Value::Object(ERRORS.iter().map(one).collect())
@@ -156,7 +155,7 @@ pub fn headers() -> Value {
 }
 
 pub fn error_schema() -> Value {
-    let text = |told: &str| json!({"type": "string", "description": told});
+    let text = |description: &str| json!({"type": "string", "description": description});
     json!({
         "type": "object",
         "description": "A failed call.",

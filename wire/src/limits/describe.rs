@@ -4,11 +4,11 @@ use super::keyword;
 use serde_json::{Map, Value, json};
 
 /// Returns one phrase for each limit in a field's schema, such as `1 to 512 bytes` or `each up to 64 characters`.
-pub fn words(schema: &Value) -> Vec<String> {
+pub fn describe(schema: &Value) -> Vec<String> {
     let mut all: Vec<String> = own(schema).into_iter().collect();
     all.extend(schema["pattern"].as_str().map(|pattern| format!("matching {pattern}")));
     for (part, of) in [("items", "each"), ("propertyNames", "names"), ("additionalProperties", "values")] {
-        let inside = schema.get(part).map(words).unwrap_or_default();
+        let inside = schema.get(part).map(describe).unwrap_or_default();
         all.extend(inside.into_iter().map(|phrase| format!("{of} {phrase}")));
     }
     all

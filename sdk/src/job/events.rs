@@ -5,7 +5,7 @@
 use super::row::{JobState, Row, Step, Stored};
 use super::{JOB_CALLS_KEPT, JOB_UNKNOWN, LAUNCHES_MAX, work};
 use crate::runtime::{JobFn, Run};
-use crate::send::Letter;
+use crate::send::Envelope;
 use crate::{Read, Request, Result, Time, Tx};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -31,7 +31,7 @@ pub struct JobRequest {
     pub name: String,
     pub id: String,
     pub attempt: u32,
-    pub word: Word,
+    pub word: JobEvent,
     /// The name of the step, for an event about a step.
     pub step: String,
     /// What the step ended with.
@@ -43,7 +43,9 @@ pub struct JobRequest {
 
 /// An event in the life of a job.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub enum Word {
+// The released name is part of the schema hash.
+#[schemars(rename = "Word")]
+pub enum JobEvent {
     /// It is time for an attempt.
     #[default]
     Dispatch,
@@ -124,9 +126,9 @@ pub(crate) fn add(service: &'static str, jobs: Vec<(Endpoint, Arc<JobFn>)>) -> [
             encode(&WorkResponse {})
         })
     };
-    let hear = |tx: &mut Tx, body: &[u8]| encode(&hear(tx, decode(body)?)?);
+    let handle_event = |tx: &mut Tx, body: &[u8]| encode(&handle_event(tx, decode(body)?)?);
     [
-        (of::<JobRequest>(service), Run::Command(Arc::new(hear))),
+        (of::<JobRequest>(service), Run::Command(Arc::new(handle_event))),
         (of::<WorkRequest>(service), Run::Handler(Arc::new(work))),
     ]
 }
@@ -144,43 +146,43 @@ pub(super) fn dispatch_at(tx: &mut Tx, name: &str, row: &Row, at: Time) -> Resul
     tx.set_raw_timer(&timer(name), at, JobRequest::ENDPOINT, body)
 }
 
-fn hear(tx: &mut Tx, said: JobRequest) -> Result<JobResponse> {
+fn handle_event(tx: &mut Tx, event: JobRequest) -> Result<JobResponse> {
     let over = || OVER.because("this attempt is over");
-    let mut row = Row::read(tx, &said.name)?.filter(|row| row.id == said.id).ok_or_else(over)?;
-    if said.word == Word::Dispatch {
-        return dispatch(tx, said, row).map(|()| JobResponse::default());
+    let mut row = Row::read(tx, &event.name)?.filter(|row| row.id == event.id).ok_or_else(over)?;
+    if event.word == JobEvent::Dispatch {
+        return dispatch(tx, event, row).map(|()| JobResponse::default());
     }
-    if row.launches != said.attempt || row.state != JobState::Running {
+    if row.launches != event.attempt || row.state != JobState::Running {
         return Err(over());
     }
-    match said.word {
-        Word::Begin | Word::Renew => {
-            dispatch_at(tx, &said.name, &row, tx.now().plus(LEASE))?;
-            if said.word == Word::Begin {
+    match event.word {
+        JobEvent::Begin | JobEvent::Renew => {
+            dispatch_at(tx, &event.name, &row, tx.now().plus(LEASE))?;
+            if event.word == JobEvent::Begin {
                 row.begun += 1;
-                row.write(tx, &said.name)?;
-                return Ok(told(row));
+                row.write(tx, &event.name)?;
+                return Ok(response(row));
             }
         }
-        Word::StepBegun => drop(row.steps.insert(said.step, Step::Begun)),
-        Word::StepNot => drop(row.steps.remove(&said.step)),
-        Word::StepEnded => drop(row.steps.insert(said.step, Step::Ended(said.result))),
-        Word::Ended if said.code == 0 => {
-            tx.cancel_job(&said.name)?;
+        JobEvent::StepBegun => drop(row.steps.insert(event.step, Step::Begun)),
+        JobEvent::StepNot => drop(row.steps.remove(&event.step)),
+        JobEvent::StepEnded => drop(row.steps.insert(event.step, Step::Ended(event.result))),
+        JobEvent::Ended if event.code == 0 => {
+            tx.cancel_job(&event.name)?;
             return Ok(JobResponse::default());
         }
-        Word::Ended => {
-            failed(tx, &said.name, &mut row, said.code, said.error)?;
+        JobEvent::Ended => {
+            failed(tx, &event.name, &mut row, event.code, event.error)?;
         }
-        Word::Dispatch => unreachable!("answered above"),
+        JobEvent::Dispatch => unreachable!("answered above"),
     }
-    if said.word != Word::Renew {
-        row.write(tx, &said.name)?;
+    if event.word != JobEvent::Renew {
+        row.write(tx, &event.name)?;
     }
     Ok(JobResponse::default())
 }
 
-fn told(row: Row) -> JobResponse {
+fn response(row: Row) -> JobResponse {
     let step = |(name, step)| match step {
         Step::Begun => (name, None),
         Step::Ended(result) => (name, Some(result)),
@@ -190,32 +192,32 @@ fn told(row: Row) -> JobResponse {
 }
 
 /// The timer fired: the job waits for an attempt, or the last one fell silent.
-fn dispatch(tx: &mut Tx, said: JobRequest, mut row: Row) -> Result<()> {
+fn dispatch(tx: &mut Tx, event: JobRequest, mut row: Row) -> Result<()> {
     if matches!(row.state, JobState::Failed(_) | JobState::Unknown(_)) {
         return Ok(());
     }
     if row.begun >= LAUNCHES_MAX {
         let why = format!("{LAUNCHES_MAX} attempts, the last of which: {}", row.last_error);
-        return end(tx, &said.name, &mut row, JobState::Failed(why));
+        return end(tx, &event.name, &mut row, JobState::Failed(why));
     }
     let since = *row.since.get_or_insert(tx.now());
     if row.begun > 0 && since.plus(JOB_CALLS_KEPT - LEASE * 360) <= tx.now() {
         let why =
             format!("{}: its calls are remembered for a week, and another attempt might repeat them", JOB_UNKNOWN.word);
-        return end(tx, &said.name, &mut row, JobState::Unknown(why));
+        return end(tx, &event.name, &mut row, JobState::Unknown(why));
     }
     if row.state == JobState::Running {
         row.last_error = "the attempt fell silent: the node that ran it stopped, or was cut off".into();
     }
     row.launches += 1;
     row.state = JobState::Running;
-    dispatch_at(tx, &said.name, &row, tx.now().plus(LEASE))?;
-    let JobRequest { entity, name, id, .. } = said;
+    dispatch_at(tx, &event.name, &row, tx.now().plus(LEASE))?;
+    let JobRequest { entity, name, id, .. } = event;
     row.write(tx, &name)?;
     let work = WorkRequest { entity, name, id, attempt: row.launches };
     let body = serde_json::to_vec(&work).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
     let endpoint = of::<WorkRequest>(tx.service());
-    tx.launches.push(Letter { endpoint, entity: String::new(), body });
+    tx.launches.push(Envelope { endpoint, entity: String::new(), body });
     Ok(())
 }
 

@@ -2,7 +2,7 @@
 //! sent them. A test can also hold them and deliver them in any order that a cluster could.
 
 use super::{Inner, Sandbox};
-use crate::runtime::{Letter, Outgoing, Run};
+use crate::runtime::{Envelope, Outgoing, Run};
 use crate::{Error, Result};
 use serde_json::Value;
 use std::collections::VecDeque;
@@ -21,27 +21,27 @@ pub struct Message {
 
 /// Messages and what became of them.
 #[derive(Default)]
-pub(super) struct Post {
-    waiting: VecDeque<UnderWay>,
+pub(super) struct Outbox {
+    waiting: VecDeque<InFlight>,
     held: bool,
     sent: Vec<Message>,
     parked: Vec<Message>,
 }
 
 /// A message that has not been delivered yet.
-struct UnderWay {
+struct InFlight {
     account: Arc<str>,
     /// The entity that sent it.
     from: Arc<str>,
     outgoing: Outgoing,
     /// Whether it belongs to a call that `settles`, whose caller is told of a refusal.
-    heard: bool,
+    is_awaited: bool,
     /// It must not be refused.
     is_undo: bool,
 }
 
 impl Message {
-    fn of(letter: &Letter) -> Result<Message> {
+    fn of(letter: &Envelope) -> Result<Message> {
         let request = serde_json::from_slice(&letter.body).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
         Ok(Message { endpoint: letter.endpoint.id(), entity: letter.entity.clone(), request })
     }
@@ -51,46 +51,46 @@ impl Sandbox {
     /// Returns the messages to other services, in the order of sending. A sandbox delivers only those to its own
     /// service.
     pub fn sent(&self) -> Vec<Message> {
-        self.lock().post.sent.clone()
+        self.lock().outbox.sent.clone()
     }
 
     /// Returns the messages that were refused and had no undo (dead letters).
     pub fn parked(&self) -> Vec<Message> {
-        self.lock().post.parked.clone()
+        self.lock().outbox.parked.clone()
     }
 
     /// Holds all further messages until [`Sandbox::deliver`] is called. A call that `settles` and sends messages then
     /// fails with `settling`, as it does when its deadline passes.
     pub fn hold_messages(&self) {
-        self.lock().post.held = true;
+        self.lock().outbox.held = true;
     }
 
     /// Returns the held messages, including undos.
     pub fn waiting(&self) -> Vec<Message> {
         let waiting = self.lock();
-        waiting.post.waiting.iter().map(|it| Message::of(&it.outgoing.letter).expect("it was sent")).collect()
+        waiting.outbox.waiting.iter().map(|it| Message::of(&it.outgoing.letter).expect("it was sent")).collect()
     }
 
     /// Delivers the held message at index `place` of [`Sandbox::waiting`]. If an earlier one has the same sender and
     /// receiver, that is delivered instead, because such messages stay in order.
     pub fn deliver(&self, place: usize) -> Result<()> {
         let mut inner = self.lock();
-        let end = |it: &UnderWay| (it.account.clone(), it.from.clone(), it.outgoing.letter.entity.clone());
-        let lane = end(inner.post.waiting.get(place).expect("there is no such message"));
-        let first = inner.post.waiting.iter().position(|it| end(it) == lane).expect("itself at least");
-        let message = inner.post.waiting.remove(first).expect("just found");
+        let end = |it: &InFlight| (it.account.clone(), it.from.clone(), it.outgoing.letter.entity.clone());
+        let lane = end(inner.outbox.waiting.get(place).expect("there is no such message"));
+        let first = inner.outbox.waiting.iter().position(|it| end(it) == lane).expect("itself at least");
+        let message = inner.outbox.waiting.remove(first).expect("just found");
         inner.arrive(message).map(drop)
     }
 
     /// Discards the held message at index `place` of [`Sandbox::waiting`], as if an operator had dropped it.
     pub fn lose(&self, place: usize) {
-        self.lock().post.waiting.remove(place).expect("there is no such message");
+        self.lock().outbox.waiting.remove(place).expect("there is no such message");
     }
 
     /// Delivers all held messages and those that they send, and stops holding messages.
     pub fn release_messages(&self) -> Result<()> {
         let mut inner = self.lock();
-        inner.post.held = false;
+        inner.outbox.held = false;
         inner.deliver_all().map(drop)
     }
 }
@@ -106,7 +106,7 @@ impl Inner {
     ) -> Result<()> {
         let (settles, sends) = (endpoint.settles, !outgoing.is_empty());
         self.leave(account, entity, outgoing, settles);
-        if self.post.held {
+        if self.outbox.held {
             return match settles && sends {
                 true => Err(reasons::SETTLING.refuse("settlement pending").with_outcome(Outcome::Ran)),
                 false => Ok(()),
@@ -119,16 +119,16 @@ impl Inner {
         }
     }
 
-    fn leave(&mut self, account: &Arc<str>, from: &str, outgoing: Vec<Outgoing>, heard: bool) {
-        let under_way =
-            |outgoing| UnderWay { account: account.clone(), from: from.into(), outgoing, heard, is_undo: false };
-        self.post.waiting.extend(outgoing.into_iter().map(under_way));
+    fn leave(&mut self, account: &Arc<str>, from: &str, outgoing: Vec<Outgoing>, is_awaited: bool) {
+        let in_flight =
+            |outgoing| InFlight { account: account.clone(), from: from.into(), outgoing, is_awaited, is_undo: false };
+        self.outbox.waiting.extend(outgoing.into_iter().map(in_flight));
     }
 
     /// All that wait, and what those send; the first refusal.
     fn deliver_all(&mut self) -> Result<Option<Error>> {
         let mut refused = None;
-        while let Some(message) = self.post.waiting.pop_front() {
+        while let Some(message) = self.outbox.waiting.pop_front() {
             let told = self.arrive(message)?;
             refused = refused.or(told);
         }
@@ -136,30 +136,30 @@ impl Inner {
     }
 
     /// One message; its refusal.
-    fn arrive(&mut self, UnderWay { account, outgoing, heard, is_undo, .. }: UnderWay) -> Result<Option<Error>> {
+    fn arrive(&mut self, InFlight { account, outgoing, is_awaited, is_undo, .. }: InFlight) -> Result<Option<Error>> {
         let Outgoing { letter, undo } = outgoing;
         if letter.endpoint.service != self.service.name() {
-            self.post.sent.push(Message::of(&letter)?);
+            self.outbox.sent.push(Message::of(&letter)?);
             return Ok(None);
         }
         match self.receive(&account, &letter) {
             Ok(more) => {
-                self.leave(&account, &letter.entity, more, heard);
+                self.leave(&account, &letter.entity, more, is_awaited);
                 Ok(None)
             }
             // The service's own word, or a request that breaks its limits: trying again is no use.
             Err(error) if error.is_refusal() || error.code < 500 => {
                 assert!(!is_undo, "the undo {} refused: {error}", letter.endpoint.id());
                 match undo {
-                    Some(undo) => self.post.waiting.push_back(UnderWay {
+                    Some(undo) => self.outbox.waiting.push_back(InFlight {
                         account,
                         from: letter.entity.as_str().into(),
                         outgoing: Outgoing { letter: undo, undo: None },
-                        heard,
+                        is_awaited,
                         is_undo: true,
                     }),
-                    None if heard => {}
-                    None => self.post.parked.push(Message::of(&letter)?),
+                    None if is_awaited => {}
+                    None => self.outbox.parked.push(Message::of(&letter)?),
                 }
                 Ok(Some(error.at(&letter.endpoint.id())))
             }
@@ -167,12 +167,12 @@ impl Inner {
         }
     }
 
-    fn receive(&mut self, account: &Arc<str>, letter: &Letter) -> Result<Vec<Outgoing>> {
+    fn receive(&mut self, account: &Arc<str>, letter: &Envelope) -> Result<Vec<Outgoing>> {
         let known = self.service.run(letter.endpoint.name).cloned();
         let Some((endpoint, Run::Command(run))) = known else {
             panic!("{} is no command of this service", letter.endpoint.id())
         };
-        let body = Letter::request(&endpoint, &letter.body)?;
+        let body = Envelope::request(&endpoint, &letter.body)?;
         endpoint.check(&body)?;
         let (scope, seed) = (self.scope(account, endpoint.space(account), &letter.entity), self.seed());
         self.command(scope, &*run, &body, seed, |_| {}).map(|(_, outgoing)| outgoing)

@@ -53,8 +53,8 @@ enum Color {
     Blue,
 }
 
-fn fit() -> Fit {
-    Fit::of(
+fn coercer() -> Coercer {
+    Coercer::of(
         &schemars::generate::SchemaSettings::draft2020_12()
             .into_generator()
             .into_root_schema_for::<Everything>()
@@ -63,7 +63,7 @@ fn fit() -> Fit {
 }
 
 fn take(value: Value) -> Result<Everything, String> {
-    let strict = fit().take(value, Origin::Json).map_err(|misfit| misfit.to_string())?;
+    let strict = coercer().coerce(value, Origin::Json).map_err(|error| error.to_string())?;
     serde_json::from_value(strict).map_err(|broken| format!("serde: {broken}"))
 }
 
@@ -147,21 +147,21 @@ fn each_misfit_names_field_and_rule() {
 fn text_is_read_as_its_fields_type() {
     let text = json!({"amount": "5", "visible": "1", "session_id": "123", "tags": "a,b", "part": {"n": "7"}, "free": "{\"x\":1}",
         "small": "", "maybe": "{\"n\":\"8\"}", "counts": {"k": "2"}});
-    let strict = fit().take(text, Origin::Text).unwrap();
+    let strict = coercer().coerce(text, Origin::Text).unwrap();
     let got: Everything = serde_json::from_value(strict).unwrap();
     assert_eq!((got.amount, got.visible, got.session_id.as_str(), got.part.n), (5, true, "123", 7));
     assert_eq!((got.tags, got.maybe, got.small), (vec!["a".into(), "b".into()], Some(Part { n: 8 }), 0));
     assert_eq!((got.free, got.counts["k"]), (Json(json!({"x": 1})), 2));
     assert_eq!(
-        fit().take(json!({"amount": "abc"}), Origin::Text).unwrap_err().to_string(),
+        coercer().take(json!({"amount": "abc"}), Origin::Text).unwrap_err().to_string(),
         r#"amount: "abc" is not a 64-bit integer"#
     );
 }
 
 #[test]
 fn parts_merge_and_the_later_wins() {
-    let under = fit().take_part(json!({"amount": "1", "part": {"n": "2"}}), Origin::Text).unwrap();
-    let over = fit().take_part(json!({"amount": 3, "sessionId": "s"}), Origin::Json).unwrap();
+    let under = coercer().coerce_partial(json!({"amount": "1", "part": {"n": "2"}}), Origin::Text).unwrap();
+    let over = coercer().coerce_partial(json!({"amount": 3, "sessionId": "s"}), Origin::Json).unwrap();
     assert_eq!(merge(under, over), json!({"part": {"n": 2}, "amount": 3, "session_id": "s"}));
 }
 
@@ -175,7 +175,7 @@ fn replies_show_wide_numbers_as_strings_and_every_zero() {
     })
     .unwrap();
     value.as_object_mut().unwrap().shift_remove("huge");
-    let shown = fit().show(value);
+    let shown = coercer().render(value);
     assert_eq!(
         (&shown["amount"], &shown["huge"], &shown["small"]),
         (&json!("-9223372036854775808"), &json!("0"), &json!(0))
@@ -189,12 +189,12 @@ fn replies_show_wide_numbers_as_strings_and_every_zero() {
 fn what_is_shown_is_taken_back() {
     let value =
         Everything { amount: 1 << 60, huge: u64::MAX, later: Some(-1), color: Color::Blue, ..Everything::default() };
-    assert_eq!(take(fit().show(serde_json::to_value(&value).unwrap())).unwrap(), value);
+    assert_eq!(take(coercer().render(serde_json::to_value(&value).unwrap())).unwrap(), value);
 }
 
 #[test]
 fn fields_are_told_with_type_and_doc() {
-    let fields = fit().fields();
+    let fields = coercer().fields();
     assert_eq!(
         (fields[0].name.as_str(), fields[0].kind.as_str(), fields[0].doc.as_str()),
         ("amount", "64-bit integer", "how many")

@@ -2,13 +2,13 @@
 
 use super::Sandbox;
 use crate::fetch::{Fetch, Fetched, Url};
-use crate::runtime::Machine;
+use crate::runtime::NodeServices;
 use crate::{Result, Stamp, Time};
 use futures::future::BoxFuture;
 use rand::{Rng, RngCore};
 use std::time::Duration;
 
-impl Machine for Sandbox {
+impl NodeServices for Sandbox {
     fn now(&self) -> Time {
         self.lock().now
     }
