@@ -13,7 +13,7 @@ use crate::public::Links;
 use crate::runtime::{
     Caller, CommandFn, Delta, Effects, GatherScope, Outgoing, Run, Scope, Stamps, Subscription, expiry, merge,
 };
-use crate::{Cx, Example, Format, Key, NodeContext, Request, Result, Service, Time, Tx, View};
+use crate::{Cx, Example, Format, Key, NodeContext, Request, Result, Service, Time, Tx, View, hex};
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use later::Jobs;
@@ -127,7 +127,6 @@ impl Sandbox {
 
     /// Returns every stored row as `key value` in hex, for golden tests that detect a changed layout.
     pub fn dump(&self) -> Vec<String> {
-        let hex = |bytes: &Bytes| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
         self.lock().rows.iter().map(|(key, value)| format!("{} {}", hex(key), hex(value))).collect()
     }
 

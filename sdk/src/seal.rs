@@ -60,5 +60,5 @@ fn place(scope: &Scope, key: &AccountKey, label: &str) -> Vec<u8> {
 
 /// Encodes bytes as lower-case hexadecimal.
 pub fn hex(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
+    data_encoding::HEXLOWER.encode(bytes)
 }

@@ -5,7 +5,7 @@
 
 use aes_gcm_siv::aead::{Aead, KeyInit, Payload};
 use aes_gcm_siv::{Aes256GcmSiv, Key, Nonce};
-use hmac::{Hmac, Mac};
+use hkdf::Hkdf;
 use sha2::Sha256;
 
 /// The length of a nonce.
@@ -37,18 +37,9 @@ impl Seal {
 
 /// Derives the key for the purpose `info` from the cluster's data key, with HKDF-SHA256 (RFC 5869) and no salt.
 pub fn derive(cluster_key: &[u8; 32], info: &[u8]) -> [u8; 32] {
-    expand(&hmac(&[0; 32], &[cluster_key]), info)
-}
-
-/// The first block of HKDF's output is all that a key takes.
-fn expand(extracted: &[u8; 32], info: &[u8]) -> [u8; 32] {
-    hmac(extracted, &[info, &[1]])
-}
-
-fn hmac(key: &[u8], parts: &[&[u8]]) -> [u8; 32] {
-    let mut mac: Hmac<Sha256> = Mac::new_from_slice(key).expect("HMAC takes keys of any length");
-    parts.iter().for_each(|part| mac.update(part));
-    mac.finalize().into_bytes().into()
+    let mut key = [0; 32];
+    Hkdf::<Sha256>::new(None, cluster_key).expand(info, &mut key).expect("32 bytes are within HKDF's output limit");
+    key
 }
 
 /// Joins parts with length prefixes, so that different lists of parts give different bytes.
@@ -75,18 +66,6 @@ mod tests {
             broken[bit / 8] ^= 1 << (bit % 8);
             assert!(seal.open(b"here", &broken).is_none(), "bit {bit}");
         }
-    }
-
-    /// RFC 5869, case 1 (its extraction has a salt) and case 3 (no salt, no info).
-    #[test]
-    fn keys_are_derived_as_the_rfc_says() {
-        let hex = |bytes: &[u8]| bytes.iter().map(|byte| format!("{byte:02x}")).collect::<String>();
-        let salt: Vec<u8> = (0..13).collect();
-        let info: Vec<u8> = (0xf0..0xfa).collect();
-        let first = expand(&hmac(&salt, &[&[0x0b; 22]]), &info);
-        assert_eq!(hex(&first), "3cb25f25faacd57a90434f64d0362f2a2d2d0a90cf1a5a4c5db02d56ecc4c5bf");
-        let bare = expand(&hmac(&[0; 32], &[&[0x0b; 22]]), b"");
-        assert_eq!(hex(&bare), "8da4e775a563c18f715f802a063c5a31b8a11f5c5ee1879ec3454e5f3c738d2d");
     }
 
     /// Stored rows and links depend on these bytes, which the first release produced.
