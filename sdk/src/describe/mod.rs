@@ -15,7 +15,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wire::coerce::{Coercer, Origin};
 use wire::limits::keyword;
-use wire::{Endpoint, Kind};
+use wire::{Endpoint, Format, Kind};
+
+/// The schema keyword that gives the format in which an extension added a field to a reply.
+const SINCE: &str = "x-commons-since";
 
 /// The description of a service that `commons describe`, the console and the catalogue routes show.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -135,7 +138,10 @@ pub fn capital(name: &str) -> String {
 fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
     let versions: Vec<&Endpoint> = service.endpoints().filter(|e| e.public_name() == released.name).collect();
     let endpoint = versions.last().copied().unwrap_or(released);
-    let (request, response) = ((endpoint.request)(), (endpoint.response)());
+    let (request, mut response) = ((endpoint.request)(), (endpoint.response)());
+    if endpoint.extends.is_some() {
+        mark_added_fields(&mut response, &(released.response)(), endpoint.since);
+    }
     let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_string();
     let why = match service.run(endpoint.name) {
         Some((_, Run::NotYet(why))) => why,
@@ -158,6 +164,26 @@ fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
         examples: versions.iter().flat_map(|version| examples(service, version)).collect(),
         request,
         response,
+    }
+}
+
+/// Marks the fields of an extension's reply that the released reply lacks. They are absent whenever the released
+/// endpoint serves the call.
+fn mark_added_fields(extended: &mut Value, released: &Value, since: Format) {
+    let Value::Object(root) = extended else { return };
+    let mark = |properties: &mut Value, is_released: &dyn Fn(&str) -> bool| {
+        for (_, field) in properties.as_object_mut().into_iter().flatten().filter(|(name, _)| !is_released(name)) {
+            field[SINCE] = since.0.into();
+        }
+    };
+    if let Some(properties) = root.get_mut("properties") {
+        mark(properties, &|name| released["properties"].get(name).is_some());
+    }
+    // An extended nested type has a new name, so its fields are compared with those of every released nested type.
+    let nested: Vec<&Value> = released["$defs"].as_object().into_iter().flat_map(|types| types.values()).collect();
+    let types = root.get_mut("$defs").and_then(Value::as_object_mut).into_iter().flat_map(|types| types.values_mut());
+    for properties in types.filter_map(|schema| schema.get_mut("properties")) {
+        mark(properties, &|name| nested.iter().any(|schema| schema["properties"].get(name).is_some()));
     }
 }
 

@@ -325,3 +325,19 @@ fn a_refusal_that_is_listed_does_not() {
     let service = service.query(|_: &View, _: GetRequest| Err(TAKEN.because("no")));
     assert!(crate::Sandbox::new(service).call(GetRequest::default()).unwrap_err().is(&TAKEN));
 }
+
+#[test]
+fn every_status_that_a_service_lists_is_a_response() {
+    const LISTED: &[Reason] = &[
+        Reason { code: 402, word: "unpaid" },
+        Reason { code: 410, word: "expired" },
+        Reason { code: 502, word: "upstream" },
+    ];
+    let service = Service::new("odd", "x").refuses::<GetRequest>(LISTED).not_yet::<GetRequest>("a test");
+    let document = openapi(&[service], "1");
+    let responses = &document["paths"]["/v1/odd/Get"]["post"]["responses"];
+    assert_eq!(responses["402"]["content"]["application/json"]["schema"]["$ref"], "#/components/schemas/Error");
+    assert_eq!(responses["410"]["$ref"], "#/components/responses/Gone");
+    assert_eq!(responses["502"]["$ref"], "#/components/responses/BadGateway");
+    assert!(responses["200"]["headers"]["Commons-Ignored-Fields"].is_object());
+}

@@ -156,3 +156,11 @@ fn an_endpoint_and_its_extensions_are_described_as_one() {
     assert_eq!(get.examples[1].rust, "let reply = client.call(shelf::GetV2::default().verbose(true)).await?;");
     assert_eq!(get.examples[1].cli, "commons call shelf Get --verbose");
 }
+
+#[test]
+fn openapi_does_not_require_reply_fields_that_an_extension_added() {
+    let document = crate::describe::openapi::openapi(&[service()], "1");
+    let reply = &document["components"]["schemas"]["shelf.ReplyV2"];
+    assert_eq!((&reply["required"], &reply["properties"]["count"]["x-commons-since"]), (&json!(["is_v4"]), &json!(4)));
+    assert!(document["paths"]["/v1/shelf/Get"]["get"].is_object() && document["paths"]["/v1/shelf/GetV2"].is_null());
+}

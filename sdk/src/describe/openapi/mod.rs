@@ -91,8 +91,9 @@ pub fn document(services: &[Described], version: &str, options: &Options) -> Val
 }
 
 fn security(key: Key) -> (Value, Value) {
-    let bearer = json!({"type": "http", "scheme": "bearer", "description": "the key"});
-    let basic = json!({"type": "http", "scheme": "basic", "description": "any name, the key as password"});
+    let bearer = json!({"type": "http", "scheme": "bearer", "description": "An API token."});
+    let basic =
+        json!({"type": "http", "scheme": "basic", "description": "Any user name, with an API token as the password."});
     match key {
         Key::Needed => (json!({"bearer": bearer, "basic": basic}), json!([{"bearer": []}, {"basic": []}])),
         Key::Bearer => (json!({"bearer": bearer}), json!([{"bearer": []}])),
@@ -101,12 +102,17 @@ fn security(key: Key) -> (Value, Value) {
 }
 
 const ABOUT: &str = "\
-Each endpoint is a POST with a JSON object. `/v1/{service}/{Service}/{Endpoint}` is the same endpoint as \
-`/v1/{service}/{Endpoint}`; PUT, PATCH and DELETE are read as POST is. Query parameters are merged into the body's object, and \
-the body wins. Forms (`application/x-www-form-urlencoded`) are read too, each value as its field's type.
+Call an endpoint with a POST of a JSON object. `/v1/{service}/{Service}/{Endpoint}` is the same endpoint as \
+`/v1/{service}/{Endpoint}`, and PUT, PATCH and DELETE are treated like POST. Query parameters are merged into the body, \
+and the body wins. Forms (`application/x-www-form-urlencoded`) are accepted too, and each value is parsed as its field's \
+type.
 
-Requests: missing fields, and `null`, take their zero value; unknown ones are ignored; names are taken in camelCase too; \
-numbers and bools may come as strings. Replies: every field is there; 64-bit integers are decimal strings.
+In a request, a missing or `null` field takes its zero value. Names may be in camelCase, and numbers and booleans may be \
+strings. An unknown field is ignored and listed in the `Commons-Ignored-Fields` header, unless ignoring it could change \
+what the call acts on. It is then refused with 400, as every unknown field is with `Commons-Strict: true`.
 
-Errors are one object, whatever goes wrong. Its `reason` is a stable word, and its `outcome` says whether the call happened: \
-with `unknown`, ask again under the same `Idempotency-Key`, and it is done once.";
+In a reply, 64-bit integers are decimal strings, and fields with zero values are included. A field that was added to an \
+existing endpoint, and is not marked as required, may be absent.
+
+Every error is the same JSON object. Its `reason` is a stable code, and its `outcome` says whether the call ran. If the \
+outcome is `unknown`, retry with the same `Idempotency-Key`, and the call takes effect only once.";

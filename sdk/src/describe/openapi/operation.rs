@@ -37,6 +37,7 @@ fn operation(
     if responses::may_be_stale(endpoint) {
         parameters.push(json!({"$ref": "#/components/parameters/Commons-Stale-Ok"}));
     }
+    parameters.push(json!({"$ref": "#/components/parameters/Commons-Strict"}));
     let by_get = if method == Method::Get { "ByGet" } else { "" };
     let mut out = json!({
         "operationId": format!("{}{}{by_get}", service.name, endpoint.name),
@@ -72,10 +73,10 @@ fn description(endpoint: &DescribedEndpoint) -> String {
         parts.push(endpoint.doc.clone());
     }
     let key =
-        if endpoint.key.is_empty() { String::new() } else { format!(" It concerns one entity: {}.", endpoint.key) };
+        if endpoint.key.is_empty() { String::new() } else { format!(" The entity is chosen by: {}.", endpoint.key) };
     parts.push(format!("{}{key}", meaning(endpoint.kind)));
     if !endpoint.not_yet.is_empty() {
-        parts.push(format!("Not there yet: {}.", endpoint.not_yet));
+        parts.push(format!("This endpoint is not implemented yet: {}.", endpoint.not_yet));
     }
     parts.join("\n\n")
 }
@@ -83,12 +84,12 @@ fn description(endpoint: &DescribedEndpoint) -> String {
 /// Describes what an endpoint of this kind guarantees to its caller.
 pub fn meaning(kind: Kind) -> &'static str {
     match kind {
-        Kind::Command => "Changes state: its reply comes when the change is on disk.",
-        Kind::Query => "Reads one consistent moment.",
-        Kind::Gather => "Reads all groups, merged in order, page by page.",
-        Kind::Handler => "Calls others on its way.",
-        Kind::Stream => "Yields items as fast as they are read.",
-        Kind::Local => "Needs no state: the node that is asked answers.",
+        Kind::Command => "This call changes state, and replies once the change is on disk.",
+        Kind::Query => "This call reads a consistent snapshot.",
+        Kind::Gather => "This call reads the whole cluster and returns ordered pages.",
+        Kind::Handler => "This call may take several steps and call other endpoints.",
+        Kind::Stream => "This call streams items as fast as the client reads them.",
+        Kind::Local => "This call uses no stored state, so any node can answer it.",
     }
 }
 
@@ -166,19 +167,27 @@ pub fn parameters() -> Value {
         "Idempotency-Key": {
             "name": "Idempotency-Key",
             "in": "header",
-            "description": "A name for this call: under it, it is done once, and answered alike for a day.",
+            "description": "An id for this call. For 24 hours, a retry with the same id has no further effect and \
+                returns the first reply.",
             "schema": {"type": "string", "minLength": 1, "maxLength": 255, "pattern": "^[!-~]+$"},
         },
         "Commons-Timeout-Ms": {
             "name": "Commons-Timeout-Ms",
             "in": "header",
-            "description": "How long the call may take, in milliseconds; 10,000 when not said, 60,000 at most.",
+            "description": "The timeout of the call in milliseconds. The default is 10,000 and the maximum 60,000.",
             "schema": {"type": "integer", "minimum": 1},
+        },
+        "Commons-Strict": {
+            "name": "Commons-Strict",
+            "in": "header",
+            "description": "If `true`, every unknown field in the request is refused with 400 `unknown_field`.",
+            "schema": {"type": "boolean"},
         },
         "Commons-Stale-Ok": {
             "name": "Commons-Stale-Ok",
             "in": "header",
-            "description": "Take what the node has, though it may be behind: also while it is cut off from the others.",
+            "description": "If `true`, the node may answer from its local data, which may be stale. This also works \
+                while the node is cut off from the cluster.",
             "schema": {"type": "boolean"},
         },
     })

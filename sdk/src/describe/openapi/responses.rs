@@ -6,29 +6,23 @@ use wire::Kind;
 
 /// The status, component name and description of each error response.
 const ERRORS: &[(u16, &str, &str)] = &[
-    (
-        400,
-        "BadRequest",
-        "A field or header is missing or wrong, or the service refuses: `detail` names the field and the rule",
-    ),
-    (401, "Unauthorized", "No key, or a wrong one"),
-    (403, "Forbidden", "The key may not do this; in dev mode, a page from elsewhere sent the request"),
-    (404, "NotFound", "What the request names is not there"),
-    (408, "RequestTimeout", "The request did not arrive in time"),
-    (409, "Conflict", "It is there already, or is not in a state for this"),
-    (413, "TooLarge", "The request, or a value in it, is too large"),
-    (415, "UnsupportedMediaType", "A content type or encoding that is not read"),
-    (422, "IdReused", "The same `Idempotency-Key` came before with another request"),
-    (429, "TooManyRequests", "A queue is full: nothing was begun, try again after `Retry-After`"),
-    (
-        431,
-        "HeadersTooLarge",
-        "The query and headers are too long to be read: nothing in them was, so there is no error object",
-    ),
-    (500, "Internal", "The node or the service failed; `outcome` says whether the call happened"),
-    (501, "NotImplemented", "Declared, and not there yet"),
-    (503, "Unavailable", "Nobody can answer just now: try again after `Retry-After`"),
-    (504, "DeadlineOver", "The call's time is over; `outcome` says whether it happened"),
+    (400, "BadRequest", "A field or header is missing or invalid, or the service refused the call. See `detail`."),
+    (401, "Unauthorized", "The token is missing or invalid."),
+    (403, "Forbidden", "The token does not allow this call or, in dev mode, a page of another origin sent it."),
+    (404, "NotFound", "What the request refers to does not exist."),
+    (408, "RequestTimeout", "The request did not arrive in time."),
+    (409, "Conflict", "The resource already exists, or its state does not allow this call."),
+    (410, "Gone", "What the request refers to, such as a position in a change feed, is no longer stored."),
+    (413, "TooLarge", "The request, or a value in it, is too large."),
+    (415, "UnsupportedMediaType", "The content type or content encoding is not supported."),
+    (422, "IdReused", "The `Idempotency-Key` was used before with a different request."),
+    (429, "TooManyRequests", "A queue is full or a limit has been reached. Retry after `Retry-After`."),
+    (431, "HeadersTooLarge", "The query and headers are too long. This response has no error object."),
+    (500, "Internal", "The node or the service failed. `outcome` says whether the call ran."),
+    (501, "NotImplemented", "The endpoint is declared but not implemented yet."),
+    (502, "BadGateway", "Another server that this call needs was unreachable or gave an invalid response."),
+    (503, "Unavailable", "The cluster cannot serve the call at the moment. Retry after `Retry-After`."),
+    (504, "DeadlineOver", "The call's deadline has passed. `outcome` says whether the call ran."),
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -46,6 +40,12 @@ pub fn of(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value 
             all.insert(code.to_string(), json!({"$ref": format!("#/components/responses/{name}")}));
         }
     }
+    // A service may declare a status that has no shared component.
+    for error in &endpoint.errors {
+        let described = || error_response(error.code, "The service refused the call. `reason` says why.");
+        all.entry(error.code.to_string()).or_insert_with(described);
+    }
+    all.sort_keys();
     Value::Object(all)
 }
 
@@ -69,21 +69,23 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     }
     let description = match is_stream {
         true => format!(
-            "{}\n\nJSON objects, one a line, as they come; a blank line now and then says that the stream is alive. An \
-             error after the first item is the last line.",
+            "{}\n\nThe body has one JSON object on each line, sent as it becomes available. Blank lines are keep-alives. \
+             An error after the first item is sent as the last line.",
             endpoint.reply
         ),
         false => endpoint.reply.clone(),
     };
-    let mut response = json!({"description": description, "content": {"application/json": content}});
-    if takes_request_id(endpoint) && method == Method::Post {
-        let kept = json!({"$ref": "#/components/headers/Commons-Idempotency-Kept-Seconds"});
-        response["headers"] = json!({"Commons-Idempotency-Kept-Seconds": kept});
-    }
-    if may_be_stale(endpoint) {
-        response["headers"] = json!({"Commons-Stale": {"$ref": "#/components/headers/Commons-Stale"}});
-    }
-    response
+    let headers = [
+        ("Commons-Idempotency-Kept-Seconds", takes_request_id(endpoint) && method == Method::Post),
+        ("Commons-Stale", may_be_stale(endpoint)),
+        ("Commons-Ignored-Fields", true),
+    ];
+    let headers: Map<String, Value> = headers
+        .into_iter()
+        .filter(|(_, is_sent)| *is_sent)
+        .map(|(name, _)| (name.to_string(), json!({"$ref": format!("#/components/headers/{name}")})))
+        .collect();
+    json!({"description": description, "content": {"application/json": content}, "headers": headers})
 }
 
 /// Returns whether the endpoint can be answered from a node's local rows, which may be stale.
@@ -104,6 +106,8 @@ fn can_be(code: u16, endpoint: &DescribedEndpoint, method: Method) -> bool {
         400 | 401 | 403 | 429 | 431 | 500 | 503 | 504 => true,
         404 | 409 => refuses(code) || unlisted,
         408 | 415 => method == Method::Post,
+        410 => refuses(code) || unlisted && endpoint.kind == Kind::Stream,
+        502 => refuses(code) || unlisted && matches!(endpoint.kind, Kind::Handler | Kind::Stream),
         413 => method == Method::Post || refuses(code),
         422 => refuses(code) || takes_request_id(endpoint) && method == Method::Post,
         501 => refuses(code) || !endpoint.not_yet.is_empty(),
@@ -111,45 +115,54 @@ fn can_be(code: u16, endpoint: &DescribedEndpoint, method: Method) -> bool {
     }
 }
 
-/// `components.responses`
+/// Returns `components.responses`.
 pub fn components() -> Value {
-    let one = |(code, name, description): &(u16, &str, &str)| {
-        if *code == 431 {
-            return (name.to_string(), json!({"description": description}));
-        }
-        let mut headers = json!({
-            "Commons-Outcome": {"$ref": "#/components/headers/Commons-Outcome"},
-            "Commons-Source": {"$ref": "#/components/headers/Commons-Source"},
-        });
-        if matches!(code, 429 | 503) {
-            headers["Retry-After"] = json!({"$ref": "#/components/headers/Retry-After"});
-        }
-        let schema = json!({"$ref": "#/components/schemas/Error"});
-        let response = json!({"description": description, "headers": headers, "content": {"application/json": {"schema": schema}}});
-        (name.to_string(), response)
-    };
-    Value::Object(ERRORS.iter().map(one).collect())
+    Value::Object(ERRORS.iter().map(|(code, name, text)| (name.to_string(), error_response(*code, text))).collect())
 }
 
-/// `components.headers`
+fn error_response(code: u16, description: &str) -> Value {
+    if code == 431 {
+        return json!({"description": description});
+    }
+    let mut headers = json!({
+        "Commons-Outcome": {"$ref": "#/components/headers/Commons-Outcome"},
+        "Commons-Source": {"$ref": "#/components/headers/Commons-Source"},
+    });
+    if matches!(code, 429 | 503) {
+        headers["Retry-After"] = json!({"$ref": "#/components/headers/Retry-After"});
+    }
+    let schema = json!({"$ref": "#/components/schemas/Error"});
+    json!({"description": description, "headers": headers, "content": {"application/json": {"schema": schema}}})
+}
+
+/// Returns `components.headers`.
 pub fn headers() -> Value {
     json!({
         "Commons-Outcome": {
-            "description": "As `outcome` of the error.",
+            "description": "The `outcome` of the error.",
             "schema": {"type": "string", "enum": ["not_run", "ran", "unknown"]},
         },
         "Commons-Source": {
-            "description": "As `source` of the error.",
+            "description": "The `source` of the error.",
             "schema": {"type": "string", "enum": ["cluster", "service"]},
         },
-        "Retry-After": {"description": "Seconds after which trying again may help.", "schema": {"type": "integer", "minimum": 1}},
+        "Retry-After": {
+            "description": "The number of seconds after which a retry may succeed.",
+            "schema": {"type": "integer", "minimum": 1},
+        },
         "Commons-Stale": {
-            "description": "`true`: the reply may be behind, as `Commons-Stale-Ok` allowed. Else it is not there.",
+            "description": "This header is `true` if the reply may be stale, as `Commons-Stale-Ok` allowed. It is absent \
+                otherwise.",
             "schema": {"type": "boolean"},
         },
         "Commons-Idempotency-Kept-Seconds": {
-            "description": "How long the reply is kept under the `Idempotency-Key`, from its first arrival on.",
+            "description": "How long the reply is stored under the `Idempotency-Key`, counted from the first request.",
             "schema": {"type": "integer"},
+        },
+        "Commons-Ignored-Fields": {
+            "description": "The unknown request fields that were ignored, as up to 32 comma-separated paths such as \
+                `entries[].colour`. The header is absent if there were none.",
+            "schema": {"type": "string"},
         },
     })
 }
@@ -160,27 +173,28 @@ pub fn error_schema() -> Value {
         "type": "object",
         "description": "A failed call.",
         "properties": {
-            "id": text("`service.endpoint` in lower case, or `v1`"),
-            "code": {"type": "integer", "format": "int32", "description": "the HTTP status"},
-            "detail": text("for people: the field and the rule"),
-            "status": text("the standard phrase of the code"),
-            "reason": text("for programs: a stable word"),
+            "id": text("The endpoint as `service.endpoint` in lower case, or `v1` for errors of the API itself."),
+            "code": {"type": "integer", "format": "int32", "description": "The HTTP status."},
+            "detail": text("A message for people, which names the field and the rule."),
+            "status": text("The standard reason phrase of the HTTP status."),
+            "reason": text("A stable code for programs."),
             "outcome": {
                 "type": "string",
                 "enum": ["not_run", "ran", "unknown"],
-                "description": "did the call happen? `unknown`: ask again under the same `Idempotency-Key`",
+                "description": "Whether the call ran. After `unknown`, retry only with the same `Idempotency-Key`.",
             },
             "source": {
                 "type": "string",
                 "enum": ["cluster", "service"],
-                "description": "who answers: the service's own rules, or the cluster in front of them",
+                "description": "Whether the error comes from the service's own rules or from the cluster.",
             },
             "retry_after_ms": {
                 "type": "integer",
                 "format": "uint32",
                 "minimum": 0,
-                "description": "when trying again may help; 0 = not said",
+                "description": "The milliseconds after which a retry may succeed, or 0 if that is unknown.",
             },
+            "hint": text("Advice for people on how to fix the error. Not every error has it, and its text may change."),
         },
         "required": ["id", "code", "detail", "status", "reason", "outcome", "source", "retry_after_ms"],
     })

@@ -1,6 +1,6 @@
 //! The OpenAPI component schemas. Each type appears once, as `service.Type`, in the form that JSON callers see.
 
-use crate::describe::{Described, DescribedEndpoint};
+use crate::describe::{Described, DescribedEndpoint, SINCE};
 use serde_json::{Map, Value, json};
 use std::collections::BTreeSet;
 use wire::limits::{self, keyword};
@@ -118,7 +118,7 @@ impl Seen<'_> {
         for (keyword, part) in fields {
             let part = match keyword.as_str() {
                 // Titles are in the component's name; a zero default goes without saying.
-                "$schema" | "$defs" | "title" | "default" | "required" => continue,
+                "$schema" | "$defs" | "title" | "default" | "required" | wire::GROWABLE => continue,
                 "$ref" => self.reference(part),
                 "properties" | "patternProperties" => {
                     let parts = part.as_object().into_iter().flatten();
@@ -149,7 +149,10 @@ impl Seen<'_> {
         let Some(properties) = schema["properties"].as_object() else { return };
         let required = match self.side {
             Side::Request => required(schema),
-            Side::Reply => properties.keys().cloned().collect(),
+            Side::Reply => {
+                let released = properties.iter().filter(|(_, field)| field.get(SINCE).is_none());
+                released.map(|(name, _)| name.clone()).collect()
+            }
         };
         if !required.is_empty() {
             out.insert("required".into(), required.into());
