@@ -29,7 +29,7 @@ pub enum Source {
 /// A failed call. Its JSON starts with `id`, `code`, `detail` and `status`, followed by `reason`, `outcome` and
 /// `source`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(into = "Shown", from = "Shown")]
+#[serde(into = "WireError", from = "WireError")]
 pub struct Error {
     /// The endpoint as `service.endpoint` in lower case, or `v1` for errors of the API itself.
     pub id: String,

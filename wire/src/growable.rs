@@ -66,11 +66,12 @@ macro_rules! api_types {
         #[allow(unused_mut, unused_variables)]
         const _: () = {
             use $crate::__private::serde::{self, de, ser::SerializeSeq};
-            use ::std::result::Result;
+            // Macros are not hygienic for type names, so these must differ from any name that a service might choose.
+            use ::std::result::Result as __Result;
 
             impl serde::Serialize for $name {
-                fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-                    if !$crate::codec::is_codec::<S::Error>() {
+                fn serialize<__S: serde::Serializer>(&self, serializer: __S) -> __Result<__S::Ok, __S::Error> {
+                    if !$crate::codec::is_codec::<__S::Error>() {
                         return $name::serialize(self, serializer);
                     }
                     let defaults: &[bool] = &[$($crate::__private::is_default(&self.$field)),*];
@@ -92,7 +93,7 @@ macro_rules! api_types {
                     f.write_str(stringify!($name))
                 }
 
-                fn visit_seq<A: de::SeqAccess<'de>>(self, mut fields: A) -> Result<$name, A::Error> {
+                fn visit_seq<__A: de::SeqAccess<'de>>(self, mut fields: __A) -> __Result<$name, __A::Error> {
                     let value = $name { $($field: fields.next_element()?.unwrap_or_default()),* };
                     match fields.size_hint() {
                         Some(1..) => Err(de::Error::custom("the value has fields of a newer release")),
@@ -102,8 +103,8 @@ macro_rules! api_types {
             }
 
             impl<'de> serde::Deserialize<'de> for $name {
-                fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                    match $crate::codec::is_codec::<D::Error>() {
+                fn deserialize<__D: serde::Deserializer<'de>>(deserializer: __D) -> __Result<Self, __D::Error> {
+                    match $crate::codec::is_codec::<__D::Error>() {
                         true => deserializer.deserialize_seq(GrowableVisitor),
                         false => $name::deserialize(deserializer),
                     }

@@ -139,8 +139,8 @@ fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
     let versions: Vec<&Endpoint> = service.endpoints().filter(|e| e.public_name() == released.name).collect();
     let endpoint = versions.last().copied().unwrap_or(released);
     let (request, mut response) = ((endpoint.request)(), (endpoint.response)());
-    if endpoint.extends.is_some() {
-        mark_added_fields(&mut response, &(released.response)(), endpoint.since);
+    for pair in versions.windows(2) {
+        mark_added_fields(&mut response, &(pair[0].response)(), pair[1].since);
     }
     let text = |schema: &Value| schema["description"].as_str().unwrap_or_default().to_string();
     let why = match service.run(endpoint.name) {

@@ -22,7 +22,7 @@ pub fn call(service: &str, kind: Kind, schema: &Value, request: &Value) -> Strin
 
 /// Source that can be laid out on one line or on several.
 enum Code {
-    JobEvent(String),
+    Text(String),
     /// An expression followed by method calls with one argument each.
     Chain {
         start: String,
@@ -40,7 +40,7 @@ enum Code {
 impl Code {
     fn flat(&self) -> String {
         match self {
-            Code::JobEvent(word) => word.clone(),
+            Code::Text(word) => word.clone(),
             Code::Chain { start, calls } => {
                 calls.iter().fold(start.clone(), |out, (name, code)| format!("{out}.{name}({})", code.flat()))
             }
@@ -181,7 +181,7 @@ impl Writer<'_> {
         Code::Block { open: format!("{path} {{"), items, close: "}", wide: true }
     }
 
-    /// What `Default` gives: nobody would write it down.
+    /// Returns whether the value is its type's default, which an example leaves out.
     fn is_zero(&self, schema: &Value, value: &Value) -> bool {
         let may_be_null = schema["anyOf"].is_array() || schema["type"].is_array();
         match value {
@@ -197,7 +197,7 @@ impl Writer<'_> {
 }
 
 fn word(text: impl Into<String>) -> Code {
-    Code::JobEvent(text.into())
+    Code::Text(text.into())
 }
 
 fn is_map(schema: &Value) -> bool {

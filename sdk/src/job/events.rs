@@ -255,7 +255,7 @@ pub(super) fn ended(ended: Result<()>) -> (u16, String) {
             let Error { code, detail, reason, outcome, .. } = error;
             let unsure = outcome == Outcome::Unknown && reason == JOB_UNKNOWN.word;
             let mut why = if unsure { format!("{reason}: {detail}") } else { detail };
-            // Whoever hears of it has a limit on its field.
+            // The `why` field of the command that receives this has a limit.
             why.truncate(why.floor_char_boundary(WHY_BYTES_MAX));
             (code.max(1), why)
         }

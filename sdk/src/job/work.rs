@@ -94,7 +94,7 @@ impl Job {
             None => {}
         }
         self.reporter.report(JobEvent::StepBegun, step, Bytes::default()).await?;
-        // Whoever drops this and asks again, after a time-out say, is told that it may have happened.
+        // If this future is dropped and the step is tried again, for example after a timeout, it must count as begun.
         self.lock().insert(step.into(), None);
         match effect.await {
             Ok(result) => self.keep(step, result).await,
@@ -154,7 +154,7 @@ impl Reporter {
             let late = self.cx.sleep(asked.until(ends));
             match select(pin!(self.report(JobEvent::Renew, "", Bytes::default())), pin!(late)).await {
                 Either::Left((Ok(_), _)) => renewed_at = asked,
-                // Nobody leads just now: the next one may get through.
+                // The group may have no leader at the moment, so the next renewal may succeed.
                 Either::Left((Err(error), _)) if !error.is(&OVER) => {}
                 Either::Left(_) | Either::Right(_) => return,
             }
@@ -215,8 +215,8 @@ mod tests {
     use crate::{NodeContext, Stamp};
     use futures::future::BoxFuture;
 
-    /// A node that is cut off once an attempt has begun: whoever asks anything waits, or is refused at once, and the clock goes
-    /// on.
+    /// A node that is cut off once an attempt has begun. Its calls hang or are refused at once, while its clock
+    /// advances.
     struct CutOff(Mutex<Time>, bool);
 
     impl Caller for CutOff {

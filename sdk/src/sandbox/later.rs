@@ -37,7 +37,7 @@ impl Sandbox {
             let (sandbox, (endpoint, run)) = (Sandbox { account, ..self.clone() }, self.find(letter.endpoint.name)?);
             let Run::Handler(run) = run else { panic!("{} is no handler", endpoint.id()) };
             let body = Envelope::request(&endpoint, &letter.body)?;
-            // An attempt that nobody hears of any more is one that another has to follow.
+            // If the attempt fails without reporting, its lease expires and another attempt follows.
             let _ = super::finish(run(sandbox.cx(), body.into()));
             self.lock().jobs.left = None;
         }

@@ -113,7 +113,7 @@ impl Inner {
             };
         }
         match self.deliver_all()?.filter(|_| settles) {
-            // Of the call that its caller made, not of a message it never heard of.
+            // The error names the endpoint that the caller called, and not that of the message.
             Some(refused) => Err(Error { id: endpoint.id(), ..refused }),
             None => Ok(()),
         }

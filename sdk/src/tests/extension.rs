@@ -24,7 +24,12 @@ endpoints! { shelf:
 }
 
 api_types! {
-    pub struct Put { pub id: String, #[schemars(transform = Bound::bytes(0, 4).on())] pub text: String, pub parts: Vec<Part> }
+    pub struct Put {
+        pub id: String,
+        #[schemars(transform = Bound::bytes(0, 4).on())]
+        pub text: String,
+        pub parts: Vec<Part>,
+    }
     pub struct PutV2 {
         pub id: String,
         #[schemars(transform = Bound::bytes(0, 8).on())]

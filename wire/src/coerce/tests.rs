@@ -153,7 +153,7 @@ fn text_is_read_as_its_fields_type() {
     assert_eq!((got.tags, got.maybe, got.small), (vec!["a".into(), "b".into()], Some(Part { n: 8 }), 0));
     assert_eq!((got.free, got.counts["k"]), (Json(json!({"x": 1})), 2));
     assert_eq!(
-        coercer().take(json!({"amount": "abc"}), Origin::Text).unwrap_err().to_string(),
+        coercer().coerce(json!({"amount": "abc"}), Origin::Text).unwrap_err().to_string(),
         r#"amount: "abc" is not a 64-bit integer"#
     );
 }

@@ -83,10 +83,12 @@ macro_rules! endpoints {
         $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SHARED: bool = true;} $($rest)*);
     };
     (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} body($bytes:expr) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
+        $crate::endpoints!(@modifiers $s [$($done,)*]
+            {$($consts)* const BODY_BYTES_MAX: usize = $bytes;} $($rest)*);
     };
     (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} since($format:expr) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
+        $crate::endpoints!(@modifiers $s [$($done,)*]
+            {$($consts)* const SINCE: $crate::Format = $format;} $($rest)*);
     };
     // `EXTENDS` goes first, where `@from_page` looks for it.
     (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} extends($released:ty) $($rest:tt)*) => {
@@ -96,7 +98,9 @@ macro_rules! endpoints {
         } $($rest)*);
     };
     (@modifiers $s:ident [$($done:expr,)*] {$($consts:tt)*} replaces($released:ty) $($rest:tt)*) => {
-        $crate::endpoints!(@modifiers $s [$($done,)*] {$($consts)* const REPLACES: bool = true;} extends($released) $($rest)*);
+        $crate::endpoints!(@modifiers $s [$($done,)*] {
+            $($consts)* const REPLACES: bool = true;
+        } extends($released) $($rest)*);
     };
     (@modifiers $s:ident [$($done:expr,)*] $consts:tt $($rest:tt)*) => {
         $crate::endpoints!(@line $s [$($done,)*] $consts $($rest)*);

@@ -86,7 +86,7 @@ fn valid() -> Everything {
     Everything { key: "k".into(), ..Everything::default() }
 }
 
-fn error(change: impl FnOnce(&mut Everything)) -> Option<CoercionError> {
+fn violation(change: impl FnOnce(&mut Everything)) -> Option<CoercionError> {
     let mut value = valid();
     change(&mut value);
     Limits::of(&schema()).check(&value).err()
@@ -155,14 +155,14 @@ fn each_limit_on_both_sides() {
         (|v| (v.note, v.limit, v.part.n) = ("éééé".into(), 101, 6), "note: must be up to 3 characters, it has 4"),
     ];
     for (change, want) in rows {
-        let said = error(change).map(|error| error.to_string());
+        let said = violation(change).map(|error| error.to_string());
         assert_eq!(said.unwrap_or_default(), *want);
     }
 }
 
 #[test]
 fn an_error_bears_the_services_word_where_it_has_one() {
-    let error = |change: fn(&mut Everything)| Error::from(error(change).unwrap());
+    let error = |change: fn(&mut Everything)| Error::from(violation(change).unwrap());
     let plain = error(|v| v.note = "éééé".into());
     assert_eq!((plain.code, plain.outcome, plain.source), (400, Outcome::NotRun, Source::Cluster));
     assert!(plain.is(&reasons::BAD_FIELD), "{plain:?}");
@@ -172,8 +172,8 @@ fn an_error_bears_the_services_word_where_it_has_one() {
     assert!(error(|v| v.key = "k".repeat(9)).is(&reasons::BAD_FIELD), "missing() is for what is not given");
     let big = error(|v| v.value = "12345".into());
     assert_eq!((big.code, big.detail.as_str(), big.is(&TOO_BIG)), (413, "value is too big", true));
-    assert_eq!(error(|v| v.key.clear()).unwrap().field, "key");
-    assert_eq!(error(|v| v.note = "éééé".into()).unwrap().told, CoercionErrorKind::Limit);
+    assert_eq!(violation(|v| v.key.clear()).unwrap().field, "key");
+    assert_eq!(violation(|v| v.note = "éééé".into()).unwrap().told, CoercionErrorKind::Limit);
 }
 
 #[test]

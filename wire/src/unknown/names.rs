@@ -34,6 +34,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("purpose", "scope"),
     ("reference", "ref"),
     ("shorturl", "url link short shortlink slug"),
+    ("short", "url link shortlink slug"),
     ("location", "timezone tz zone city place"),
     ("region", "state province subdivision county"),
     ("lang", "language locale"),

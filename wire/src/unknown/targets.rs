@@ -20,6 +20,8 @@ const QUALIFIERS: &str = "if version etag cursor reason note comment description
 /// An unknown `…_id` that starts with one of these words identifies the request or its cause, and not a target.
 const TRACING: &str = "request req trace span correlation client idempotency transaction tx order invoice payment \
     external reference ref device app session";
+/// Words for a query, which callers also send to listings that have only specific filters.
+const QUERIES: &str = "query q filter where search";
 /// Words for "the thing itself", which callers put before `id` or use instead of it.
 const THINGS: &str = "account record entity item doc document object row entry target job link message";
 /// Unknown objects with these names hold the caller's own data, and not misplaced fields of the request.
@@ -43,6 +45,9 @@ struct Target {
     is_id: bool,
     /// Whether the field names the main subject of the call, so that any identifier may be meant for it.
     is_subject: bool,
+    /// Other stems that stand for the field if it is a filter: its first word, as `email` for `email_prefix`, and any
+    /// word for "query" if the endpoint has no such field.
+    filter_words: String,
     /// Whether the call is destructive and falls back to a default or to "all" without this field.
     widens: bool,
 }
@@ -61,16 +66,24 @@ impl Targets {
         for field in object.message.fields.iter().filter(|field| !object.gives(field) && !has_alternative(field)) {
             let words = words(&field.name);
             let (joined, last) = (words.concat(), words.last().map_or("", String::as_str));
-            let selects = is_text(schema, &field.shape) && !words.first().is_some_and(|word| has(QUALIFIERS, word));
+            let first = words.first().map_or("", String::as_str);
+            let selects = is_text(schema, &field.shape) && !has(QUALIFIERS, first);
             let is_target = is_key(field)
                 || has(TARGETS, last) && joined != "idempotencykey"
                 || has("name to", &joined) && field.must_be_given
+                || joined == "to" && endpoint.kind == Kind::Command
                 || filters && !has(PRESENTATION, &joined)
                 || destroys && selects;
             if is_target {
                 let creates = endpoint.key.ends_with("new");
                 let is_lookup = (filters || destroys) && !has_key && joined == "id";
+                let filter_words = match (filters && selects && !is_key(field), object.message.field("query")) {
+                    (false, _) => String::new(),
+                    (true, Some(_)) => first.to_string(),
+                    (true, None) => format!("{first} {QUERIES}"),
+                };
                 missing.push(Target {
+                    filter_words,
                     name: field.name.clone(),
                     stem: names::stem(&words, &service),
                     is_id: last == "id",
@@ -96,11 +109,12 @@ impl Targets {
         let names_the_thing = joined == self.service || has(THINGS, &stem) && joined != "message";
         let wrapped = value.as_object().filter(|_| !has(ANNOTATIONS, &joined));
         // The tests are ordered from the most to the least certain, so that the best guess is named.
-        let tests: [&dyn Fn(&Target) -> bool; 5] = [
+        let tests: [&dyn Fn(&Target) -> bool; 6] = [
             &|target| names::is_near(&joined, &target.joined),
             &|target| names::is_near(&stem, &target.stem) || names::is_synonym(&stem, &target.stem),
             &|target| target.is_id && (stem == "id" || names_an_id && names_the_thing || joined == self.service),
             &|target| target.is_subject && (names_an_id || names_the_thing || has("id key name user owner", &stem)),
+            &|target| !stem.is_empty() && has(&target.filter_words, &stem),
             &|target| wrapped.is_some_and(|inner| inner.contains_key(&target.name)),
         ];
         let target = tests.iter().find_map(|test| self.missing.iter().find(|target| test(target)));

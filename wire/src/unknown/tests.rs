@@ -13,6 +13,7 @@ crate::endpoints! { wallet:
     Handler ClearShelf(ClearShelf) -> Done;
     Handler Remove(Remove) -> Done;
     reads Handler Read(Read) -> Done;
+    reads Handler List(List) -> Done;
     Handler Save(Save) -> Done;
 }
 
@@ -30,6 +31,7 @@ crate::api_types! {
         pub item: String,
     }
     pub struct Read { pub table: String, pub id: String, pub query: String, pub tag: String, pub limit: i64 }
+    pub struct List { pub email_prefix: String, pub cursor: String }
     pub struct Save { pub file: File, pub files: Vec<File>, pub record: JsonObject }
     pub struct File { pub project: String, pub path: String, pub content: String }
 }
@@ -56,6 +58,7 @@ fn a_field_that_resembles_a_missing_target_is_refused() {
         ("Read", "table", "collection table_name tableName tablename tabel Table collection_name"),
         ("Read", "id", "record_id key ids"),
         ("Read", "tag", "tags label filter_by_tag"),
+        ("List", "email_prefix", "email emails emailprefix filter q where"),
         ("Delete", "path", "name filename file_name filePath file key paths"),
         ("Delete", "upload", "upload_id"),
         ("Delete", "if_version", "version ifversion"),

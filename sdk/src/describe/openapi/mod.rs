@@ -103,16 +103,17 @@ fn security(key: Key) -> (Value, Value) {
 
 const ABOUT: &str = "\
 Call an endpoint with a POST of a JSON object. `/v1/{service}/{Service}/{Endpoint}` is the same endpoint as \
-`/v1/{service}/{Endpoint}`, and PUT, PATCH and DELETE are treated like POST. Query parameters are merged into the body, \
-and the body wins. Forms (`application/x-www-form-urlencoded`) are accepted too, and each value is parsed as its field's \
-type.
+`/v1/{service}/{Endpoint}`, and PUT, PATCH and DELETE are treated like POST. Query parameters are merged into the \
+body, and the body wins. Forms (`application/x-www-form-urlencoded`) are accepted too, and each value is parsed as \
+its field's type.
 
-In a request, a missing or `null` field takes its zero value. Names may be in camelCase, and numbers and booleans may be \
-strings. An unknown field is ignored and listed in the `Commons-Ignored-Fields` header, unless ignoring it could change \
-what the call acts on. It is then refused with 400, as every unknown field is with `Commons-Strict: true`.
+In a request, a missing or `null` field takes its zero value. Names may be in camelCase, and numbers and booleans \
+may be strings. An unknown field is ignored and listed in the `Commons-Ignored-Fields` header, unless ignoring it \
+could change what the call acts on. It is then refused with 400, as every unknown field is with `Commons-Strict: \
+true`.
 
-In a reply, 64-bit integers are decimal strings, and fields with zero values are included. A field that was added to an \
-existing endpoint, and is not marked as required, may be absent.
+In a reply, 64-bit integers are decimal strings, and fields with zero values are included. A field that was added to \
+an existing endpoint, and is not marked as required, may be absent.
 
-Every error is the same JSON object. Its `reason` is a stable code, and its `outcome` says whether the call ran. If the \
-outcome is `unknown`, retry with the same `Idempotency-Key`, and the call takes effect only once.";
+Every error is the same JSON object. Its `reason` is a stable code, and its `outcome` says whether the call ran. If \
+the outcome is `unknown`, retry with the same `Idempotency-Key`, and the call takes effect only once.";

@@ -69,8 +69,8 @@ fn done(endpoint: &DescribedEndpoint, method: Method, reply: &Value) -> Value {
     }
     let description = match is_stream {
         true => format!(
-            "{}\n\nThe body has one JSON object on each line, sent as it becomes available. Blank lines are keep-alives. \
-             An error after the first item is sent as the last line.",
+            "{}\n\nThe body has one JSON object on each line, sent as it becomes available. Blank lines are \
+             keep-alives. An error after the first item is sent as the last line.",
             endpoint.reply
         ),
         false => endpoint.reply.clone(),
@@ -151,8 +151,8 @@ pub fn headers() -> Value {
             "schema": {"type": "integer", "minimum": 1},
         },
         "Commons-Stale": {
-            "description": "This header is `true` if the reply may be stale, as `Commons-Stale-Ok` allowed. It is absent \
-                otherwise.",
+            "description": "This header is `true` if the reply may be stale, as `Commons-Stale-Ok` allowed. It is \
+                absent otherwise.",
             "schema": {"type": "boolean"},
         },
         "Commons-Idempotency-Kept-Seconds": {

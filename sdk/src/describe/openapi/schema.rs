@@ -31,8 +31,8 @@ impl Names<'_> {
             let schemas = service.endpoints.iter().map(side);
             schemas.flat_map(|schema| inner(schema).map(|(name, _)| name.to_string()).chain([title(schema)])).collect()
         };
-        let (asked, description) = (of(|endpoint| &endpoint.request), of(|endpoint| &endpoint.response));
-        Names { service: &service.name, both: asked.intersection(&description).cloned().collect() }
+        let (requests, replies) = (of(|endpoint| &endpoint.request), of(|endpoint| &endpoint.response));
+        Names { service: &service.name, both: requests.intersection(&replies).cloned().collect() }
     }
 
     fn component(&self, title: &str, side: Side) -> String {
