@@ -13,8 +13,8 @@
 //! [`integer`] and read it with [`digits`]. Numbers with a fraction or an exponent remain doubles.
 
 use crate::Format;
-use crate::fit::Fit;
-use crate::fit::shape::Shape;
+use crate::coerce::Coercer;
+use crate::coerce::shape::Shape;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::ops::Range;
@@ -66,7 +66,7 @@ pub fn print(json: String) -> String {
 
 /// Rounds the big integers of a parsed request that cannot be kept: those in typed fields of `schema`, and all of them
 /// until format 4 is `active`, because an older node would take them for objects.
-pub fn restrict(request: &mut Value, schema: &Fit, active: Format) {
+pub fn restrict(request: &mut Value, schema: &Coercer, active: Format) {
     if active >= Format::V4 { round_typed(request, schema, schema.root()) } else { round(request) }
 }
 
@@ -82,7 +82,7 @@ pub fn round(value: &mut Value) {
     }
 }
 
-fn round_typed(value: &mut Value, schema: &Fit, shape: &Shape) {
+fn round_typed(value: &mut Value, schema: &Coercer, shape: &Shape) {
     let is_big = digits(value).is_some();
     match (schema.bare(shape), value) {
         (Shape::Any, _) => {}
@@ -185,7 +185,7 @@ mod tests {
     #[test]
     fn only_free_json_keeps_big_integers_and_only_in_format_4() {
         let properties = json!({"free": {"type": "object", "additionalProperties": true}, "typed": {"type": "number"}});
-        let schema = Fit::of(&json!({"type": "object", "properties": properties}));
+        let schema = Coercer::of(&json!({"type": "object", "properties": properties}));
         for (active, kept) in [(Format::V3, json!(2.5e19)), (Format::V4, json!(integer(BIG)))] {
             let mut request = json!({"free": {"n": [integer(BIG)]}, "typed": integer(BIG)});
             restrict(&mut request, &schema, active);
