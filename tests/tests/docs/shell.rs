@@ -13,12 +13,12 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 use tests::place::Place;
 use tests::port::Port;
-use tests::{binary, wait};
+use tests::{binary, is_alive, signal, wait};
 
 /// The longest that one command may take on a slow, busy machine.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(120);
-/// Where `cargo xtask dev` keeps its nodes.
-const DEV_DATA: &str = "~/.cache/commons/dev";
+/// Where `cargo xtask dev` keeps its nodes, relative to the home directory.
+const DEV_DATA: &str = ".cache/commons/dev";
 
 /// A running bash. Dropping it kills everything that its commands started.
 pub struct Shell {
@@ -118,5 +118,14 @@ impl Drop for Shell {
         let group = format!("-{}", self.bash.id());
         let _ = Command::new("kill").args(["-s", "KILL", "--", &group]).status();
         let _ = self.bash.wait();
+        // The nodes of `commons dev` have process groups of their own, and must end before their files are deleted.
+        for node in fs::read_dir(self.home.path().join(DEV_DATA)).into_iter().flatten().flatten() {
+            let pid = fs::read_to_string(node.path().join("pid")).ok().and_then(|pid| pid.trim().parse().ok());
+            if let Some(pid) = pid.filter(|pid| signal(*pid, "KILL").is_ok()) {
+                while is_alive(pid) {
+                    std::thread::yield_now();
+                }
+            }
+        }
     }
 }
