@@ -1,4 +1,4 @@
-//! What the world sees of `contact`.
+//! The endpoints, errors and API types of the `contact` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -6,7 +6,7 @@ use service_support_common::records::{ANY_TAG, FIELDS, TAGS, VERSION};
 pub use service_support_common::records::{STALE_VERSION, UNKNOWN_FIELD};
 use wire::limits::Bound;
 use wire::limits::CURSOR_BYTES_MAX;
-use wire::{Reason, Rfc3339, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { contact:
     Command Create(CreateRequest) -> ContactResponse, key new;
@@ -18,25 +18,31 @@ endpoints! { contact:
     reads Handler Birthdays(BirthdaysRequest) -> BirthdaysResponse;
     reads Handler Export(ExportRequest)       -> ExportResponse;
     Handler Import(ImportRequest) -> ImportResponse;
+    replaces(ImportRequest) body(IMPORT_BYTES_MAX + 1024) Handler ImportV2(ImportV2Request) -> ImportV2Response;
 
     internal Gather Born(BornRequest) -> BornResponse, page(birthdays: Birthday, 1000..1000);
 }
 
-/// Most contacts in one Import or Export.
+/// The most contacts in one part of an export.
 pub const BATCH_MAX: usize = 250;
+/// The most cards or rows in a file to import.
+pub const IMPORT_MAX: usize = 50_000;
+/// The largest file to import, in bytes of UTF-8. The binary codec decodes no request of more than 16 MiB.
+pub const IMPORT_BYTES_MAX: usize = 15 << 20;
+pub(crate) const NOTE_BYTES_MAX: usize = 16 << 10;
 
 pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("contact_not_found");
-/// All fields together are over 128 KiB.
+/// The contact's fields hold more than 128 KiB in total.
 pub const TOO_LARGE: Reason = Reason::too_large("contact_too_large");
-/// The content cannot be read, or a contact in it breaks a rule; none was made.
+/// The file cannot be imported, and no contact was created.
 pub const BAD_IMPORT: Reason = Reason::bad_request("bad_import");
 
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "missing id");
 const NAME: Bound = Bound::bytes(1, 512).missing(MISSING_NAME, "contact name is required");
 const TEXT: Bound = Bound::bytes(0, 1024);
-const NOTE: Bound = Bound::bytes(0, 16 << 10);
+const NOTE: Bound = Bound::bytes(0, NOTE_BYTES_MAX);
 const ENTRIES: Bound = Bound::items(0, 100);
 const DAYS: Bound = Bound::range(0, 366);
 
@@ -44,10 +50,10 @@ const DAYS: Bound = Bound::range(0, 366);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Phone {
-    /// such as `home`
+    /// The kind of number, such as `home`.
     #[schemars(transform = TEXT.on())]
     pub label: String,
-    /// the number
+    /// The phone number.
     #[schemars(transform = TEXT.on())]
     pub number: String,
 }
@@ -56,10 +62,10 @@ pub struct Phone {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Email {
-    /// such as `work`
+    /// The kind of address, such as `work`.
     #[schemars(transform = TEXT.on())]
     pub label: String,
-    /// the address
+    /// The address.
     #[schemars(transform = TEXT.on())]
     pub address: String,
 }
@@ -68,10 +74,10 @@ pub struct Email {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Link {
-    /// such as `blog`
+    /// The kind of page, such as `blog`.
     #[schemars(transform = TEXT.on())]
     pub label: String,
-    /// its URL
+    /// The URL of the page.
     #[schemars(transform = TEXT.on())]
     pub url: String,
 }
@@ -80,173 +86,173 @@ pub struct Link {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Address {
-    /// such as `office`
+    /// The kind of address, such as `office`.
     #[schemars(transform = TEXT.on())]
     pub label: String,
-    /// the address
+    /// The address.
     #[schemars(transform = TEXT.on())]
     pub location: String,
 }
 
-/// A name on a social network.
+/// An account on a social network.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SocialMedia {
-    /// the network
+    /// The name of the network.
     #[schemars(transform = TEXT.on())]
     pub label: String,
-    /// the name there
+    /// The user name on that network.
     #[schemars(transform = TEXT.on())]
     pub username: String,
 }
 
-/// Somebody in the address book.
+/// A contact in the address book.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ContactInfo {
-    /// contact id
+    /// The id of the contact.
     pub id: String,
-    /// full name
+    /// The full name.
     pub name: String,
-    /// phone numbers
+    /// The phone numbers.
     pub phones: Vec<Phone>,
-    /// email addresses
+    /// The email addresses.
     pub emails: Vec<Email>,
-    /// web pages
+    /// The web pages.
     pub links: Vec<Link>,
-    /// any text; Birthdays understands `1995-01-31`, `19950131` and `--01-31`
+    /// The birthday as free text. `Birthdays` understands `1995-01-31`, `19950131` and `--01-31`.
     pub birthday: String,
-    /// postal addresses
+    /// The postal addresses.
     pub addresses: Vec<Address>,
-    /// names on social networks
+    /// The accounts on social networks.
     pub social_medias: Vec<SocialMedia>,
-    /// anything else
+    /// Free text about the contact.
     pub note: String,
-    /// words to list it by
+    /// The tags, by which `List` can filter.
     pub tags: Vec<String>,
-    /// when it was made
+    /// When the contact was created.
     pub created_at: Rfc3339,
-    /// when it last changed
+    /// When the contact last changed.
     pub updated_at: Rfc3339,
-    /// 1 at first, one more with each update
+    /// The version, which starts at 1 and rises by one with each update.
     pub version: i64,
 }
 
-/// The contact as it is now.
+/// The current state of a contact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ContactResponse {
-    /// the contact
+    /// The contact.
     pub contact: ContactInfo,
 }
 
-/// Add a contact.
+/// Creates a contact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// full name; spaces around it are dropped
+    /// The full name. Spaces around it are removed.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// phone numbers
+    /// The phone numbers.
     #[schemars(transform = ENTRIES.on())]
     pub phones: Vec<Phone>,
-    /// email addresses
+    /// The email addresses.
     #[schemars(transform = ENTRIES.on())]
     pub emails: Vec<Email>,
-    /// web pages
+    /// The web pages.
     #[schemars(transform = ENTRIES.on())]
     pub links: Vec<Link>,
-    /// any text; Birthdays understands `1995-01-31`, `19950131` and `--01-31`
+    /// The birthday as free text. `Birthdays` understands `1995-01-31`, `19950131` and `--01-31`.
     #[schemars(transform = TEXT.on())]
     pub birthday: String,
-    /// postal addresses
+    /// The postal addresses.
     #[schemars(transform = ENTRIES.on())]
     pub addresses: Vec<Address>,
-    /// names on social networks
+    /// The accounts on social networks.
     #[schemars(transform = ENTRIES.on())]
     pub social_medias: Vec<SocialMedia>,
-    /// anything else
+    /// Free text about the contact.
     #[schemars(transform = NOTE.on())]
     pub note: String,
-    /// words to list it by
+    /// The tags, by which `List` can filter.
     #[schemars(transform = TAGS.on())]
     pub tags: Vec<String>,
 }
 
-/// Read a contact.
+/// Reads a contact.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// contact id
+    /// The id of the contact.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Replace a contact, or some of its fields.
+/// Replaces a contact, or some of its fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// contact id
+    /// The id of the contact.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// full name; needed unless `fields` leaves it out
+    /// The full name. It is required unless `fields` leaves it out.
     #[schemars(transform = Bound::bytes(0, 512).on())]
     pub name: String,
-    /// phone numbers
+    /// The phone numbers.
     #[schemars(transform = ENTRIES.on())]
     pub phones: Vec<Phone>,
-    /// email addresses
+    /// The email addresses.
     #[schemars(transform = ENTRIES.on())]
     pub emails: Vec<Email>,
-    /// web pages
+    /// The web pages.
     #[schemars(transform = ENTRIES.on())]
     pub links: Vec<Link>,
-    /// any text; Birthdays understands `1995-01-31`, `19950131` and `--01-31`
+    /// The birthday as free text. `Birthdays` understands `1995-01-31`, `19950131` and `--01-31`.
     #[schemars(transform = TEXT.on())]
     pub birthday: String,
-    /// postal addresses
+    /// The postal addresses.
     #[schemars(transform = ENTRIES.on())]
     pub addresses: Vec<Address>,
-    /// names on social networks
+    /// The accounts on social networks.
     #[schemars(transform = ENTRIES.on())]
     pub social_medias: Vec<SocialMedia>,
-    /// anything else
+    /// Free text about the contact.
     #[schemars(transform = NOTE.on())]
     pub note: String,
-    /// words to list it by
+    /// The tags, by which `List` can filter.
     #[schemars(transform = TAGS.on())]
     pub tags: Vec<String>,
-    /// set only the fields of these names; empty = all
+    /// The names of the fields to set. If it is empty, all fields are replaced.
     #[schemars(transform = FIELDS.on())]
     pub fields: Vec<String>,
-    /// only if the contact still has this version; 0 = whatever it has
+    /// The version that the contact must have for the update to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Delete a contact. No error if there is none.
+/// Deletes a contact. Deleting one that does not exist succeeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// contact id
+    /// The id of the contact.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The contact no longer exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// List contacts, oldest first.
+/// Lists contacts, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// contacts to leave out; further on, use the cursor
+    /// The number of contacts to skip. To go further than 10,000, use `cursor`.
     #[schemars(transform = Bound::range(0, 10_000).on())]
     pub offset: u32,
-    /// most contacts on a page; 0 = 30
+    /// The most contacts to return. 0 means 30.
     pub limit: u32,
-    /// from the page before; empty = from the start
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
-    /// only contacts with this tag
+    /// If set, only contacts with this tag are listed.
     #[schemars(transform = ANY_TAG.on())]
     pub tag: String,
 }
@@ -254,62 +260,62 @@ pub struct ListRequest {
 /// A page of contacts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the contacts
+    /// The contacts.
     pub contacts: Vec<ContactInfo>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Find contacts by the beginning of their names, email addresses or phone numbers.
+/// Finds contacts by the start of a name, an email address or a phone number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SearchRequest {
-    /// words that must all fit, or one phone number; capitals do not count
+    /// Words that must all match, or one phone number in national or international form. Case and accents are ignored.
     #[schemars(transform = Bound::bytes(1, 256).on())]
     pub query: String,
-    /// most contacts on a page; 0 = 30
+    /// The most contacts to return. 0 means 30.
     pub limit: u32,
-    /// from the page before; empty = from the start
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// A page of what was found.
+/// A page of matching contacts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchResponse {
-    /// oldest first; there may be none on a page that is not the last
+    /// The matching contacts, oldest first. A page can be empty although more pages follow.
     pub contacts: Vec<ContactInfo>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Tell whose birthday is near, by the calendar of UTC.
+/// Lists upcoming birthdays. Days are counted in UTC.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BirthdaysRequest {
-    /// how far to look ahead; 0 = today only
+    /// How many days to look ahead. 0 means today only.
     #[schemars(transform = DAYS.on())]
     pub days: u32,
 }
 
-/// A birthday to come.
+/// An upcoming birthday.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Birthday {
-    /// contact id
+    /// The id of the contact.
     pub id: String,
-    /// whose it is
+    /// The name of the contact.
     pub name: String,
-    /// 0 = today; 29 February is kept on the 28th in other years
+    /// The number of days until the birthday, where 0 is today. In common years, 29 February counts as the 28th.
     pub in_days: u32,
 }
 
-/// The birthdays.
+/// The upcoming birthdays.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BirthdaysResponse {
-    /// the nearest 1,000, soonest first
+    /// Up to 1,000 birthdays, soonest first.
     pub birthdays: Vec<Birthday>,
 }
 
-/// How contacts are written as text.
+/// A file format for contacts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Format {
@@ -318,13 +324,13 @@ pub enum Format {
     Csv,
 }
 
-/// Write contacts as vCard 4.0 or CSV, up to 250 at a time.
+/// Exports contacts as vCard 4.0 or CSV, in parts of up to 250.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ExportRequest {
-    /// in CSV a cell holds a list as lines of `label: value`
+    /// The format of the file. In CSV, a list is one cell with a line `label: value` for each entry.
     pub format: Format,
-    /// from the part before; empty = from the start
+    /// The cursor of the previous part. Leave it empty for the first part.
     #[schemars(transform = Bound::bytes(0, CURSOR_BYTES_MAX).on())]
     pub cursor: String,
 }
@@ -332,52 +338,117 @@ pub struct ExportRequest {
 /// A part of the address book.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ExportResponse {
-    /// a whole file
+    /// The text of a complete file.
     pub content: String,
-    /// for the next part; empty = this was the last
+    /// The cursor for the next part. It is empty in the last part.
     pub cursor: String,
 }
 
-/// Add up to 250 contacts from vCard (3.0, 4.0) or CSV.
+/// Imports contacts from a vCard or CSV file of up to 1 MB.
 ///
-/// All are checked before any is made. If the cluster fails meanwhile, call again under the same request id: none is made twice.
+/// All contacts are checked before any is created. If the call fails, repeat it with the same request id: no contact is
+/// created twice. `ImportV2Request` takes larger files, and reports the values that it leaves out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ImportRequest {
-    /// CSV has the columns of Export, in any order; only `name` is needed
+    /// The format of the file. A CSV file is also recognised when this is `vcard`, the default.
     pub format: Format,
-    /// the file
+    /// The text of the file.
     #[schemars(transform = Bound::bytes(1, 1_000_000).on())]
     pub content: String,
 }
 
-/// The new contacts.
+/// The contacts that were created.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ImportResponse {
-    /// in the order of the file
+    /// The ids of the new contacts, in the order of the file.
     pub ids: Vec<String>,
 }
 
-/// List birthdays within some days of a moment.
+/// Which number comes first in a date such as `4/2/1988`: `day_first`, `month_first`, or `detect`.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DateOrder {
+    #[default]
+    Detect,
+    DayFirst,
+    MonthFirst,
+}
+
+api_types! {
+    /// Imports an address book of up to 50,000 contacts from a vCard or CSV file.
+    ///
+    /// It reads vCard 2.1, 3.0 and 4.0, and CSV from Google, Outlook, a spreadsheet or `Export`. A card or row that
+    /// cannot be imported is skipped and listed in the response. A value that has no field, such as a company, is kept
+    /// in the note. Photos are not stored. If the call fails or times out, repeat it with the same request id: no
+    /// contact is created twice.
+    pub struct ImportV2Request {
+        /// The format of the file. If it is left out, it is detected.
+        pub format: Option<Format>,
+        /// The text of the file.
+        #[schemars(transform = Bound::bytes(1, IMPORT_BYTES_MAX).on())]
+        pub content: String,
+        /// How to read birthdays such as `4/2/1988`. By default the file's other dates decide, and if they do not, the
+        /// birthday is kept as text.
+        pub date_order: DateOrder,
+        /// Whether to refuse the whole file if a card or row would be skipped.
+        pub all_or_nothing: bool,
+    }
+
+    /// The contacts that were created, and what was left out or changed.
+    pub struct ImportV2Response {
+        /// The ids of the new contacts, in the order of the file.
+        pub ids: Vec<String>,
+        /// The cards or rows that were not imported.
+        pub skipped: Vec<SkippedContact>,
+        /// The values of imported contacts that were moved to the note, left out or not understood.
+        pub warnings: Vec<ImportWarning>,
+    }
+
+    /// A card or row that was not imported.
+    pub struct SkippedContact {
+        /// Its position among the cards or rows of the file, counted from 1.
+        pub number: u32,
+        /// The line of the file on which it starts.
+        pub line: u32,
+        /// Why it was not imported.
+        pub reason: String,
+    }
+
+    /// What happened to the values of one property or column.
+    pub struct ImportWarning {
+        /// The vCard property or CSV heading. It is `name`, `birthday` or `row` for a warning about one of those.
+        pub property: String,
+        /// What happened, and why.
+        pub message: String,
+        /// The number of cards or rows to which it happened.
+        pub count: u32,
+        /// The line on which the first of them starts.
+        pub line: u32,
+    }
+}
+
+/// Lists the birthdays within some days of a given time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BornRequest {
-    /// the moment
+    /// The time from which days are counted.
     pub now: Rfc3339,
-    /// how far to look ahead
+    /// How many days to look ahead.
     #[schemars(transform = DAYS.on())]
     pub days: u32,
-    /// most on a page
+    /// The most birthdays to return.
     pub limit: u32,
-    /// from the page before
+    /// The cursor of the previous page.
     pub cursor: String,
 }
 
 /// A page of birthdays.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BornResponse {
-    /// in no useful order
+    /// The birthdays, in no particular order.
     pub birthdays: Vec<Birthday>,
-    /// for the next page
+    /// The cursor for the next page.
     pub cursor: String,
 }

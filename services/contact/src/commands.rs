@@ -1,11 +1,11 @@
-//! A contact is one row.
+//! The commands and queries on a single contact, which is stored as one row, and the list of contacts.
 
 use super::api::*;
 use sdk::prelude::*;
 use service_support_common::records::{Dated, next_version, this_second, unknown_field};
 
 const BYTES_MAX: usize = 128 << 10;
-/// All that a caller sets.
+/// The fields that a caller can set.
 pub const FIELDS: [&str; 9] =
     ["name", "phones", "emails", "links", "birthday", "addresses", "social_medias", "note", "tags"];
 
@@ -29,7 +29,7 @@ fn check(contact: &ContactInfo) -> Result<()> {
     Ok(())
 }
 
-/// The contact that a request would make, without id and times.
+/// Checks a request and returns the contact that it would create, without an id or times.
 pub fn draft(req: CreateRequest) -> Result<ContactInfo> {
     let CreateRequest { name, phones, emails, links, birthday, addresses, social_medias, note, tags } = req;
     let (name, rest) = (name.trim().into(), ContactInfo::default());

@@ -1,7 +1,7 @@
 //! The definition of the `contact` service: its rows, endpoints, errors and examples.
 
 use super::api::*;
-use super::{commands, files, search};
+use super::{commands, export, import, search};
 use sdk::Service;
 
 /// What `commons services` lists as `contact`.
@@ -16,14 +16,16 @@ pub fn service() -> Service {
         .gather(commands::list())
         .gather(search::by_words())
         .handler(search::birthdays)
-        .handler(files::export)
-        .handler(files::import)
+        .handler(export::export)
+        .handler(import::import)
+        .handler(import::import_v2)
         .gather(search::by_birthday())
         .refuses::<CreateRequest>(&[MISSING_NAME, TOO_LARGE])
         .refuses::<ReadRequest>(&[MISSING_ID, NOT_FOUND])
         .refuses::<UpdateRequest>(&[MISSING_ID, NOT_FOUND, STALE_VERSION, UNKNOWN_FIELD, MISSING_NAME, TOO_LARGE])
         .refuses::<DeleteRequest>(&[MISSING_ID])
-        .refuses::<ImportRequest>(&[BAD_IMPORT]);
+        .refuses::<ImportRequest>(&[BAD_IMPORT])
+        .refuses::<ImportV2Request>(&[BAD_IMPORT]);
     examples(service)
 }
 
@@ -39,9 +41,9 @@ fn examples(service: Service) -> Service {
             CreateRequest { name: name(), phones: phones(), ..Default::default() },
             ContactResponse { contact: first() },
         )
-        .example("Read it", ReadRequest { id: id() }, ContactResponse { contact: first() })
+        .example("Read a contact", ReadRequest { id: id() }, ContactResponse { contact: first() })
         .example(
-            "All as vCards",
+            "Export the contacts as vCards",
             ExportRequest::default(),
             ExportResponse { content: card.into(), cursor: String::new() },
         )
@@ -50,21 +52,32 @@ fn examples(service: Service) -> Service {
             UpdateRequest { id: id(), birthday: joe().birthday, fields: vec!["birthday".into()], ..Default::default() },
             ContactResponse { contact: joe() },
         )
-        .example("List all", ListRequest::default(), ListResponse { contacts: vec![joe()], cursor: String::new() })
         .example(
-            "Search as somebody types",
+            "List the contacts",
+            ListRequest::default(),
+            ListResponse { contacts: vec![joe()], cursor: String::new() },
+        )
+        .example(
+            "Search by the start of a name",
             SearchRequest { query: "blo".into(), ..Default::default() },
             SearchResponse { contacts: vec![joe()], cursor: String::new() },
         )
         .example(
-            "Birthdays of the coming week",
+            "List the birthdays of the coming week",
             BirthdaysRequest { days: 7 },
             BirthdaysResponse { birthdays: vec![Birthday { id: id(), name: name(), in_days: 2 }] },
         )
-        .example("Delete it", DeleteRequest { id: id() }, DeleteResponse {})
+        .example("Delete a contact", DeleteRequest { id: id() }, DeleteResponse {})
         .example(
             "Add contacts from a spreadsheet",
             ImportRequest { format: Format::Csv, content: "name,emails\nAnn,work: ann@example.com".into() },
             ImportResponse { ids: vec!["bd4ed4a5-58f3-47c9-8364-31c9d4d29a0d".into()] },
+        )
+        .example(
+            "Import a file and see which rows were skipped",
+            ImportV2Request::default().content("First Name;Last Name;City\nBen;Okafor;Leeds\n;;York".into()),
+            ImportV2Response::default()
+                .ids(vec!["67800bb0-815b-4a6a-8d60-f1643fa991e4".into()])
+                .skipped(vec![SkippedContact { number: 2, line: 3, reason: "contact name is required".into() }]),
         )
 }

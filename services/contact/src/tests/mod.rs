@@ -1,3 +1,5 @@
+mod import;
+
 use super::*;
 use proptest::prelude::*;
 use sdk::{Result, Sandbox, Time};
@@ -73,7 +75,7 @@ fn contacts_are_listed_as_they_were_made() {
 }
 
 #[test]
-fn a_search_fits_beginnings() {
+fn a_search_matches_the_start_of_words_and_numbers() {
     let on = Sandbox::new(service());
     import(&on, Format::Csv, "Name,phones,emails\nÄnne Meier-Lutz,+49 (30) 1234,AM@x.org").unwrap();
     let finds = |query: &str| {
@@ -81,6 +83,58 @@ fn a_search_fits_beginnings() {
     };
     assert_eq!(["än", "LUTZ änne", "meier-l", "am@x", "+49 301"].map(finds), [true; 5]);
     assert_eq!(["nne", "änne x", "1234", "x49", "+"].map(finds), [false; 5]);
+}
+
+#[test]
+fn a_search_ignores_accents_and_finds_names_without_spaces() {
+    for (name, query, is_found) in [
+        ("Inès Bélanger", "belanger", true),
+        ("Soren Weiss", "Søren weiß", true),
+        ("Jose\u{301} O’Brien", "josé o'b", true),
+        ("Pat O'Brien", "obrien", true),
+        ("山田太郎", "太郎", true),
+        ("Inès Bélanger", "langer", false),
+    ] {
+        let on = Sandbox::new(service());
+        create(&on, named(name));
+        let found = on.call(SearchRequest { query: query.into(), ..Default::default() }).unwrap().contacts;
+        assert_eq!(found.len(), usize::from(is_found), "{query}");
+    }
+}
+
+#[test]
+fn national_and_international_numbers_match() {
+    for (stored, query, is_match) in [
+        ("+49 30 5550 1234", "030 5550 1234", true),
+        ("+49 30 5550 1234", "0049 30 55", true),
+        ("030 5550 1234", "+49 30 5550", true),
+        ("+44 (0)20 7946 0018", "+44 20 7946", true),
+        ("+353 1 555 0123", "01 555", true),
+        ("+39 06 5550 123", "06 5550", true),
+        ("+1 202 555 0100", "(202) 555", true),
+        ("+1 202 555 0100", "555-0100", true),
+        ("(202) 555-0100", "1-202-555", true),
+        ("+7 495 555 01 23", "8 495 555", true),
+        ("+49 30 5550 1234", "+43 30 5550 1234", false),
+        ("+1 202 555 0100", "030 5550 1234", false),
+        ("030 5550 1234", "+49", false),
+        ("+49 30 5550 1234", "0", false),
+    ] {
+        assert_eq!(phone::matches(stored, query), is_match, "{stored} {query}");
+    }
+}
+
+#[test]
+fn an_exported_birthday_is_valid_in_vcard_4() {
+    for (birthday, line) in [
+        ("1995-01-31", "BDAY:19950131"),
+        ("--02-29", "BDAY:--0229"),
+        ("1979-06-21T00:00:00Z", "BDAY:19790621"),
+        ("in spring, I think", "BDAY;VALUE=text:in spring\\, I think"),
+    ] {
+        let card = vcard::write(&ContactInfo { birthday: birthday.into(), ..Default::default() });
+        assert_eq!(card.lines().nth(2), Some(line));
+    }
 }
 
 #[test]
@@ -101,20 +155,20 @@ fn a_card_of_another_program_is_read() {
         ADR;LABEL=\"a:b;c\";TYPE=work:;;1 Main St\\, B;Town;;12345;\nCATEGORIES:a,b\nEND:VCARD\n";
     let ann = import(&Sandbox::new(service()), Format::Vcard, card).unwrap();
     assert_eq!((ann.name.as_str(), ann.tags.concat().as_str()), ("Ann Lee", "ab"));
-    assert_eq!(files::values(&ann, "phones"), [("CELL,pref", "+1-555")]);
-    assert_eq!(files::values(&ann, "addresses"), [("work", "1 Main St, B, Town, 12345")]);
+    assert_eq!(fields::values(&ann, "phones"), [("CELL,pref", "+1-555")]);
+    assert_eq!(fields::values(&ann, "addresses"), [("work", "1 Main St, B, Town, 12345")]);
 }
 
 #[test]
-fn one_bad_contact_and_none_is_imported() {
+fn the_released_import_refuses_a_file_with_one_bad_contact() {
     let on = Sandbox::new(service());
-    for bad in ["FN:b", "b", "BEGIN:VCARD", "BEGIN:VCARD\nEND:VCARD", "BEGIN:VCARD\nVERSION:2.1\nFN:b\nEND:VCARD"] {
+    for bad in ["FN:b", "b", "BEGIN:VCARD", "BEGIN:VCARD\nEND:VCARD"] {
         refused(import(&on, Format::Vcard, &format!("BEGIN:VCARD\nFN:a\nEND:VCARD\n{bad}")), BAD_IMPORT);
     }
-    for bad in ["b,c", "\"b", " ", &"b".repeat(513), &"b\n".repeat(BATCH_MAX)] {
+    for bad in ["b,c", "\"b", &"b".repeat(513), &"b\n".repeat(IMPORT_MAX)] {
         refused(import(&on, Format::Csv, &format!("name\na\n{bad}")), BAD_IMPORT);
     }
-    refused(import(&on, Format::Csv, "name,age\na,1"), BAD_IMPORT);
+    refused(import(&on, Format::Csv, "size,age\na,1"), BAD_IMPORT);
     assert_eq!(on.row_count(), 0);
 }
 
@@ -132,13 +186,19 @@ proptest! {
     ) {
         let mut request = named("a");
         for (field, label, value) in entries {
-            files::add(&mut request, commands::FIELDS[field], label, value);
+            // A tag holds at most 64 bytes.
+            let value = if field == 8 { &value[..value.floor_char_boundary(64)] } else { &value };
+            // An import removes the spaces around a value, and leaves out blank values.
+            if !value.trim().is_empty() {
+                fields::add(&mut request, commands::FIELDS[field], label.trim().into(), value.trim().into());
+            }
         }
         let contact = commands::draft(request.clone()).unwrap();
         let card = vcard::write(&contact);
         prop_assert!(card.lines().all(|line| line.len() <= 75));
-        prop_assert_eq!(vcard::read(&card), Ok(vec![request.clone()]));
-        prop_assert_eq!(csv::read(&csv::write(&[contact])), Ok(vec![request]));
+        let read = |content| crate::import::read(&ImportV2Request::default().content(content)).unwrap().into_parts().0;
+        prop_assert_eq!(read(card), vec![request.clone()]);
+        prop_assert_eq!(read(csv::write(&[contact])), vec![request]);
     }
 }
 
