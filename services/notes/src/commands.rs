@@ -5,6 +5,7 @@ use sdk::prelude::*;
 use sdk::public::{Route, Served};
 use service_support_common::changes::{self, Event, Followed};
 use service_support_common::records::{Dated, next_version, unknown_field};
+use service_support_text::fold;
 use sha2::{Digest, Sha256};
 
 const REVISIONS_KEPT: i64 = 10;
@@ -103,8 +104,8 @@ pub fn list() -> Listing<ListRequest, Dated<Note>> {
 
 fn is_wanted(note: &Note, req: &ListRequest) -> bool {
     let has_words = || {
-        let all = format!("{} {}", note.title, note.text).to_lowercase();
-        req.query.to_lowercase().split_whitespace().all(|word| all.contains(word))
+        let all = fold(&format!("{} {}", note.title, note.text));
+        fold(&req.query).split_whitespace().all(|word| all.contains(word))
     };
     note.archived == req.archived
         && (note.pinned || !req.pinned)

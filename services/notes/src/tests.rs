@@ -81,6 +81,14 @@ fn notes_are_listed_as_they_were_made_and_filtered() {
 }
 
 #[test]
+fn a_search_ignores_accents_width_and_unicode_form() {
+    let on = Sandbox::new(service());
+    create(&on, "Crème brûlée", "Ma\u{308}rz in der Hauptstraße, Ｔｏｋｙｏ").unwrap();
+    let count = |query: &str| on.call(ListRequest { query: query.into(), ..Default::default() }).unwrap().notes.len();
+    assert_eq!(["creme BRULEE", "März", "hauptstrasse", "tokyo", "cremes"].map(count), [1, 1, 1, 1, 0]);
+}
+
+#[test]
 fn only_the_newest_link_shows_a_note() {
     let on = Sandbox::new(service());
     let id = create(&on, "a", "b").unwrap().id;
