@@ -7,6 +7,8 @@ mod api;
 #[cfg(feature = "implementation")]
 mod commands;
 #[cfg(feature = "implementation")]
+mod html;
+#[cfg(feature = "implementation")]
 mod preview;
 #[cfg(feature = "implementation")]
 mod service;

@@ -1,7 +1,7 @@
 //! What a link leads to, as the page itself says: OpenGraph (https://ogp.me) or Twitter's cards.
 
 use super::api::*;
-use html5gum::{Token, Tokenizer};
+use super::html::{decode, meta_elements};
 use sdk::fetch::Fetch;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
@@ -9,7 +9,8 @@ use std::time::Duration;
 
 /// What a page said is taken for true so long; it is asked once meanwhile, whoever links to it.
 const HOUR: Duration = Duration::from_secs(3600);
-const PAGE_BYTES_MAX: usize = 512 << 10;
+/// A fetch returns a whole body or nothing, so a larger page gets no preview.
+const PAGE_BYTES_MAX: usize = 8 << 20;
 const VALUE_BYTES_MAX: usize = 1024;
 /// A page's address is the name of its entity.
 const LINK_BYTES_MAX: usize = 1024;
@@ -30,7 +31,7 @@ const TAGS: &[(&str, &[&str])] = &[
 /// The first word that is a link.
 pub fn link(text: &str) -> Option<String> {
     let is_link = |word: &&str| word.starts_with("http://") || word.starts_with("https://");
-    text.split(' ').find(is_link).filter(|url| url.len() <= LINK_BYTES_MAX).map(str::to_string)
+    text.split_whitespace().find(is_link).filter(|url| url.len() <= LINK_BYTES_MAX).map(str::to_string)
 }
 
 pub async fn preview(job: Job, req: PreviewRequest) -> Result<()> {
@@ -42,18 +43,21 @@ pub async fn preview(job: Job, req: PreviewRequest) -> Result<()> {
 async fn describe(job: &Job, req: PreviewRequest) -> Result<()> {
     let PreviewRequest { channel, seq, url } = req;
     let known = job.call(CardRequest { url: url.clone() }).await?;
-    let metadata = if known.known { known.metadata } else { look(job, url).await? };
+    let metadata = if known.known { known.metadata } else { fetch_metadata(job, url).await? };
     if !metadata.is_empty() {
         job.call(DescribeRequest { channel, seq, metadata }).await?;
     }
     Ok(())
 }
 
-async fn look(job: &Job, url: String) -> Result<BTreeMap<String, String>> {
+async fn fetch_metadata(job: &Job, url: String) -> Result<BTreeMap<String, String>> {
     let fetch = Fetch { timeout: Duration::from_secs(5), max_body: PAGE_BYTES_MAX, ..Fetch::get(url.clone()) };
     // A page that cannot be read has nothing to say: the message is fine without.
     let page = job.fetch(fetch).await.ok().filter(|page| page.status == 200);
-    let mut metadata = page.map(|page| tags(&page.body)).unwrap_or_default();
+    let mut metadata = match page {
+        Some(page) => job.compute(move || tags(&page.body, page.header("content-type").unwrap_or_default())).await?,
+        None => BTreeMap::new(),
+    };
     let whole = ["type", "image", "title", "url"].iter().all(|tag| metadata.contains_key(*tag));
     match whole {
         true => drop(metadata.insert("created".into(), job.here().now().to_string())),
@@ -63,29 +67,23 @@ async fn look(job: &Job, url: String) -> Result<BTreeMap<String, String>> {
     Ok(metadata)
 }
 
-/// What the page's `meta` elements say, under our names.
-pub fn tags(page: &[u8]) -> BTreeMap<String, String> {
-    let mut said = BTreeMap::new();
-    for Ok(token) in Tokenizer::new(page) {
-        let Token::StartTag(tag) = token else { continue };
-        if tag.name.as_slice() != b"meta" {
-            continue;
-        }
-        let attribute = |name: &str| {
-            let found = tag.attributes.iter().find(|(key, _)| key.as_slice() == name.as_bytes());
-            found.map(|(_, value)| String::from_utf8_lossy(&value.value).into_owned())
-        };
-        if let (Some(name), Some(content)) = (attribute("property").or_else(|| attribute("name")), attribute("content"))
+/// Returns the page's preview metadata under the keys of [`TAGS`].
+pub fn tags(body: &[u8], content_type: &str) -> BTreeMap<String, String> {
+    let mut found_tags = BTreeMap::new();
+    for mut element in meta_elements(decode(body, content_type).as_bytes()) {
+        let name = element.remove("property").or_else(|| element.remove("name"));
+        if let (Some(name), Some(content)) = (name, element.remove("content"))
+            && TAGS.iter().any(|(_, names)| names.contains(&name.as_str()))
         {
-            said.entry(name).or_insert(content);
+            found_tags.entry(name).or_insert(content);
         }
     }
     let mut metadata = BTreeMap::new();
-    for (ours, theirs) in TAGS {
-        let found = theirs.iter().find_map(|name| said.get(*name)).map(|value| value.trim());
+    for (key, names) in TAGS {
+        let found = names.iter().find_map(|name| found_tags.get(*name)).map(|value| value.trim());
         if let Some(value) = found.filter(|value| !value.is_empty()) {
             let end = value.floor_char_boundary(VALUE_BYTES_MAX);
-            metadata.insert(ours.to_string(), value[..end].to_string());
+            metadata.insert(key.to_string(), value[..end].to_string());
         }
     }
     metadata

@@ -128,8 +128,45 @@ fn a_page_with_nothing_to_say_leaves_the_message_as_it_is() {
     let stream = channels();
     send(&stream, "a", "http://nobody.example").unwrap();
     assert!(read(&stream, "a", 0)[0].metadata.is_empty());
-    assert!(tags(b"\xff<meta property=og:title>").is_empty());
+    assert!(tags(b"\xff<meta property=og:title>", "").is_empty());
     assert_eq!(link("no link, httpx://a"), None);
+}
+
+#[test]
+fn a_page_is_decoded_in_its_own_character_set() {
+    use encoding_rs::{SHIFT_JIS, UTF_8, WINDOWS_1251, WINDOWS_1252};
+    let http_equiv = "<meta http-equiv=Content-Type content='text/html; charset=windows-1251'>";
+    for (encoding, content_type, head, title) in [
+        (WINDOWS_1252, "text/html; charset=\"ISO-8859-1\"", "<meta charset=utf-8>", "Café"),
+        (SHIFT_JIS, "text/html", "<meta charset=Shift_JIS>", "東京の天気"),
+        (WINDOWS_1251, "", http_equiv, "Мир"),
+        (WINDOWS_1251, "", "", "Новости и погода на сегодня"),
+        (UTF_8, "text/html; charset=latin1", "\u{feff}", "Café"),
+        (UTF_8, "", "<meta charset=utf-16>", "Café"),
+    ] {
+        let page = format!("{head}<meta property=og:title content='{title} &euro;'>");
+        assert_eq!(tags(&encoding.encode(&page).0, content_type)["title"], format!("{title} €"));
+    }
+}
+
+#[test]
+fn markup_that_is_not_part_of_the_page_is_ignored() {
+    for element in ["script", "style", "textarea", "template"] {
+        let page = format!("<{element}>'<meta property=og:title content=wrong>'</{element}>{PAGE}");
+        assert_eq!(tags(page.as_bytes(), "")["title"], "A & B", "{element}");
+    }
+}
+
+#[test]
+fn a_large_page_gets_a_preview() {
+    let stream = channels();
+    stream.answer_fetches(|fetch| {
+        let body = format!("<script>{}</script>{PAGE}", "a".repeat(600 << 10)).into_bytes();
+        assert!(body.len() <= fetch.max_body);
+        Ok(Fetched { status: 200, body, ..Default::default() })
+    });
+    send(&stream, "a", "Look:\nhttps://a.example/1\nat this").unwrap();
+    assert_eq!(read(&stream, "a", 0)[0].metadata["title"], "A & B");
 }
 
 #[test]
