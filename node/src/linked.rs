@@ -10,7 +10,7 @@ static OWN: OnceLock<Vec<Service>> = OnceLock::new();
 /// Before anything asks for [`services`].
 pub fn add(own: Vec<Service>) -> Result<(), String> {
     let mut names: Vec<_> =
-        services::all().iter().map(Service::name).chain([actors::outcome::SERVICE, crate::accounts::SERVICE]).collect();
+        services::all().iter().map(Service::name).chain([actors::system::SERVICE, crate::accounts::SERVICE]).collect();
     for name in own.iter().map(Service::name) {
         if names.contains(&name) {
             return Err(format!("this program has two services named {name:?}: they would share their rows"));

@@ -1,7 +1,7 @@
 //! Runs a node inside your own process, without the command line.
 
 pub use node_server::error::StartError;
-pub use node_server::start::Mode;
+pub use node_server::start::{Mode, Options};
 
 use crate::ingress::IngressState;
 use crate::ingress::shutdown::Stop;
@@ -61,8 +61,18 @@ pub async fn run(
     stop: Stop,
     ready: impl FnOnce(&IngressState) + Send + 'static,
 ) -> Result<(), StartError> {
+    run_with(start, Options::default(), stop, ready).await
+}
+
+/// Like [`run`], with optional settings.
+pub async fn run_with(
+    start: Start,
+    options: Options,
+    stop: Stop,
+    ready: impl FnOnce(&IngressState) + Send + 'static,
+) -> Result<(), StartError> {
     let services = linked::services_with_mail(start.mail.clone());
-    node_server::start::run(config(start), services, stop, Box::new(ready)).await
+    node_server::start::run_with(config(start), options, services, stop, Box::new(ready)).await
 }
 
 /// The address at which other nodes reach this one.

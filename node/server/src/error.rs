@@ -7,14 +7,14 @@ use cluster::gossip;
 use cluster::trust::file as secrets;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use storage::folder::FolderError;
+use storage::data_dir::DataDirError;
 use wire::ids::NodeId;
 
 /// Why the node did not start or did not stop well. Each sentence says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     #[error("{0}")]
-    Folder(#[from] FolderError),
+    Folder(#[from] DataDirError),
     #[error("{0}")]
     State(#[from] storage::state::rocks::OpenError),
     #[error("the log's folder {}: {error}", folder.display())]

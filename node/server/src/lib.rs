@@ -11,6 +11,7 @@
 //! |---|---|
 //! | [`start`] | the stages of running a node, and its configuration |
 //! | [`ingress`] | the HTTP and RPC listeners, and the checks that every call passes |
+//! | [`hint`], [`upload`] | advice that is added to errors; uploaded files as field values |
 //! | `system` | the dispatcher of the operator's service `_` |
 //! | [`telemetry`] | metrics, traces and log lines |
 //! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
@@ -34,6 +35,7 @@ pub mod bootstrap;
 pub mod deadline;
 mod disk;
 pub mod error;
+pub mod hint;
 pub mod ingress;
 pub mod limiter;
 pub mod recovery;
@@ -45,6 +47,7 @@ mod system;
 pub mod telemetry;
 #[cfg(test)]
 mod testing;
+pub mod upload;
 
 /// The release of Commons, as the node reports it to clients and to other nodes.
 pub const VERSION: &str = env!("CARGO_PKG_VERSION");

@@ -1,14 +1,14 @@
 //! What a node tells of the cluster: `GET /status`, `/readyz`.
 
 use crate::VERSION;
-use actors::router::Hot;
-use cluster::gossip::{Gossip, Health};
+use actors::system::hot::HotEntities;
+use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
-use cluster::member::{Member, Waits};
+use cluster::member::{Member, RegistrationBlocker};
 use cluster::meta::{Meta, Services};
-use cluster::node::{Handle, Slot};
-use cluster::skew::Standing;
-use cluster::topology::Stage;
+use cluster::runtime::{GroupHandle, ReplicaCell};
+use cluster::skew::SkewStatus;
+use cluster::topology::ReplicaStage;
 use cluster::transport::Network;
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
@@ -16,6 +16,8 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant};
 use storage::log::Counters;
 use storage::state::Engine;
+use wire::Format;
+use wire::format::Formats;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
 /// What the node tells about itself.
@@ -24,6 +26,10 @@ pub trait Status: Send + Sync + 'static {
     fn status(&self) -> serde_json::Value;
     /// Calls are answered; else what it waits for.
     fn ready(&self) -> Result<(), String>;
+    /// Returns the format that the cluster writes, which decides whether extensions can be called.
+    fn active_format(&self) -> Format {
+        Formats::KNOWN.newest
+    }
 }
 
 /// A node nothing was heard of for so long counts as dead.
@@ -35,13 +41,13 @@ pub struct NodeStatus {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub engine: Arc<dyn Engine>,
-    pub handles: BTreeMap<GroupId, Handle>,
-    pub slots: Arc<BTreeMap<GroupId, Arc<Slot>>>,
+    pub handles: BTreeMap<GroupId, GroupHandle>,
+    pub slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
     pub log: Arc<Mutex<Counters>>,
     pub member: Member,
     pub network: Network,
     pub gossip: Arc<OnceLock<Gossip>>,
-    pub hot: Arc<Hot>,
+    pub hot: Arc<HotEntities>,
 }
 
 impl Status for NodeStatus {
@@ -68,7 +74,7 @@ impl Status for NodeStatus {
         let log = *self.log.lock().unwrap_or_else(PoisonError::into_inner);
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
         // Newer than meta may be here: nodes that join, or joined a moment ago.
-        let heard = seen.into_iter().filter(|seen| seen.health == Health::Alive).map(|seen| seen.member.listen);
+        let heard = seen.into_iter().filter(|seen| seen.health == Liveness::Alive).map(|seen| seen.member.listen);
         json!({
             "cluster_id": self.cluster.to_string(),
             "version": VERSION,
@@ -84,23 +90,27 @@ impl Status for NodeStatus {
             "clock": self.member.clock().says(),
             "stopping": self.member.is_stopping(),
             "rows": engine.rows,
-            "hottest": self.hot.told(Instant::now()),
+            "hottest": self.hot.busiest(Instant::now()),
             "disk": json!({ "level": format!("{:?}", room.level()).to_lowercase(), "free_bytes": room.free_bytes() }),
             "log": json!({ "syncs": log.syncs, "entries": log.entries, "bytes": log.bytes }),
         })
+    }
+
+    fn active_format(&self) -> Format {
+        self.member.meta().borrow().active
     }
 
     fn ready(&self) -> Result<(), String> {
         if self.member.is_stopping() {
             return Err("this node is stopping: ask another".into());
         }
-        if let Standing::Off(_) = self.member.clock() {
+        if let SkewStatus::Off(_) = self.member.clock() {
             return Err(self.member.clock().says().unwrap_or_default());
         }
         match &*self.member.registered().borrow() {
             Ok(()) => {}
-            Err(Waits::For(why)) => return Err(format!("this node is not registered yet: {why}")),
-            Err(Waits::Refused(why)) => return Err(format!("this node was refused: {why}")),
+            Err(RegistrationBlocker::For(why)) => return Err(format!("this node is not registered yet: {why}")),
+            Err(RegistrationBlocker::Refused(why)) => return Err(format!("this node was refused: {why}")),
         }
         if self.member.cut_off(CUT_OFF) {
             let meta = self.member.meta().borrow().clone();
@@ -132,7 +142,7 @@ impl NodeStatus {
     /// Nodes that were heard of just now, by gossip or by a link.
     fn alive(&self, meta: &Meta) -> Vec<NodeId> {
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
-        let gossips = |node| seen.iter().any(|s| s.member.node == node && s.health == Health::Alive);
+        let gossips = |node| seen.iter().any(|s| s.member.node == node && s.health == Liveness::Alive);
         let linked = |node| self.network.heard(node).is_some_and(|silent| silent < DEAD_AFTER);
         // Links know best; gossip knows of nodes that no link has reached yet.
         let unlinked = |node| self.network.heard(node).is_none();
@@ -150,9 +160,9 @@ impl NodeStatus {
 
     fn group(&self, meta: &Meta, group: GroupId, leaders: &BTreeMap<GroupId, NodeId>) -> Value {
         let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
-        let conf = state.as_ref().and_then(|state| cluster::node::members(state).ok()).map(|(_, conf)| conf);
+        let conf = state.as_ref().and_then(|state| cluster::runtime::members(state).ok()).map(|(_, conf)| conf);
         let ids = |replicas: &[ReplicaId]| replicas.iter().map(|replica| replica.0).collect::<Vec<_>>();
-        let placed = meta.topology.of(group).filter(|placed| placed.stage == Stage::Here);
+        let placed = meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
         json!({
             "id": group.0,
             "leader": leaders.get(&group).map(|node| node.0),
@@ -178,11 +188,11 @@ impl NodeStatus {
     /// Nodes that vote in the group: by the replica here, else by what is placed.
     fn voters(&self, meta: &Meta, group: GroupId) -> Vec<NodeId> {
         let state = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.state());
-        let conf = state.and_then(|state| cluster::node::members(&state).ok()).map(|(_, conf)| conf);
+        let conf = state.and_then(|state| cluster::runtime::members(&state).ok()).map(|(_, conf)| conf);
         match conf.filter(|conf| !conf.voters.is_empty()) {
             // One that meta does not know any more is no node that could fail: it counts as down.
             Some(conf) => conf.voters.iter().map(|v| meta.topology.node_of(group, *v).unwrap_or_default()).collect(),
-            None => meta.topology.of(group).filter(|p| p.stage == Stage::Here).map(|p| p.node).collect(),
+            None => meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).map(|p| p.node).collect(),
         }
     }
 

@@ -9,8 +9,8 @@
 use crate::admin;
 use crate::telemetry::{self, Observer};
 use actors::call::{Answer, Call, Dispatch, Pending};
-use actors::outcome::SERVICE;
 use actors::router::Router;
+use actors::system::SERVICE;
 use cluster::member::Member;
 use std::sync::Arc;
 use wire::Endpoint;

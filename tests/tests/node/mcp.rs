@@ -81,7 +81,7 @@ async fn both_eras_of_the_protocol_are_spoken_and_nonsense_is_named() -> Result<
     assert!(tools(&http).await?.iter().all(|name| !name.starts_with('_') && !name.starts_with("account_")));
 
     let newest = [("MCP-Protocol-Version", "2026-07-28"), ("Mcp-Method", "server/discover")];
-    let meta = json!({"_meta": {"io.modelcontextprotocol/protocolVersion": "2026-07-28"}});
+    let meta = json!({"_meta": {"io.modelcontextprotocol/protocolVersion": "2026-07-28", "io.modelcontextprotocol/clientCapabilities": {}}});
     assert_eq!(
         post(&newest, &request("server/discover", meta.clone())).await?.done()?["result"]["resultType"],
         "complete"

@@ -4,8 +4,9 @@ use super::caller::{Caller, Proof, unauthorized};
 use super::meter::Meter;
 use super::secret;
 use super::tenant::{LOOKUP_TIMEOUT, Tenant, Tenants};
+use crate::status::Status;
 use actors::call::Dispatch;
-use std::sync::Arc;
+use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
 use wire::Error;
@@ -17,6 +18,10 @@ pub struct Access {
     account: Arc<str>,
     /// Dev mode.
     keyless: bool,
+    /// Logs the first made-up token that dev mode ignores.
+    ignored_token_logged: Once,
+    /// The origins whose pages may read responses. Empty means all.
+    allowed_origins: Vec<String>,
     tenants: Option<Arc<Tenants>>,
     pub(crate) meter: Arc<Meter>,
 }
@@ -28,6 +33,8 @@ impl Access {
             token: secret::digest(token),
             account: account.into(),
             keyless: false,
+            ignored_token_logged: Once::new(),
+            allowed_origins: vec![],
             tenants: None,
             meter: Arc::default(),
         }
@@ -40,7 +47,21 @@ impl Access {
 
     /// Tokens of the registry, which is reached through `inside`, enter as well.
     pub fn with_accounts(self, inside: Arc<dyn Dispatch>) -> Access {
-        Access { tenants: Some(Tenants::new(inside)), ..self }
+        Access { tenants: Some(Tenants::new(inside, None)), ..self }
+    }
+
+    /// Like [`Access::with_accounts`], and also reads which tokens are strict once `status` reports format 4.
+    pub(crate) fn with_registry(self, inside: Arc<dyn Dispatch>, status: Arc<dyn Status>) -> Access {
+        Access { tenants: Some(Tenants::new(inside, Some(status))), ..self }
+    }
+
+    /// Lets only pages of these origins read responses. An empty list allows every origin.
+    pub fn with_allowed_origins(self, allowed_origins: Vec<String>) -> Access {
+        Access { allowed_origins, ..self }
+    }
+
+    pub(crate) fn allowed_origins(&self) -> &[String] {
+        &self.allowed_origins
     }
 
     /// Does a caller of this machine need no key?
@@ -58,8 +79,19 @@ impl Access {
     pub async fn check(&self, key: Option<&str>, from_loopback: bool) -> Result<Caller, Error> {
         let root = |keyless| Ok(Caller(Proof::Root { account: self.account.clone(), keyless }));
         // Clients that insist on a key send an empty or made-up one: it counts as none.
-        let Some(key) = key.filter(|key| key.starts_with("cmn_")) else {
-            return if self.keyless && from_loopback { root(true) } else { Err(unauthorized()) };
+        let Some(key) = key.filter(|key| secret::is_commons_token(key)) else {
+            if !(self.keyless && from_loopback) {
+                return Err(unauthorized());
+            }
+            if key.is_some_and(|key| !key.is_empty()) {
+                self.ignored_token_logged.call_once(|| {
+                    tracing::warn!(
+                        "a client sent a token that does not start with cmn_; dev mode runs such calls as the \
+                         operator, and `commons dev --require-token` refuses them"
+                    );
+                });
+            }
+            return root(true);
         };
         if self.is_root(key) {
             return root(false);

@@ -13,7 +13,9 @@ endpoints! { account:
     Gather  List(ListRequest)     -> ListResponse, page(accounts: Account, 100..1000);
     frees Command Delete(DeleteRequest) -> Account, key account;
     sensitive Command CreateToken(CreateTokenRequest) -> CreateTokenResponse, key account;
+    extends(CreateTokenRequest) sensitive Command CreateTokenV2(CreateTokenV2Request) -> CreateTokenResponse, key account;
     Query   ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
+    extends(ListTokensRequest) Query ListTokensV2(ListTokensV2Request) -> ListTokensV2Response, key account;
     frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
     Query   Usage(UsageRequest)   -> UsageResponse, key account;
     Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
@@ -350,4 +352,58 @@ pub struct AuditEntry {
     pub action: String,
     /// what it was done to
     pub detail: String,
+}
+
+wire::api_types! {
+    /// Creates a token. It can do no more than the caller's token, and does not outlive it.
+    pub struct CreateTokenV2Request {
+        /// The account. Empty means the caller's own.
+        #[schemars(transform = NAME.on())]
+        pub account: String,
+        /// A note on what the token is for.
+        #[schemars(transform = TEXT.on())]
+        pub description: String,
+        /// What the token may call, such as `wallet:read`, `wallet:write`, `wallet:Debit`, `wallet:*`, `*:read`, `*`
+        /// (every service), `account:*` (tokens) or `admin`.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// The token's lifetime in seconds. With 0 it lives as long as the caller's token.
+        #[schemars(transform = COUNT.on())]
+        pub ttl: i64,
+        /// The caller. The node sets this field and ignores the value that is sent.
+        pub by: Option<Actor>,
+        /// Whether calls with this token are refused if they have any unknown field.
+        pub strict: bool,
+    }
+
+    /// Lists the tokens of an account.
+    pub struct ListTokensV2Request {
+        /// The account. Empty means the caller's own.
+        #[schemars(transform = NAME.on())]
+        pub account: String,
+    }
+
+    /// The tokens that are neither revoked nor expired.
+    pub struct ListTokensV2Response {
+        /// The tokens, oldest first.
+        pub tokens: Vec<TokenV2>,
+    }
+
+    /// A token, without its secret.
+    pub struct TokenV2 {
+        /// The id by which the token is revoked.
+        pub id: String,
+        /// A note on what the token is for.
+        pub description: String,
+        /// What the token may call.
+        pub scopes: Vec<String>,
+        /// When the token was created.
+        pub created: Time,
+        /// When the token expires, or null if it never does.
+        pub expires: Option<Time>,
+        /// When the token was last used, to about ten seconds, or null if it never was.
+        pub last_used: Option<Time>,
+        /// Whether calls with this token are refused if they have any unknown field.
+        pub strict: bool,
+    }
 }

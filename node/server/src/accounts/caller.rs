@@ -8,6 +8,7 @@ use actors::call::Call;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons;
+use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
 
 /// Cheap to clone.
@@ -55,6 +56,14 @@ impl Caller {
         if let Proof::Token { token, .. } = &self.0 { Some(&token.id) } else { None }
     }
 
+    /// Returns whether the caller's token was created in strict mode.
+    pub(crate) fn strictness(&self) -> Strictness {
+        match &self.0 {
+            Proof::Token { tenant, token, .. } if tenant.latest().is_strict(&token.id) => Strictness::Strict,
+            _ => Strictness::Lenient,
+        }
+    }
+
     /// As the registry and its audit log name it.
     pub fn actor(&self) -> Actor {
         let (token, scopes, expires) = match &self.0 {
@@ -93,7 +102,7 @@ impl Caller {
     }
 
     async fn admit_of(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Option<Share>, Error> {
-        let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::outcome::SERVICE, "Metrics");
+        let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::system::SERVICE, "Metrics");
         let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;

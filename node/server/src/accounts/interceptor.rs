@@ -6,8 +6,8 @@ use super::private::LogRequest;
 use super::{Caller, SERVICE, SYSTEM, ask, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
-use actors::leaving::{ExportRequest, ImportRequest};
-use actors::outcome::OutcomeRequest;
+use actors::system::account_data::{ExportRequest, ImportRequest};
+use actors::system::outcome::OutcomeRequest;
 use serde_json::json;
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -23,7 +23,7 @@ const DETAIL_CHARS_MAX: usize = 1024;
 /// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts
 /// as a call of one more service, and with a fence as one that stores.
 pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
-    if (call.endpoint.service, call.endpoint.name) != (actors::outcome::SERVICE, "Outcome") {
+    if (call.endpoint.service, call.endpoint.name) != (actors::system::SERVICE, "Outcome") {
         return Ok(Cow::Borrowed(&call.endpoint));
     }
     let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
@@ -36,13 +36,13 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
 pub async fn dispatch(inside: &Arc<dyn Dispatch>, meter: &Meter, caller: &Caller, call: Call) -> Result<Answer, Error> {
     match call.endpoint.service {
         SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), call)).await,
-        actors::outcome::SERVICE => Box::pin(to_runtime(inside, caller.actor(), call)).await,
+        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), call)).await,
         _ => inside.call(call).await,
     }
 }
 
 async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call) -> Result<Answer, Error> {
-    let (name, deadline) = (call.endpoint.name, call.deadline);
+    let (name, deadline) = (call.endpoint.public_name(), call.deadline);
     let mut request = (call.endpoint.request_to_json)(&call.body)?;
     let account = request["account"].as_str().filter(|name| !name.is_empty()).unwrap_or(&by.account).to_string();
     if account != by.account {

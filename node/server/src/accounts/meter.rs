@@ -45,14 +45,14 @@ impl Default for Meter {
 impl Meter {
     /// A call was answered. Looking at the cluster or at one's account is no usage, but a use of the token.
     pub fn count(&self, caller: &Caller, endpoint: &Endpoint, failed: bool) {
-        let is_usage = ![SERVICE, actors::outcome::SERVICE].contains(&endpoint.service);
+        let is_usage = ![SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         if !is_usage && caller.token_id().is_none() {
             return;
         }
         let mut counted = lock(&self.counted);
         let tally = counted.entry(caller.account().clone()).or_default();
         if is_usage {
-            let (calls, errors) = tally.calls.entry((endpoint.service, endpoint.name)).or_default();
+            let (calls, errors) = tally.calls.entry((endpoint.service, endpoint.public_name())).or_default();
             *calls += 1;
             *errors += i64::from(failed);
         }

@@ -13,7 +13,7 @@ pub mod private;
 pub(crate) mod quota;
 mod registry;
 pub(crate) mod scope;
-mod secret;
+pub(crate) mod secret;
 mod storage;
 mod sweep;
 pub(crate) mod tenant;

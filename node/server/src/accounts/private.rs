@@ -8,6 +8,7 @@ use wire::{Rfc3339 as Time, endpoints};
 // `frees`: a full disk must not keep an account from reading and deleting, nor an act from being logged.
 endpoints! { account:
     Query Snapshot(SnapshotRequest) -> SnapshotResponse, key account;
+    since(wire::Format::V4) Query SnapshotV2(SnapshotV2Request) -> SnapshotV2Response, key account;
     frees Command Lease(LeaseRequest) -> LeaseResponse, key account;
     frees Command Measured(MeasuredRequest) -> Done, key account;
     frees Command Erased(ErasedRequest) -> Account, key account;
@@ -34,6 +35,22 @@ pub struct SnapshotResponse {
     pub revision: u64,
     /// none = as the asker has them
     pub tokens: Option<Vec<Hashed>>,
+}
+
+wire::api_types! {
+    /// Reads an account, its tokens, and which of them are strict.
+    pub struct SnapshotV2Request {
+        pub account: String,
+        /// The revision of the tokens that the node already has.
+        pub revision: u64,
+    }
+
+    /// An account as it is now.
+    pub struct SnapshotV2Response {
+        pub snapshot: SnapshotResponse,
+        /// The ids of the strict tokens, or none if the revision has not changed.
+        pub strict: Option<Vec<String>>,
+    }
 }
 
 /// A token as it is kept.

@@ -74,7 +74,7 @@ impl Share {
     ) -> Result<Share, Error> {
         let mut share = Share { tenant: tenant.clone(), budgets: Vec::new(), window: None, writes: !endpoint.reads };
         // Whoever floods with a stolen token must not keep its owner from revoking it.
-        let is_own = [SERVICE, actors::outcome::SERVICE].contains(&endpoint.service);
+        let is_own = [SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
         let quota = |name: &str| account.quotas.iter().find(|quota| quota.service == name);
         for &name in names {
@@ -190,7 +190,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_token_can_be_revoked_while_its_calls_fill_the_window() {
-        let tenant = Tenants::new(Arc::new(Registry)).find("acme").await.unwrap().unwrap();
+        let tenant = Tenants::new(Arc::new(Registry), None).find("acme").await.unwrap().unwrap();
         let (get, revoke) = (Endpoint::of::<services::cache::GetRequest>(), Endpoint::of::<RevokeTokenRequest>());
         let (account, mut held) = (Account::default(), Vec::new());
         for endpoint in std::iter::repeat_n(&get, WINDOW).chain([&revoke]) {

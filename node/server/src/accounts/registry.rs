@@ -11,6 +11,8 @@ use wire::Request;
 static ACCOUNT: Row<Account> = Row::new("account");
 /// By id.
 pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
+/// The ids of the tokens in strict mode. Each row expires with its token. Written since format 4.
+static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
 /// Rises when a token comes or is revoked.
 static REVISION: Row<u64> = Row::new("revision");
 
@@ -28,6 +30,7 @@ pub fn service() -> Service {
         .row(&ACCOUNT)
         .row(&REVISION)
         .table(&TOKENS)
+        .table(&STRICT)
         .command(create)
         .command(update)
         .query(|view, _: ReadRequest| live(view))
@@ -35,9 +38,12 @@ pub fn service() -> Service {
         .command(delete)
         .command(erased)
         .command(create_token)
+        .command(create_token_v2)
         .query(list_tokens)
+        .query(list_tokens_v2)
         .command(revoke_token)
         .query(snapshot)
+        .query(snapshot_v2)
         .command(measured);
     sweep::declare(usage::declare(service))
 }
@@ -155,12 +161,24 @@ fn create_token(tx: &mut Tx, req: CreateTokenRequest) -> Result<CreateTokenRespo
     Ok(CreateTokenResponse { secret, token })
 }
 
+fn create_token_v2(tx: &mut Tx, req: CreateTokenV2Request) -> Result<CreateTokenResponse> {
+    let CreateTokenV2Request { account, description, scopes, ttl, by, strict } = req;
+    let created = create_token(tx, CreateTokenRequest { account, description, scopes, ttl, by })?;
+    if strict {
+        tx.put_at_until(&STRICT, &created.token.id, &true, created.token.expires)?;
+    }
+    Ok(created)
+}
+
 fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
     let by = req.by.unwrap_or_default();
     let found = tx.get_at(&TOKENS, &req.id)?;
     let found = found.ok_or_else(|| NOT_FOUND.because(format!("id: the account {} has no such token", req.account)))?;
     within(&by, &found.token.scopes)?;
     tx.delete_at(&TOKENS, &req.id)?;
+    if tx.get_at(&STRICT, &req.id)?.is_some() {
+        tx.delete_at(&STRICT, &req.id)?;
+    }
     revise(tx)?;
     audit::<RevokeTokenRequest>(tx, &by, &format!(" token={}", req.id))?;
     Ok(Done {})
@@ -188,6 +206,26 @@ fn list_tokens(view: &View, _: ListTokensRequest) -> Result<ListTokensResponse> 
     let mut tokens: Vec<Token> = tokens(view)?.into_iter().map(|hashed| hashed.token).collect();
     tokens.sort_by_key(|token| token.created);
     Ok(ListTokensResponse { tokens })
+}
+
+fn list_tokens_v2(view: &View, req: ListTokensV2Request) -> Result<ListTokensV2Response> {
+    let strict_ids = strict_ids(view)?;
+    let extend = |Token { id, description, scopes, created, expires, last_used }| {
+        let strict = strict_ids.contains(&id);
+        TokenV2 { id, description, scopes, created, expires, last_used, strict }
+    };
+    let tokens = list_tokens(view, ListTokensRequest { account: req.account })?.tokens;
+    Ok(ListTokensV2Response { tokens: tokens.into_iter().map(extend).collect() })
+}
+
+fn strict_ids(view: &View) -> Result<Vec<String>> {
+    Ok(view.scan(&STRICT).take(TOKENS_MAX)?.into_iter().map(|(id, _)| id).collect())
+}
+
+fn snapshot_v2(view: &View, req: SnapshotV2Request) -> Result<SnapshotV2Response> {
+    let snapshot = snapshot(view, SnapshotRequest { account: req.account, revision: req.revision })?;
+    let strict = snapshot.tokens.is_some().then(|| strict_ids(view)).transpose()?;
+    Ok(SnapshotV2Response { snapshot, strict })
 }
 
 fn snapshot(view: &View, req: SnapshotRequest) -> Result<SnapshotResponse> {

@@ -10,7 +10,7 @@ pub const ADMIN: &str = "admin";
 /// For a scraper: `/metrics` and nothing else.
 pub const METRICS: &str = "metrics";
 pub const ANY: &str = "*";
-pub const OPERATORS: &str = actors::outcome::SERVICE;
+pub const OPERATORS: &str = actors::system::SERVICE;
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
@@ -34,7 +34,7 @@ pub fn need(held: &[String], wanted: &str) -> Result<(), Error> {
 /// Whoever holds these may call it, or else the refusal. What depends on the request is [`super::interceptor`]'s to check.
 pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
     let verb = if endpoint.reads { "read" } else { "write" };
-    match (endpoint.service, endpoint.name) {
+    match (endpoint.service, endpoint.public_name()) {
         (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),

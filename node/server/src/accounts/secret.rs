@@ -4,6 +4,18 @@
 
 use sha2::{Digest, Sha256};
 
+/// Returns whether `text` claims to be a token of Commons. Dev mode never treats such a text as "no token", so every
+/// kind of token must have this prefix.
+pub fn is_commons_token(text: &str) -> bool {
+    text.starts_with("cmn_")
+}
+
+/// Returns whether `text` has the form of an account's token or of a cluster token, which is `cmn_` and 48 hex digits.
+pub fn is_well_formed(text: &str) -> bool {
+    let is_cluster_token = |rest: &str| rest.len() == 48 && rest.bytes().all(|byte| byte.is_ascii_hexdigit());
+    account_of(text).is_some() || text.strip_prefix("cmn_").is_some_and(is_cluster_token)
+}
+
 /// Whether an account may have this name.
 pub fn is_name(name: &str) -> bool {
     let plain = name.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-'));

@@ -8,7 +8,7 @@ use super::private::{ErasedRequest, MeasuredRequest};
 use super::tenant::{TRUSTED, Tenant};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::Dispatch;
-use actors::leaving::{EraseRequest, StoredRequest};
+use actors::system::account_data::{EraseRequest, StoredRequest};
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 use wire::Error;

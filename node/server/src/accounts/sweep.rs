@@ -4,7 +4,7 @@
 use super::api::Done;
 use super::private::{ErasedRequest, QuietRequest, SweepRequest};
 use crate::deadline::DEADLINE_MAX;
-use actors::leaving::EraseRequest;
+use actors::system::account_data::EraseRequest;
 use sdk::{Error, Job, Read, Result, Retry, Service, Tx};
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ mod tests {
     use super::*;
     use crate::accounts::api::{CreateRequest, DeleteRequest};
     use crate::accounts::private::SnapshotRequest;
-    use actors::leaving::{ACCOUNT_BUSY, EraseResponse};
+    use actors::system::account_data::{ACCOUNT_BUSY, EraseResponse};
     use std::sync::atomic::{AtomicU32, Ordering};
 
     static ASKED: AtomicU32 = AtomicU32::new(0);

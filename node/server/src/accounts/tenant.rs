@@ -4,18 +4,19 @@
 //! trusts a copy for one second from the moment it *asked* (P22). Cut off, it stops trusting by itself.
 
 use super::api::{Account, NOT_FOUND, Token};
-use super::private::SnapshotRequest;
+use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
 use super::quota::Quotas;
 use super::{ask, lock, storage};
+use crate::status::Status;
 use actors::call::Dispatch;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::{timeout, timeout_at};
 use wire::error::reasons;
-use wire::{Error, Rfc3339 as Time};
+use wire::{Error, Format, Rfc3339 as Time};
 
 /// How long a copy is trusted.
 pub const TRUSTED: Duration = Duration::from_secs(1);
@@ -35,18 +36,36 @@ pub struct Snapshot {
     now: Time,
     revision: u64,
     tokens: Arc<BTreeMap<[u8; 32], Arc<Token>>>,
+    /// The ids of the strict tokens, or `None` if the snapshot was read before format 4 was active.
+    strict: Option<Arc<BTreeSet<String>>>,
 }
 
 impl Snapshot {
-    async fn read(inside: &dyn Dispatch, account: &str, last: Option<&Snapshot>) -> Result<Arc<Snapshot>, Error> {
+    async fn read(tenants: &Tenants, account: &str, last: Option<&Snapshot>) -> Result<Arc<Snapshot>, Error> {
         let asked = Instant::now();
-        let request = SnapshotRequest { account: account.into(), revision: last.map_or(0, |last| last.revision) };
-        let told = ask(inside, &request, asked + LOOKUP_TIMEOUT).await?;
-        let tokens = match told.tokens {
+        let (inside, deadline) = (&*tenants.inside, asked + LOOKUP_TIMEOUT);
+        let reads_strict = tenants.status.as_ref().is_some_and(|status| status.active_format() >= Format::V4);
+        // This node may learn of format 4 after another has created a strict token, so it then reads all tokens again.
+        let last = last.filter(|last| last.strict.is_some() == reads_strict);
+        let (account, revision) = (account.to_string(), last.map_or(0, |last| last.revision));
+        let (read, strict) = if reads_strict {
+            let read = ask(inside, &SnapshotV2Request { account, revision }, deadline).await?;
+            let changed = read.strict.map(|ids| Arc::new(ids.into_iter().collect()));
+            (read.snapshot, Some(changed.or_else(|| last?.strict.clone()).unwrap_or_default()))
+        } else {
+            (ask(inside, &SnapshotRequest { account, revision }, deadline).await?, None)
+        };
+        let SnapshotResponse { account, now, revision, tokens } = read;
+        let tokens = match tokens {
             Some(all) => Arc::new(all.into_iter().map(|hashed| (hashed.digest, Arc::new(hashed.token))).collect()),
             None => last.map(|last| last.tokens.clone()).unwrap_or_default(),
         };
-        Ok(Arc::new(Snapshot { asked, account: told.account, now: told.now, revision: told.revision, tokens }))
+        Ok(Arc::new(Snapshot { asked, account, now, revision, tokens, strict }))
+    }
+
+    /// Returns whether the token with this id refuses every unknown field.
+    pub fn is_strict(&self, id: &str) -> bool {
+        self.strict.as_ref().is_some_and(|strict| strict.contains(id))
     }
 
     /// The token with this digest, unless it has expired by the registry's clock.
@@ -93,12 +112,12 @@ impl Tenant {
     }
 
     /// Reads again and again; returns after a minute or two in which nobody has shown a token of it.
-    async fn follow(&self) {
+    async fn follow(&self, tenants: &Tenants) {
         while self.used.swap(false, Ordering::Relaxed) {
             let since = Instant::now();
             while since.elapsed() < TRUSTED_STALE {
                 let _ = timeout(READ_EVERY, self.hurry.notified()).await;
-                if let Ok(newer) = Snapshot::read(&*self.inside, &self.name, Some(&self.latest())).await {
+                if let Ok(newer) = Snapshot::read(tenants, &self.name, Some(&self.latest())).await {
                     self.snapshot.send_replace(newer);
                 }
             }
@@ -117,13 +136,15 @@ pub fn unverified() -> Error {
 /// All that are in use.
 pub struct Tenants {
     inside: Arc<dyn Dispatch>,
+    /// Reports the active format. Without it, no token is strict.
+    status: Option<Arc<dyn Status>>,
     known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
     first_reads: Semaphore,
 }
 
 impl Tenants {
-    pub fn new(inside: Arc<dyn Dispatch>) -> Arc<Tenants> {
-        Arc::new(Tenants { inside, known: Mutex::default(), first_reads: Semaphore::new(FIRST_READS) })
+    pub fn new(inside: Arc<dyn Dispatch>, status: Option<Arc<dyn Status>>) -> Arc<Tenants> {
+        Arc::new(Tenants { inside, status, known: Mutex::default(), first_reads: Semaphore::new(FIRST_READS) })
     }
 
     /// `None`: there is no such account; that leaves nothing behind.
@@ -133,7 +154,7 @@ impl Tenants {
             return Ok(Some(tenant.clone()));
         }
         let _turn = timeout(LOOKUP_TIMEOUT, self.first_reads.acquire()).await.map_err(|_| unverified())?;
-        match Snapshot::read(&*self.inside, name, None).await {
+        match Snapshot::read(self, name, None).await {
             Ok(first) => Ok(Some(lock(&self.known).entry(name.into()).or_insert_with(|| self.start(first)).clone())),
             Err(error) if error.is(&NOT_FOUND) => Ok(None),
             Err(_) => Err(unverified()),
@@ -158,7 +179,7 @@ impl Tenants {
     async fn keep(self: Arc<Tenants>, tenant: Arc<Tenant>) {
         let following = async {
             loop {
-                tenant.follow().await;
+                tenant.follow(&self).await;
                 let mut known = lock(&self.known);
                 // The map's and this task's: no connection or stream has one, and under the lock nobody gets one.
                 if Arc::strong_count(&tenant) == 2 {

@@ -125,3 +125,20 @@ fn leases_add_up_to_the_rate_and_a_seconds_burst() {
         assert_eq!(granted, 11 * rate);
     }
 }
+
+#[test]
+fn a_token_is_strict_until_it_is_revoked_or_expires() {
+    let sandbox = acme();
+    let request = CreateTokenV2Request::default().account("acme".into()).scopes(words("*")).by(by("admin"));
+    let strict = |ttl| sandbox.call(request.clone().strict(true).ttl(ttl)).unwrap().token.id;
+    let strict_ids = || sandbox.call(SnapshotV2Request::default().account("acme".into())).unwrap().strict.unwrap();
+    let (lenient, revoked, expiring) = (mint(&sandbox, by("admin"), "*", 0).unwrap().token.id, strict(0), strict(60));
+    let listed = sandbox.call(ListTokensV2Request::default().account("acme".into())).unwrap().tokens;
+    assert!(listed.len() == 3 && listed.iter().all(|token| token.strict == (token.id != lenient)));
+    sandbox.call(RevokeTokenRequest { account: "acme".into(), id: revoked, by: by("admin") }).unwrap();
+    assert_eq!(strict_ids(), [expiring]);
+    sandbox.advance(Duration::from_secs(60));
+    assert!(strict_ids().is_empty());
+    sandbox.set_format(wire::Format::V3);
+    assert!(sandbox.call(request.strict(true)).err().unwrap().is(&wire::error::reasons::UPGRADE_PENDING));
+}

@@ -4,10 +4,10 @@ use super::api::{DoctorResponse, Finding};
 use super::groups::{lag, leader};
 use super::moves::moves;
 use super::nodes::{heard, is_dead};
-use actors::parked::ParkedResponse;
+use actors::system::parked::ParkedResponse;
 use cluster::meta::request::Overview;
-use cluster::meta::{Duty, NodeRow};
-use cluster::node::Yield;
+use cluster::meta::{DesiredState, NodeRow};
+use cluster::runtime::Exclusion;
 use cluster::trust::rotation::Phase;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
@@ -88,18 +88,18 @@ fn yielding(seen: &Overview) -> Vec<Finding> {
     let all = seen.heard.iter().filter(|heard| !is_dead(seen, heard.report.node));
     let all = all.flat_map(|heard| heard.report.yields.iter().map(|reason| (heard.report.node, *reason)));
     let found = all.map(|(node, reason)| match reason {
-        Yield::Full => finding(
+        Exclusion::Full => finding(
             ERROR,
             format!("the disk of {node} is full"),
             "delete something, give it a larger disk, or add a node",
         ),
-        Yield::Clock => {
+        Exclusion::Clock => {
             finding(ERROR, format!("the clock of {node} is off the others'"), "set it: chrony or ntpd on that machine")
         }
-        Yield::Slow => {
+        Exclusion::Slow => {
             finding(WARNING, format!("the disk of {node} is too slow to lead"), "look at what else uses that disk")
         }
-        Yield::Stopping => finding(WARNING, format!("{node} is stopping"), "nothing, if somebody wanted that"),
+        Exclusion::Stopping => finding(WARNING, format!("{node} is stopping"), "nothing, if somebody wanted that"),
     });
     found.collect()
 }
@@ -114,7 +114,7 @@ fn stuck(seen: &Overview) -> Vec<Finding> {
 fn behind(seen: &Overview) -> Vec<Finding> {
     let lagging = |group: GroupId| {
         let (_, report) = leader(seen, group)?;
-        let lags = |placed: &&cluster::topology::Placed| {
+        let lags = |placed: &&cluster::topology::Placement| {
             !is_dead(seen, placed.node) && lag(report, placed).is_some_and(|lag| lag > LAGS)
         };
         let nodes: Vec<NodeId> = seen.meta.topology.of(group).filter(lags).map(|placed| placed.node).collect();
@@ -173,7 +173,7 @@ fn rotating(seen: &Overview) -> Vec<Finding> {
 }
 
 fn idle(seen: &Overview) -> Vec<Finding> {
-    let drained = seen.meta.duties.iter().filter(|(_, duty)| **duty == Duty::Drain).map(|(node, _)| *node);
+    let drained = seen.meta.duties.iter().filter(|(_, duty)| **duty == DesiredState::Drain).map(|(node, _)| *node);
     let holds = |node: NodeId| seen.meta.topology.placed.iter().any(|placed| placed.node == node);
     let found = drained.filter(|node| !holds(*node)).map(|node| {
         finding(

@@ -3,7 +3,7 @@
 use super::api::{GroupInfo, GroupsResponse, ReplicaInfo};
 use super::nodes::is_dead;
 use cluster::meta::request::{GroupReport, Overview};
-use cluster::topology::{Placed, Stage};
+use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
 
 /// All of them.
@@ -35,19 +35,19 @@ pub fn leader(seen: &Overview, group: GroupId) -> Option<(NodeId, &GroupReport)>
     reports.filter(|(_, report)| report.group == group && report.leads.is_some()).max_by_key(|(_, report)| report.term)
 }
 
-fn role(leader: Option<&GroupReport>, placed: &Placed) -> &'static str {
+fn role(leader: Option<&GroupReport>, placed: &Placement) -> &'static str {
     let conf = leader.and_then(|report| report.leads.as_ref());
     match (placed.stage, conf) {
-        (Stage::Leaving, _) => "leaving",
-        (Stage::Here, None) => "placed",
-        (Stage::Here, Some(conf)) if conf.voters.contains(&placed.replica) => "voter",
-        (Stage::Here, Some(conf)) if conf.contains(placed.replica) => "learner",
-        (Stage::Here, Some(_)) => "coming",
+        (ReplicaStage::Leaving, _) => "leaving",
+        (ReplicaStage::Active, None) => "placed",
+        (ReplicaStage::Active, Some(conf)) if conf.voters.contains(&placed.replica) => "voter",
+        (ReplicaStage::Active, Some(conf)) if conf.contains(placed.replica) => "learner",
+        (ReplicaStage::Active, Some(_)) => "coming",
     }
 }
 
 /// Entries that the replica lacks.
-pub fn lag(leader: &GroupReport, placed: &Placed) -> Option<u64> {
+pub fn lag(leader: &GroupReport, placed: &Placement) -> Option<u64> {
     if placed.replica == leader.replica {
         return Some(0);
     }

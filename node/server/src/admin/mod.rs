@@ -13,16 +13,16 @@ pub mod removed;
 #[cfg(test)]
 mod tests;
 
-use actors::call::{Answer as CallAnswer, Call, Dispatch};
-use actors::parked::{ParkedRequest, ParkedResponse};
+use actors::call::{Answer, Call, Dispatch};
+use actors::system::parked::{ParkedRequest, ParkedResponse};
 use api::{
     DoctorRequest, DrainRequest, DutyResponse, GroupsRequest, MovesRequest, NodesRequest, PlanRequest, RemoveRequest,
     UndrainRequest,
 };
 use bytes::Bytes;
 use cluster::member::Member;
-use cluster::meta::request::{Answer, Ask, Overview};
-use cluster::meta::{Duty, Meta};
+use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
+use cluster::meta::{DesiredState, Meta};
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -76,7 +76,7 @@ pub async fn answer(
         }
         DrainRequest::ENDPOINT => {
             let asked: DrainRequest = wire::endpoint::decode(&call.body)?;
-            set(member, asked.node, Some(Duty::Drain), asked.force).await
+            set(member, asked.node, Some(DesiredState::Drain), asked.force).await
         }
         UndrainRequest::ENDPOINT => {
             let asked: UndrainRequest = wire::endpoint::decode(&call.body)?;
@@ -84,7 +84,7 @@ pub async fn answer(
         }
         RemoveRequest::ENDPOINT => {
             let asked: RemoveRequest = wire::endpoint::decode(&call.body)?;
-            set(member, asked.node, Some(Duty::Leave), asked.force).await
+            set(member, asked.node, Some(DesiredState::Leave), asked.force).await
         }
         name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
     }
@@ -100,7 +100,7 @@ async fn parked(router: &dyn Dispatch, call: &Call) -> Option<ParkedResponse> {
         ..call.clone()
     };
     match router.call(asked).await.ok()? {
-        CallAnswer::Reply(reply) => wire::endpoint::decode(&reply).ok(),
+        Answer::Reply(reply) => wire::endpoint::decode(&reply).ok(),
         _ => None,
     }
 }
@@ -112,25 +112,27 @@ fn encode<T: Serialize>(value: &T) -> Result<Bytes, Error> {
 async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
     let give_up = call.deadline.min(Instant::now() + KNOWN_WITHIN);
     loop {
-        match member.ask_leader(&Ask::Overview).await {
-            Ok(Answer::Overview(overview)) => return Ok(overview),
+        match member.ask_leader(&MetaRequest::Overview).await {
+            Ok(MetaResponse::Overview(overview)) => return Ok(overview),
             // tidy: sleep because nobody tells when every node has reported
-            Ok(Answer::NotYet(_)) if Instant::now() + LOOK_AGAIN < give_up => tokio::time::sleep(LOOK_AGAIN).await,
-            Ok(Answer::NotYet(why)) | Err(why) => return Err(nobody(&why)),
+            Ok(MetaResponse::NotYet(_)) if Instant::now() + LOOK_AGAIN < give_up => {
+                tokio::time::sleep(LOOK_AGAIN).await
+            }
+            Ok(MetaResponse::NotYet(why)) | Err(why) => return Err(nobody(&why)),
             Ok(other) => return Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
         }
     }
 }
 
-async fn set(member: &Member, node: u64, duty: Option<Duty>, force: bool) -> Result<Bytes, Error> {
+async fn set(member: &Member, node: u64, duty: Option<DesiredState>, force: bool) -> Result<Bytes, Error> {
     if node == 0 {
         return Err(REFUSED.refuse("node: which one? A node's number, such as 3"));
     }
     let node = NodeId(node);
-    match member.ask_leader(&Ask::Duty { node, duty, force }).await {
-        Ok(Answer::Meta(Some(meta))) => encode(&held(&meta, node)),
-        Ok(Answer::Refused(why)) => Err(REFUSED.refuse(why)),
-        Ok(Answer::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
+    match member.ask_leader(&MetaRequest::Duty { node, duty, force }).await {
+        Ok(MetaResponse::Meta(Some(meta))) => encode(&held(&meta, node)),
+        Ok(MetaResponse::Refused(why)) => Err(REFUSED.refuse(why)),
+        Ok(MetaResponse::NotYet(why)) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
         Ok(other) => Err(nobody(&format!("its answer makes no sense here: {other:?}"))),
         // Asked again it is the same: what is wanted of a node may be said twice.
         Err(why) => Err(nobody(&why).with_outcome(Outcome::Unknown)),
@@ -145,9 +147,9 @@ fn held(meta: &Meta, node: NodeId) -> DutyResponse {
     let replicas = meta.topology.placed.iter().filter(|placed| placed.node == node).count();
     let state = match (meta.duties.get(&node), meta.removed.contains(&node)) {
         (_, true) => "removed",
-        (Some(Duty::Drain), _) if replicas == 0 => "drained",
-        (Some(Duty::Drain), _) => "draining",
-        (Some(Duty::Leave), _) => "leaving",
+        (Some(DesiredState::Drain), _) if replicas == 0 => "drained",
+        (Some(DesiredState::Drain), _) => "draining",
+        (Some(DesiredState::Leave), _) => "leaving",
         (None, _) => "working",
     };
     DutyResponse { node: node.0, state: state.into(), replicas: replicas as u64 }

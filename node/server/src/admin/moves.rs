@@ -4,7 +4,7 @@ use super::api::{MoveInfo, MovesResponse};
 use super::groups::{lag, leader};
 use super::nodes::{heard, is_dead};
 use cluster::meta::request::{GroupReport, Overview};
-use cluster::topology::{Placed, Stage};
+use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId};
 
 /// Fewer entries than that, and a replica has caught up.
@@ -15,7 +15,7 @@ pub fn moves(seen: &Overview) -> MovesResponse {
     MovesResponse { moves: seen.meta.topology.placed.iter().filter_map(|placed| shown(seen, placed)).collect() }
 }
 
-fn shown(seen: &Overview, placed: &Placed) -> Option<MoveInfo> {
+fn shown(seen: &Overview, placed: &Placement) -> Option<MoveInfo> {
     let leader = leader(seen, placed.group).map(|(_, report)| report);
     let (step, percent) = step(seen, leader, placed)?;
     let waits_for = waits_for(seen, leader, placed);
@@ -30,19 +30,19 @@ fn shown(seen: &Overview, placed: &Placed) -> Option<MoveInfo> {
 }
 
 /// The step a replica is at, and how far that is; `None`: it has arrived.
-fn step(seen: &Overview, leader: Option<&GroupReport>, placed: &Placed) -> Option<(&'static str, i64)> {
+fn step(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> Option<(&'static str, i64)> {
     let Some((leader, conf)) = leader.and_then(|leader| Some((leader, leader.leads.as_ref()?))) else {
         // Whether one that is to be here has arrived, only a leader knows.
-        return (placed.stage == Stage::Leaving).then_some(("leaving", -1));
+        return (placed.stage == ReplicaStage::Leaving).then_some(("leaving", -1));
     };
     let (votes, known) = (conf.voters.contains(&placed.replica), conf.contains(placed.replica));
     match placed.stage {
-        Stage::Leaving if known => Some(("leaving", -1)),
+        ReplicaStage::Leaving if known => Some(("leaving", -1)),
         // Out of the membership; deleted once a quorum has that on disk.
-        Stage::Leaving => Some(("going", -1)),
-        Stage::Here if votes => None,
-        Stage::Here if !known => Some(("placed", -1)),
-        Stage::Here => {
+        ReplicaStage::Leaving => Some(("going", -1)),
+        ReplicaStage::Active if votes => None,
+        ReplicaStage::Active if !known => Some(("placed", -1)),
+        ReplicaStage::Active => {
             let incoming = heard(seen, placed.node).into_iter().flat_map(|heard| &heard.report.incoming);
             let incoming = incoming.filter(|coming| coming.replica == placed.replica).max_by_key(|coming| coming.bytes);
             let peer = leader.peers.iter().find(|peer| peer.replica == placed.replica);
@@ -66,34 +66,37 @@ fn percent(part: u64, whole: u64) -> i64 {
     }
 }
 
-fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placed) -> String {
+fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> String {
     let Some(leader) = leader else { return "a leader of its group: start the nodes that hold it".into() };
-    if placed.stage == Stage::Here && is_dead(seen, placed.node) {
+    if placed.stage == ReplicaStage::Active && is_dead(seen, placed.node) {
         return format!("{}, which is down: start it, or remove it", placed.node);
     }
-    let full = heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::node::Yield::Full));
-    if placed.stage == Stage::Here && full {
+    let full = heard(seen, placed.node).is_some_and(|h| h.report.yields.contains(&cluster::runtime::Exclusion::Full));
+    if placed.stage == ReplicaStage::Active && full {
         return format!("room on the disk of {}", placed.node);
     }
-    if placed.stage == Stage::Leaving {
+    if placed.stage == ReplicaStage::Leaving {
         return waits_to_leave(seen, leader, placed);
     }
     String::new()
 }
 
 /// A replica goes once those that stay can do without it.
-fn waits_to_leave(seen: &Overview, leader: &GroupReport, placed: &Placed) -> String {
+fn waits_to_leave(seen: &Overview, leader: &GroupReport, placed: &Placement) -> String {
     let group: GroupId = placed.group;
     let Some(conf) = leader.leads.as_ref() else { return String::new() };
     let down: Vec<NodeId> = seen
         .meta
         .topology
         .of(group)
-        .filter(|other| other.stage == Stage::Here && is_dead(seen, other.node))
+        .filter(|other| other.stage == ReplicaStage::Active && is_dead(seen, other.node))
         .map(|other| other.node)
         .collect();
-    let coming =
-        seen.meta.topology.of(group).find(|other| other.stage == Stage::Here && !conf.voters.contains(&other.replica));
+    let coming = seen
+        .meta
+        .topology
+        .of(group)
+        .find(|other| other.stage == ReplicaStage::Active && !conf.voters.contains(&other.replica));
     match (down.is_empty(), coming) {
         (false, _) => {
             let down: Vec<String> = down.iter().map(NodeId::to_string).collect();

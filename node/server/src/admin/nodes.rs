@@ -2,9 +2,9 @@
 
 use super::api::{NodeInfo, NodesResponse};
 use super::held;
-use cluster::meta::request::{Heard, Overview};
+use cluster::meta::request::{AgedReport, Overview};
 use cluster::meta::{NodeRow, Services};
-use cluster::topology::Stage;
+use cluster::topology::ReplicaStage;
 use wire::ids::NodeId;
 
 /// A node whose last report is older counts as dead.
@@ -28,8 +28,8 @@ fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
         state: if is_dead(seen, row.node) { "dead".into() } else { held(&seen.meta, row.node).state },
         yields: yields.map(|reason| format!("{reason:?}").to_lowercase()).collect(),
         leads: if is_dead(seen, row.node) { 0 } else { leads as u64 },
-        replicas: count(Stage::Here),
-        leaving: count(Stage::Leaving),
+        replicas: count(ReplicaStage::Active),
+        leaving: count(ReplicaStage::Leaving),
         zone: row.zone.clone(),
         weight: row.weight,
         services: match &row.services {
@@ -44,7 +44,7 @@ fn shown(seen: &Overview, row: &NodeRow) -> NodeInfo {
 }
 
 /// What the node last said.
-pub fn heard(seen: &Overview, node: NodeId) -> Option<&Heard> {
+pub fn heard(seen: &Overview, node: NodeId) -> Option<&AgedReport> {
     seen.heard.iter().find(|heard| heard.report.node == node)
 }
 

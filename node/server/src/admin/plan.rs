@@ -1,8 +1,8 @@
 //! What placement would change: the planner itself, run on a copy.
 
 use super::api::{PlanRequest, PlanResponse, PlannedMove};
-use cluster::meta::{Duty, Meta, NodeRow, Services, steward};
-use cluster::topology::Stage;
+use cluster::meta::{DesiredState, Meta, NodeRow, Services, controller};
+use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use wire::Formats;
 use wire::ids::{GroupId, Incarnation, NodeId};
@@ -14,14 +14,14 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
         if after.node(node).is_none() {
             return Err(format!("without: {node} is no node of this cluster"));
         }
-        after.duties.insert(node, Duty::Drain);
+        after.duties.insert(node, DesiredState::Drain);
     }
     for _ in 0..asked.add {
         let formats = Formats::only(after.active);
-        let node = steward::join(&mut after, formats)?;
+        let node = controller::join(&mut after, formats)?;
         after.nodes.push(stranger(node, formats));
     }
-    steward::plan(&mut after)?;
+    controller::plan(&mut after)?;
     let changes = meta.topology.all().filter_map(|group| {
         let (before, then) = (here(meta, group), here(&after, group));
         let from: Vec<u64> = before.difference(&then).map(|node| node.0).collect();
@@ -32,7 +32,7 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
 }
 
 fn here(meta: &Meta, group: GroupId) -> BTreeSet<NodeId> {
-    meta.topology.of(group).filter(|placed| placed.stage == Stage::Here).map(|placed| placed.node).collect()
+    meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active).map(|placed| placed.node).collect()
 }
 
 /// A node that is not there: of no zone, weighing what others weigh.

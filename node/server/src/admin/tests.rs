@@ -2,12 +2,12 @@
 
 use super::api::PlanRequest;
 use super::{doctor, groups, held, moves, nodes, plan};
-use actors::parked::{ParkedMessage, ParkedResponse};
+use actors::system::parked::{ParkedMessage, ParkedResponse};
 use cluster::consensus::Conf;
-use cluster::meta::request::{GroupReport, Heard, Overview, PeerReport, Report};
-use cluster::meta::{DataKey, Duty, Meta, NodeRow, Services, steward};
-use cluster::node::Yield;
-use cluster::topology::{Stage, Topology};
+use cluster::meta::request::{AgedReport, GroupReport, Overview, PeerReport, Report};
+use cluster::meta::{DataKey, DesiredState, Meta, NodeRow, Services, controller};
+use cluster::runtime::Exclusion;
+use cluster::topology::{ReplicaStage, Topology};
 use wire::Formats;
 use wire::ids::{Incarnation, Index, NodeId, ReplicaId, Term};
 
@@ -30,12 +30,12 @@ fn whole(count: u64) -> Overview {
     let topology = Topology::founded(NodeId(1), 4);
     let mut meta = Meta::founding(row(1), topology, DataKey::Plain([0; 32]));
     for _ in 1..count {
-        let node = steward::join(&mut meta, Formats::KNOWN).unwrap();
-        steward::register(&mut meta, row(node.0)).unwrap();
+        let node = controller::join(&mut meta, Formats::KNOWN).unwrap();
+        controller::register(&mut meta, row(node.0)).unwrap();
     }
-    steward::plan(&mut meta).unwrap();
-    meta.topology.placed.retain(|placed| placed.stage == Stage::Here);
-    let heard = meta.nodes.iter().map(|row| Heard { age_ms: 100, report: report(&meta, row.node) }).collect();
+    controller::plan(&mut meta).unwrap();
+    meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
+    let heard = meta.nodes.iter().map(|row| AgedReport { age_ms: 100, report: report(&meta, row.node) }).collect();
     Overview { meta, leader: NodeId(1), heard }
 }
 
@@ -86,7 +86,7 @@ fn the_doctor_names_what_is_down_and_the_command() {
     assert!(found.contains("error: n3 (host3:7070) is down: not heard of for 65 s (start it; if it never comes back: commons remove n3)"), "{found}");
     assert!(found.contains("tolerates 0 failures"), "{found}");
     assert_eq!(nodes::nodes(&seen).nodes[2].state, "dead");
-    seen.heard[1].report.yields = vec![Yield::Full];
+    seen.heard[1].report.yields = vec![Exclusion::Full];
     seen.meta.nodes[0].version = "2".into();
     let found = said(&doctor::doctor(&seen, &["cache", "wallet"], None));
     assert!(found.contains("the disk of n2 is full") && found.contains("different versions: 1, 2"), "{found}");
@@ -126,8 +126,8 @@ fn a_drain_shows_what_comes_what_goes_and_what_is_in_the_way() {
     let leaves = seen.meta.topology.placed.iter().filter(|placed| placed.node == NodeId(2)).count();
     assert_eq!(wanted.moves.iter().filter(|planned| planned.from.contains(&2)).count(), leaves);
     assert!(plan::plan(&seen.meta, &PlanRequest { without: vec![9], add: 0 }).unwrap_err().contains("n9 is no node"));
-    cluster::meta::duty::set(&mut seen.meta, NodeId(2), Some(Duty::Drain), false).unwrap();
-    steward::plan(&mut seen.meta).unwrap();
+    cluster::meta::desired_state::set(&mut seen.meta, NodeId(2), Some(DesiredState::Drain), false).unwrap();
+    controller::plan(&mut seen.meta).unwrap();
     assert_eq!(
         (held(&seen.meta, NodeId(2)).state.as_str(), nodes::nodes(&seen).nodes[1].leaving),
         ("draining", leaves as u64)

@@ -8,15 +8,15 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::disk;
 use crate::status::NodeStatus;
-use actors::machine::Me;
-use actors::router::{GroupSeat, Router};
+use actors::node_services::NodeConfig;
+use actors::router::{GroupEntry, Router};
 use cluster::consensus::Settings;
 use cluster::gossip::Gossip;
 use cluster::group::Group;
 use cluster::member::{self, Member};
 use cluster::meta::{self, DataKey, Meta, NodeRow, Services};
-use cluster::node::threads::{self, OnFatal, Running};
-use cluster::node::{Fsync, Origin, Parts};
+use cluster::runtime::threads::{self, OnFatal, Running};
+use cluster::runtime::{Fsync, Origin, RuntimeParts};
 use cluster::topology::Topology;
 use cluster::transport::{self, Network};
 use cluster::trust::rotation::FollowError;
@@ -79,7 +79,7 @@ pub struct NodeParts {
 /// Both engines are there and agree; nothing runs yet.
 pub struct Opened {
     node_parts: NodeParts,
-    parts: Parts,
+    parts: RuntimeParts,
     started: Instant,
     random: StdRng,
 }
@@ -105,7 +105,7 @@ pub enum AssemblyError {
     #[error("{0}")]
     Owner(#[from] storage::replica::OwnerError),
     #[error("{0}")]
-    Parts(#[from] cluster::node::OpenError),
+    Parts(#[from] cluster::runtime::OpenError),
     #[error("{0}")]
     Meta(#[from] meta::MetaError),
     #[error("{0}")]
@@ -125,7 +125,7 @@ pub enum AssemblyError {
 impl AssemblyError {
     /// What this node's disks hold is damaged or gone; its peers may have it.
     pub fn is_damage(&self) -> bool {
-        use cluster::node::OpenError;
+        use cluster::runtime::OpenError;
         match self {
             AssemblyError::Log(error) => error.damage().is_some() || matches!(error, storage::log::OpenError::NoLog),
             AssemblyError::Parts(OpenError::State(error)) => error.is_damage(),
@@ -159,7 +159,8 @@ impl Opened {
             // Founded, and stopped before that was kept: all of it is there, or it is a loss.
             None => Origin::Joined(0),
         };
-        let parts = Parts::open_as(origin, node_parts.engine.clone(), log, recovered, settings, started.elapsed())?;
+        let parts =
+            RuntimeParts::open_as(origin, node_parts.engine.clone(), log, recovered, settings, started.elapsed())?;
         Ok(Opened { node_parts, parts, started, random })
     }
 
@@ -216,8 +217,8 @@ impl Opened {
                 meta.nodes.iter().flat_map(|row| node_egress::reached_at(&row.listen, &row.http)).collect()
             }),
         );
-        let surroundings = Arc::new(actors::surroundings::Real);
-        let me = Me { node, incarnation, public_url: public_url.into(), outbound, surroundings };
+        let surroundings = Arc::new(actors::env::SystemEnv);
+        let me = NodeConfig { node, incarnation, public_url: public_url.into(), outbound, surroundings };
         let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
         let _ = incoming.router.set(router.clone());
         let status = NodeStatus {
@@ -279,7 +280,7 @@ impl NodeParts {
             meta: Arc::new(cached.meta),
             save: Box::new(move |meta| {
                 // First: what is kept, and all that is written from now on, may be of it.
-                storage::folder::raise(&folder, meta.active).map_err(std::io::Error::other)?;
+                storage::data_dir::raise(&folder, meta.active).map_err(std::io::Error::other)?;
                 cached_meta::save(&folder, &keyring, &CachedMeta { floor, lost: false, meta: meta.clone() })
             }),
         }
@@ -363,11 +364,11 @@ async fn wait_alone(running: &Running, member: &Member) {
     }
 }
 
-fn seats(running: &Running) -> BTreeMap<GroupId, GroupSeat> {
-    let seat = |(group, handle): (&GroupId, &cluster::node::Handle)| {
+fn seats(running: &Running) -> BTreeMap<GroupId, GroupEntry> {
+    let seat = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
         let rows = running.slots.get(group)?.clone();
         let handle: Arc<dyn Group> = Arc::new(handle.clone());
-        Some((*group, GroupSeat { handle, rows }))
+        Some((*group, GroupEntry { handle, rows }))
     };
     running.handles.iter().filter_map(seat).collect()
 }

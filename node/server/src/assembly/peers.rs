@@ -5,8 +5,8 @@ use actors::peers::{PeerError, Peers};
 use actors::router::Router;
 use bytes::Bytes;
 use cluster::member::{Member, kind};
-use cluster::node::{Driver, Receiver, messages};
-use cluster::skew::Standing;
+use cluster::runtime::{LoopDriver, Receiver, messages};
+use cluster::skew::SkewStatus;
 use cluster::transport::{CallError, Inbound, Network};
 use futures::future::BoxFuture;
 use std::sync::{Arc, OnceLock, Weak};
@@ -24,7 +24,7 @@ pub type OnTelemetry = Box<dyn Fn(&[u8]) -> Result<Bytes, Error> + Send + Sync>;
 /// What comes in from other nodes. Its parts are there one after the other while the node starts.
 #[derive(Default)]
 pub struct Incoming {
-    pub driver: OnceLock<Arc<Driver>>,
+    pub driver: OnceLock<Arc<LoopDriver>>,
     pub receiver: OnceLock<Receiver>,
     pub member: OnceLock<Member>,
     pub router: OnceLock<Router>,
@@ -116,14 +116,14 @@ impl Peers for PeerClient {
 
     fn clock_off(&self) -> Option<Error> {
         let standing = self.member.clock();
-        if standing == Standing::Unknown {
+        if standing == SkewStatus::Unknown {
             return Some(
                 reasons::NO_LEADER
                     .refuse("this node has not compared its clock with another's yet")
                     .retry_after_ms(100),
             );
         }
-        let off = matches!(standing, Standing::Off(_));
+        let off = matches!(standing, SkewStatus::Off(_));
         let why = off.then(|| standing.says()).flatten()?;
         Some(reasons::CLOCK_OFF.refuse(why).retry_after_ms(1000))
     }
@@ -148,12 +148,12 @@ impl Peers for PeerClient {
 }
 
 /// What consensus says to other nodes, and how its snapshots get there.
-pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Handle) -> cluster::node::Outward {
+pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Handle) -> cluster::runtime::PeerSender {
     let (raft, bulk, meta) = (network.clone(), network.clone(), member.meta());
     let of = meta.clone();
     let node_of = Arc::new(move |group, replica| of.borrow().topology.node_of(group, replica));
     let ship_to = node_of.clone();
-    cluster::node::Outward {
+    cluster::runtime::PeerSender {
         node_of,
         send: Arc::new(move |node, frame| raft.raft(node, frame)),
         ship: Arc::new(move |group, to, freight, ended| {

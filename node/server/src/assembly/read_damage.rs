@@ -1,8 +1,8 @@
 //! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
 
 use cluster::meta::Meta;
-use cluster::node::Fatal;
-use cluster::node::threads::OnFatal;
+use cluster::runtime::Fatal;
+use cluster::runtime::threads::OnFatal;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;

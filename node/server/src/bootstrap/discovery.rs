@@ -25,7 +25,7 @@ pub struct Settings<'a> {
 /// Starts gossip, at once or after the wait of a node that was started again and again.
 pub fn begin(
     settings: Settings<'_>,
-    identity: &storage::folder::Identity,
+    identity: &storage::data_dir::Identity,
     member: &Member,
     keyring: &Keyring,
     gossip: &Arc<OnceLock<Gossip>>,

@@ -4,14 +4,14 @@ use crate::bootstrap::cached_meta::CachedMeta;
 use crate::bootstrap::formats;
 use cluster::gossip::Gossip;
 use cluster::member::kind;
-use cluster::meta::request::{Answer, Ask};
+use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::transport::{self, Me};
 use cluster::trust::Keyring;
 use futures::future::join_all;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
-use storage::folder::Identity;
+use storage::data_dir::Identity;
 use tokio::time::sleep_until;
 
 /// Others that do not answer within this time know nothing of a twin that matters now.
@@ -38,12 +38,12 @@ pub async fn find(identity: &Identity, cached: Option<&CachedMeta>, here: &str, 
 
 /// Where this node lives, as another sees it.
 async fn ask(address: &str, identity: &Identity, keyring: &Keyring) -> Option<String> {
-    let body = wire::codec::encode(&Ask::Lives(identity.node)).ok()?;
+    let body = wire::codec::encode(&MetaRequest::Lives(identity.node)).ok()?;
     let nobody = Me::asking(Some(identity.cluster), formats::known());
     let deadline = Instant::now() + ANSWER_WITHIN;
     let answer = transport::ask(address, keyring, nobody, kind::META, body.into(), deadline).await.ok()?;
     match wire::codec::decode(&answer).ok()? {
-        Answer::Lives(lives) => lives,
+        MetaResponse::Lives(lives) => lives,
         _ => None,
     }
 }
@@ -53,7 +53,7 @@ pub async fn watch(data: PathBuf, gossip: Arc<OnceLock<Gossip>>) {
     let mut looks = tokio::time::interval(EVERY);
     loop {
         looks.tick().await;
-        if let Some(twin) = gossip.get().and_then(Gossip::twin) {
+        if let Some(twin) = gossip.get().and_then(Gossip::duplicate) {
             let (folder, elsewhere) = (data.display(), twin.listen);
             tracing::error!(
                 "this node also runs at {elsewhere}: {folder} is a copy of its folder, or it of this. This process stops; \

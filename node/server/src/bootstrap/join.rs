@@ -5,7 +5,7 @@
 use crate::bootstrap::formats;
 use cluster::member::kind;
 use cluster::meta::Meta;
-use cluster::meta::request::{Answer, Ask};
+use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::transport::{self, Me};
 use cluster::trust::Keyring;
 use serde::de::DeserializeOwned;
@@ -72,24 +72,27 @@ impl<'a> Joiner<'a> {
 
     /// Asks all of them once, and whom they name. The inner error says what each of them is waited for.
     pub async fn ask(&mut self) -> Result<Result<Joined, Vec<String>>, Refused> {
-        let body = wire::codec::encode(&Ask::Join(formats::known())).map(bytes::Bytes::from).unwrap_or_default();
+        let body =
+            wire::codec::encode(&MetaRequest::Join(formats::known())).map(bytes::Bytes::from).unwrap_or_default();
         let mut waits = Vec::new();
         let mut at = 0;
         while let Some(address) = self.addresses.get(at).cloned() {
             at += 1;
             match said_by(&address, self.keyring, kind::META, &body).await {
-                Ok(Answer::Joined { cluster, node, meta, token }) => {
+                Ok(MetaResponse::Joined { cluster, node, meta, token }) => {
                     return Ok(Ok(Joined { cluster, node, meta, token }));
                 }
-                Ok(Answer::Refused(why)) => return Err(Refused { by: address, why }),
-                Ok(Answer::NotYet(why)) => waits.push(format!("{address}: {why}")),
-                Ok(Answer::Elsewhere(Some((node, listen)))) => {
+                Ok(MetaResponse::Refused(why)) => return Err(Refused { by: address, why }),
+                Ok(MetaResponse::NotYet(why)) => waits.push(format!("{address}: {why}")),
+                Ok(MetaResponse::Elsewhere(Some((node, listen)))) => {
                     waits.push(format!("{address}: {node} at {listen} may know"));
                     if !self.addresses.contains(&listen) {
                         self.addresses.push(listen);
                     }
                 }
-                Ok(Answer::Elsewhere(None)) => waits.push(format!("{address}: its cluster has no leader just now")),
+                Ok(MetaResponse::Elsewhere(None)) => {
+                    waits.push(format!("{address}: its cluster has no leader just now"))
+                }
                 Ok(other) => waits.push(format!("{address}: an answer that makes no sense here: {other:?}")),
                 Err(why) => waits.push(format!("{address}: {why}")),
             }

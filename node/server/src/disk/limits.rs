@@ -1,6 +1,6 @@
 //! How much room is little, by the size of the disk. Where a threshold lies and where it ends differ, so that nothing flaps.
 
-use cluster::node::Level;
+use cluster::runtime::DiskLevel;
 
 const MIB: u64 = 1 << 20;
 
@@ -35,18 +35,18 @@ impl Limits {
     }
 
     /// What `free` bytes mean where it was `before`; `missing` of them are the ballast's.
-    pub fn level(&self, before: Level, free: u64, missing: u64) -> Level {
+    pub fn level(&self, before: DiskLevel, free: u64, missing: u64) -> DiskLevel {
         let room = free.saturating_sub(missing);
-        let below = |limit: u64, level: Level, end: u64| room < if before >= level { end } else { limit };
-        let is_spent = missing > 0 && free < if before == Level::Spent { self.full / 2 } else { self.full / 4 };
+        let below = |limit: u64, level: DiskLevel, end: u64| room < if before >= level { end } else { limit };
+        let is_spent = missing > 0 && free < if before == DiskLevel::Spent { self.full / 2 } else { self.full / 4 };
         if is_spent {
-            Level::Spent
-        } else if below(self.full, Level::Full, self.full / 2 * 3) {
-            Level::Full
-        } else if below(self.low, Level::Low, self.low / 4 * 5) {
-            Level::Low
+            DiskLevel::Spent
+        } else if below(self.full, DiskLevel::Full, self.full / 2 * 3) {
+            DiskLevel::Full
+        } else if below(self.low, DiskLevel::Low, self.low / 4 * 5) {
+            DiskLevel::Low
         } else {
-            Level::Fine
+            DiskLevel::Fine
         }
     }
 }
@@ -71,19 +71,19 @@ mod tests {
     fn what_the_ballast_gives_back_is_room_for_deletes_and_not_for_more() {
         let limits = Limits::of(320 * MIB, None);
         let level = |before, free: u64, missing: u64| limits.level(before, free * MIB, missing * MIB);
-        assert_eq!(level(Level::Fine, 81, 0), Level::Fine);
-        assert_eq!(level(Level::Fine, 79, 0), Level::Low);
-        assert_eq!(level(Level::Low, 99, 0), Level::Low);
-        assert_eq!(level(Level::Low, 39, 0), Level::Full);
-        assert_eq!(level(Level::Full, 59, 0), Level::Full, "a little room is not enough");
+        assert_eq!(level(DiskLevel::Fine, 81, 0), DiskLevel::Fine);
+        assert_eq!(level(DiskLevel::Fine, 79, 0), DiskLevel::Low);
+        assert_eq!(level(DiskLevel::Low, 99, 0), DiskLevel::Low);
+        assert_eq!(level(DiskLevel::Low, 39, 0), DiskLevel::Full);
+        assert_eq!(level(DiskLevel::Full, 59, 0), DiskLevel::Full, "a little room is not enough");
         assert!(limits.is_end(9 * MIB) && !limits.is_end(10 * MIB));
-        assert_eq!(level(Level::Full, 9 + 20, 20), Level::Full, "the ballast was given back");
-        assert_eq!(level(Level::Full, 70, 20), Level::Full);
+        assert_eq!(level(DiskLevel::Full, 9 + 20, 20), DiskLevel::Full, "the ballast was given back");
+        assert_eq!(level(DiskLevel::Full, 70, 20), DiskLevel::Full);
         assert!(!limits.has_room_for_ballast(79 * MIB, 20 * MIB) && limits.has_room_for_ballast(80 * MIB, 20 * MIB));
-        assert_eq!(level(Level::Full, 80, 20), Level::Low);
-        assert_eq!(level(Level::Full, 9, 20), Level::Spent);
-        assert_eq!(level(Level::Spent, 19, 20), Level::Spent);
-        assert_eq!(level(Level::Spent, 20, 20), Level::Full);
-        assert_eq!(level(Level::Full, 9, 0), Level::Full, "its ballast is still to be had");
+        assert_eq!(level(DiskLevel::Full, 80, 20), DiskLevel::Low);
+        assert_eq!(level(DiskLevel::Full, 9, 20), DiskLevel::Spent);
+        assert_eq!(level(DiskLevel::Spent, 19, 20), DiskLevel::Spent);
+        assert_eq!(level(DiskLevel::Spent, 20, 20), DiskLevel::Full);
+        assert_eq!(level(DiskLevel::Full, 9, 0), DiskLevel::Full, "its ballast is still to be had");
     }
 }

@@ -5,7 +5,7 @@ mod ballast;
 mod limits;
 
 use ballast::Ballast;
-use cluster::node::{Level, Room, Yield, Yields};
+use cluster::runtime::{DiskLevel, DiskPressure, Exclusion, Exclusions};
 use limits::Limits;
 use rustix::fs::statvfs;
 use std::io;
@@ -64,8 +64,8 @@ pub fn watch(
     data: &Path,
     ballast: Option<u64>,
     engine: Arc<dyn Engine>,
-    room: Room,
-    yields: Yields,
+    room: DiskPressure,
+    yields: Exclusions,
 ) -> io::Result<Watch> {
     let mut monitor =
         Monitor { data: data.into(), ballast, engine, room, yields, reclaiming: Arc::default(), looks: 0 };
@@ -84,8 +84,8 @@ struct Monitor {
     /// Its size, if the operator says one.
     ballast: Option<u64>,
     engine: Arc<dyn Engine>,
-    room: Room,
-    yields: Yields,
+    room: DiskPressure,
+    yields: Exclusions,
     reclaiming: Arc<AtomicBool>,
     looks: u32,
 }
@@ -114,8 +114,8 @@ impl Monitor {
         if level != before {
             say(before, level, free, &self.data);
         }
-        self.yields.set(Yield::Full, level >= Level::Full);
-        self.looks = if level >= Level::Full { self.looks + 1 } else { 0 };
+        self.yields.set(Exclusion::Full, level >= DiskLevel::Full);
+        self.looks = if level >= DiskLevel::Full { self.looks + 1 } else { 0 };
         if self.looks % RECLAIM_EVERY == 1 {
             self.reclaim(free);
         }
@@ -156,18 +156,18 @@ impl Monitor {
     }
 }
 
-fn say(before: Level, level: Level, free: u64, data: &Path) {
+fn say(before: DiskLevel, level: DiskLevel, free: u64, data: &Path) {
     let data = data.display();
     match level {
-        Level::Fine => tracing::info!(free, %data, "there is room on the disk again"),
-        Level::Low if before > Level::Low => tracing::warn!(free, %data, "the disk has room again, but little"),
-        Level::Low => tracing::warn!(free, %data, "the disk has little room left: delete something, or add a node"),
-        Level::Full => tracing::error!(
+        DiskLevel::Fine => tracing::info!(free, %data, "there is room on the disk again"),
+        DiskLevel::Low if before > DiskLevel::Low => tracing::warn!(free, %data, "the disk has room again, but little"),
+        DiskLevel::Low => tracing::warn!(free, %data, "the disk has little room left: delete something, or add a node"),
+        DiskLevel::Full => tracing::error!(
             free,
             %data,
             "the disk is full: what only grows is refused, deletes and reads go on; delete something, or add a node"
         ),
-        Level::Spent => {
+        DiskLevel::Spent => {
             tracing::error!(free, %data, "the disk is full to the end: free room on it beside this node's data")
         }
     }

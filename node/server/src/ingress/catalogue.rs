@@ -1,5 +1,6 @@
 //! The services behind the doors, compiled once: names to find them by, schemas to fit bodies to.
 
+use super::Operation;
 use bytes::Bytes;
 use sdk::Service;
 use sdk::describe::{Described, describe};
@@ -8,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use wire::error::reasons;
 use wire::fit::{Fit, Origin};
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, Format};
 
 /// One endpoint, ready to be called.
 pub struct ResolvedEndpoint {
@@ -21,9 +22,9 @@ pub struct ResolvedEndpoint {
     pub schema: u64,
 }
 
-/// All services by name, and the runtime's own. Internal endpoints are not there: no door knows them.
+/// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
-    services: BTreeMap<&'static str, BTreeMap<&'static str, Arc<ResolvedEndpoint>>>,
+    services: BTreeMap<&'static str, BTreeMap<&'static str, Arc<Operation>>>,
     described: Arc<[Described]>,
 }
 
@@ -41,7 +42,8 @@ impl ResolvedEndpoint {
     }
 
     /// A caller's JSON as the service reads it.
-    pub fn body(&self, json: Value) -> Result<Bytes, Error> {
+    pub fn body(&self, mut json: Value) -> Result<Bytes, Error> {
+        wire::exact::restrict(&mut json, &self.request, Format::V4);
         let strict = self.request.take(json, Origin::Json).map_err(|misfit| Error::from(misfit).at(&self.id))?;
         (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
@@ -59,29 +61,30 @@ impl ResolvedEndpoint {
 
 impl Catalogue {
     pub fn new(services: &[Service]) -> Catalogue {
-        let compile = |service: &Service| {
-            let resolved = service.endpoints().filter(|endpoint| !endpoint.internal);
-            (
-                service.name(),
-                resolved.map(|endpoint| (endpoint.name, Arc::new(ResolvedEndpoint::of(endpoint.clone())))).collect(),
-            )
-        };
-        let mut compiled: BTreeMap<_, BTreeMap<_, _>> = services.iter().map(compile).collect();
-        let own = crate::system::endpoints();
-        let own = own.map(|endpoint| (endpoint.name, Arc::new(ResolvedEndpoint::of(endpoint))));
-        compiled.insert(actors::outcome::SERVICE, own.collect());
-        let accounts = crate::accounts::api::endpoints().into_iter();
-        let accounts = accounts.map(|endpoint| (endpoint.name, Arc::new(ResolvedEndpoint::of(endpoint))));
-        compiled.insert(crate::accounts::SERVICE, accounts.collect());
+        let mut compiled: BTreeMap<_, _> =
+            services.iter().map(|service| (service.name(), compile(service.endpoints().cloned()))).collect();
+        compiled.insert(actors::system::SERVICE, compile(crate::system::endpoints()));
+        compiled.insert(crate::accounts::SERVICE, compile(crate::accounts::api::endpoints()));
         Catalogue { services: compiled, described: describe(services).into() }
     }
 
-    /// By the names as they are declared.
+    /// Finds an endpoint by the names under which it is declared. Extensions are not found.
     pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<ResolvedEndpoint>> {
-        self.services.get(service)?.get(endpoint)
+        Some(self.services.get(service)?.get(endpoint)?.released())
     }
 
-    /// The exact names, as the Rust client sends them; else as people write them. The error suggests the nearest name.
+    /// Returns the operation of an endpoint that was found in this catalogue.
+    pub(crate) fn operation(&self, resolved: &ResolvedEndpoint) -> &Arc<Operation> {
+        &self.services[resolved.endpoint.service][resolved.endpoint.public_name()]
+    }
+
+    /// Like [`Catalogue::find`], but also finds extensions, which Rust callers name by their request type.
+    pub(crate) fn find_any_version(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
+        let extension = || self.services.get(service)?.values().find_map(|operation| operation.extension(endpoint));
+        self.exact(service, endpoint).or_else(extension).map_or_else(|| self.find(service, endpoint), Ok)
+    }
+
+    /// Finds an endpoint by its exact names or as people write them. The error suggests the nearest name.
     pub fn find(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
         if let Some(resolved) = self.exact(service, endpoint) {
             return Ok(resolved);
@@ -94,7 +97,7 @@ impl Catalogue {
         // The first letter may be small, the rest is exact.
         let mut letters = endpoint.chars();
         let raised: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
-        endpoints.get(raised.as_str()).ok_or_else(|| {
+        endpoints.get(raised.as_str()).map(|operation| operation.released()).ok_or_else(|| {
             let hint = did_you_mean(endpoint, endpoints.keys().copied());
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
@@ -112,7 +115,14 @@ impl Catalogue {
     }
 }
 
-/// `; did you mean "wallet"?`, or nothing when no name is near.
+/// Groups the public endpoints of one service into operations.
+fn compile(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, Arc<Operation>> {
+    let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
+    let released = table.iter().filter(|endpoint| endpoint.extends.is_none());
+    released.map(|endpoint| (endpoint.name, Arc::new(Operation::new(endpoint, &table)))).collect()
+}
+
+/// Returns `; did you mean "wallet"?`, or nothing when no name is near.
 pub fn did_you_mean<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> String {
     // A name from outside may be as long as a request: distance is quadratic.
     if given.chars().count() > 64 {

@@ -15,12 +15,17 @@ pub fn text(bytes: &[u8]) -> Result<&str, Error> {
 /// `[{},{},…` would take hundreds.
 const VALUES_MAX: usize = 1 << 20;
 
-/// A value, or where the text breaks.
+/// Serialises a reply. Integers beyond 64 bits are written with all their digits.
+pub fn print(value: &Value) -> String {
+    wire::exact::print(value.to_string())
+}
+
+/// Parses JSON, keeping the digits of integers beyond 64 bits. The error says where the text is broken.
 pub fn parse(text: &str) -> Result<Value, Error> {
     if text.len() >= VALUES_MAX && values(text) > VALUES_MAX {
         return Err(reasons::TOO_LARGE.refuse(format!("a request holds at most {VALUES_MAX} JSON values")));
     }
-    serde_json::from_str(text).map_err(|broken| {
+    wire::exact::parse(text).map_err(|broken| {
         let (line, column) = (broken.line(), broken.column());
         let what = broken.to_string();
         let what = what.split(" at line ").next().unwrap_or_default();

@@ -6,12 +6,14 @@
 pub mod catalogue;
 pub mod http;
 pub mod json;
+mod operation;
 pub mod rpc;
 mod scopes;
 #[cfg(test)]
 mod tests;
 
 pub use catalogue::{Catalogue, ResolvedEndpoint};
+use operation::Operation;
 
 use crate::accounts::quota::Share;
 use crate::accounts::{Access, Caller, interceptor};
@@ -149,6 +151,7 @@ impl IngressState {
     /// Scopes and limits of fields are enforced here: every call from outside passes, in binary by now.
     fn check(&self, caller: &Caller, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
         caller.may(endpoint)?;
+        endpoint.check_format(self.status.active_format())?;
         check_size(endpoint, body.len())?;
         endpoint.check(body)?;
         scopes::check_names(endpoint, body, &self.catalogue)

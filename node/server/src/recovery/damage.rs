@@ -5,13 +5,13 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::error::StartError;
 use cluster::member::kind;
-use cluster::meta::request::{Answer, Ask};
-use cluster::node::Fatal;
+use cluster::meta::request::{MetaRequest, MetaResponse};
+use cluster::runtime::Fatal;
 use cluster::transport::{self, Me};
 use cluster::trust::Keyring;
 use std::path::Path;
 use std::time::{Duration, Instant};
-use storage::folder::Folder;
+use storage::data_dir::DataDir;
 use tokio::time::sleep_until;
 
 /// Says for the next start why this one ended.
@@ -46,7 +46,7 @@ pub fn forget(data: &Path) {
 
 /// Sets the engines aside and has the cluster replace what was in them; waits for a quorum to say so.
 pub async fn replace(
-    folder: &mut Folder,
+    folder: &mut DataDir,
     before: &CachedMeta,
     data: &Path,
     seeds: &[String],
@@ -61,7 +61,7 @@ pub async fn replace(
     let identity = folder.identity().expect("it was settled").clone();
     let places: Vec<String> = aside.iter().map(|path| path.display().to_string()).collect();
     tracing::warn!(aside = places.join(", "), "damaged engines are set aside; delete them once you need the room");
-    let ask = Ask::Lost(identity.node);
+    let ask = MetaRequest::Lost(identity.node);
     let body = wire::codec::encode(&ask).map(bytes::Bytes::from).unwrap_or_default();
     let others: Vec<String> =
         before.meta.nodes.iter().filter(|row| row.node != identity.node).map(|row| row.listen.clone()).collect();
@@ -76,7 +76,7 @@ pub async fn replace(
             match asked.map_err(|e| e.to_string()).and_then(|answer| {
                 wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))
             }) {
-                Ok(Answer::Lost { floor, meta }) => {
+                Ok(MetaResponse::Lost { floor, meta }) => {
                     let cached = CachedMeta { floor, lost: false, meta };
                     keep(&cached)?;
                     return Ok(cached);
@@ -97,11 +97,11 @@ pub async fn replace(
     }
 }
 
-fn shown(answer: &Answer) -> String {
+fn shown(answer: &MetaResponse) -> String {
     match answer {
-        Answer::Elsewhere(Some((node, listen))) => format!("{node} at {listen} may lead meta"),
-        Answer::Elsewhere(None) => "no leader of meta just now".into(),
-        Answer::NotYet(why) | Answer::Refused(why) => why.clone(),
+        MetaResponse::Elsewhere(Some((node, listen))) => format!("{node} at {listen} may lead meta"),
+        MetaResponse::Elsewhere(None) => "no leader of meta just now".into(),
+        MetaResponse::NotYet(why) | MetaResponse::Refused(why) => why.clone(),
         other => format!("an answer that makes no sense here: {other:?}"),
     }
 }

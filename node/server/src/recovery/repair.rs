@@ -4,13 +4,13 @@ use crate::error::StartError;
 use std::fmt::Write;
 use std::path::Path;
 use std::sync::Arc;
+use storage::data_dir::DataDir;
 use storage::disk::RealDisk;
-use storage::folder::Folder;
 use storage::log::{Log, Options};
 
 /// Cuts the log in `data` at its damage and tells what that may have taken. The node must not be running.
 pub fn repair(data: &Path) -> Result<String, StartError> {
-    let folder = Folder::open(data, crate::bootstrap::formats::known())?;
+    let folder = DataDir::open(data, crate::bootstrap::formats::known())?;
     let Some(identity) = folder.identity() else { return Err(StartError::NoNode(data.to_path_buf())) };
     let disk = RealDisk::open(folder.log()).map_err(|error| StartError::LogFolder { folder: folder.log(), error })?;
     let repaired = Log::repair(Arc::new(disk), &Options::new(identity.cluster, identity.node))

@@ -48,6 +48,30 @@ pub struct Config {
     pub access: Mode,
 }
 
+/// Optional settings of a node. Start from `Options::default()`, so that later releases can add more.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// Requires a token in dev mode too. The node still listens on loopback only.
+    pub require_token: bool,
+    /// The origins whose pages may read responses, each as [`http::parse_origin`] returns it. Empty means all.
+    pub cors_origins: Vec<String>,
+}
+
+impl Options {
+    /// Sets `require_token`.
+    #[must_use]
+    pub fn require_token(self, require_token: bool) -> Options {
+        Options { require_token, ..self }
+    }
+
+    /// Sets `cors_origins`.
+    #[must_use]
+    pub fn cors_origins(self, cors_origins: Vec<String>) -> Options {
+        Options { cors_origins, ..self }
+    }
+}
+
 /// Who may call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {

@@ -9,21 +9,21 @@ use crate::recovery::damage;
 use crate::shutdown;
 use cluster::trust::Keyring;
 use std::sync::Arc;
+use storage::data_dir::DataDir;
 use storage::disk::RealDisk;
-use storage::folder::Folder;
 use storage::state::rocks::{Presence, Rocks, Settings};
 use wire::ids::NodeId;
 
 /// Opens the folder. One whose engines are damaged, in a cluster of several, is set aside: its peers have what it had,
 /// and the cluster gives it new replicas (P17). `None`: stopped while it waited for that.
 pub async fn open_or_replace(
-    mut folder: Folder,
+    mut folder: DataDir,
     config: &Config,
     mut cached: Option<CachedMeta>,
     keyring: &Keyring,
     token: &str,
     mut stop: shutdown::Stop,
-) -> Result<Option<(Folder, Opened)>, StartError> {
+) -> Result<Option<(DataDir, Opened)>, StartError> {
     if let Some(reason) = damage::noted(&config.data)
         && let Some(cached) = cached.as_mut().filter(|cached| cached.meta.nodes.len() > 1)
     {
@@ -62,7 +62,7 @@ pub async fn open_or_replace(
 }
 
 fn open(
-    folder: &mut Folder,
+    folder: &mut DataDir,
     config: &Config,
     cached: Option<CachedMeta>,
     keyring: Keyring,

@@ -15,7 +15,7 @@ use cluster::trust::{Keyring, file as secrets};
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
 use std::sync::Arc;
-use storage::folder::Folder;
+use storage::data_dir::DataDir;
 use tokio::net::TcpListener;
 use wire::ids::{ClusterId, NodeId};
 
@@ -26,13 +26,13 @@ pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, 
         // Nobody's folder yet: what an earlier try left there may be the wrong one.
         secrets::save(&config.data.join(secrets::FILE), &secrets::load(given)?)?;
     }
-    let secrets = secrets::settle(&config.data, config.secret_file.as_deref(), fresh)?;
+    let secrets = secrets::init(&config.data, config.secret_file.as_deref(), fresh)?;
     Ok(secrets.keyring()?)
 }
 
 /// Gives an empty folder its node: the first of a new cluster, or one more of a cluster that is there.
 pub async fn establish(
-    folder: &mut Folder,
+    folder: &mut DataDir,
     cached: Option<CachedMeta>,
     list: Option<List>,
     config: &Config,

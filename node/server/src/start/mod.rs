@@ -18,7 +18,7 @@ mod open_files;
 mod secrecy_tests;
 mod serve;
 
-pub use config::{Config, Mode};
+pub use config::{Config, Mode, Options};
 
 use crate::admin::removed;
 use crate::assembly::{Assembled, Opened};
@@ -31,13 +31,13 @@ use crate::recovery::damage;
 use crate::shutdown::Stop;
 use crate::{accounts, disk};
 use cluster::gossip::Gossip;
-use cluster::node::threads::OnFatal;
+use cluster::runtime::threads::OnFatal;
 use cluster::trust::Keyring;
 use sdk::Service;
 use std::net::SocketAddr;
 use std::path::Path;
 use std::sync::{Arc, OnceLock};
-use storage::folder::{Folder, Identity};
+use storage::data_dir::{DataDir, Identity};
 use tokio::net::TcpListener;
 
 /// Called once, when the node first answers calls.
@@ -53,7 +53,7 @@ struct Listeners {
 
 /// The result of the first stage. No engine is open yet.
 struct Prepared {
-    folder: Folder,
+    folder: DataDir,
     /// The nodes of `--expect`, if the data directory is empty.
     expected: Option<List>,
     keyring: Keyring,
@@ -62,7 +62,18 @@ struct Prepared {
 }
 
 /// Runs a node that offers `services` until `stop` fires; then lets the calls in flight finish and closes the node.
-pub async fn run(mut config: Config, services: Vec<Service>, stop: Stop, ready: OnReady) -> Result<(), StartError> {
+pub async fn run(config: Config, services: Vec<Service>, stop: Stop, ready: OnReady) -> Result<(), StartError> {
+    run_with(config, Options::default(), services, stop, ready).await
+}
+
+/// Like [`run`], with optional settings.
+pub async fn run_with(
+    mut config: Config,
+    options: Options,
+    services: Vec<Service>,
+    stop: Stop,
+    ready: OnReady,
+) -> Result<(), StartError> {
     let Prepared { mut folder, expected, keyring, cached, listeners } = prepare(&mut config).await?;
     let cached =
         identity::establish(&mut folder, cached, expected, &config, &keyring, &listeners.rpc, stop.clone()).await?;
@@ -76,7 +87,7 @@ pub async fn run(mut config: Config, services: Vec<Service>, stop: Stop, ready: 
     let Some((folder, opened)) = opened else { return Ok(()) };
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
-    let ingress = serve::ingress_state(&config, &node, &services, &token);
+    let ingress = serve::ingress_state(&config, options, &node, &services, &token);
     let served = serve::until_stopped(listeners, ingress, &node, &services, keyring, stop, ready).await;
     close(node).await;
     // The directory stays locked until the engines are closed.
@@ -90,7 +101,7 @@ async fn prepare(config: &mut Config) -> Result<Prepared, StartError> {
     let tls = config.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
     open_files::raise();
     disk::make_way(&config.data);
-    let folder = Folder::open(&config.data, formats::known())?;
+    let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
     // A directory that has an identity ignores --join and --expect: it only ever is that node.
     let expect = config.expect.filter(|_| !has_identity);

@@ -5,7 +5,7 @@ use crate::bootstrap::formats;
 use crate::testing::live_node::{TIMEOUT, TempDir, keyring, live};
 use cluster::member::kind;
 use cluster::meta::DataKey;
-use cluster::meta::request::{Answer, Ask};
+use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::transport::{self, Me};
 use cluster::trust::rotation::Begin;
 use cluster::trust::{Keyring, Secret, file};
@@ -20,10 +20,10 @@ fn cached(data: &Path) -> CachedMeta {
 /// Changes the secret at once, and waits until the old one is given up.
 async fn rotate(data: &Path, listen: String) {
     let (keyring, new) = (keyring(data), Secret::random());
-    let begin = Ask::Rotate(Begin::new(&keyring, &new, Duration::ZERO));
+    let begin = MetaRequest::Rotate(Begin::new(&keyring, &new, Duration::ZERO));
     let (me, body) = (Me::asking(None, formats::known()), wire::codec::encode(&begin).unwrap().into());
     let answer = transport::ask(&listen, &keyring, me, kind::META, body, Instant::now() + TIMEOUT).await.unwrap();
-    assert!(matches!(wire::codec::decode(&answer).unwrap(), Answer::Meta(Some(_))));
+    assert!(matches!(wire::codec::decode(&answer).unwrap(), MetaResponse::Meta(Some(_))));
     let given_up = async {
         let mut look = interval(Duration::from_millis(20));
         while std::fs::read_to_string(data.join(file::FILE)).unwrap() != new.text() + "\n" {

@@ -1,6 +1,6 @@
 //! The serving stage of a node: it builds the ingress, answers calls until shutdown, and then drains the listeners.
 
-use super::{Config, Listeners, Mode, OnReady};
+use super::{Config, Listeners, Mode, OnReady, Options};
 use crate::accounts::{self, Access};
 use crate::assembly::Assembled;
 use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
@@ -22,11 +22,17 @@ const PEER_DRAIN: Duration = Duration::from_secs(3);
 const HAND_OVER: Duration = Duration::from_secs(5);
 
 /// Starts telemetry, and builds the state that both listeners share.
-pub fn ingress_state(config: &Config, node: &Assembled, services: &[Service], token: &str) -> Arc<IngressState> {
+pub fn ingress_state(
+    config: &Config,
+    options: Options,
+    node: &Assembled,
+    services: &[Service],
+    token: &str,
+) -> Arc<IngressState> {
     let observer = Observer::start(node, &config.observe);
     let access = match config.access {
-        Mode::Token => Access::with_token(token, accounts::LOCAL),
-        Mode::Dev => Access::dev(token, accounts::LOCAL),
+        Mode::Dev if !options.require_token => Access::dev(token, accounts::LOCAL),
+        Mode::Dev | Mode::Token => Access::with_token(token, accounts::LOCAL),
     };
     let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
     let dispatch = Arc::new(SystemDispatch {
@@ -38,7 +44,7 @@ pub fn ingress_state(config: &Config, node: &Assembled, services: &[Service], to
     Arc::new(IngressState {
         identity: Identity { cluster: node.status.cluster, node: node.status.node },
         catalogue: Catalogue::new(services),
-        access: access.with_accounts(dispatch.clone()),
+        access: access.with_registry(dispatch.clone(), node.status.clone()).with_allowed_origins(options.cors_origins),
         gate,
         calls,
         mcp: config.mcp.clone(),

@@ -1,6 +1,6 @@
 //! What the world sees of traces, logs and counters.
 
-use actors::parked::LIMIT;
+use actors::system::LIMIT;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -96,7 +96,7 @@ impl Calls {
 
     /// Decides whether the call is traced, and sets its trace context accordingly.
     pub fn begin(self: &Arc<Calls>, endpoint: &Endpoint, call: &mut IngressRequest) -> Observed {
-        let (name, began) = ((endpoint.service, endpoint.name), Instant::now());
+        let (name, began) = ((endpoint.service, endpoint.public_name()), Instant::now());
         let parent = match is_on(&call.trace) {
             true => self.asked.take(began).then_some(call.trace),
             false => (!is_own(name) && self.sampled.take(began)).then(new_trace),
@@ -229,7 +229,7 @@ impl Drop for Observed {
 
 /// Left out where an operator who watches would mostly see their own calls.
 fn is_own((service, _): Name) -> bool {
-    service == actors::outcome::SERVICE
+    service == actors::system::SERVICE
 }
 
 fn new_trace() -> Trace {

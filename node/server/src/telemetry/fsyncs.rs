@@ -10,7 +10,7 @@ use actors::trace::{Commit, Tracer};
 use cluster::entry::ProposalId;
 use cluster::member::kind;
 use cluster::meta::Meta;
-use cluster::node::Fsync;
+use cluster::runtime::Fsync;
 use cluster::transport::Network;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};

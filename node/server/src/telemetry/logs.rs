@@ -2,8 +2,8 @@
 
 use super::api::{LogLine, LogsRequest, LogsResponse};
 use super::{Observer, Question, page};
+use actors::env::{Env, SystemEnv};
 use actors::ring::Ring;
-use actors::surroundings::{Real, Surroundings};
 use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
@@ -44,7 +44,7 @@ impl<S: tracing::Subscriber> Layer<S> for Logs {
         event.record(&mut line);
         // Times only grow, so that they can serve as positions, over restarts too.
         self.0.push_after(|last| LogLine {
-            at: Rfc3339(Real.wall_ns().max(last.map_or(0, |last| last.at.0 + 1))),
+            at: Rfc3339(SystemEnv.wall_ns().max(last.map_or(0, |last| last.at.0 + 1))),
             ..line
         });
     }

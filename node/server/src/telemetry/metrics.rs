@@ -6,10 +6,10 @@ use super::{Observer, process};
 use crate::limiter::Counted;
 use crate::status::Status;
 use crate::{VERSION, admin};
-use actors::sys::Backlog;
+use actors::system::backlog::Backlog;
 use cluster::group::Group;
-use cluster::meta::request::{Answer, Ask, Overview};
-use cluster::node::Level;
+use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
+use cluster::runtime::DiskLevel;
 use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::{ConstGauge, Gauge};
@@ -57,7 +57,7 @@ impl Observer {
     pub(super) async fn scrape(&self) -> String {
         let router = self.router.clone();
         let (overview, waiting) = tokio::join!(
-            timeout(TIMEOUT, self.status.member.ask_leader(&Ask::Overview)),
+            timeout(TIMEOUT, self.status.member.ask_leader(&MetaRequest::Overview)),
             timeout(TIMEOUT, tokio::task::spawn_blocking(move || router.backlog())),
         );
         let mut registry = Registry::default();
@@ -69,7 +69,7 @@ impl Observer {
         self.queues(sheet);
         self.storage(sheet);
         self.network(sheet);
-        if let Ok(Ok(Answer::Overview(overview))) = overview {
+        if let Ok(Ok(MetaResponse::Overview(overview))) = overview {
             cluster(sheet, &overview);
         }
         if let Ok(Ok(Ok(waiting))) = waiting {
@@ -139,11 +139,11 @@ impl Observer {
         sheet.gauge("state_stalled", "1 while writes are slowed or stopped for compaction", is_stalled.into());
         let room = self.status.member.room();
         sheet.gauge("disk_free_bytes", "Free on the data folder's disk", room.free_bytes());
-        sheet.gauge("disk_low", "1 while the disk is nearly full", (room.level() == Level::Low).into());
+        sheet.gauge("disk_low", "1 while the disk is nearly full", (room.level() == DiskLevel::Low).into());
         sheet.gauge(
             "disk_full",
             "1 while the disk is too full for writes",
-            matches!(room.level(), Level::Full | Level::Spent).into(),
+            matches!(room.level(), DiskLevel::Full | DiskLevel::Spent).into(),
         );
     }
 

@@ -212,5 +212,5 @@ fn json(value: &impl Serialize) -> Bytes {
 
 /// A request's `limit`, which the door has checked.
 fn page(limit: i64) -> usize {
-    if limit <= 0 { actors::parked::PAGE as usize } else { limit as usize }
+    if limit <= 0 { actors::system::PAGE as usize } else { limit as usize }
 }

@@ -14,17 +14,36 @@ use sdk::fetch::{Fetch, Url};
 use serde_json::{Value, json};
 use std::fmt;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 use tokio::time::{MissedTickBehavior, interval};
+use wire::Reason;
+use wire::error::reasons;
 use wire::ids::{ClusterId, NodeId};
 
 const HEADERS: &str = "OTEL_EXPORTER_OTLP_HEADERS";
 const PATH: &str = "/v1/traces";
 const EVERY: Duration = Duration::from_secs(1);
 const BACKOFF_MAX: Duration = Duration::from_secs(30);
+const RETRY_AFTER_MAX: Duration = Duration::from_secs(3600);
+const MESSAGE_CHARS_MAX: usize = 500;
 const SPANS_AT_ONCE: usize = 512;
 /// By OTLP's specification; any other refusal is final.
 const RETRYABLE: [u16; 4] = [429, 502, 503, 504];
+/// The reasons for which a step inside the cluster is marked as an error.
+const FAILURES: [Reason; 12] = [
+    reasons::BACKLOG,
+    reasons::CANNOT_DECRYPT,
+    reasons::CLOCK_OFF,
+    reasons::DEADLINE,
+    reasons::DISK_FULL,
+    reasons::LEADER_LOST,
+    reasons::NO_LEADER,
+    reasons::NO_QUORUM,
+    reasons::NOT_RUN,
+    reasons::PANICKED,
+    reasons::STOPPING,
+    reasons::STORAGE,
+];
 const KIND_INTERNAL: u8 = 1;
 const KIND_SERVER: u8 = 2;
 const STATUS_ERROR: u8 = 2;
@@ -68,6 +87,7 @@ impl Collector {
         // The operator named it: `--outbound`, which is about what callers name, does not apply.
         let client = node_egress::of(Reach::Private, Arc::new(Vec::new));
         let (mut position, mut backoff, mut turns) = (0, EVERY, interval(EVERY));
+        let mut last_complaint = None;
         turns.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             turns.tick().await;
@@ -79,21 +99,33 @@ impl Collector {
             }
             let request =
                 Fetch { body: document(&batch.items, cluster, node).to_string().into(), ..self.request.clone() };
-            let (counter, trouble) = match client.fetch(request, self.url.clone()).await {
-                Ok(answer) if answer.is_success() => (Some(&counters.sent), None),
-                Ok(answer) => {
-                    let is_final = !RETRYABLE.contains(&answer.status);
-                    (is_final.then_some(&counters.dropped), Some(format!("it answers {}", answer.status)))
+            let count = batch.items.len() as u64;
+            let failure = match client.fetch(request, self.url.clone()).await {
+                Ok(answer) if answer.is_success() => {
+                    let (rejected, why) = partial_success(&answer.body);
+                    let rejected = rejected.min(count);
+                    counters.sent.inc_by(count - rejected);
+                    counters.dropped.inc_by(rejected);
+                    if (rejected > 0 || !why.is_empty()) && last_complaint.as_ref() != Some(&why) {
+                        tracing::warn!(rejected, why, "the OTLP collector accepted the spans only in part");
+                        last_complaint = Some(why);
+                    }
+                    position = batch.next;
+                    None
                 }
-                Err(error) => (None, Some(error.detail)),
+                Ok(answer) => {
+                    if !RETRYABLE.contains(&answer.status) {
+                        counters.dropped.inc_by(count);
+                        position = batch.next;
+                    }
+                    let wait = answer.header("retry-after").and_then(|value| retry_after(value, SystemTime::now()));
+                    Some((format!("it answered with status {}", answer.status), wait))
+                }
+                Err(error) => Some((error.detail, None)),
             };
-            if let Some(counter) = counter {
-                counter.inc_by(batch.items.len() as u64);
-                position = batch.next;
-            }
-            if let Some(why) = trouble {
-                tracing::warn!(why, "the collector of --otlp-endpoint takes no spans");
-                turns.reset_after(backoff);
+            if let Some((why, wait)) = failure {
+                tracing::warn!(why, "cannot export spans to the collector of --otlp-endpoint");
+                turns.reset_after(wait.map_or(backoff, |wait| wait.clamp(EVERY, RETRY_AFTER_MAX)));
                 backoff = BACKOFF_MAX.min(2 * backoff);
             } else {
                 backoff = EVERY;
@@ -102,6 +134,32 @@ impl Collector {
                 }
             }
         }
+    }
+}
+
+/// Returns how many spans a successful response rejects, and the collector's message. They must not be sent again.
+fn partial_success(body: &[u8]) -> (u64, String) {
+    let response: Value = serde_json::from_slice(body).unwrap_or_default();
+    let (rejected, message) =
+        (&response["partialSuccess"]["rejectedSpans"], &response["partialSuccess"]["errorMessage"]);
+    // Protobuf's JSON writes a 64-bit integer as a string, and also allows a number.
+    let rejected = rejected.as_u64().or_else(|| rejected.as_str()?.parse().ok()).unwrap_or_default();
+    (rejected, message.as_str().unwrap_or_default().chars().take(MESSAGE_CHARS_MAX).collect())
+}
+
+/// Parses `Retry-After`, which is a number of seconds or a date.
+fn retry_after(value: &str, now: SystemTime) -> Option<Duration> {
+    let until_date = || Some(httpdate::parse_http_date(value.trim()).ok()?.duration_since(now).unwrap_or_default());
+    value.trim().parse().ok().map(Duration::from_secs).or_else(until_date)
+}
+
+/// Returns whether the node failed. OpenTelemetry does not count a server's refusal of a request, a 4xx, as an error.
+fn is_failure(span: &SpanInfo) -> bool {
+    let code = span.attributes.iter().find(|(name, _)| name.as_str() == "code");
+    match code.and_then(|(_, code)| code.parse::<u16>().ok()) {
+        Some(code) => code >= 500,
+        // Only the ingress span has the status code. The steps below it have the reason alone.
+        None => FAILURES.iter().any(|reason| reason.word == span.error),
     }
 }
 
@@ -121,6 +179,7 @@ fn document(spans: &[Span], cluster: ClusterId, node: NodeId) -> Value {
 
 fn span(span: &SpanInfo, kind: u8) -> Value {
     let own = span.attributes.iter().map(|(name, value)| attribute(&format!("commons.{name}"), value));
+    let reason = (!span.error.is_empty()).then(|| attribute("commons.reason", &span.error));
     json!({
         "traceId": span.trace,
         "spanId": span.span,
@@ -129,11 +188,47 @@ fn span(span: &SpanInfo, kind: u8) -> Value {
         "kind": kind,
         "startTimeUnixNano": span.start.0.to_string(),
         "endTimeUnixNano": span.start.plus(Duration::from_micros(span.duration_us)).0.to_string(),
-        "attributes": own.chain([attribute("commons.account", &span.account)]).collect::<Vec<_>>(),
-        "status": if span.error.is_empty() { json!({}) } else { json!({"code": STATUS_ERROR, "message": span.error}) },
+        "attributes": own.chain([attribute("commons.account", &span.account)]).chain(reason).collect::<Vec<_>>(),
+        "status": if is_failure(span) { json!({"code": STATUS_ERROR, "message": span.error}) } else { json!({}) },
     })
 }
 
 fn attribute(key: &str, value: &str) -> Value {
     json!({"key": key, "value": {"stringValue": value}})
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn rejected_spans_are_read_from_a_string_or_a_number() {
+        let of = |body: &str| partial_success(body.as_bytes());
+        assert_eq!(of(r#"{"partialSuccess":{"rejectedSpans":"3","errorMessage":"too old"}}"#), (3, "too old".into()));
+        assert_eq!(of(r#"{"partialSuccess":{"rejectedSpans":2}}"#), (2, String::new()));
+        for body in ["", "{}", r#"{"partialSuccess":{}}"#, "[1]"] {
+            assert_eq!(of(body), (0, String::new()), "{body}");
+        }
+    }
+
+    #[test]
+    fn retry_after_is_seconds_or_a_date() {
+        let seconds = |value| retry_after(value, SystemTime::UNIX_EPOCH).map(|wait| wait.as_secs());
+        assert_eq!(["7", "Thu, 01 Jan 1970 00:02:00 GMT", "soon"].map(seconds), [Some(7), Some(120), None]);
+    }
+
+    #[test]
+    fn a_refusal_is_not_a_span_error() {
+        for (reason, code, is_error) in [
+            ("insufficient_credit", Some("400"), false),
+            ("insufficient_credit", None, false),
+            ("mail_not_sent", Some("502"), true),
+            ("no_leader", None, true),
+        ] {
+            let attributes = code.map(|code| ("code".to_string(), code.to_string())).into_iter().collect();
+            let exported = span(&SpanInfo { error: reason.into(), attributes, ..Default::default() }, KIND_SERVER);
+            assert_eq!(exported["status"]["code"] == STATUS_ERROR, is_error, "{reason}");
+            assert!(exported["attributes"].as_array().unwrap().contains(&attribute("commons.reason", reason)));
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use super::api::{SpanInfo, SpansResponse, TraceRequest, TracesRequest};
 use super::{Observer, Question, page};
-use actors::surroundings::{Real, Surroundings};
+use actors::env::{Env, SystemEnv};
 use actors::trace::Span;
 use sdk::hex;
 use std::cmp::Reverse;
@@ -60,7 +60,7 @@ impl Observer {
 
 /// With ids as text and the time of day.
 pub(super) fn shown(spans: &[Span], node: NodeId) -> Vec<SpanInfo> {
-    let (now, now_ns) = (Instant::now(), Real.wall_ns());
+    let (now, now_ns) = (Instant::now(), SystemEnv.wall_ns());
     let shown = spans.iter().map(|span| SpanInfo {
         trace: hex(&span.context.trace),
         span: hex(&span.context.span),

@@ -9,7 +9,7 @@ use super::list::{List, shown};
 use super::messages::{Answer, Ask};
 use bytes::Bytes;
 use cluster::member::kind;
-use cluster::meta::request::Answer as Meta;
+use cluster::meta::request::MetaResponse as Meta;
 use cluster::transport::Inbound;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};

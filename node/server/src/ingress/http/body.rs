@@ -34,7 +34,7 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
     let bytes = bytes(headers, body, bytes_max, arriving).await?;
     match media {
         _ if bytes.is_empty() => Ok(Given::Nothing),
-        Media::Multipart => multipart::parse(headers, bytes.into()).await.map(Given::Form),
+        Media::Multipart => multipart::parse(headers, bytes.into(), &(endpoint.request)()).await.map(Given::Form),
         // curl -d says "form" whatever it sends: JSON tells itself by its first letter.
         Media::Form => match json::text(&bytes)? {
             text if without_blanks(text).is_empty() || without_blanks(text).starts_with('{') => parse(text),

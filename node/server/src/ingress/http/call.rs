@@ -5,7 +5,7 @@ use super::connection_guard::ConnectionGuard;
 use super::{handshake, headers, origin, query, reply, stream};
 use crate::accounts::Caller;
 use crate::deadline::{DEADLINE_GRACE, time_for};
-use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint, too_late};
+use crate::ingress::{IngressResponse, IngressState, METHOD, Operation, ResolvedEndpoint, too_late};
 use crate::request::IngressRequest;
 use axum::extract::rejection::PathRejection;
 use axum::extract::{Path, Request, State};
@@ -15,10 +15,11 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::timeout_at;
-use wire::fit::{Origin, merge};
+use wire::fit::{Fit, Misfit, Origin, merge};
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Error, error::reasons};
+use wire::unknown::Strictness;
+use wire::{Error, Format, error::reasons};
 
 /// What calls an endpoint.
 const METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PUT, PATCH, DELETE, OPTIONS");
@@ -84,22 +85,31 @@ pub(super) async fn answer(
         return Ok(response);
     }
     let admitted = Admitted::check(ingress, &parts, found).await?;
-    let resolved = admitted.resolved.clone();
     let mut arriving = ingress.gate.arriving();
-    let given = match parts.method {
+    let newest = admitted.operation.newest();
+    let mut given = match parts.method {
         Method::GET => Given::Nothing,
-        _ => body::read(&parts.headers, sent, &resolved.endpoint, &mut arriving)
+        _ => body::read(&parts.headers, sent, &newest.endpoint, &mut arriving)
             .await
-            .map_err(|error| error.at(&resolved.id))?,
+            .map_err(|error| error.at(&newest.id))?,
     };
-    let has_id = admitted.request_id != RequestId::None;
-    let entering = admitted.entering(given, arrived)?;
+    let ignored = admitted.check_fields(&mut given)?;
+    let prepared = admitted.prepare(given, arrived);
     drop(arriving);
-    let mut response = match run(ingress, &resolved, entering).await? {
+    let response = async { respond(ingress, &parts, prepared?).await };
+    let mut response = response.await.unwrap_or_else(|error| reply::error(&error));
+    // Errors name them too, because an ignored field is often the cause.
+    headers::set_ignored_fields(response.headers_mut(), &ignored);
+    Ok(response)
+}
+
+async fn respond(ingress: &IngressState, parts: &Parts, (resolved, request): Prepared) -> Result<Response, Error> {
+    let has_id = request.request_id != RequestId::None;
+    let mut response = match run(ingress, &resolved, request).await? {
         IngressResponse::Reply(bytes) => reply::json(StatusCode::OK, &resolved.shown(&bytes)?),
         IngressResponse::Stale(bytes) => {
             let mut response = reply::json(StatusCode::OK, &resolved.shown(&bytes)?);
-            headers::tell_stale(response.headers_mut());
+            headers::set_stale(response.headers_mut());
             response
         }
         IngressResponse::Items(items) => {
@@ -110,7 +120,7 @@ pub(super) async fn answer(
         response = reply::sensitive(response);
     }
     if has_id {
-        headers::tell_how_long_the_id_is_kept(response.headers_mut());
+        headers::set_idempotency_retention(response.headers_mut());
     }
     Ok(response)
 }
@@ -125,20 +135,26 @@ pub async fn run(
     timeout_at(given_up, ingress.enter(resolved, entering)).await.unwrap_or_else(|_| Err(too_late(resolved)))
 }
 
-/// A caller that was let in, and what its request says outside of the body.
+/// The version of the endpoint that was chosen for a call, and the request for it.
+pub type Prepared = (Arc<ResolvedEndpoint>, IngressRequest);
+
+/// An authenticated and authorised call whose body has not been read yet.
 pub struct Admitted {
-    pub resolved: Arc<ResolvedEndpoint>,
+    pub operation: Arc<Operation>,
     caller: Caller,
     request_id: RequestId,
     time: Duration,
     trace: Trace,
     stale_ok: bool,
-    /// The query parameters, fitted.
-    under: Option<Value>,
+    strictness: Strictness,
+    active: Format,
+    /// The query parameters as they were sent, with every value as text.
+    query: Option<Value>,
 }
 
 impl Admitted {
-    /// The key comes first: what is behind the door is told to nobody without one.
+    /// Checks the token, the endpoint and the headers. The token comes first, so that a caller without one does not
+    /// learn which endpoints exist.
     pub async fn check(
         ingress: &IngressState,
         parts: &Parts,
@@ -146,42 +162,59 @@ impl Admitted {
     ) -> Result<Admitted, Error> {
         let caller = origin::enter(ingress, parts, found.as_ref().ok().map(|resolved| resolved.endpoint.kind)).await?;
         let resolved = found?;
-        // Before its body is read.
+        // Scopes are checked before the body is read.
         caller.may(&resolved.endpoint)?;
         let admit = || {
             Ok(Admitted {
-                caller,
+                operation: ingress.catalogue.operation(&resolved).clone(),
                 request_id: headers::request_id(&parts.headers)?,
                 time: time_for(headers::time_limit(&parts.headers)?),
                 trace: headers::trace(&parts.headers),
                 stale_ok: headers::stale_ok(&parts.headers)?,
-                under: match parts.uri.query().filter(|query| !query.is_empty()) {
-                    Some(text) => Some(resolved.request.take_part(query::parse(text)?, Origin::Text)?),
-                    None => None,
-                },
-                resolved: resolved.clone(),
+                strictness: if headers::strict(&parts.headers)? { Strictness::Strict } else { caller.strictness() },
+                query: parts.uri.query().filter(|query| !query.is_empty()).map(query::parse).transpose()?,
+                active: ingress.status.active_format(),
+                caller,
             })
         };
         admit().map_err(|error: Error| error.at(&resolved.id))
     }
 
-    /// With its body, ready to go inside. `arrived`: its time runs from then.
-    pub fn entering(self, given: Given, arrived: Instant) -> Result<IngressRequest, Error> {
-        let Admitted { resolved, caller, request_id, time, trace, stale_ok, under } = self;
-        let body = compose(&resolved, under, given).and_then(resolved.endpoint.request_from_json);
-        let body = body.map_err(|error| error.at(&resolved.id))?.into();
-        Ok(IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok })
+    /// Applies the unknown-field policy to the query and the body together, and returns the fields that are ignored.
+    /// It first rounds the big integers that the body cannot keep, so call it before [`Admitted::prepare`].
+    pub fn check_fields(&self, given: &mut Given) -> Result<Vec<String>, Error> {
+        if let Given::Json(body) = given {
+            self.operation.restrict_integers(body, self.active);
+        }
+        let check = |request: &Value| self.operation.unknown_fields(request, self.strictness);
+        match (&self.query, &*given) {
+            (None, Given::Nothing) => Ok(vec![]),
+            (Some(only), Given::Nothing) | (None, Given::Json(only) | Given::Form(only)) => check(only),
+            (Some(query), Given::Json(body) | Given::Form(body)) => check(&merge(query.clone(), body.clone())),
+        }
+    }
+
+    /// Chooses the endpoint's version and encodes the request for it. The call's time runs from `arrived`.
+    pub fn prepare(self, given: Given, arrived: Instant) -> Result<Prepared, Error> {
+        let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
+        let newest = operation.newest();
+        let request = compose(&newest.request, query, given).map_err(|misfit| Error::from(misfit).at(&newest.id))?;
+        let (resolved, body) = operation.select(request, active)?;
+        Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
     }
 }
 
-/// Query and body as one strict object: what the body says wins.
-fn compose(resolved: &ResolvedEndpoint, under: Option<Value>, given: Given) -> Result<Value, Error> {
-    let over = match (given, &under) {
-        (Given::Nothing, None) => json!({}),
-        (Given::Nothing, Some(_)) => return Ok(resolved.request.take(under.unwrap_or_default(), Origin::Json)?),
-        (Given::Json(value), None) => return Ok(resolved.request.take(value, Origin::Json)?),
-        (Given::Json(value), Some(_)) => resolved.request.take_part(value, Origin::Json)?,
-        (Given::Form(value), _) => resolved.request.take_part(value, Origin::Text)?,
+/// Merges the query and the body into one JSON object. A field of the body overrides the same field of the query.
+fn compose(schema: &Fit, query: Option<Value>, given: Given) -> Result<Value, Misfit> {
+    let query = query.map(|query| schema.take_part(query, Origin::Text)).transpose()?;
+    let body = match given {
+        Given::Nothing => json!({}),
+        Given::Json(body) if query.is_none() => body,
+        Given::Json(body) => schema.take_part(body, Origin::Json)?,
+        Given::Form(body) => schema.take_part(body, Origin::Text)?,
     };
-    Ok(resolved.request.take(merge(under.unwrap_or_else(|| json!({})), over), Origin::Json)?)
+    Ok(match query {
+        Some(query) => merge(query, body),
+        None => body,
+    })
 }

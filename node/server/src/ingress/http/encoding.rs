@@ -58,6 +58,15 @@ impl Decoder {
         }
     }
 
+    /// Removes and returns what has been unpacked so far, which then no longer counts towards the limit.
+    pub fn take(&mut self) -> Vec<u8> {
+        std::mem::take(match &mut self.coding {
+            Unpacker::Plain(out) => &mut out.bytes,
+            Unpacker::Gzip(decoder) => &mut decoder.get_mut().bytes,
+            Unpacker::Deflate(inflate) => &mut inflate.out.bytes,
+        })
+    }
+
     /// The whole of it; what was cut off in the middle is no body.
     pub fn finish(self) -> Result<Vec<u8>, Error> {
         let finished = match self.coding {

@@ -4,6 +4,7 @@
 //! `PUT` that says the same sends the rest (the names are those of draft-ietf-httpbis-resumable-upload). A `GET` goes on with
 //! `Range` and `If-Range`; `If-Match` and `If-None-Match` hold for both.
 
+mod conditions;
 pub mod get;
 pub mod put;
 pub mod range;
@@ -19,6 +20,7 @@ use crate::request::IngressRequest;
 use axum::extract::{Path, Request, State};
 use axum::http::{HeaderName, Method, StatusCode, header, request::Parts};
 use axum::response::Response;
+use conditions::Conditions;
 use service_file::{CHANGED, DeleteRequest};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -96,7 +98,9 @@ async fn delete(ingress: &IngressState, target: &FileTarget, id: RequestId, part
         id => id,
     };
     let (project, path) = (target.project.clone(), target.path.clone());
-    let request = DeleteRequest { project, path, if_version: if_version(parts)?, ..Default::default() };
+    let if_version = Conditions::of(&parts.headers).if_version(ingress, target).await;
+    let if_version = if_version.map_err(|error| error.at("file.delete"))?;
+    let request = DeleteRequest { project, path, if_version, ..Default::default() };
     target.call(ingress, &request, id).await?;
     Ok(empty(StatusCode::NO_CONTENT))
 }
@@ -106,22 +110,7 @@ fn tag(version: i64) -> String {
     format!("\"{version}\"")
 }
 
-/// `If-Match` and `If-None-Match` of a write, as the service has them.
-fn if_version(parts: &Parts) -> Result<i64, Error> {
-    let header = |name| parts.headers.get(name).map(|value| value.to_str().unwrap_or_default().trim());
-    match (header(header::IF_MATCH), header(header::IF_NONE_MATCH)) {
-        (None, None) => Ok(0),
-        (None, Some("*")) => Ok(-1),
-        (Some(tag), None) if !tag.contains(['*', ',']) => {
-            let version = tag.strip_prefix('"').and_then(|tag| tag.strip_suffix('"')).and_then(|tag| tag.parse().ok());
-            // A tag that no file has.
-            Ok(version.filter(|&version| version > 0).unwrap_or(i64::MAX))
-        }
-        _ => Err(bad("If-Match takes the one ETag that GET gave, If-None-Match only *")),
-    }
-}
-
-/// What such a header asked for is not so: HTTP has a code of its own for that.
+/// Gives a failed precondition its HTTP status, 412.
 fn unmet(error: Error) -> Error {
     if error.is(&CHANGED) { Error { code: 412, ..error } } else { error }
 }
@@ -169,7 +158,7 @@ impl FileTarget {
         request_id: RequestId,
         deadline: Instant,
     ) -> Result<(Arc<ResolvedEndpoint>, IngressResponse), Error> {
-        let resolved = ingress.catalogue.find(R::SERVICE, R::ENDPOINT)?.clone();
+        let resolved = ingress.catalogue.find_any_version(R::SERVICE, R::ENDPOINT)?.clone();
         let body = wire::endpoint::encode(request)?.into();
         let (caller, trace) = (self.caller.clone(), self.trace);
         let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };

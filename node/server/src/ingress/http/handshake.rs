@@ -3,9 +3,10 @@
 //! A request that speaks the protocol is always accepted. What is wrong with the call in it, a bad key included, is said
 //! over the socket: the M3O client for JavaScript has nobody listening for errors before the socket is open.
 
+use super::body::Given;
 use super::call::Admitted;
 use super::connection_guard::ConnectionGuard;
-use super::{reply, socket};
+use super::{headers, origin, reply, socket};
 use crate::ingress::{IngressState, text_bytes_max};
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header, request::Parts};
@@ -59,20 +60,24 @@ pub fn accept(ingress: Arc<IngressState>, mut parts: Parts, admitted: Result<Adm
     if let Some(key) = key(&parts.headers).and_then(|key| HeaderValue::from_str(key).ok()) {
         response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, key);
     }
+    // Only the query is known so far. If it is refused, the socket reports that.
+    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
+    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
     let bytes_max =
-        admitted.as_ref().map_or(STRANGER_BYTES_MAX, |admitted| text_bytes_max(&admitted.resolved.endpoint));
+        admitted.as_ref().map_or(STRANGER_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
     let config = WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(BUFFER_BYTES)
         .max_message_size(Some(bytes_max))
         .max_frame_size(Some(bytes_max));
+    let credential = origin::credential(&parts);
     let guard = parts.extensions.remove::<ConnectionGuard>();
     tokio::spawn(async move {
         match upgrade.await {
             Ok(connection) => {
                 let connection = TokioIo::new(connection);
                 let socket = WebSocketStream::from_raw_socket(connection, Role::Server, Some(config)).await;
-                socket::serve(&ingress, socket, admitted, guard).await;
+                socket::serve(&ingress, socket, admitted, credential, guard).await;
             }
             Err(error) => tracing::debug!(%error, "a connection ended before it was a WebSocket"),
         }

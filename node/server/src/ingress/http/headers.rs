@@ -16,6 +16,12 @@ const KEPT: HeaderName = HeaderName::from_static("commons-idempotency-kept-secon
 const STALE_OK: HeaderName = HeaderName::from_static("commons-stale-ok");
 /// … and so they may, in this reply.
 const STALE: HeaderName = HeaderName::from_static("commons-stale");
+/// Asks the node to refuse every unknown field.
+const STRICT: HeaderName = HeaderName::from_static("commons-strict");
+/// Lists the fields of the request that the endpoint does not have.
+pub const IGNORED_FIELDS: HeaderName = HeaderName::from_static("commons-ignored-fields");
+/// The longest value of that header. By default nginx answers 502 if all headers of a response exceed 4 KiB.
+const IGNORED_FIELDS_BYTES_MAX: usize = 1024;
 const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
 /// `Bearer KEY`, or `Basic base64(anything:KEY)`.
@@ -43,21 +49,42 @@ pub fn request_id(headers: &HeaderMap) -> Result<RequestId, Error> {
     Ok(RequestId::Caller(id.to_string()))
 }
 
-pub fn tell_how_long_the_id_is_kept(headers: &mut HeaderMap) {
+pub fn set_idempotency_retention(headers: &mut HeaderMap) {
     headers.insert(KEPT, HeaderValue::from_static("86400"));
 }
 
-/// May a read be of rows that are behind?
+/// Returns whether the caller accepts a stale read.
 pub fn stale_ok(headers: &HeaderMap) -> Result<bool, Error> {
-    let Some(value) = headers.get(STALE_OK) else { return Ok(false) };
-    match value.to_str().unwrap_or_default().trim() {
-        "true" => Ok(true),
-        "false" => Ok(false),
-        _ => Err(reasons::BAD_BODY.refuse("Commons-Stale-Ok: must be true or false")),
+    flag(headers.get(STALE_OK), "Commons-Stale-Ok")
+}
+
+/// Returns whether the caller asks for strict mode.
+pub fn strict(headers: &HeaderMap) -> Result<bool, Error> {
+    flag(headers.get(STRICT), "Commons-Strict")
+}
+
+fn flag(value: Option<&HeaderValue>, name: &str) -> Result<bool, Error> {
+    match value.map(|value| value.to_str().unwrap_or_default().trim()) {
+        Some("true") => Ok(true),
+        Some("false") | None => Ok(false),
+        Some(_) => Err(reasons::BAD_BODY.refuse(format!("{name}: must be true or false"))),
     }
 }
 
-pub fn tell_stale(headers: &mut HeaderMap) {
+/// Names the ignored fields in a response, as many as fit.
+pub fn set_ignored_fields(headers: &mut HeaderMap, ignored: &[String]) {
+    let mut list = ignored.join(", ");
+    while list.len() > IGNORED_FIELDS_BYTES_MAX {
+        list.truncate(list.rfind(", ").unwrap_or(IGNORED_FIELDS_BYTES_MAX));
+    }
+    if !list.is_empty()
+        && let Ok(value) = HeaderValue::from_str(&list)
+    {
+        headers.insert(IGNORED_FIELDS, value);
+    }
+}
+
+pub fn set_stale(headers: &mut HeaderMap) {
     headers.insert(STALE, HeaderValue::from_static("true"));
 }
 

@@ -1,6 +1,6 @@
 //! M3O's routes for keys, `/v1/api/…`: endpoints of `account` under other names.
 
-use super::{call, origin, reply};
+use super::{call, headers, origin, reply};
 use crate::accounts::SERVICE;
 use crate::accounts::api::{CreateTokenResponse, ListTokensResponse, Token};
 use crate::ingress::{IngressState, NO_SUCH_PATH, TEXT_BYTES_MAX};
@@ -34,10 +34,13 @@ async fn translate(ingress: &Arc<IngressState>, request: Request) -> Result<Resp
     if response.status() != StatusCode::OK {
         return Ok(response);
     }
+    let ignored = response.headers().get(headers::IGNORED_FIELDS).cloned();
     let ours = axum::body::to_bytes(response.into_body(), TEXT_BYTES_MAX).await.ok();
     let theirs = ours.and_then(|ours| rename(&ours).ok());
     let unreadable = || reasons::PANICKED.refuse("the reply cannot be read").with_outcome(Outcome::Ran).at("v1");
-    Ok(reply::sensitive(reply::json(StatusCode::OK, &theirs.ok_or_else(unreadable)?)))
+    let mut response = reply::sensitive(reply::json(StatusCode::OK, &theirs.ok_or_else(unreadable)?));
+    response.headers_mut().extend(ignored.map(|fields| (headers::IGNORED_FIELDS, fields)));
+    Ok(response)
 }
 
 fn generated(ours: &[u8]) -> serde_json::Result<Value> {

@@ -26,9 +26,9 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, parts: Parts) -> R
 async fn scrape(ingress: &IngressState, parts: &Parts) -> Result<MetricsResponse, Error> {
     let found = ingress.catalogue.find(MetricsRequest::SERVICE, MetricsRequest::ENDPOINT).cloned();
     let admitted = Admitted::check(ingress, parts, found).await?;
-    let resolved = admitted.resolved.clone();
-    // Metrics are wanted most when the quorum has just gone.
-    let entering = IngressRequest { stale_ok: true, ..admitted.entering(Given::Nothing, Instant::now())? };
+    let (resolved, request) = admitted.prepare(Given::Nothing, Instant::now())?;
+    // Metrics are needed most when the quorum has just been lost, so the token check may be stale.
+    let entering = IngressRequest { stale_ok: true, ..request };
     match call::run(ingress, &resolved, entering).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
         IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("metrics came as a stream")),

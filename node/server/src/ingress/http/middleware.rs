@@ -4,15 +4,22 @@
 
 use super::compress::Compressor;
 use super::public_routes::{PublicRouter, Routes};
-use super::{call, cors, routes};
+use super::{call, cors, origin, reply, routes};
+use crate::hint::Credential;
 use crate::ingress::IngressState;
 use axum::Router;
 use axum::extract::Request;
+use axum::http::HeaderValue;
 use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
 use tower::ServiceExt;
 
-/// The door without its socket.
+const TOKEN_IGNORED: HeaderValue = HeaderValue::from_static(
+    "The token does not start with cmn_, so dev mode ignores it and runs calls as the operator. \
+     Use commons dev --require-token to refuse it.",
+);
+
+/// The HTTP listener without its socket.
 pub struct Middleware {
     ingress: Arc<IngressState>,
     own: Router,
@@ -33,19 +40,27 @@ impl Middleware {
     }
 
     pub async fn answer(&self, request: Request) -> Response {
-        let (asked, coding) = (cors::Asked::of(&request), Compressor::wanted(request.headers()));
+        let (info, coding) = (
+            cors::RequestInfo::of(&request, self.ingress.access.allowed_origins()),
+            Compressor::wanted(request.headers()),
+        );
         let (mut parts, body) = request.into_parts();
         let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
+        let credential = origin::credential(&parts);
         let request = Request::from_parts(parts, body);
-        let mut response = if asked.is_question {
+        let mut response = if info.is_preflight {
             ().into_response()
         } else if let Some(resolved) = routes::plain_call(&self.ingress, &request).filter(|_| visited.is_none()) {
             call::to(&self.ingress, Ok(resolved), request).await
         } else {
             visited.unwrap_or(&self.own).clone().oneshot(request).await.into_response()
         };
-        asked.answer(response.headers_mut());
+        info.add_headers(response.headers_mut());
         if visited.is_none() {
+            reply::explain_unauthorized(&mut response, credential);
+            if self.ingress.access.is_keyless() && credential == Credential::Foreign {
+                response.headers_mut().insert("commons-warning", TOKEN_IGNORED);
+            }
             self.ingress.calls.responded(response.status().as_u16());
         }
         self.compressor.compress(coding, response).await

@@ -57,6 +57,7 @@ mod stream;
 mod timeout_stream;
 pub mod tls;
 
+pub use cors::parse_origin;
 pub use routes::Peer;
 
 use crate::ingress::IngressState;

@@ -1,6 +1,7 @@
 //! `multipart/form-data`: text parts as strings, files as base64, which is how JSON has bytes.
 
 use super::query::Pairs;
+use crate::upload;
 use axum::http::{HeaderMap, header};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use bytes::Bytes;
@@ -11,14 +12,16 @@ use wire::{Error, error::reasons};
 /// The longest body of this kind. Whether its endpoint takes so much is another question.
 pub const BYTES_MAX: usize = 10 << 20;
 
-/// The form as an object of texts.
-pub async fn parse(headers: &HeaderMap, body: Bytes) -> Result<Value, Error> {
+/// Returns the form as an object of strings. `schema` is the JSON schema of the request.
+pub async fn parse(headers: &HeaderMap, body: Bytes, schema: &Value) -> Result<Value, Error> {
     let named = headers.get(header::CONTENT_TYPE).and_then(|value| value.to_str().ok()).unwrap_or_default();
     let boundary = multer::parse_boundary(named)
         .map_err(|_| reasons::BAD_BODY.refuse("Content-Type: multipart/form-data must name its boundary"))?;
     let whole = futures::stream::iter([Ok::<_, Infallible>(body)]);
     let mut parts = multer::Multipart::new(whole, boundary);
     let mut pairs = Pairs::default();
+    // Files are converted last, because a later part may choose their encoding.
+    let mut files = vec![];
     while let Some(part) = parts.next_field().await.map_err(broken)? {
         let name = part.name().map(str::to_string);
         let name = name.ok_or_else(|| reasons::BAD_BODY.refuse("a part of the form has no name"))?;
@@ -26,11 +29,27 @@ pub async fn parse(headers: &HeaderMap, body: Bytes) -> Result<Value, Error> {
         let is_file = part.file_name().is_some() || !is_text;
         let bytes = part.bytes().await.map_err(broken)?;
         match is_file {
-            true => pairs.add_once(&name, STANDARD.encode(bytes))?,
+            true => {
+                pairs.add_once(&name, String::new())?;
+                files.push((name, bytes));
+            }
             false => pairs.add(&name, text(&name, &bytes)?)?,
         }
     }
-    Ok(pairs.into())
+    let mut form = Value::from(pairs);
+    for (name, bytes) in files {
+        let path = name.trim();
+        let mut steps = path.split('.');
+        let field = steps.next_back().unwrap_or_default();
+        let parent = steps.fold(&mut form, |object, step| &mut object[step]);
+        if parent[field] != "" {
+            return Err(reasons::BAD_BODY.refuse(format!("{path}: a file is given once")));
+        }
+        let asks_for_base64 = parent["encoding"] == "base64";
+        let value = if asks_for_base64 { STANDARD.encode(bytes) } else { upload::field_value(schema, path, &bytes) };
+        parent[field] = value.into();
+    }
+    Ok(form)
 }
 
 fn text(name: &str, bytes: &[u8]) -> Result<String, Error> {
@@ -47,10 +66,14 @@ mod tests {
     use super::*;
     use serde_json::json;
 
+    fn schema() -> Value {
+        json!({"properties": {"file": {"format": "byte"}, "blob": {"format": "byte"}, "note": {"type": "string"}}})
+    }
+
     async fn parsed(body: impl AsRef<[u8]>) -> Result<Value, Error> {
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_TYPE, "multipart/form-data; boundary=\"b 1\"".parse().unwrap());
-        parse(&headers, Bytes::copy_from_slice(body.as_ref())).await
+        parse(&headers, Bytes::copy_from_slice(body.as_ref()), &schema()).await
     }
 
     fn part(head: &str, body: &str) -> String {
@@ -74,6 +97,14 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_file_for_a_text_field_is_text_unless_the_form_asks_for_base64() {
+        let (file, end) = (part("name=\"part.note\"; filename=\"a.txt\"", "xyz"), "--b 1--\r\n");
+        assert_eq!(parsed(format!("{file}{end}")).await.unwrap(), json!({"part": {"note": "xyz"}}));
+        let encoding = part("name=\"part.encoding\"", "base64");
+        assert_eq!(parsed(format!("{file}{encoding}{end}")).await.unwrap()["part"]["note"], "eHl6");
+    }
+
+    #[tokio::test]
     async fn what_is_no_form_is_refused() {
         let end = "--b 1--\r\n";
         let file = part("name=\"file\"; filename=\"x\"", "1");
@@ -93,6 +124,6 @@ mod tests {
         }
         let mut headers = HeaderMap::new();
         headers.insert(header::CONTENT_TYPE, "multipart/form-data".parse().unwrap());
-        assert_eq!(parse(&headers, Bytes::new()).await.unwrap_err().code, 400);
+        assert_eq!(parse(&headers, Bytes::new(), &schema()).await.unwrap_err().code, 400);
     }
 }

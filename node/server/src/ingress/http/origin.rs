@@ -3,6 +3,8 @@
 use super::routes::Peer;
 use super::{handshake, headers};
 use crate::accounts::Caller;
+use crate::accounts::secret::is_commons_token;
+use crate::hint::Credential;
 use crate::ingress::IngressState;
 use axum::http::{HeaderMap, HeaderName, Method, header, request::Parts, uri::Authority};
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
@@ -13,15 +15,38 @@ const SEC_FETCH_SITE: HeaderName = HeaderName::from_static("sec-fetch-site");
 /// Lets the caller in or says why not. `kind`: of the endpoint called, where one is.
 pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) -> Result<Caller, Error> {
     let near = parts.extensions.get::<Peer>().is_some_and(|peer| peer.0.ip().to_canonical().is_loopback());
-    let mut key = headers::key(&parts.headers);
-    if key.is_none() && handshake::is_asked(parts) {
-        key = handshake::key(&parts.headers).map(str::to_string);
+    let token = token(parts);
+    let in_url = token_in_url(parts);
+    // Dev mode would otherwise run the call as the operator, and not as the account that the caller meant.
+    if !token.as_deref().is_some_and(is_commons_token) && in_url.is_some_and(is_commons_token) {
+        return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
-    let caller = ingress.access.check(key.as_deref(), near).await?;
+    let caller = ingress.access.check(token.as_deref(), near).await?;
     if caller.is_keyless() {
         refuse_foreign(parts, kind)?;
     }
     Ok(caller)
+}
+
+/// Classifies what the request presents as its token.
+pub fn credential(parts: &Parts) -> Credential {
+    match (Credential::of(token(parts).as_deref()), token_in_url(parts)) {
+        (Credential::Missing, Some(_)) => Credential::InUrl,
+        (Credential::Foreign, Some(in_url)) if is_commons_token(in_url) => Credential::InUrl,
+        (credential, _) => credential,
+    }
+}
+
+/// Returns the token of the `Authorization` header or, for a WebSocket, of its subprotocols.
+fn token(parts: &Parts) -> Option<String> {
+    let subprotocol = || handshake::key(&parts.headers).filter(|_| handshake::is_asked(parts)).map(str::to_string);
+    headers::key(&parts.headers).or_else(subprotocol)
+}
+
+/// Returns a query parameter that looks like an attempt to authenticate. It never does, because URLs end up in logs.
+fn token_in_url(parts: &Parts) -> Option<&str> {
+    let mut pairs = parts.uri.query()?.split('&').filter_map(|pair| pair.split_once('='));
+    pairs.find(|(name, _)| ["token", "access_token"].contains(name)).map(|(_, value)| value)
 }
 
 /// For requests without a key in dev mode.

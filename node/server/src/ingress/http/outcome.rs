@@ -25,7 +25,7 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, id: call::Named, m
         // Longer than a URI may be.
         Err(_) => return reply::error(&reasons::BAD_REQUEST_ID.refuse("the id is too long").at("v1")),
     }
-    let found = ingress.catalogue.find(actors::outcome::SERVICE, "Outcome").cloned();
+    let found = ingress.catalogue.find(actors::system::SERVICE, "Outcome").cloned();
     call::answer(&ingress, found, request).await.unwrap_or_else(|error| reply::error(&error))
 }
 

@@ -10,7 +10,7 @@ use super::{call, files, public, reply};
 use crate::deadline::DEADLINE_DEFAULT;
 use crate::ingress::{IngressResponse, IngressState, METHOD, ResolvedEndpoint};
 use crate::request::IngressRequest;
-use actors::surroundings::{Real, Surroundings};
+use actors::env::{Env, SystemEnv};
 use axum::Router;
 use axum::extract::{Extension, Request, State};
 use axum::http::{HeaderValue, Method, header, request::Parts};
@@ -122,7 +122,7 @@ async fn answer(
     let (route, service) = (found.routed.route, found.resolved.endpoint.service);
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {
-        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(Real.wall_ns()))?;
+        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()))?;
         let mut public_request = PublicRequest { ingress, found, account, visit };
         public_request.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {

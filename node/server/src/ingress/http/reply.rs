@@ -1,17 +1,18 @@
 //! Replies and errors as HTTP has them.
 
+use crate::hint::{self, Credential};
 use axum::body::Body;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::Response;
 use serde_json::Value;
-use wire::{Error, Outcome, Source};
+use wire::{Error, Outcome, Source, error::reasons};
 
 const OUTCOME: HeaderName = HeaderName::from_static("commons-outcome");
 const SOURCE: HeaderName = HeaderName::from_static("commons-source");
 pub const JSON: HeaderValue = HeaderValue::from_static("application/json");
 
 pub fn json(status: StatusCode, value: &Value) -> Response {
-    let mut response = Response::new(Body::from(value.to_string()));
+    let mut response = Response::new(Body::from(crate::ingress::json::print(value)));
     *response.status_mut() = status;
     response.headers_mut().insert(header::CONTENT_TYPE, JSON);
     response
@@ -29,11 +30,32 @@ pub fn error(error: &Error) -> Response {
     let status = StatusCode::from_u16(error.code).ok().filter(|code| code.as_u16() >= 400);
     let mut response = json(status.unwrap_or(StatusCode::INTERNAL_SERVER_ERROR), &object(error));
     describe(error, response.headers_mut());
+    if error.is(&reasons::UNAUTHORIZED) {
+        response.extensions_mut().insert(error.clone());
+    }
     response
 }
 
+/// If `response` refuses the caller's token, gives it the hint for the kind of token that was sent.
+pub fn explain_unauthorized(response: &mut Response, credential: Credential) {
+    if let Some(error) = response.extensions_mut().remove::<Error>() {
+        *response.body_mut() = Body::from(object_for(&error, credential).to_string());
+        response.headers_mut().remove(header::CONTENT_LENGTH);
+    }
+}
+
+/// Returns the JSON of an error, with its hint, for a caller whose token was accepted at first.
 pub fn object(error: &Error) -> Value {
-    serde_json::to_value(error).unwrap_or_else(|_| Value::Object(Default::default()))
+    object_for(error, Credential::WellFormed)
+}
+
+/// Returns the JSON of an error, with its hint.
+pub fn object_for(error: &Error, credential: Credential) -> Value {
+    let mut object = serde_json::to_value(error).unwrap_or_else(|_| Value::Object(Default::default()));
+    if let Some(hint) = hint::for_credential(error, credential) {
+        object["hint"] = hint.into();
+    }
+    object
 }
 
 fn describe(error: &Error, headers: &mut HeaderMap) {

@@ -6,7 +6,8 @@ use super::body::{self, Given};
 use super::call::{self, Admitted};
 use super::connection_guard::{ConnectionGuard, TAKES_WITHIN, stopped};
 use super::reply;
-use crate::ingress::{IngressResponse, IngressState, TOO_SLOW};
+use crate::hint::Credential;
+use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
 use crate::limiter::Counted;
 use futures::{SinkExt, StreamExt};
 use serde_json::Value;
@@ -53,6 +54,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     ingress: &IngressState,
     socket: WebSocketStream<S>,
     admitted: Result<Admitted, Error>,
+    credential: Credential,
     mut guard: Option<ConnectionGuard>,
 ) {
     let now = Instant::now();
@@ -61,7 +63,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
         Ok(()) => End::Done,
         Err(end) => end,
     };
-    session.close(end).await;
+    session.close(end, credential).await;
 }
 
 async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
@@ -83,12 +85,14 @@ async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
     };
     let arrived = std::time::Instant::now();
     let admitted = admitted?;
-    let resolved = admitted.resolved.clone();
-    let named = |error: Error| error.at(&resolved.id);
+    let id = admitted.operation.released().id.clone();
+    let named = |error: Error| error.at(&id);
     permit.grow(text.len()).map_err(named)?;
-    let given: Given = body::parse(&text).map_err(named)?;
+    let mut given: Given = body::parse(&text).map_err(named)?;
     drop(text);
-    let entering = admitted.entering(given, arrived)?;
+    // The response headers have been sent and every text frame is an item, so ignored fields cannot be reported.
+    admitted.check_fields(&mut given)?;
+    let (resolved, entering) = admitted.prepare(given, arrived)?;
     permit.shrink();
     let mut items = match session.during(call::run(ingress, &resolved, entering)).await?? {
         IngressResponse::Reply(bytes) | IngressResponse::Stale(bytes) => {
@@ -176,7 +180,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     async fn say(&mut self, value: &Value) -> Result<(), End> {
-        self.send(Message::text(value.to_string())).await
+        self.send(Message::text(json::print(value))).await
     }
 
     /// Waits until the client takes it, not for ever.
@@ -188,7 +192,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     /// The last words, and then the connection.
-    async fn close(mut self, end: End) {
+    async fn close(mut self, end: End, credential: Credential) {
         let code = match &end {
             End::Lost => return,
             End::Left | End::Done => CloseCode::Normal,
@@ -199,7 +203,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
         };
         let farewell = async {
             if let End::Failed(error) = &end {
-                self.say(&reply::object(error)).await?;
+                self.say(&reply::object_for(error, credential)).await?;
             }
             let close = CloseFrame { code, reason: Utf8Bytes::default() };
             // After the client's own close this sends the answer to it.

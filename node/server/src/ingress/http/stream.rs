@@ -2,9 +2,9 @@
 
 use super::connection_guard::{ConnectionGuard, TAKES_WITHIN, stopped};
 use super::reply;
-use crate::ingress::{Items, ResolvedEndpoint};
+use crate::ingress::{Items, ResolvedEndpoint, json};
 use axum::body::Body;
-use axum::http::header;
+use axum::http::{HeaderValue, header};
 use axum::response::Response;
 use bytes::Bytes;
 use sdk::runtime::Taker;
@@ -43,6 +43,8 @@ pub fn reply(resolved: Arc<ResolvedEndpoint>, items: Items, guard: Option<Connec
 fn response(body: Body) -> Response {
     let mut response = Response::new(body);
     response.headers_mut().insert(header::CONTENT_TYPE, reply::JSON);
+    // By default nginx buffers a response, so items would count as delivered while the reader receives nothing.
+    response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));
     response
 }
 
@@ -139,5 +141,5 @@ impl Pump {
 struct Gone;
 
 fn line(value: &serde_json::Value) -> Bytes {
-    format!("{value}\n").into()
+    (json::print(value) + "\n").into()
 }

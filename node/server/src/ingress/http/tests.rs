@@ -17,6 +17,8 @@ use wire::{Reason, error::reasons};
 mod bad_input;
 mod bodies;
 mod dev_mode;
+mod fields;
+mod hints;
 mod http2;
 mod public;
 mod sockets;

@@ -2,7 +2,8 @@
 
 use super::Trust;
 use bytes::BytesMut;
-use cluster::trust::Spoken;
+use cluster::trust::Protocol;
+use std::io::ErrorKind;
 use std::net::SocketAddr;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -65,17 +66,22 @@ async fn secure(mut stream: TcpStream, input: BytesMut, trust: &Trust) -> Result
     let accepted = client_hello(&mut stream, input).await?;
     let offered = accepted.client_hello().alpn().into_iter().flatten();
     let speaks =
-        trust.keyring.server_for(offered).filter(|(spoken, _)| *spoken == Spoken::Rpc || trust.nodes.is_some());
+        trust.keyring.server_for(offered).filter(|(spoken, _)| *spoken == Protocol::Rpc || trust.nodes.is_some());
     let Some((spoken, config)) = speaks else {
         let _ = stream.write_all(NO_PROTOCOL).await;
         return Err("its TLS names no protocol of ours (ALPN commons-rpc/1)".into());
     };
     let handshake = StartHandshake::from_parts(accepted, stream).into_stream(config).await;
     match (spoken, handshake) {
-        (Spoken::Rpc, Ok(stream)) => Ok(Arrived::Client(stream)),
-        (Spoken::Node, Ok(stream)) => Ok(Arrived::Node(stream)),
-        (Spoken::Rpc, Err(why)) => Err(format!("no TLS with this client: {why}")),
-        (Spoken::Node, Err(why)) => Err(format!(
+        (Protocol::Rpc, Ok(stream)) => Ok(Arrived::Client(stream)),
+        (Protocol::Node, Ok(stream)) => Ok(Arrived::Node(stream)),
+        // A node that gives up a connection attempt just closes the connection.
+        (_, Err(why)) if matches!(why.kind(), ErrorKind::UnexpectedEof | ErrorKind::ConnectionReset) => {
+            tracing::debug!(%why, "a peer closed its connection during the TLS handshake");
+            Ok(Arrived::Gone)
+        }
+        (Protocol::Rpc, Err(why)) => Err(format!("no TLS with this client: {why}")),
+        (Protocol::Node, Err(why)) => Err(format!(
             "it comes as a node and is none of this cluster ({why}): nodes of one cluster have the same secret, `commons secret show`"
         )),
     }

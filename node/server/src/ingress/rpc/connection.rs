@@ -220,7 +220,7 @@ impl Connection {
 
     /// What has to be right before a call goes inside.
     fn prepare(&self, frame: &Frame, call: Call) -> Result<(Arc<ResolvedEndpoint>, Codec, IngressRequest), Error> {
-        let resolved = self.ingress.catalogue.find(&call.service, &call.endpoint)?;
+        let resolved = self.ingress.catalogue.find_any_version(&call.service, &call.endpoint)?;
         let named = |error: Error| error.at(&resolved.id);
         if self.stopping.is_some() {
             return Err(named(reasons::STOPPING.refuse("the node is stopping: ask another").retry_after_ms(100)));
@@ -228,9 +228,10 @@ impl Connection {
         if let RequestId::Caller(id) = &call.request_id {
             check_request_id(id).map_err(named)?;
         }
+        let operation = self.ingress.catalogue.operation(resolved);
         let (codec, sent, max) = match &call.body {
             Body::Binary { bytes, .. } => (Codec::Binary, bytes.0.len(), resolved.endpoint.body_bytes_max),
-            Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&resolved.endpoint)),
+            Body::Json(text) => (Codec::Json, text.0.len(), text_bytes_max(&operation.newest().endpoint)),
         };
         if sent > max {
             return Err(named(too_large(max)));
@@ -242,12 +243,21 @@ impl Connection {
             let mib = self.limits.bytes >> 20;
             return Err(named(limiter::full(format!("{mib} MiB of requests are under way on this connection"))));
         }
-        let body = match call.body {
-            Body::Binary { schema, bytes } if schema == resolved.schema => bytes.0.into(),
+        let (resolved, body) = match call.body {
+            Body::Binary { schema, bytes } if schema == resolved.schema => (resolved.clone(), bytes.0.into()),
             Body::Binary { .. } => {
                 return Err(named(reasons::OTHER_SCHEMA.refuse("this node's types are of another version: send JSON")));
             }
-            Body::Json(text) => resolved.body(json::body(&text.0).map_err(named)?)?,
+            Body::Json(text) => {
+                let (mut request, active) = (json::body(&text.0).map_err(named)?, self.ingress.status.active_format());
+                operation.restrict_integers(&mut request, active);
+                // A reply frame has no place for the names of ignored fields.
+                operation.unknown_fields(&request, self.caller.strictness())?;
+                match resolved.endpoint.extends {
+                    Some(_) => (resolved.clone(), resolved.body(request)?),
+                    None => operation.select(request, active)?,
+                }
+            }
         };
         let asked = Some(frame.time_left_ms).filter(|&ms| ms > 0).map(|ms| Duration::from_millis(ms.into()));
         let entering = IngressRequest {
@@ -258,7 +268,7 @@ impl Connection {
             body,
             stale_ok: call.stale_ok,
         };
-        Ok((resolved.clone(), codec, entering))
+        Ok((resolved, codec, entering))
     }
 
     fn start(&mut self, step: futures::future::BoxFuture<'static, (u64, Done)>) -> AbortHandle {
@@ -389,5 +399,5 @@ fn reply(live: &Live, bytes: Bytes, stale: bool) -> Result<Reply, Error> {
 }
 
 fn json_body(value: &serde_json::Value) -> Body {
-    Body::Json(wire::Bytes(value.to_string().into_bytes()))
+    Body::Json(wire::Bytes(json::print(value).into_bytes()))
 }

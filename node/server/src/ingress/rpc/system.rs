@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use wire::Error;
 
 /// The service's name; no service of the catalogue can have it.
-pub const NAME: &str = actors::outcome::SERVICE;
+pub const NAME: &str = actors::system::SERVICE;
 
 /// `Status`: as `GET /status`. `Topology`: what a client needs to go straight to who leads. `Services`: the catalogue with
 /// schemas, as `commons describe` shows it. `None`: none of them.

@@ -234,11 +234,11 @@ async fn p22_a_read_that_may_be_behind_is_told_so() {
     let node = run(Fake::new(|_| Reaction::Reply(credited(7)))).await;
     let client = client(node.at).await;
     for (client, stale) in [(client.clone(), false), (client.stale_ok(), true)] {
-        let told = client.call_told(BalanceRequest::default()).await.unwrap();
+        let told = client.call_detailed(BalanceRequest::default()).await.unwrap();
         assert_eq!((told.reply.balance, told.stale), (7, stale));
-        let told = client.call_json_told("demo", "Balance", &serde_json::json!({})).await.unwrap();
+        let told = client.call_json_detailed("demo", "Balance", &serde_json::json!({})).await.unwrap();
         assert_eq!((&told.reply["balance"], told.stale), (&serde_json::json!("7"), stale));
-        assert!(!client.call_told(credit(1)).await.unwrap().stale, "no command is a read");
+        assert!(!client.call_detailed(credit(1)).await.unwrap().stale, "no command is a read");
     }
 }
 

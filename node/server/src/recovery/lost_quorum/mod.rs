@@ -3,7 +3,7 @@
 //!
 //! It becomes another node of another cluster: new secret, new cluster id, a node number and replica ids that were never used.
 //! So whatever of the old cluster turns up again is a stranger to it. The new folder is built inside the old one and put in
-//! its place by one rename ([`storage::folder::Draft`]); the old one is kept beside it.
+//! its place by one rename ([`storage::data_dir::Draft`]); the old one is kept beside it.
 
 mod others;
 mod quorum;
@@ -15,10 +15,10 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::disk;
 use crate::error::StartError;
-use actors::host::Committed;
+use actors::driver::Committed;
 use actors::shard::{Lanes, Mended};
 use cluster::meta::{self, DataKey, Meta, MetaError};
-use cluster::node::{Copied, Fatal, Heir, OpenError, Survivor, survivors};
+use cluster::runtime::{CopiedReplica, Fatal, OpenError, SoleReplica, SurvivingReplica, surviving_replicas};
 use cluster::trust::file::{self as secrets, FILE, Secrets};
 use cluster::trust::{Keyring, Secret};
 use rand::rngs::StdRng;
@@ -26,8 +26,8 @@ use rand::{Rng, SeedableRng};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use storage::data_dir::{DataDir, DataDirError, Identity};
 use storage::disk::RealDisk;
-use storage::folder::{Folder, FolderError, Identity};
 use storage::log::{Log, LogBatch, Options};
 use storage::replica::OwnerError;
 use storage::state::Engine;
@@ -86,11 +86,11 @@ pub enum Assessment {
 /// A recovery that is possible.
 pub struct Plan {
     data: PathBuf,
-    folder: Folder,
+    folder: DataDir,
     pub me: Identity,
     /// The cluster as this node, and whoever answered, last knew it.
     pub meta: Meta,
-    pub survivors: Vec<Survivor>,
+    pub survivors: Vec<SurvivingReplica>,
     pub others: Vec<Other>,
     /// The cluster's key, which kept replies are sealed under: it stays.
     data_key: [u8; 32],
@@ -110,7 +110,7 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     if !data.is_dir() {
         return Err(RecoverError::NoNode(data.to_path_buf()));
     }
-    let folder = Folder::open(data, formats::known())?;
+    let folder = DataDir::open(data, formats::known())?;
     let Some(me) = folder.identity().cloned() else { return Err(RecoverError::NoNode(data.to_path_buf())) };
     if let Some(aside) = folder.recovered() {
         return Ok(Assessment::Finished(Done { cluster: me.cluster, node: me.node, aside: aside.to_path_buf() }));
@@ -141,15 +141,15 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
 }
 
 /// What both engines hold, the log closed again.
-fn read(folder: &Folder, me: &Identity, engine: &Arc<dyn Engine>) -> Result<Vec<Survivor>, RecoverError> {
+fn read(folder: &DataDir, me: &Identity, engine: &Arc<dyn Engine>) -> Result<Vec<SurvivingReplica>, RecoverError> {
     storage::replica::claim(&**engine, me.cluster, me.node, false)?;
     let (_, recovered) = Log::open(disk(folder.log())?, &Options::new(me.cluster, me.node))?;
-    Ok(survivors(engine, &recovered)?)
+    Ok(surviving_replicas(engine, &recovered)?)
 }
 
 /// The newest that is known here.
-fn newest(cached: Option<CachedMeta>, survivors: &[Survivor]) -> Result<Option<Meta>, RecoverError> {
-    let held = survivors.iter().find(|one| one.group == GroupId::META).map(Survivor::meta).transpose();
+fn newest(cached: Option<CachedMeta>, survivors: &[SurvivingReplica]) -> Result<Option<Meta>, RecoverError> {
+    let held = survivors.iter().find(|one| one.group == GroupId::META).map(SurvivingReplica::meta).transpose();
     let held = match held {
         // Founded, and stopped before anything was written.
         Err(MetaError::Missing(_)) => None,
@@ -163,7 +163,7 @@ fn refuse_if_it_goes_on(
     data: &Path,
     me: &Identity,
     meta: &Meta,
-    survivors: &[Survivor],
+    survivors: &[SurvivingReplica],
     others: &[Other],
 ) -> Result<(), RecoverError> {
     let answer = others.iter().filter(|other| matches!(other.reachability, Reachability::Answers));
@@ -179,7 +179,7 @@ fn refuse_if_it_goes_on(
 
 impl Plan {
     /// What is here of a group.
-    pub fn of(&self, group: GroupId) -> Option<&Survivor> {
+    pub fn of(&self, group: GroupId) -> Option<&SurvivingReplica> {
         self.survivors.iter().find(|survivor| survivor.group == group)
     }
 
@@ -197,7 +197,7 @@ impl Plan {
         let heirs = self.copy(&draft.state(), cluster, node, &meta)?;
         let options = Options::new(cluster, node).create(random.random());
         let (mut log, _) = Log::open(disk(draft.log())?, &options)?;
-        let batch = LogBatch { appends: heirs.iter().map(Heir::log).collect() };
+        let batch = LogBatch { appends: heirs.iter().map(SoleReplica::log).collect() };
         log.append(&batch).and_then(|()| log.seal_idle()).map_err(Fatal::from)?;
         drop(log);
         secrets::save(&draft.dir().join(FILE), &new).map_err(StartError::from)?;
@@ -218,7 +218,13 @@ impl Plan {
     }
 
     /// A replica of each group in a new state engine, on disk and closed when it returns.
-    fn copy(&self, state: &Path, cluster: ClusterId, node: NodeId, meta: &Meta) -> Result<Vec<Heir>, RecoverError> {
+    fn copy(
+        &self,
+        state: &Path,
+        cluster: ClusterId,
+        node: NodeId,
+        meta: &Meta,
+    ) -> Result<Vec<SoleReplica>, RecoverError> {
         let engine = Rocks::open(state, Presence::MayCreate, &Settings::default()).map_err(StartError::from)?;
         let engine: Arc<dyn Engine> = Arc::new(engine);
         storage::replica::claim(&*engine, cluster, node, true)?;
@@ -226,12 +232,12 @@ impl Plan {
         for placed in &meta.topology.placed {
             copied.push(match self.of(placed.group) {
                 Some(survivor) => survivor.inherit(&engine, placed.replica)?,
-                None => Copied::empty(&engine, placed.group, placed.replica)?,
+                None => CopiedReplica::empty(&engine, placed.group, placed.replica)?,
             });
         }
         let mut mended = lanes(&copied)?;
         mended.ops.insert(GroupId::META, meta::recover::rows(meta)?);
-        let close = |copied: Copied| {
+        let close = |copied: CopiedReplica| {
             let ops = mended.ops.remove(&copied.group).unwrap_or_default();
             copied.close(ops)
         };
@@ -242,9 +248,9 @@ impl Plan {
 }
 
 /// What makes the lanes of messages among the groups fit again: each went back to a moment of its own.
-fn lanes(copied: &[Copied]) -> Result<Mended, RecoverError> {
+fn lanes(copied: &[CopiedReplica]) -> Result<Mended, RecoverError> {
     let mut lanes = Lanes::default();
-    for Copied { group, store, .. } in copied.iter().filter(|copied| copied.group != GroupId::META) {
+    for CopiedReplica { group, store, .. } in copied.iter().filter(|copied| copied.group != GroupId::META) {
         let read = store.view(|rows| Ok(lanes.read(*group, &Committed(rows)))).map_err(Fatal::from)?;
         read.map_err(|error| RecoverError::Lanes(error.to_string()))?;
     }
@@ -282,8 +288,8 @@ impl From<StartError> for RecoverError {
     }
 }
 
-impl From<FolderError> for RecoverError {
-    fn from(error: FolderError) -> RecoverError {
+impl From<DataDirError> for RecoverError {
+    fn from(error: DataDirError) -> RecoverError {
         StartError::from(error).into()
     }
 }

@@ -3,14 +3,14 @@
 use crate::bootstrap::formats;
 use cluster::member::kind;
 use cluster::meta::Meta;
-use cluster::meta::request::{Answer, Ask};
+use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::transport::{self, Me};
 use cluster::trust::Keyring;
 use futures::future::join_all;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::time::{Duration, Instant};
-use storage::folder::Identity;
+use storage::data_dir::Identity;
 use tokio::time::sleep_until;
 use wire::ids::{Incarnation, NodeId};
 
@@ -75,7 +75,7 @@ async fn knock(node: NodeId, listen: String, me: &Identity, keyring: &Keyring) -
         }
         reachability = match transport::knock(&listen, keyring, nobody(me)).await {
             Ok(None) => Reachability::Answers,
-            Ok(Some(refusal)) => match refusal.word() {
+            Ok(Some(refusal)) => match refusal.label() {
                 "trust" => Reachability::Stranger(refusal.to_string()),
                 "joining" | "other_cluster" | "stranger" => Reachability::Silent(refusal.to_string()),
                 // It holds this cluster's secret, whatever else keeps it from talking.
@@ -92,11 +92,11 @@ async fn knock(node: NodeId, listen: String, me: &Identity, keyring: &Keyring) -
 
 /// What a node knows that is newer. One that does not say is there all the same.
 async fn newer(listen: &str, meta: &Meta, me: &Identity, keyring: &Keyring) -> Option<Meta> {
-    let body = wire::codec::encode(&Ask::Get { newer_than: meta.version() }).ok()?;
+    let body = wire::codec::encode(&MetaRequest::Get { newer_than: meta.version() }).ok()?;
     let deadline = Instant::now() + ANSWER_WITHIN;
     let answer = transport::ask(listen, keyring, nobody(me), kind::META, body.into(), deadline).await.ok()?;
     match wire::codec::decode(&answer).ok()? {
-        Answer::Meta(newer) => newer,
+        MetaResponse::Meta(newer) => newer,
         _ => None,
     }
 }

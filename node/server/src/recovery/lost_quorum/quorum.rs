@@ -2,7 +2,7 @@
 
 use cluster::consensus::Conf;
 use cluster::meta::Meta;
-use cluster::topology::Stage;
+use cluster::topology::ReplicaStage;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
@@ -35,7 +35,7 @@ pub fn left(meta: &Meta, known: &BTreeMap<GroupId, Vec<Conf>>, there: &BTreeSet<
 
 /// The membership that meta wants, where no replica knows better.
 fn placed(meta: &Meta, group: GroupId) -> Conf {
-    let here = meta.topology.of(group).filter(|placed| placed.stage == Stage::Here);
+    let here = meta.topology.of(group).filter(|placed| placed.stage == ReplicaStage::Active);
     Conf::of_voters(here.map(|placed| placed.replica))
 }
 

@@ -1,7 +1,7 @@
 //! A file that goes out, or a part of it.
 
 use super::range::{self, Wanted};
-use super::{FileTarget, PART_WITHIN, empty, tag};
+use super::{Conditions, FileTarget, PART_WITHIN, empty, tag};
 use crate::ingress::http::connection_guard::TAKES_WITHIN;
 use crate::ingress::{IngressResponse, IngressState, Items};
 use axum::body::Body;
@@ -31,18 +31,22 @@ pub(super) async fn get(ingress: &IngressState, target: &FileTarget, parts: &Par
     }
 }
 
+/// Returns the file's current version.
+pub(super) async fn version(ingress: &IngressState, target: &FileTarget) -> Result<i64, Error> {
+    Ok(open(ingress, target, (0, 1), 0).await?.0.version)
+}
+
 async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
     // One byte tells length and version.
     let (about, _) = open(ingress, target, (0, 1), 0).await?;
     let etag = tag(about.version);
-    let is_same =
-        |tags: &str| tags.split(',').any(|tag| tag.trim().trim_start_matches("W/") == etag || tag.trim() == "*");
-    if header(header::IF_MATCH).is_some_and(|tags| !is_same(tags)) {
+    let conditions = Conditions::of(&parts.headers);
+    if !conditions.if_match_holds(about.version) {
         return Err(Error { code: 412, ..CHANGED.refuse("the file has another ETag by now").at("file.download") });
     }
     let size = about.size.unsigned_abs();
-    let mut response = if header(header::IF_NONE_MATCH).is_some_and(is_same) {
+    let mut response = if !conditions.if_none_match_holds(about.version) {
         empty(StatusCode::NOT_MODIFIED)
     } else {
         // A range of another version than the caller has begun with is of no use to it.

@@ -1,13 +1,14 @@
 //! A file that comes in: part by part, never whole in memory.
 
-use super::{FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, if_version, number};
+use super::{Conditions, FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
+use crate::ingress::http::encoding::Decoder;
 use crate::ingress::http::reply;
 use crate::ingress::{IngressState, TOO_SLOW};
 use crate::limiter::Counted;
 use axum::body::Body;
 use axum::http::{HeaderValue, StatusCode, header, request::Parts};
 use axum::response::Response;
-use bytes::BytesMut;
+use bytes::{Bytes, BytesMut};
 use http_body_util::BodyExt;
 use sdk::blob::{self, PIECE_BYTES, WRONG_PLACE};
 use service_file::{DeleteRequest, FILE_BYTES_MAX, TOO_LARGE, UploadRequest, UploadResponse};
@@ -23,6 +24,11 @@ const SENDS_WITHIN: Duration = Duration::from_secs(30);
 /// What is left of a body that was refused is read for so long: who still sends would lose the answer with the connection.
 const DRAINS_FOR: Duration = Duration::from_secs(2);
 
+/// How many compressed bytes are unpacked at a time, and the most that may come out of them. Deflate expands data at
+/// most 1,032 times, so memory stays bounded whatever the body holds.
+const PACKED_STEP_BYTES: usize = 1 << 10;
+const UNPACKED_STEP_BYTES_MAX: usize = 4 << 20;
+
 /// An upload under way.
 struct Upload {
     ingress: Arc<IngressState>,
@@ -33,7 +39,7 @@ struct Upload {
     at: i64,
     /// [`UploadResponse::digest`] of what is in front.
     digest: String,
-    if_version: i64,
+    conditions: Conditions,
     /// There is something to drop, should this end here.
     is_begun: bool,
 }
@@ -45,11 +51,13 @@ pub(super) async fn put(
     parts: &Parts,
     mut body: Body,
 ) -> Result<Response, Error> {
-    let told = take(ingress, target, upload, parts, &mut body).await;
-    if told.is_err() {
+    let mut is_reading = false;
+    let response = take(ingress, target, upload, parts, &mut body, &mut is_reading).await;
+    // Reading the body would send `100 Continue` to a client that is waiting for it.
+    if response.is_err() && (is_reading || !parts.headers.contains_key(header::EXPECT)) {
         drain(body);
     }
-    told
+    response
 }
 
 /// Reads what is left of a body that was refused.
@@ -63,6 +71,7 @@ async fn take(
     upload: RequestId,
     parts: &Parts,
     body: &mut Body,
+    is_reading: &mut bool,
 ) -> Result<Response, Error> {
     check(parts)?;
     let at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
@@ -76,13 +85,22 @@ async fn take(
         // With a space nobody is told later what became of it.
         _ => (format!(" {:032x}", rand::random::<u128>()), false),
     };
-    let if_version = if_version(parts)?;
+    let conditions = Conditions::of(&parts.headers);
     let (ingress, digest) = (ingress.clone(), String::new());
-    let mut upload = Upload { ingress, target, name, is_named, at, digest, if_version, is_begun: false };
-    let mut pieces = Pieces::of(body, length);
+    let mut upload = Upload { ingress, target, name, is_named, at, digest, conditions, is_begun: false };
+    let mut pieces = Pieces::of(body, parts, length).map_err(|error| error.at("file.upload"))?;
     let resolved =
         if is_named || at > 0 { upload.send(upload.request(), RequestId::None).await? } else { <_>::default() };
     upload.digest.clone_from(&resolved.digest);
+    // The retry of a finished upload returns its first reply, although that upload has made the conditions false.
+    if resolved.version == 0 {
+        upload
+            .conditions
+            .check_early(&upload.ingress, &upload.target)
+            .await
+            .map_err(|error| error.at("file.upload"))?;
+    }
+    *is_reading = true;
     let kept = match resolved.version {
         0 => upload.take(&mut pieces).await?,
         // Its answer was lost: the same again is not done again.
@@ -97,15 +115,30 @@ async fn take(
 /// A body, piece by piece.
 pub struct Pieces<'a> {
     body: &'a mut Body,
+    /// Unpacks a body that has a `Content-Encoding`, until the body ends.
+    decoder: Option<Decoder>,
+    /// What has arrived and is not unpacked yet.
+    packed: Bytes,
     waiting: BytesMut,
     arrived: i64,
     /// What `Content-Length` says.
     length: Option<i64>,
+    has_ended: bool,
 }
 
 impl Pieces<'_> {
-    pub fn of(body: &mut Body, length: Option<i64>) -> Pieces<'_> {
-        Pieces { body, waiting: BytesMut::new(), arrived: 0, length }
+    pub fn of<'a>(body: &'a mut Body, parts: &Parts, length: Option<i64>) -> Result<Pieces<'a>, Error> {
+        let is_packed = parts.headers.contains_key(header::CONTENT_ENCODING);
+        let decoder = is_packed.then(|| Decoder::of(&parts.headers, UNPACKED_STEP_BYTES_MAX)).transpose()?;
+        Ok(Pieces {
+            body,
+            decoder,
+            packed: Bytes::new(),
+            waiting: BytesMut::new(),
+            arrived: 0,
+            length,
+            has_ended: false,
+        })
     }
 
     /// The next one, and whether it is the last, which alone may be short or empty.
@@ -114,24 +147,49 @@ impl Pieces<'_> {
             if self.waiting.len() > PIECE_BYTES {
                 return Ok((self.waiting.split_to(PIECE_BYTES).to_vec(), false));
             }
-            let frame = tokio::time::timeout(SENDS_WITHIN, self.body.frame()).await;
-            let frame = frame.map_err(|_| {
-                let detail = format!("nothing came for {} s: go on with it", SENDS_WITHIN.as_secs());
-                TOO_SLOW.refuse(detail).at("file.upload")
-            })?;
-            let Some(frame) = frame else { break };
-            let frame = frame.map_err(|error| bad(&format!("the body broke off: {error}")))?;
-            // Trailers say nothing to us.
-            if let Ok(data) = frame.into_data() {
-                self.arrived += data.len() as i64;
-                self.waiting.extend_from_slice(&data);
+            if self.has_ended {
+                return Ok((self.waiting.split().to_vec(), true));
+            }
+            match &mut self.decoder {
+                Some(decoder) if !self.packed.is_empty() => {
+                    decoder.push(&self.packed.split_to(self.packed.len().min(PACKED_STEP_BYTES)))?;
+                    self.waiting.extend_from_slice(&decoder.take());
+                }
+                _ => self.receive().await?,
             }
         }
-        // An HTTP/2 client may take its request back, which looks like an end.
+    }
+
+    /// Waits for the next frame of the body.
+    async fn receive(&mut self) -> Result<(), Error> {
+        let frame = tokio::time::timeout(SENDS_WITHIN, self.body.frame()).await;
+        let frame = frame.map_err(|_| {
+            let detail = format!("nothing came for {} s: go on with it", SENDS_WITHIN.as_secs());
+            TOO_SLOW.refuse(detail).at("file.upload")
+        })?;
+        let Some(frame) = frame else { return self.end() };
+        let frame = frame.map_err(|error| bad(&format!("the body broke off: {error}")))?;
+        // Trailers are ignored.
+        if let Ok(data) = frame.into_data() {
+            self.arrived += data.len() as i64;
+            match self.decoder {
+                Some(_) => self.packed = data,
+                None => self.waiting.extend_from_slice(&data),
+            }
+        }
+        Ok(())
+    }
+
+    fn end(&mut self) -> Result<(), Error> {
+        // An HTTP/2 request that its client cancels looks like one that has ended.
         if self.length.is_some_and(|length| length != self.arrived) {
             return Err(bad(&format!("the body ended after {} bytes: Content-Length says more", self.arrived)));
         }
-        Ok((self.waiting.split().to_vec(), true))
+        if let Some(decoder) = self.decoder.take() {
+            self.waiting.extend_from_slice(&decoder.finish()?);
+        }
+        self.has_ended = true;
+        Ok(())
     }
 
     /// That of all of them, as the service has it.
@@ -165,13 +223,15 @@ fn check(parts: &Parts) -> Result<(), Error> {
 impl Upload {
     async fn take(&mut self, pieces: &mut Pieces<'_>) -> Result<UploadResponse, Error> {
         loop {
-            let (content, last) = pieces.next().await?;
+            let (content, last) = pieces.next().await.map_err(|error| error.at("file.upload"))?;
             let sent = content.len() as i64;
-            let request = UploadRequest { content: wire::Bytes(content), last, ..self.request() };
+            let if_version = if last { self.conditions.if_version(&self.ingress, &self.target).await } else { Ok(0) };
+            let if_version = if_version.map_err(|error| error.at("file.upload"))?;
+            let request = UploadRequest { content: wire::Bytes(content), last, if_version, ..self.request() };
             // A part that is there already changes nothing. The last one ends the upload, and is done once for the same content in
             // front of it; with a space the id is no other caller's, and belongs to the one given.
             let id = match last {
-                true => RequestId::Caller(format!("{} {} {} {}", self.name, self.at, self.digest, self.if_version)),
+                true => RequestId::Caller(format!("{} {} {} {if_version}", self.name, self.at, self.digest)),
                 false => RequestId::None,
             };
             self.is_begun = true;
@@ -186,9 +246,9 @@ impl Upload {
     }
 
     fn request(&self) -> UploadRequest {
-        let Upload { target, name, at, if_version, .. } = self;
+        let Upload { target, name, at, .. } = self;
         let (project, path) = (target.project.clone(), target.path.clone());
-        UploadRequest { project, path, upload: name.clone(), at: *at, if_version: *if_version, ..Default::default() }
+        UploadRequest { project, path, upload: name.clone(), at: *at, ..Default::default() }
     }
 
     async fn send(&self, request: UploadRequest, id: RequestId) -> Result<UploadResponse, Error> {

@@ -170,7 +170,7 @@ async fn a_write_may_have_a_condition() {
     let etag = send(&ingress, "HEAD", path, &[], "").await.1["etag"].to_str().unwrap().to_string();
     assert_eq!((put("if-match", &etag).await.0, put("if-match", &etag).await.0), (200, 412));
     assert_eq!(send(&ingress, "DELETE", path, &[("if-match", &etag)], "").await.0, 412);
-    for (name, value) in [("if-match", "*"), ("content-range", "bytes 0-1/2"), ("upload-complete", "?0")] {
+    for (name, value) in [("content-range", "bytes 0-1/2"), ("upload-complete", "?0")] {
         assert_eq!(put(name, value).await.0, 400, "{name}");
     }
     for folder in ["/v1/file/site/", "/v1/file/site/a/"] {
@@ -193,4 +193,50 @@ async fn endpoints_are_where_they_were_and_what_is_none_is_a_file() {
     assert_eq!(send(&ingress, "POST", "/v1/file/p/a", &[], "x").await.0, 405);
     assert_eq!(send(&ingress, "PUT", "/v1/file//a/b", &[], "x").await.0, 200);
     assert_eq!(send(&ingress, "GET", "/v1/file//a/b", &[], "").await.2, b"x");
+}
+
+#[tokio::test]
+async fn conditions_take_lists_and_any() {
+    let (ingress, path) = (files(), "/v1/file/site/a");
+    assert_eq!(send(&ingress, "PUT", path, &[("if-match", "*")], "x").await.0, 412);
+    assert_eq!(send(&ingress, "PUT", path, &[("if-none-match", "\"7\"")], "x").await.0, 200);
+    for (method, name, value, status) in [
+        ("PUT", "if-match", "*", 200),
+        ("PUT", "if-match", "\"0\", TAG", 200),
+        ("PUT", "if-match", "\"0\", \"x\"", 412),
+        ("PUT", "if-match", "W/TAG", 412),
+        ("GET", "if-match", "W/TAG", 412),
+        ("PUT", "if-none-match", "\"0\", W/TAG", 412),
+        ("DELETE", "if-none-match", "TAG", 412),
+        ("DELETE", "if-match", "*", 204),
+    ] {
+        let etag = send(&ingress, "HEAD", path, &[], "").await.1["etag"].to_str().unwrap().to_string();
+        let value = value.replace("TAG", &etag);
+        assert_eq!(send(&ingress, method, path, &[(name, &value)], "x").await.0, status, "{method} {name}: {value}");
+    }
+}
+
+#[tokio::test]
+async fn a_false_condition_is_refused_before_the_body_is_read_but_a_retry_is_not() {
+    let (ingress, path) = (files(), "/v1/file/site/a");
+    let create = [("if-none-match", "*"), ("expect", "100-continue"), ("idempotency-key", "first")];
+    let first = send(&ingress, "PUT", path, &create, "x").await;
+    assert_eq!((first.0, send(&ingress, "PUT", path, &create, "x").await.2), (200, first.2));
+    // Reading this body would give 400.
+    let broken = Body::from_stream(futures::stream::iter([io::Result::<Vec<u8>>::Err(io::ErrorKind::Other.into())]));
+    assert_eq!(send(&ingress, "PUT", path, &create[..2], broken).await.0, 412);
+}
+
+#[tokio::test]
+async fn a_compressed_upload_is_stored_unpacked() {
+    let (ingress, path) = (files(), "/v1/file/site/a");
+    let content = "a line of text\n".repeat(PIECE_BYTES / 6).into_bytes();
+    let mut encoder = flate2::write::GzEncoder::new(vec![], flate2::Compression::fast());
+    io::Write::write_all(&mut encoder, &content).unwrap();
+    let packed = encoder.finish().unwrap();
+    let gzip = [("content-encoding", "gzip"), ("content-length", &packed.len().to_string())];
+    assert_eq!(send(&ingress, "PUT", path, &gzip, packed.clone()).await.0, 200);
+    assert_eq!(send(&ingress, "PUT", path, &gzip[..1], packed[..packed.len() - 4].to_vec()).await.0, 400);
+    assert_eq!(send(&ingress, "PUT", path, &[("content-encoding", "br")], "x").await.0, 415);
+    assert!(send(&ingress, "GET", path, &[], "").await.2 == content);
 }

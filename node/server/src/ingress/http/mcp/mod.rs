@@ -13,6 +13,7 @@ use crate::ingress::{Catalogue, IngressState, METHOD, NO_SUCH_PATH, TEXT_BYTES_M
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, Method, StatusCode, header, request::Parts};
 use axum::response::{IntoResponse, Response};
+use base64::{Engine as _, engine::general_purpose::STANDARD};
 use serde_json::{Value, json};
 use std::sync::Arc;
 use wire::Error;
@@ -21,6 +22,7 @@ use wire::Error;
 const REVISIONS: [&str; 4] = ["2026-07-28", "2025-11-25", "2025-06-18", "2025-03-26"];
 const REVISION_HEADER: &str = "mcp-protocol-version";
 const REVISION_META: &str = "io.modelcontextprotocol/protocolVersion";
+const CAPABILITIES_META: &str = "io.modelcontextprotocol/clientCapabilities";
 /// How long a client may keep the list of tools.
 const TTL_MS: u64 = 60_000;
 const INSTRUCTIONS: &str = "Each tool is an endpoint of a Commons service. Replies carry 64-bit integers as strings. An error's \
@@ -131,12 +133,16 @@ fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>,
         return Err(Fault::malformed(INVALID_REQUEST, "one JSON-RPC 2.0 request is expected, with a method and an id"));
     }
     let (revision, said) = (header(headers, REVISION_HEADER), &params["_meta"][REVISION_META]);
-    if revision == Some(REVISIONS[0]) || !said.is_null() {
+    if revision == Some(REVISIONS[0]) && !(said.is_string() && params["_meta"][CAPABILITIES_META].is_object()) {
+        let message = format!("params._meta must hold {REVISION_META} and {CAPABILITIES_META}");
+        return Err(Fault::malformed(INVALID_PARAMS, message));
+    }
+    if !said.is_null() {
         // A gateway in front decides by these headers: the body must not say something else.
         for (name, value) in
             [(REVISION_HEADER, said), ("mcp-method", &message["method"]), ("mcp-name", &params["name"])]
         {
-            if !value.is_null() && header(headers, name) != value.as_str() {
+            if !value.is_null() && decoded_header(headers, name).as_deref() != value.as_str() {
                 return Err(Fault::malformed(
                     HEADER_MISMATCH,
                     format!("the header {name} must say what the body says"),
@@ -152,6 +158,15 @@ fn check<'a>(headers: &'a HeaderMap, message: &Value) -> Result<Option<&'a str>,
 
 fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers.get(name)?.to_str().ok()
+}
+
+/// Reads a header. Clients may send `Mcp-Name` as `=?base64?…?=`, and must do so if the name is not plain ASCII.
+fn decoded_header(headers: &HeaderMap, name: &str) -> Option<String> {
+    let value = header(headers, name)?;
+    match value.strip_prefix("=?base64?").and_then(|rest| rest.strip_suffix("?=")) {
+        Some(encoded) if name == "mcp-name" => String::from_utf8(STANDARD.decode(encoded).ok()?).ok(),
+        _ => Some(value.into()),
+    }
 }
 
 impl Fault {

@@ -56,9 +56,17 @@ pub async fn call(ingress: &IngressState, parts: Parts, mut params: Value) -> Re
     let found =
         offered(ingress).find(|(resolved, _)| name == Some((resolved.endpoint.service, resolved.endpoint.name)));
     let (resolved, _) = found.ok_or("name: there is no such tool; tools/list names those there are")?;
-    let answer = enter(ingress, &parts, resolved, params["arguments"].take()).await;
-    let (is_error, told) = (answer.is_err(), answer.unwrap_or_else(|error| reply::object(&error.at(&resolved.id))));
-    Ok(json!({"content": [{"type": "text", "text": told.to_string()}], "structuredContent": told, "isError": is_error}))
+    let mut ignored = vec![];
+    let answer = enter(ingress, &parts, resolved, params["arguments"].take(), &mut ignored).await;
+    let is_error = answer.is_err();
+    let result = answer.unwrap_or_else(|error| reply::object(&error.at(&resolved.id)));
+    let mut content = vec![json!({"type": "text", "text": crate::ingress::json::print(&result)})];
+    if !ignored.is_empty() {
+        // A model does not see response headers.
+        let text = format!("These arguments are unknown and were ignored: {}", ignored.join(", "));
+        content.push(json!({"type": "text", "text": text}));
+    }
+    Ok(json!({"content": content, "structuredContent": result, "isError": is_error}))
 }
 
 async fn enter(
@@ -66,16 +74,18 @@ async fn enter(
     parts: &Parts,
     resolved: &Arc<ResolvedEndpoint>,
     mut arguments: Value,
+    ignored: &mut Vec<String>,
 ) -> Result<Value, Error> {
     let admitted = Admitted::check(ingress, parts, Ok(resolved.clone())).await?;
     let id = arguments.as_object_mut().and_then(|fields| fields.shift_remove(REQUEST_ID)).filter(|id| !id.is_null());
-    let given = if arguments.is_null() { Given::Nothing } else { Given::Json(arguments) };
-    let mut entering = admitted.entering(given, Instant::now())?;
+    let mut given = if arguments.is_null() { Given::Nothing } else { Given::Json(arguments) };
+    *ignored = admitted.check_fields(&mut given)?;
+    let (resolved, mut request) = admitted.prepare(given, Instant::now())?;
     if let Some(id) = id.as_ref().map(|id| id.as_str().unwrap_or_default()) {
         check_request_id(id)?;
-        entering.request_id = RequestId::Caller(id.into());
+        request.request_id = RequestId::Caller(id.into());
     }
-    match run(ingress, resolved, entering).await? {
+    match run(ingress, &resolved, request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => resolved.shown(&reply),
         IngressResponse::Items(_) => Err(reasons::BAD_BODY.refuse("a stream cannot be called for one reply")),
     }

@@ -20,7 +20,7 @@ pub async fn put(mut public_request: PublicRequest, parts: &Parts, body: &mut Bo
     // Before the body is asked for: who waits for `100 Continue` sends nothing in vain.
     public_request.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
     public_request.ask(RequestId::None).await?;
-    let mut pieces = Pieces::of(body, length);
+    let mut pieces = Pieces::of(body, parts, length)?;
     loop {
         let (content, ends) = pieces.next().await?;
         (public_request.visit.content, public_request.visit.is_last) = (content, ends && completes);
@@ -48,6 +48,9 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     }
     match parts.headers.get(UPLOAD_COMPLETE).map(HeaderValue::as_bytes) {
         None | Some(b"?1") => Ok(true),
+        Some(b"?0") if parts.headers.get(header::CONTENT_ENCODING).is_some_and(|coding| coding != "identity") => {
+            Err(BAD_BODY.refuse("Content-Encoding: only the last part of an upload may be compressed"))
+        }
         Some(b"?0") if length.is_some_and(|length| length % PIECE_BYTES as i64 == 0) => Ok(false),
         _ => Err(BAD_BODY.refuse(format!("Upload-Complete: ?1, or ?0 with a multiple of {PIECE_BYTES} bytes"))),
     }

@@ -181,7 +181,7 @@ fn any_multipart_body_is_a_form_or_an_error() {
     headers.insert(header::CONTENT_TYPE, "multipart/form-data; boundary=b".parse().unwrap());
     each(1_500, crooked(), async |body| {
         let body = [b"--b\r\nContent-Disposition: form-data; name=\"a\"", &body[..], b"\r\n--b--\r\n"].concat();
-        match multipart::parse(&headers, body.into()).await {
+        match multipart::parse(&headers, body.into(), &Value::Null).await {
             Ok(value) => prop_assert!(value.is_object()),
             Err(error) => prop_assert_eq!(error.code, 400),
         }

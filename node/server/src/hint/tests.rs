@@ -1,0 +1,54 @@
+//! Tests that hints are chosen correctly and name only things that exist.
+
+use super::*;
+use crate::ingress::Catalogue;
+use wire::Reason;
+
+#[test]
+fn each_kind_of_bad_token_has_its_own_hint() {
+    let (error, good) = (reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"), secret::mint("acme", &[7; 20]));
+    let cluster = format!("cmn_{}", "ab".repeat(24));
+    for (token, words) in [
+        (None, "No token"),
+        (Some(""), "No token"),
+        (Some("undefined"), "not a Commons token"),
+        (Some(&good[..good.len() - 1]), "damaged"),
+        (Some(&good.replace("acme", "acne")), "damaged"),
+        (Some(&cluster[..40]), "damaged"),
+        (Some(&good), "expired"),
+        (Some(&cluster), "another cluster"),
+    ] {
+        assert!(hint(&error, token).unwrap().contains(words), "{token:?}");
+    }
+}
+
+#[test]
+fn a_reason_is_explained_for_its_own_service() {
+    let not_found = |id| hint(&Reason::not_found("not_found").because("not found").at(id), None);
+    assert!(not_found("url.resolve").unwrap().contains("url.List"));
+    assert!(not_found("qr.delete").unwrap().contains("qr.Codes"));
+    assert_eq!(not_found("custom.read"), None);
+    let wrong_password = Reason::unauthorized("wrong_credentials").because("wrong").at("user.login");
+    assert_eq!(hint(&wrong_password, None), None);
+    assert_eq!(hint(&wrong_password.with_outcome(Outcome::Unknown), None), Some(table::OUTCOME_UNKNOWN));
+}
+
+#[test]
+fn hints_name_reasons_and_endpoints_that_exist() {
+    let services = services::all();
+    for (name, reason, _) in table::SERVICES {
+        let service = services.iter().find(|service| service.name() == *name).unwrap();
+        let mut refusals = service.endpoints().filter_map(|endpoint| service.refusals(endpoint.name)).flatten();
+        // The reasons of field limits are declared in the request schemas.
+        let mut schemas = service.endpoints().map(|endpoint| (endpoint.request)().to_string());
+        let is_declared = refusals.any(|refusal| refusal.word == *reason);
+        assert!(is_declared || schemas.any(|schema| schema.contains(&format!("\"{reason}\""))), "{name} {reason}");
+    }
+    let catalogue = Catalogue::new(&services);
+    let hints = table::SERVICES.iter().map(|row| row.2).chain(table::GENERAL.iter().map(|row| row.1));
+    for word in hints.flat_map(str::split_whitespace) {
+        if let Some((service, endpoint)) = word.trim_end_matches(['.', ',']).split_once('.') {
+            assert!(catalogue.exact(service, endpoint).is_some(), "{word}");
+        }
+    }
+}

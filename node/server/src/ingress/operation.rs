@@ -1,0 +1,57 @@
+//! An operation: a released endpoint together with its extensions, which JSON callers reach under one name.
+
+use super::ResolvedEndpoint;
+use bytes::Bytes;
+use serde_json::Value;
+use std::sync::Arc;
+use wire::extension::Versions;
+use wire::unknown::Strictness;
+use wire::{Endpoint, Error, Format};
+
+/// The versions of one endpoint, compiled for calling.
+pub(crate) struct Operation {
+    versions: Versions,
+    released: Arc<ResolvedEndpoint>,
+    /// The extensions, from the oldest to the newest.
+    extensions: Vec<Arc<ResolvedEndpoint>>,
+}
+
+impl Operation {
+    /// Compiles `released` and those endpoints of its service's `table` that extend it.
+    pub fn new(released: &Endpoint, table: &[Endpoint]) -> Operation {
+        let resolve = |endpoint: &Endpoint| Arc::new(ResolvedEndpoint::of(endpoint.clone()));
+        let mut extensions: Vec<_> =
+            table.iter().filter(|other| other.extends == Some(released.name)).map(resolve).collect();
+        extensions.sort_by_key(|extension| extension.endpoint.since);
+        Operation { versions: Versions::of(released, table), released: resolve(released), extensions }
+    }
+
+    pub fn released(&self) -> &Arc<ResolvedEndpoint> {
+        &self.released
+    }
+
+    /// Returns the version that has every field and the largest body limit. Requests are read with its schema.
+    pub fn newest(&self) -> &ResolvedEndpoint {
+        self.extensions.last().unwrap_or(&self.released)
+    }
+
+    pub fn extension(&self, name: &str) -> Option<&Arc<ResolvedEndpoint>> {
+        self.extensions.iter().find(|extension| extension.endpoint.name == name)
+    }
+
+    /// Rounds the integers beyond 64 bits that a parsed request cannot keep. This comes before all other steps.
+    pub fn restrict_integers(&self, request: &mut Value, active: Format) {
+        wire::exact::restrict(request, &self.newest().request, active);
+    }
+
+    /// Applies the unknown-field policy to a request as it was sent, and returns the fields that are ignored.
+    pub fn unknown_fields(&self, request: &Value, strictness: Strictness) -> Result<Vec<String>, Error> {
+        self.versions.unknown_fields(request, strictness)
+    }
+
+    /// Chooses the version that serves a JSON request, and returns it with the request in its binary encoding.
+    pub fn select(&self, request: Value, active: Format) -> Result<(Arc<ResolvedEndpoint>, Bytes), Error> {
+        let (endpoint, body) = self.versions.select(request, active)?;
+        Ok((self.extension(endpoint.name).unwrap_or(&self.released).clone(), body.into()))
+    }
+}

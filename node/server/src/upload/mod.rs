@@ -1,0 +1,54 @@
+//! Turns an uploaded file into the value of a request field, for `multipart/form-data` and for the CLI's `@file`.
+//!
+//! JSON carries bytes as base64, so a file for a byte field is encoded. A file for any other field is decoded as text.
+
+mod charset;
+#[cfg(test)]
+mod tests;
+
+pub use charset::decode_text;
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use serde_json::Value;
+
+/// How many references, options and lists are followed in a row. The bound is needed because a type may contain itself.
+const INDIRECTIONS_MAX: usize = 8;
+
+/// Returns the value of the field at the dotted `path` of a request with this JSON `schema`, when `file` is sent for it.
+///
+/// The value is the file's text. It is base64 instead if the field holds bytes, if the field is named or documented as
+/// taking base64, or if the file is binary and so has no text.
+pub fn field_value(schema: &Value, path: &str, file: &[u8]) -> String {
+    let text = if takes_base64(schema, path) { None } else { decode_text(file) };
+    text.unwrap_or_else(|| STANDARD.encode(file))
+}
+
+fn takes_base64(root: &Value, path: &str) -> bool {
+    let (mut parent, mut field) = (&Value::Null, root);
+    for name in path.trim().split('.') {
+        parent = value_type(root, field);
+        field = property(parent, name).unwrap_or(&parent["additionalProperties"]);
+    }
+    let description = field["description"].as_str().unwrap_or_default().to_lowercase();
+    // Next to an `encoding` field, base64 is one of the caller's choices and not the default.
+    let is_documented = description.contains("base64") && property(parent, "encoding").is_none();
+    value_type(root, field)["format"] == "byte" || path.ends_with("base64") || is_documented
+}
+
+/// Finds a property by its declared name or its camelCase spelling.
+fn property<'a>(object: &'a Value, name: &str) -> Option<&'a Value> {
+    let properties = object["properties"].as_object()?;
+    let camel_case = || properties.iter().find(|(declared, _)| declared.replace('_', "").eq_ignore_ascii_case(name));
+    properties.get(name).or_else(|| camel_case().map(|(_, schema)| schema))
+}
+
+/// Looks through references, options and lists for the schema of a single value.
+fn value_type<'a>(root: &'a Value, mut schema: &'a Value) -> &'a Value {
+    for _ in 0..INDIRECTIONS_MAX {
+        let referenced = schema["$ref"].as_str().and_then(|target| root.pointer(target.strip_prefix('#')?));
+        let optional = schema["anyOf"].as_array().and_then(|parts| parts.iter().find(|part| part["type"] != "null"));
+        let Some(inner) = referenced.or(optional).or(schema.get("items")) else { break };
+        schema = inner;
+    }
+    schema
+}
