@@ -1,9 +1,11 @@
-//! What the world sees of `db`.
+//! The public interface of `db`: its endpoints, limits, error reasons, and request and response types.
 
 pub(super) mod inner;
+mod queries;
 mod records;
 mod tables;
 
+pub use queries::*;
 pub use records::*;
 pub use service_support_common::versions::OTHER_VERSION;
 pub use service_support_query::BAD_QUERY;
@@ -14,7 +16,7 @@ use inner::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{JsonObject, Reason, endpoints};
+use wire::{JsonObject, Reason, api_types, endpoints};
 
 endpoints! { db:
     Handler Create(CreateRequest)                     -> CreateResponse;
@@ -35,6 +37,11 @@ endpoints! { db:
     reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
     reads Stream Watch(WatchRequest)                  -> Change;
 
+    extends(ReadRequest) reads Handler ReadV2(ReadV2Request)                -> ReadResponse;
+    extends(CountRequest) reads Handler CountV2(CountV2Request)             -> CountResponse;
+    extends(AggregateRequest) reads Handler AggregateV2(AggregateV2Request) -> AggregateResponse;
+    extends(ExplainRequest) reads Handler ExplainV2(ExplainV2Request)       -> ExplainResponse;
+
     internal Command Open(OpenRequest)     -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");
     internal Query Find(FindRequest)       -> Found, key(directory, "the caller's tables");
@@ -53,33 +60,38 @@ endpoints! { db:
     internal Command Build(BuildRequest)         -> Done, key part;
     internal Query Look(LookRequest)             -> Looked, key part;
     internal Query Step(StepRequest)             -> Stepped, key part;
+    internal since(wire::Format::V4) Query BoundStep(BoundStepRequest) -> Stepped, key(part_of_step, "the step's part");
 }
 
-/// The one entity of an account that knows the names of its tables.
+fn part_of_step(request: &BoundStepRequest) -> String {
+    request.step.part.clone()
+}
+
+/// The key of the one entity per account that holds the names of its tables.
 fn directory<R>(_: &R) -> String {
     "tables".into()
 }
 
-/// Largest record, as JSON without blanks.
+/// The maximum size of a record, as JSON without white space.
 pub const RECORD_BYTES_MAX: usize = 256 << 10;
-/// Longest id of a record.
+/// The maximum length of a record's id.
 pub const ID_BYTES_MAX: usize = 256;
-/// Most writes of a batch.
+/// The maximum number of writes in a batch.
 pub const WRITES_MAX: usize = 100;
-/// Most indexes of a table.
+/// The maximum number of indexes on a table.
 pub const INDEXES_MAX: usize = 8;
-/// Most records of a table.
+/// The maximum number of records in a table.
 pub const ROWS_MAX: i64 = 10_000_000;
-/// Most rows that one query looks at.
+/// The maximum number of rows that one query reads.
 pub const SCAN_ROWS_MAX: i64 = 1_000_000;
 
 /// A table's name is 1 to 64 letters, digits, `_` and `-`.
 pub const BAD_TABLE: Reason = Reason::bad_request("bad_table");
 /// The record is empty, nested deeper than 32, or would be larger than 256 KiB.
 pub const BAD_RECORD: Reason = Reason::bad_request("bad_record");
-/// The id is missing, no string, too long, or twice in one batch.
+/// The id is missing, is not a string, is too long, or occurs twice in one batch.
 pub const BAD_ID: Reason = Reason::bad_request("bad_id");
-/// A field is names of letters, digits and `_`, joined by dots.
+/// A field must be names joined by dots. A name that is not a plain word goes in backticks.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
 /// `limit` is over 1,000, or `offset` and `limit` together are over 100,000.
 pub const BAD_PAGE: Reason = Reason::bad_request("bad_page");
@@ -95,15 +107,15 @@ pub const NO_TABLE: Reason = Reason::not_found("no_table");
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 /// Two records would have the same value in a field with a unique index.
 pub const NOT_UNIQUE: Reason = Reason::conflict("not_unique");
-/// A table that has spread over several parts takes no unique index.
+/// A unique index cannot be added to a table that has spread over several parts.
 pub const SPREAD: Reason = Reason::conflict("spread");
-/// The index that a long query was reading was dropped meanwhile: ask again.
+/// The index that a long query was reading has been dropped. Send the query again.
 pub const INDEX_DROPPED: Reason = Reason::conflict("index_dropped");
-/// The changes behind this version are not kept: read the table, and watch from there.
+/// The changes after this version are no longer kept. Read the table, and watch from its current version.
 pub const CHANGES_GONE: Reason = Reason::conflict("changes_gone");
 /// The records that a batch writes would be more than 1 MiB together.
 pub const BATCH_TOO_LARGE: Reason = Reason::too_large("batch_too_large");
-/// The account has all the tables it may have, or the table all its records or indexes.
+/// The account has reached its limit of tables, or the table its limit of records or indexes.
 pub const FULL: Reason = Reason::too_many("full");
 
 const TABLE: Bound = Bound::bytes(0, 64).refused(BAD_TABLE, "table name is invalid: over 64 characters");
@@ -113,11 +125,12 @@ const GIVEN_ID: Bound = Bound::bytes(1, ID_BYTES_MAX).missing(BAD_ID, "missing i
 const RECORD: Bound = Bound::bytes(0, RECORD_BYTES_MAX);
 const WRITES: Bound = Bound::items(1, WRITES_MAX);
 const QUERY: Bound = Bound::bytes(0, 4096);
+const PARAMS: Bound = Bound::bytes(0, 128 << 10);
 const FIELD: Bound = Bound::bytes(1, 256);
 const ANY_FIELD: Bound = Bound::bytes(0, 256);
 const FIELDS: Bound = Bound::items(0, 100).each(&FIELD);
 const ORDER: Bound = Bound::bytes(0, 64);
-/// The upper end is the handler's to refuse: its words name the number.
+/// The handler checks the upper limit, because its error message quotes the number.
 const COUNT: Bound = Bound::range(0, i32::MAX as i64);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const VERSION: Bound = Bound::range(0, i64::MAX);
@@ -128,21 +141,21 @@ const SCAN_ROWS: Bound = Bound::range(0, SCAN_ROWS_MAX);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct WatchRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// begin behind this version, one of the table's last 10,000; 0 = from now on
+    /// Start after this version, which must be one of the table's last 10,000. 0 starts with the next change.
     #[schemars(transform = VERSION.on())]
     pub after: i64,
 }
 
-/// Something that happened to a table.
+/// One change to a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Change {
-    /// counts the table's changes from 1; the record's version from then on
+    /// The number of the change, counted from 1. It becomes the version of the record.
     pub version: i64,
-    /// `create`, `update`, `delete` or `truncate`
+    /// The kind of change: `create`, `update`, `delete` or `truncate`.
     pub op: String,
-    /// the record's id; empty for `truncate`
+    /// The id of the record. It is empty for `truncate`.
     pub id: String,
 }

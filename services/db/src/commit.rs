@@ -1,7 +1,10 @@
-//! The head decides on every write, also to a record in another part: so parts never refuse, and a batch is all or nothing.
+//! Commits writes at the head of a table.
+//!
+//! The head decides every write, including those to records in other parts. Parts therefore never refuse a write, and a
+//! batch is atomic.
 
 use super::api::{inner::*, *};
-use super::head::{Ledger, STUBS, Stub};
+use super::head::{STUBS, Stub, TableState};
 use super::part::{self, Record};
 use sdk::prelude::*;
 use serde_json::Value;
@@ -9,7 +12,7 @@ use service_support_common::versions;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
 
-/// Beside the head.
+/// The number of parts besides the head.
 const PARTS: u64 = 16;
 /// A head of this size takes no more records, however few it has.
 const SPLIT_BYTES: u64 = 1 << 30;
@@ -17,14 +20,14 @@ const SPLIT_BYTES: u64 = 1 << 30;
 const BATCH_BYTES_MAX: usize = 1 << 20;
 
 /// Where a record is.
-enum Held {
-    Here(Record),
-    Away(Stub),
+enum Location {
+    Local(Record),
+    Remote(Stub),
 }
 
 /// Writes that are being decided on.
 struct Commit {
-    ledger: Ledger,
+    state: TableState,
     bytes: usize,
     patches: BTreeMap<u8, Vec<Patch>>,
     removals: BTreeMap<u8, Vec<String>>,
@@ -33,8 +36,8 @@ struct Commit {
 }
 
 pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
-    let (ledger, spill_to) = (Ledger::load(tx)?, (1 + tx.random() % PARTS) as u8);
-    let mut commit = Commit { ledger, bytes: 0, patches: BTreeMap::new(), removals: BTreeMap::new(), spill_to };
+    let (state, spill_to) = (TableState::load(tx)?, (1 + tx.random() % PARTS) as u8);
+    let mut commit = Commit { state, bytes: 0, patches: BTreeMap::new(), removals: BTreeMap::new(), spill_to };
     let (mut reply, count) = (BatchResponse::default(), req.writes.len());
     for (at, mut write) in req.writes.into_iter().enumerate() {
         if write.id.is_empty() {
@@ -45,12 +48,12 @@ pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
         reply.versions.push(commit.write(tx, write).map_err(|error| of_write(error, at, count))?);
     }
     for (part, patches) in commit.patches {
-        commit.ledger.send_store(tx, part, patches)?;
+        commit.state.send_store(tx, part, patches)?;
     }
     for (part, ids) in commit.removals {
-        commit.ledger.send_remove(tx, part, RemoveRequest { ids, ..Default::default() })?;
+        commit.state.send_remove(tx, part, RemoveRequest { ids, ..Default::default() })?;
     }
-    commit.ledger.save(tx).map(|_| reply)
+    commit.state.save(tx).map(|_| reply)
 }
 
 /// An endpoint of its own, so that a full disk lets it through.
@@ -72,12 +75,13 @@ impl Commit {
     /// Returns the write's version.
     fn write(&mut self, tx: &mut Tx, write: Write) -> Result<i64> {
         let held = match part::record(tx, &write.id)? {
-            Some(record) => Some(Held::Here(record)),
-            None if self.ledger.is_spread() => tx.get_at(&STUBS, &SortKey::text(&write.id))?.map(Held::Away),
+            Some(record) => Some(Location::Local(record)),
+            None if self.state.is_spread() => tx.get_at(&STUBS, &SortKey::text(&write.id))?.map(Location::Remote),
             None => None,
         };
-        let version =
-            held.as_ref().map(|(Held::Here(Record { version, .. }) | Held::Away(Stub { version, .. }))| *version);
+        let version = held
+            .as_ref()
+            .map(|(Location::Local(Record { version, .. }) | Location::Remote(Stub { version, .. }))| *version);
         match (write.op, version) {
             (Op::Create, Some(_)) => return Err(ALREADY_EXISTS.because("record already exists")),
             (Op::Update, None) => return Err(not_found()),
@@ -90,33 +94,33 @@ impl Commit {
         }
     }
 
-    fn delete(&mut self, tx: &mut Tx, held: Held, id: &str) -> Result<i64> {
+    fn delete(&mut self, tx: &mut Tx, held: Location, id: &str) -> Result<i64> {
         match held {
-            Held::Here(record) => self.ledger.own.remove(tx, &record)?,
-            Held::Away(stub) => {
+            Location::Local(record) => self.state.own.remove(tx, &record)?,
+            Location::Remote(stub) => {
                 tx.delete_at(&STUBS, &SortKey::text(id))?;
                 self.removals.entry(stub.part).or_default().push(id.into());
             }
         }
-        self.ledger.head.count -= 1;
-        self.ledger.note(tx, "delete", id)
+        self.state.head.count -= 1;
+        self.state.log_change(tx, "delete", id)
     }
 
-    fn store(&mut self, tx: &mut Tx, held: Option<Held>, write: Write) -> Result<i64> {
-        let head = &mut self.ledger.head;
+    fn store(&mut self, tx: &mut Tx, held: Option<Location>, write: Write) -> Result<i64> {
+        let head = &mut self.state.head;
         if held.is_none() {
             if head.count >= head.max_rows {
                 return Err(FULL.because(format!("the table holds at most {} records", head.max_rows)));
             }
             head.count += 1;
         }
-        let version = self.ledger.note(tx, if held.is_some() { "update" } else { "create" }, &write.id)?;
+        let version = self.state.log_change(tx, if held.is_some() { "update" } else { "create" }, &write.id)?;
         let patch = Patch { id: write.id, version, set: write.record, unset: write.unset };
         let bytes = match held {
-            Some(Held::Here(old)) => self.ledger.own.store(tx, Some(old), patch)?,
-            Some(Held::Away(stub)) => self.store_away(tx, Stub { version, ..stub }, patch)?,
-            None if self.has_room() => self.ledger.own.store(tx, None, patch)?,
-            None => self.store_away(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
+            Some(Location::Local(old)) => self.state.own.store(tx, Some(old), patch)?,
+            Some(Location::Remote(stub)) => self.store_remote(tx, Stub { version, ..stub }, patch)?,
+            None if self.has_room() => self.state.own.store(tx, None, patch)?,
+            None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
         };
         if bytes > RECORD_BYTES_MAX {
             return Err(BAD_RECORD.because(format!("record: would have {bytes} bytes, of at most {RECORD_BYTES_MAX}")));
@@ -132,13 +136,13 @@ impl Commit {
 
     /// A unique index has to see all records, so they stay with it.
     fn has_room(&self) -> bool {
-        let Ledger { head, own, .. } = &self.ledger;
+        let TableState { head, own, .. } = &self.state;
         (own.count < head.split_rows && own.bytes < SPLIT_BYTES)
             || own.indexes.iter().any(|index| index.unique && !index.has_failed())
     }
 
     /// Returns the size that the record will have.
-    fn store_away(&mut self, tx: &mut Tx, mut stub: Stub, patch: Patch) -> Result<usize> {
+    fn store_remote(&mut self, tx: &mut Tx, mut stub: Stub, patch: Patch) -> Result<usize> {
         stub.sizes.retain(|name, _| !patch.unset.contains(name));
         for (name, value) in &patch.set.0 {
             stub.sizes.insert(name.clone(), format!("{}:{value},", Value::from(name.as_str())).len());

@@ -1,4 +1,4 @@
-//! The names of an account's tables. A table's rows lie under an id that stays when its name changes.
+//! The directory: it maps the names of an account's tables to their ids. A table keeps its id when it is renamed.
 
 use super::api::{inner::*, *};
 use sdk::prelude::*;

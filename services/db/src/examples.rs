@@ -1,4 +1,4 @@
-//! The life of one table, as the docs show it.
+//! The examples of `db`. They follow one table from creation to deletion, and run in this order as a test.
 
 use super::api::*;
 use sdk::{Json, JsonObject, Service};
@@ -11,6 +11,10 @@ fn user(id: &str, name: &str, age: u8) -> JsonObject {
     [("id".into(), Json(id.into())), ("name".into(), Json(name.into())), ("age".into(), Json(age.into()))].into()
 }
 
+fn params(name: &str, value: impl Into<serde_json::Value>) -> JsonObject {
+    [(name.into(), Json(value.into()))].into()
+}
+
 pub fn of_records(service: Service) -> Service {
     let new = |record| Write { record, ..Default::default() };
     service
@@ -20,7 +24,7 @@ pub fn of_records(service: Service) -> Service {
             CreateResponse { id: "1".into(), version: 1 },
         )
         .example(
-            "Change one of its fields",
+            "Change one field of a record",
             UpdateRequest {
                 table: table(),
                 id: "1".into(),
@@ -30,12 +34,12 @@ pub fn of_records(service: Service) -> Service {
             UpdateResponse { version: 2 },
         )
         .example(
-            "Store two at once",
+            "Store two records at once",
             BatchRequest { table: table(), writes: vec![new(user("2", "Joe", 17)), new(user("3", "Ann", 30))] },
             BatchResponse { ids: vec!["2".into(), "3".into()], versions: vec![3, 4] },
         )
         .example(
-            "Read the adults by name",
+            "Read the adults, sorted by name",
             ReadRequest { table: table(), query: "age >= 18".into(), order_by: "name".into(), ..Default::default() },
             ReadResponse {
                 records: vec![user("3", "Ann", 30), user("1", "Jane", 43)],
@@ -43,15 +47,35 @@ pub fn of_records(service: Service) -> Service {
                 cursor: String::new(),
             },
         )
-        .example("Count all", CountRequest { table: table(), ..Default::default() }, CountResponse { count: 3 })
+        .example("Count all records", CountRequest { table: table(), ..Default::default() }, CountResponse { count: 3 })
         .example(
-            "Their ages in figures",
+            "Summarise a numeric field",
             AggregateRequest { table: table(), field: "age".into(), ..Default::default() },
             AggregateResponse { count: 3, sum: 90.0, avg: 30.0, min: 17.0, max: 43.0 },
         )
-        .example("Delete one", DeleteRequest { table: table(), id: "2".into(), if_version: 0 }, DeleteResponse {})
+        .example(
+            "Find a record by a value that a user typed",
+            ReadV2Request::default().table(table()).query("name == $name".into()).params(params("name", "Ann")),
+            ReadResponse { records: vec![user("3", "Ann", 30)], versions: vec![4], cursor: String::new() },
+        )
+        .example(
+            "Count the records that match a list of values",
+            CountV2Request::default().table(table()).query("age in $ages".into()).params(params("ages", [17, 30])),
+            CountResponse { count: 2 },
+        )
+        .example(
+            "Summarise the ages from a given minimum",
+            AggregateV2Request {
+                table: table(),
+                query: "age >= $min".into(),
+                field: "age".into(),
+                params: params("min", 18),
+            },
+            AggregateResponse { count: 2, sum: 73.0, avg: 36.5, min: 30.0, max: 43.0 },
+        )
+        .example("Delete a record", DeleteRequest { table: table(), id: "2".into(), if_version: 0 }, DeleteResponse {})
         .stream_example(
-            "Follow what happens behind a version",
+            "Follow the changes after a version",
             WatchRequest { table: table(), after: 4 },
             vec![Change { version: 5, op: "delete".into(), id: "2".into() }],
         )
@@ -71,12 +95,17 @@ pub fn of_tables(service: Service) -> Service {
             ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
         )
         .example(
-            "Refuse queries that read much",
+            "Explain a query that has a parameter",
+            ExplainV2Request::default().table(table()).query("age == $age".into()).params(params("age", 43)),
+            ExplainResponse { index: "age".into(), sorts: false, examined: 1, returned: 1, parts: 1 },
+        )
+        .example(
+            "Limit the rows that a query may read",
             ConfigureTableRequest { table: table(), scan_rows: 50_000, ..Default::default() },
             ConfigureTableResponse {},
         )
         .example(
-            "Look at the table",
+            "Describe the table",
             DescribeTableRequest { table: table() },
             DescribeTableResponse {
                 count: 2,
@@ -90,7 +119,7 @@ pub fn of_tables(service: Service) -> Service {
         )
         .example("Drop the index", DropIndexRequest { table: table(), field: "age".into() }, DropIndexResponse {})
         .example("Empty the table", TruncateRequest { table: table() }, TruncateResponse {})
-        .example("Rename it", RenameTableRequest { from: table(), to: "people".into() }, RenameTableResponse {})
+        .example("Rename the table", RenameTableRequest { from: table(), to: "people".into() }, RenameTableResponse {})
         .example("List your tables", ListTablesRequest {}, ListTablesResponse { tables: vec!["people".into()] })
-        .example("Drop it", DropTableRequest { table: "people".into() }, DropTableResponse {})
+        .example("Drop the table", DropTableRequest { table: "people".into() }, DropTableResponse {})
 }

@@ -1,4 +1,4 @@
-//! The head of a table: it numbers every change, and tells the table's other parts what to do.
+//! The head of a table: its first part, which numbers every change and forwards writes to the other parts.
 
 use super::api::{inner::*, *};
 use super::index::{FieldIndex, State};
@@ -9,21 +9,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 pub static HEAD: Row<Head> = Row::new("head");
-/// Of the records in other parts, by id.
+/// A stub for each record in another part, by id.
 pub static STUBS: Table<SortKey, Stub> = Table::new("stubs").large();
-/// What happened to which id. A ring, so that nothing has to be deleted.
+/// The operation and record id of recent changes. It is a ring buffer, so nothing has to be deleted.
 pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
 
-/// Few in tests, so that one goes round.
+/// Tests keep few changes, so that the ring buffer wraps around.
 pub const CHANGES_KEPT: i64 = if cfg!(test) { 300 } else { 10_000 };
 const CHANGES_AT_ONCE: usize = 256;
 const SPLIT_ROWS: i64 = 1_000_000;
-/// Longer than any handler can be retried with the id that it was told: a job's calls are kept for seven days.
+/// Longer than a handler can be retried with a table id that it looked up: a job's calls are kept for seven days.
 pub const DROPPED_FOR: Duration = Duration::from_secs(8 * 86_400);
 
 #[derive(Serialize, Deserialize)]
 pub struct Head {
-    /// In all parts.
+    /// The number of records in all parts.
     pub count: i64,
     pub version: i64,
     pub split_rows: i64,
@@ -50,16 +50,16 @@ impl Default for Head {
     }
 }
 
-/// A head and its own part.
-pub struct Ledger {
+/// The state of a head: that of the whole table, and that of its own part.
+pub struct TableState {
     pub head: Head,
     pub own: Part,
     table: String,
 }
 
-impl Ledger {
-    pub fn load(rows: &impl Read) -> Result<Ledger> {
-        Ok(Ledger { own: Part::load(rows)?, head: rows.get_or_default(&HEAD)?, table: rows.key().into() })
+impl TableState {
+    pub fn load(rows: &impl Read) -> Result<TableState> {
+        Ok(TableState { own: Part::load(rows)?, head: rows.get_or_default(&HEAD)?, table: rows.key().into() })
     }
 
     pub fn save(self, tx: &mut Tx) -> Result<Done> {
@@ -71,7 +71,7 @@ impl Ledger {
         self.head.count > self.own.count
     }
 
-    /// All that were ever written to.
+    /// The other parts that were ever written to.
     pub fn parts(&self) -> Vec<u8> {
         self.head.marks.keys().copied().collect()
     }
@@ -86,7 +86,7 @@ impl Ledger {
     }
 
     /// Returns the change's version.
-    pub fn note(&mut self, tx: &mut Tx, op: &str, id: &str) -> Result<i64> {
+    pub fn log_change(&mut self, tx: &mut Tx, op: &str, id: &str) -> Result<i64> {
         self.head.version += 1;
         tx.put_at(&CHANGES, &(self.head.version % CHANGES_KEPT), &(op.into(), id.into()))?;
         Ok(self.head.version)
@@ -111,85 +111,85 @@ impl Ledger {
 }
 
 pub fn clear(tx: &mut Tx, _: ClearRequest) -> Result<Done> {
-    let mut ledger = Ledger::load(tx)?;
-    for part in ledger.parts() {
-        ledger.send_remove(tx, part, RemoveRequest { all: true, ..Default::default() })?;
+    let mut state = TableState::load(tx)?;
+    for part in state.parts() {
+        state.send_remove(tx, part, RemoveRequest { all: true, ..Default::default() })?;
     }
     tx.delete_table(&STUBS);
-    ledger.own.clear(tx);
-    ledger.head.count = 0;
-    ledger.note(tx, "truncate", "")?;
-    ledger.save(tx)
+    state.own.clear(tx);
+    state.head.count = 0;
+    state.log_change(tx, "truncate", "")?;
+    state.save(tx)
 }
 
 pub fn add_index(tx: &mut Tx, req: AddIndexRequest) -> Result<CreateIndexResponse> {
-    let mut ledger = Ledger::load(tx)?;
-    ledger.own.indexes.retain(|index| !(index.field == req.field && index.has_failed()));
-    if ledger.own.indexes.iter().any(|index| index.field == req.field) {
+    let mut state = TableState::load(tx)?;
+    state.own.indexes.retain(|index| !(index.field == req.field && index.has_failed()));
+    if state.own.indexes.iter().any(|index| index.field == req.field) {
         return Err(ALREADY_EXISTS.because(format!("field {} has an index already", req.field)));
     }
-    if ledger.own.indexes.len() == INDEXES_MAX {
+    if state.own.indexes.len() == INDEXES_MAX {
         return Err(FULL.because(format!("a table has at most {INDEXES_MAX} indexes")));
     }
-    if req.unique && ledger.is_spread() {
+    if req.unique && state.is_spread() {
         return Err(
             SPREAD.because("unique: the table has spread over several parts; such an index must come before that")
         );
     }
-    ledger.head.indexes_made += 1;
-    let mut index = FieldIndex { unique: req.unique, ..FieldIndex::new(ledger.head.indexes_made, req.field) };
+    state.head.indexes_made += 1;
+    let mut index = FieldIndex { unique: req.unique, ..FieldIndex::new(state.head.indexes_made, req.field) };
     index.build(tx)?;
-    let ready = index.state == State::Ready && !ledger.is_spread();
-    ledger.own.indexes.push(index);
-    for part in ledger.parts() {
-        ledger.send_store(tx, part, vec![])?;
+    let ready = index.state == State::Ready && !state.is_spread();
+    state.own.indexes.push(index);
+    for part in state.parts() {
+        state.send_store(tx, part, vec![])?;
     }
-    ledger.save(tx).map(|_| CreateIndexResponse { ready })
+    state.save(tx).map(|_| CreateIndexResponse { ready })
 }
 
 pub fn end_index(tx: &mut Tx, req: EndIndexRequest) -> Result<Done> {
-    let mut ledger = Ledger::load(tx)?;
-    let found = ledger.own.indexes.iter().find(|index| index.field == req.field);
+    let mut state = TableState::load(tx)?;
+    let found = state.own.indexes.iter().find(|index| index.field == req.field);
     let index = found.ok_or_else(|| NOT_FOUND.because(format!("field {} has no index", req.field)))?.number;
-    ledger.own.drop_index(tx, index);
-    for part in ledger.parts() {
-        ledger.send_remove(tx, part, RemoveRequest { index, ..Default::default() })?;
+    state.own.drop_index(tx, index)?;
+    for part in state.parts() {
+        state.send_remove(tx, part, RemoveRequest { index, ..Default::default() })?;
     }
-    ledger.save(tx)
+    state.save(tx)
 }
 
 pub fn limit(tx: &mut Tx, req: LimitRequest) -> Result<Done> {
-    let mut ledger = Ledger::load(tx)?;
-    let Head { split_rows, max_rows, scan_rows, .. } = &mut ledger.head;
+    let mut state = TableState::load(tx)?;
+    let Head { split_rows, max_rows, scan_rows, .. } = &mut state.head;
     for (limit, given) in [(split_rows, req.split_rows), (max_rows, req.max_rows), (scan_rows, req.scan_rows)] {
         if given > 0 {
             *limit = given;
         }
     }
-    ledger.save(tx)
+    state.save(tx)
 }
 
-/// Of a head, and then of each of its parts.
+/// Deletes a part of a dropped table. A head passes the request on to its other parts.
 pub fn end(tx: &mut Tx, _: EndRequest) -> Result<Done> {
-    let ledger = Ledger::load(tx)?;
-    for part in ledger.parts() {
-        tx.send(EndRequest { part: ledger.other(part).part })?.or_parked();
+    let state = TableState::load(tx)?;
+    for part in state.parts() {
+        tx.send(EndRequest { part: state.other(part).part })?.or_parked();
     }
     tx.delete_all()?;
     tx.put_until(&DROPPED, &(), tx.now().plus(DROPPED_FOR)).map(|()| Done {})
 }
 
 pub fn look(view: &View, _: LookRequest) -> Result<Looked> {
-    let ledger = Ledger::load(view)?;
-    let Head { count, version, split_rows, max_rows, scan_rows, .. } = ledger.head;
-    let (others, indexes) = (ledger.others(), ledger.own.indexes.iter().map(FieldIndex::shown).collect());
+    let state = TableState::load(view)?;
+    let Head { count, version, split_rows, max_rows, scan_rows, .. } = state.head;
+    let (others, indexes) = (state.others(), state.own.indexes.iter().map(FieldIndex::shown).collect());
     let (count, parts) = (count as i32, 1 + others.len() as i32);
     let table = DescribeTableResponse { count, version, parts, indexes, split_rows, max_rows, scan_rows };
     Ok(Looked { table, others })
 }
 
 pub fn changes(view: &View, req: ChangesRequest) -> Result<Changes> {
-    let last = Ledger::load(view)?.head.version;
+    let last = TableState::load(view)?.head.version;
     let gone =
         || CHANGES_GONE.because(format!("after: the table is at version {last} and keeps {CHANGES_KEPT} changes"));
     if !(last - CHANGES_KEPT..=last).contains(&req.after) {

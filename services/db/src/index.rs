@@ -1,27 +1,30 @@
-//! Indexes of fields: rows beside the records, written in the same commit, and built in portions over those that were there.
+//! Secondary indexes. Their entries are written in the same commit as the record, and a new index is built over the
+//! existing records in batches.
 //!
-//! | key | serves |
+//! | key | used for |
 //! |---|---|
 //! | index, `0`, value, id | ranges of values, and pages in the order of the field |
 //! | index, `1`, value, place | pages of one value in the order of creation; a unique index needs none |
+//! | index, `2`, place | the records in which the path passes through an [array](super::arrays) |
 
 use super::api::{inner::*, *};
+use super::arrays;
 use super::part::{PART, Part, RECORDS, Record, place};
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::time::Duration;
 
-/// Each leads to its record's [`place`].
+/// The entries of all indexes. Each value is the `created` that gives the record's [`place`].
 pub static ENTRIES: Table<SortKey, i64> = Table::new("entries");
 
-/// What one command of a build takes on: few in tests, so that small tables are written to in the middle of one.
-const BUILD_ROWS: usize = if cfg!(test) { 5 } else { 1000 };
-const BUILD_BYTES: usize = 2 << 20;
+/// The records that one command of a build indexes. Tests use few, so that they can write in the middle of a build.
+pub const BUILD_ROWS: usize = if cfg!(test) { 5 } else { 1000 };
+pub const BUILD_BYTES: usize = 2 << 20;
 pub const BUILD_PAUSE: Duration = Duration::from_millis(1);
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct FieldIndex {
-    /// From 1; 0 is that of ids, which every table has.
+    /// Numbers start at 1. Number 0 is the index of ids, which every table has.
     pub number: i64,
     pub field: String,
     pub unique: bool,
@@ -62,6 +65,10 @@ impl FieldIndex {
         SortKey([&self.number.to_be_bytes()[..], &[1]].concat())
     }
 
+    pub fn through_arrays(&self) -> SortKey {
+        SortKey([&self.number.to_be_bytes()[..], &[2]].concat())
+    }
+
     fn entries(&self, value: &SortKey, id: &str, created: i64) -> impl Iterator<Item = SortKey> {
         let second = (!self.unique).then(|| self.by_creation().then(value).then(&place(created)));
         [self.by_value().then(value).then(&SortKey::text(id))].into_iter().chain(second)
@@ -77,15 +84,27 @@ impl FieldIndex {
         self.entries(value, id, created).try_for_each(|key| tx.put_at(&ENTRIES, &key, &created))
     }
 
-    pub fn erase(&self, tx: &mut Tx) {
-        tx.delete_range(&ENTRIES, &self.by_value(), &self.by_creation().end());
+    pub fn erase(&self, tx: &mut Tx) -> Result<()> {
+        tx.delete_range(&ENTRIES, &self.by_value(), &self.through_arrays().end());
+        if tx.get_at(&arrays::SCANNED, &self.number)?.is_some() {
+            tx.delete_at(&arrays::SCANNED, &self.number)?;
+        }
+        Ok(())
     }
 
-    /// Takes in the next portion of records, and sets a timer for the rest.
+    /// Indexes the next batch of records, and sets a timer for the rest.
     pub fn build(&mut self, tx: &mut Tx) -> Result<()> {
         let State::Building(mut last) = self.state else { return Ok(()) };
+        if last == 0 {
+            arrays::track_new(tx, self)?;
+        }
+        let tracks_arrays = arrays::is_tracked(tx, self)?;
         for (_, record) in tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS)? {
-            self.insert(tx, &SortKey::of(record.document()?.get(&self.field)), &record.id, record.created)?;
+            let document = record.document()?;
+            self.insert(tx, &document.key(&self.field), &record.id, record.created)?;
+            if tracks_arrays {
+                arrays::add(tx, self, &document, record.created)?;
+            }
             last = record.created;
         }
         if tx.scan(&RECORDS).after(&place(last)).first()?.is_none() {
@@ -113,7 +132,11 @@ pub fn update(
     let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(()) };
     let documents = [old.map(Record::document).transpose()?, new.map(Record::document).transpose()?];
     for index in indexes.iter().filter(|index| !index.has_failed()) {
-        let [was, is] = documents.each_ref().map(|of| of.as_ref().map(|of| SortKey::of(of.get(&index.field))));
+        if arrays::is_tracked(tx, index)? {
+            documents[0].iter().try_for_each(|old| arrays::remove(tx, index, old, created))?;
+            documents[1].iter().try_for_each(|new| arrays::add(tx, index, new, created))?;
+        }
+        let [was, is] = documents.each_ref().map(|of| of.as_ref().map(|of| of.key(&index.field)));
         if was == is {
             continue;
         }
@@ -131,14 +154,16 @@ fn build_later(tx: &mut Tx) -> Result<()> {
     tx.set_timer("build", tx.now().plus(BUILD_PAUSE), BuildRequest { part: tx.key().into() })
 }
 
-/// One index at a time, the oldest first.
+/// Advances the build of the oldest unfinished index, and the scan for arrays.
 pub fn build(tx: &mut Tx, _: BuildRequest) -> Result<Done> {
     let mut part = Part::load(tx)?;
     let mut waiting = part.indexes.iter_mut().filter(|index| matches!(index.state, State::Building(_)));
-    let Some(index) = waiting.next() else { return Ok(Done {}) };
+    let Some(index) = waiting.next() else {
+        return arrays::scan(tx, &part.indexes).map(|()| Done {});
+    };
     match index.build(tx) {
         Err(error) if error.is(&NOT_UNIQUE) => {
-            index.erase(tx);
+            index.erase(tx)?;
             index.state = State::Failed(error.detail);
         }
         built => built?,
@@ -146,5 +171,6 @@ pub fn build(tx: &mut Tx, _: BuildRequest) -> Result<Done> {
     if waiting.next().is_some() {
         build_later(tx)?;
     }
+    arrays::scan(tx, &part.indexes)?;
     tx.put(&PART, &part).map(|()| Done {})
 }

@@ -1,9 +1,11 @@
-//! A whole query: steps in all parts that it concerns, merged to one page.
+//! Runs a whole query: it takes steps in every part that the query concerns, and merges the results into one page.
 
 use super::api::{inner::*, *};
+use super::arrays::Extra;
+use super::plan::extra_of;
 use super::step::add;
 use sdk::prelude::*;
-use service_support_common::inner::{as_own, call};
+use service_support_common::inner::as_own;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -22,10 +24,10 @@ pub struct Merged {
 }
 
 /// The first `limit` matches of what `first` asks a table's head; with a limit of 0, their totals.
-pub async fn run(cx: &Cx, first: StepRequest, limit: i32) -> Result<Merged> {
+pub async fn run(cx: &Cx, first: StepRequest, params: &JsonObject, limit: i32) -> Result<Merged> {
     // One more tells whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
-    let head = call(cx, first.clone()).await?;
+    let head = steps(cx, std::slice::from_ref(&first), params).await?.remove(0);
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
@@ -40,16 +42,39 @@ pub async fn run(cx: &Cx, first: StepRequest, limit: i32) -> Result<Merged> {
             // tidy: sleep because a lone node answers steps on the spot: other calls, and this one's deadline, get their turn
             cx.sleep(Duration::from_micros(1)).await;
         }
-        for (answer, request) in cx.call_all(&asked).await.into_iter().zip(asked) {
-            let mut answer = answer.map_err(as_own)?;
-            while answer.behind {
-                answer = cx.follow(request.clone(), &answer).await.map_err(as_own)?;
-            }
+        for (answer, request) in steps(cx, &asked, params).await?.into_iter().zip(asked) {
             waiting.extend(merged.take(request, answer, limit));
         }
     }
     Err(NEEDS_INDEX
         .because(format!("the query looks at over {budget} rows: narrow it, or make an index with CreateIndex")))
+}
+
+/// Takes one step in each of several parts, and waits for those that lag behind their head.
+async fn steps(cx: &Cx, requests: &[StepRequest], params: &JsonObject) -> Result<Vec<Stepped>> {
+    let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), params: params.clone() };
+    // Nodes of the previous release only know the step without parameters.
+    let answers = match params.0.is_empty() {
+        true => cx.call_all(requests).await,
+        false => cx.call_all(&requests.iter().map(bound).collect::<Vec<_>>()).await,
+    };
+    let mut steps = vec![];
+    for (answer, request) in answers.into_iter().zip(requests) {
+        let mut answer = answer.map_err(as_own)?;
+        while answer.behind {
+            let next = match params.0.is_empty() {
+                true => cx.follow(request.clone(), &answer).await,
+                false => cx.follow(bound(request), &answer).await,
+            };
+            answer = next.map_err(as_own)?;
+        }
+        if request.way == 0 && extra_of(answer.way) == Extra::Missing && cx.is_active(sdk::Format::V4) {
+            // This starts the index's scan for arrays. The answer is right without it, and the next query tries again.
+            let _ = cx.call(BuildRequest { part: request.part.clone() }).await;
+        }
+        steps.push(answer);
+    }
+    Ok(steps)
 }
 
 impl Merged {

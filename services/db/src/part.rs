@@ -1,8 +1,8 @@
-//! A part of a table: some of its records, and their entries in its indexes. A table's head is its first part.
+//! A part of a table: some of its records and their index entries. A table's head is its first part.
 
 use super::api::{inner::*, *};
+use super::document::Document;
 use super::index::{self, ENTRIES, FieldIndex};
-use super::query::Document;
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
@@ -18,7 +18,7 @@ pub static DROPPED: Row<()> = Row::new("dropped").expiring();
 pub struct Part {
     pub count: i64,
     pub bytes: u64,
-    /// Of the head's last message.
+    /// The sequence number of the last message from the head.
     pub mark: i64,
     pub indexes: Vec<FieldIndex>,
 }
@@ -38,12 +38,12 @@ impl Record {
     }
 }
 
-/// Of JSON that we wrote ourselves.
+/// Parses the JSON of a stored record.
 pub fn object(json: &str) -> Result<Map<String, Value>> {
     serde_json::from_str(json).map_err(|why| STORAGE.refuse(format!("a record does not decode: {why}")))
 }
 
-/// Records lie in the order in which they were created.
+/// The key of a record. Records are stored in the order of their creation.
 pub fn place(created: i64) -> SortKey {
     SortKey(created.to_be_bytes().to_vec())
 }
@@ -101,8 +101,8 @@ impl Part {
         (self.count, self.bytes) = (0, 0);
     }
 
-    pub fn drop_index(&mut self, tx: &mut Tx, number: i64) {
-        self.indexes.extract_if(.., |index| index.number == number).for_each(|index| index.erase(tx));
+    pub fn drop_index(&mut self, tx: &mut Tx, number: i64) -> Result<()> {
+        self.indexes.extract_if(.., |index| index.number == number).try_for_each(|index| index.erase(tx))
     }
 }
 
@@ -132,6 +132,6 @@ pub fn remove(tx: &mut Tx, req: RemoveRequest) -> Result<Done> {
     if req.all {
         part.clear(tx);
     }
-    part.drop_index(tx, req.index);
+    part.drop_index(tx, req.index)?;
     tx.put(&PART, &part).map(|()| Done {})
 }

@@ -1,32 +1,38 @@
-//! The planner: which rows of a part have to be read for a query. It may name too many, never too few: each is tested anyway.
+//! The query planner: it chooses the rows of a part that a query reads.
+//!
+//! A plan may include rows that do not match, because every row is tested, but it must never leave out a match.
 
 use super::api::INDEX_DROPPED;
+use super::arrays::{self, Extra};
 use super::index::{ENTRIES, FieldIndex, State};
 use super::part::{Part, place};
 use super::query::{Query, Test};
 use sdk::{Read, Result, View};
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
-use service_support_query::syntax::{Expr, spelled};
+use service_support_query::syntax::{Expr, Side, spelled};
 use std::collections::BTreeSet;
 
-/// Where several indexes would do, so many entries of each are counted: there are no statistics to keep true.
+/// If several indexes could serve, up to this many entries of each are counted. That avoids keeping statistics.
 const PROBE_ROWS: usize = 256;
 
-/// A way to find all matches.
+/// The bits of a plan's id from this one up hold its [`Extra`], so that all steps of a query read the same spans.
+const EXTRA_SHIFT: u32 = 48;
+
+/// The rows to read in order to find all matches.
 pub struct Plan {
-    /// Names it among the ways of this query, from 1.
-    pub way: i64,
+    /// Identifies the plan among those of its query. It is never 0.
+    pub id: i64,
     /// The field of its index; `None`: spans are of the records themselves.
     pub index: Option<String>,
-    /// In order, and apart.
+    /// The spans are sorted and do not overlap.
     pub spans: Vec<Span>,
     /// Rows come in the order that was asked for: their keys are this, then their place in that order.
     pub ordered: Option<SortKey>,
     reach: Reach,
 }
 
-/// How much a plan reads, by its looks.
+/// How much a plan reads, judged by its shape alone.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Reach {
     Points,
@@ -40,15 +46,24 @@ pub enum Values {
     Ranges(Vec<Span>),
 }
 
-/// The cheapest plan; or, once a query has begun on one, the plan of that `way`.
-pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, way: i64) -> Result<Plan> {
+/// The cheapest plan; or, once a query has begun on one, the plan with the id `resumed`.
+pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, resumed: i64) -> Result<Plan> {
     let ids = FieldIndex::of_ids();
     let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.state == State::Ready);
-    let mut plans: Vec<Plan> = ready.filter_map(|index| by_index(index, query, order_by)).collect();
+    let mut plans = vec![];
+    for index in ready {
+        let values = values(query, &index.field);
+        let extra = match values {
+            None => Extra::Nothing,
+            Some(_) if resumed != 0 => extra_of(resumed),
+            Some(_) => arrays::extra(view, index)?,
+        };
+        plans.extend(by_index(index, values, extra, order_by));
+    }
     let (all, ordered) = (Span { from: place(0), to: place(i64::MAX) }, order_by.is_empty().then(SortKey::default));
-    plans.push(Plan { way: 1, index: None, spans: vec![all], ordered, reach: Reach::All });
-    if way != 0 {
-        let begun = plans.into_iter().find(|plan| plan.way == way);
+    plans.push(Plan { id: 1, index: None, spans: vec![all], ordered, reach: Reach::All });
+    if resumed != 0 {
+        let begun = plans.into_iter().find(|plan| plan.id == resumed);
         return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: ask again"));
     }
     plans.sort_by_key(|plan| (plan.reach, plan.ordered.is_none()));
@@ -62,6 +77,14 @@ pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, way: i64)
     Ok(plans.swap_remove(best.1))
 }
 
+/// The extra records that the plan with this id reads.
+pub fn extra_of(id: i64) -> Extra {
+    [Extra::Listed, Extra::Missing]
+        .into_iter()
+        .find(|extra| id >> EXTRA_SHIFT == *extra as i64)
+        .unwrap_or(Extra::Nothing)
+}
+
 fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
     let add = |rows: usize, span: &Span| {
         Ok(rows + view.scan(&ENTRIES).from(&span.from).before(&span.to).take(most - rows)?.len())
@@ -70,12 +93,13 @@ fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
 }
 
 /// `None`: the index helps neither to find nor to sort.
-fn by_index(index: &FieldIndex, query: &Query, order_by: &str) -> Option<Plan> {
-    let plan =
-        |spans, ordered, reach| Plan { way: index.number + 2, index: Some(index.field.clone()), spans, ordered, reach };
-    let ordered = (order_by == index.field).then(|| index.by_value());
-    let (spans, reach) = match values(query, &index.field) {
-        Some(Values::Points(points)) if points.len() == 1 && order_by.is_empty() && !index.unique => {
+fn by_index(index: &FieldIndex, values: Option<Values>, extra: Extra, order_by: &str) -> Option<Plan> {
+    let id = index.number + 2 + ((extra as i64) << EXTRA_SHIFT);
+    let plan = |spans, ordered, reach| Plan { id, index: Some(index.field.clone()), spans, ordered, reach };
+    let ordered = (order_by == index.field && extra != Extra::Listed).then(|| index.by_value());
+    let keeps_creation_order = order_by.is_empty() && !index.unique && extra == Extra::Nothing;
+    let (spans, reach) = match values {
+        Some(Values::Points(points)) if points.len() == 1 && keeps_creation_order => {
             let prefix = index.by_creation().then(points.first()?);
             return Some(plan(vec![Span::under(prefix.clone())], Some(prefix), Reach::Points));
         }
@@ -84,10 +108,17 @@ fn by_index(index: &FieldIndex, query: &Query, order_by: &str) -> Option<Plan> {
         None if ordered.is_some() => (vec![Span::values()], Reach::All),
         None => return None,
     };
-    Some(plan(spans.iter().map(|span| span.within(&index.by_value())).collect(), ordered, reach))
+    let mut spans: Vec<Span> = spans.iter().map(|span| span.within(&index.by_value())).collect();
+    // No comparison selects the missing value, so both of these come after the other spans.
+    match extra {
+        Extra::Nothing => {}
+        Extra::Listed => spans.push(Span::under(index.through_arrays())),
+        Extra::Missing => spans.push(Span::under(index.by_value().then(&SortKey::of(None)))),
+    }
+    Some(plan(spans, ordered, reach))
 }
 
-/// `None`: any.
+/// The values that `field` can have in a match, unless its path passes through an array. `None` means any value.
 pub fn values(query: &Query, field: &str) -> Option<Values> {
     match query {
         Expr::All(parts) => parts.iter().filter_map(|part| values(part, field)).reduce(Values::both),
@@ -95,9 +126,14 @@ pub fn values(query: &Query, field: &str) -> Option<Values> {
         Expr::Is(comparison) if comparison.field == field => match &comparison.test {
             Test::In(values) => {
                 let spelled: Vec<Value> = values.iter().filter_map(|value| spelled(value.as_str()?)).collect();
-                Some(Values::Points(values.iter().chain(&spelled).map(Some).map(SortKey::of).collect()))
+                let points = Values::Points(values.iter().chain(&spelled).map(Some).map(SortKey::of).collect());
+                Some(points.with(values.iter().flat_map(Span::also_equal_to).collect()))
             }
-            Test::Beside(side, value) => Some(Values::Ranges(vec![Span::beside(SortKey::of(Some(value)), *side)])),
+            Test::Beside(side, value) => {
+                let range = Values::Ranges(vec![Span::beside(SortKey::of(Some(value)), *side)]);
+                let includes_equal = matches!(side, Side::AtMost | Side::AtLeast);
+                Some(if includes_equal { range.with(Span::also_equal_to(value)) } else { range })
+            }
             Test::StartsWith(start) => Some(Values::Ranges(vec![Span::beginning(start)])),
             Test::Exists => {
                 Some(Values::Ranges(vec![Span { from: SortKey::of(Some(&Value::Null)).end(), to: SortKey::of(None) }]))
@@ -114,6 +150,10 @@ impl Values {
             Values::Points(points) => points.into_iter().map(Span::under).collect(),
             Values::Ranges(spans) => spans,
         }
+    }
+
+    fn with(self, spans: Vec<Span>) -> Values {
+        if spans.is_empty() { self } else { self.either(Values::Ranges(spans)) }
     }
 
     fn both(self, other: Values) -> Values {

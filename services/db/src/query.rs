@@ -1,19 +1,29 @@
-//! The query language: how it is written, and what it matches.
+//! The query language of `db`: its parser, and the evaluation of a query against one record.
+//!
+//! Evaluation uses SQL's three truth values. A comparison with a field that is missing, null or of another type is unknown.
+//! `field == null` is the exception: it means `not exists(field)`. If a field names several values, because its path passes
+//! through an array, a comparison holds if it holds for any of them.
 
-use super::api::BAD_PATH;
+use super::document::Document;
+use super::field;
 use sdk::Result;
-use serde_json::{Map, Value};
-use service_support_query::sort_key::SortKey;
-use service_support_query::syntax::{self, Expr, Mixing, Operator, Parsed, Side, sign, stop, word};
+use serde_json::Value;
+use service_support_query::sort_key::compare_numbers;
+use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, is_scalar, sign, stop, word};
 use winnow::ascii::multispace0;
-use winnow::combinator::{opt, preceded, separated};
+use winnow::combinator::{opt, preceded};
 use winnow::prelude::*;
-use winnow::token::{one_of, take_while};
+use winnow::token::one_of;
+use wire::exact;
+
+/// The most values in a list that a parameter gives.
+const LIST_MAX: usize = 2000;
 
 pub type Query = Expr<Comparison>;
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
+    /// In canonical form.
     pub field: String,
     pub test: Test,
 }
@@ -28,99 +38,76 @@ pub enum Test {
     Exists,
 }
 
-/// A record as queries see it.
-pub struct Document {
-    pub id: Value,
-    pub data: Map<String, Value>,
-}
-
-impl Document {
-    /// `id` is the record's own, whatever its data says.
-    pub fn get(&self, field: &str) -> Option<&Value> {
-        if field == "id" {
-            return Some(&self.id);
-        }
-        let mut names = field.split('.');
-        let first = self.data.get(names.next()?)?;
-        names.try_fold(first, |value, name| value.get(name))
-    }
-
-    /// As callers see it: these fields, or all, and its id.
-    pub fn shown(self, fields: &[String]) -> Value {
-        let mut some = Value::Object(Map::new());
-        for (field, value) in fields.iter().filter_map(|field| Some((field, self.get(field)?))) {
-            // It was found, so all on the way to it are objects.
-            *field.split('.').fold(&mut some, |place, name| &mut place[name]) = value.clone();
-        }
-        let mut shown = if fields.is_empty() { Value::Object(self.data) } else { some };
-        let name = if shown.get("id").is_some_and(|own| *own != self.id) { "_id" } else { "id" };
-        shown[name] = self.id;
-        shown
-    }
-}
-
-/// What a request asks for: `id` wins over `query`.
-pub fn parse(id: &str, query: &str) -> Result<Query> {
+/// Parses the condition of a request. An `id` takes precedence over the `query`.
+pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
     match (id, query.trim()) {
         ("", "") => Ok(Expr::All(vec![])),
-        ("", _) => syntax::parse(query, Mixing::AndFirst, comparison),
-        _ => Ok(Expr::Is(Comparison { field: "id".into(), test: Test::In(vec![id.into()]) })),
+        ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison),
+        _ => Ok(is("id", Test::In(vec![id.into()]))),
     }
 }
 
-/// Refuses what is no field.
-pub fn check_field(text: &str) -> Result<()> {
-    let refusal =
-        |_| BAD_PATH.because(format!("field {text} is invalid: names of letters, digits and _, joined by dots"));
-    path.parse(text).map_err(refusal)
+fn is(field: &str, test: Test) -> Query {
+    Expr::Is(Comparison { field: field.into(), test })
 }
 
-/// Without those that others show anyway: each would be copied again, of every record.
-pub fn outermost(fields: Vec<String>) -> Vec<String> {
-    let mut kept: Vec<String> = vec![];
-    for field in &fields {
-        let holds_it = |outer: &String| field.strip_prefix(outer.as_str()).is_some_and(|rest| rest.starts_with('.'));
-        if !kept.contains(field) && !fields.iter().any(holds_it) {
-            kept.push(field.clone());
+fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    let name = field::parse(input)?;
+    if name.eq_ignore_ascii_case("exists") && sign(input, '(')? {
+        let exists = is(&field::parse(input)?, Test::Exists);
+        return if sign(input, ')')? { Ok(exists) } else { stop("expected ')'") };
+    }
+    if word(input, "in")? {
+        return among(&name, list(input, params)?);
+    }
+    // Instants have no substrings, so only an operator may follow them.
+    if field::instant_path(&name).is_none() {
+        if word(input, "contains")? {
+            return Ok(is(&name, Test::Contains(syntax::value(input, params, string)?)));
+        }
+        if word(input, "startswith")? {
+            let start = match syntax::parameter(input, params, Value::is_string, "a string")? {
+                Some(bound) => bound.as_str().map(String::from),
+                None => string(input)?,
+            };
+            return start.map_or_else(|| stop("expected a string"), |start| Ok(is(&name, Test::StartsWith(start))));
         }
     }
-    kept
-}
-
-fn path(input: &mut &str) -> Parsed<()> {
-    let name = (one_of(('a'..='z', 'A'..='Z', '_')), take_while(0.., ('a'..='z', 'A'..='Z', '0'..='9', '_')));
-    separated(1.., name, '.').parse_next(input)
-}
-
-fn field(input: &mut &str) -> Parsed<String> {
-    let found = preceded(multispace0, opt(path.take())).parse_next(input)?;
-    found.map_or_else(|| stop("expected a field"), |found| Ok(found.into()))
-}
-
-fn comparison(input: &mut &str) -> Parsed<Query> {
-    let name = field(input)?;
-    if name.eq_ignore_ascii_case("exists") && sign(input, '(')? {
-        let exists = Comparison { field: field(input)?, test: Test::Exists };
-        return if sign(input, ')')? { Ok(Expr::Is(exists)) } else { stop("expected ')'") };
-    }
-    let is = |test| Expr::Is(Comparison { field: name, test });
-    if word(input, "in")? {
-        return Ok(is(Test::In(list(input)?)));
-    }
-    if word(input, "contains")? {
-        return Ok(is(Test::Contains(syntax::value(input, string)?)));
-    }
-    if word(input, "startswith")? {
-        return string(input)?.map_or_else(|| stop("expected a string"), |text| Ok(is(Test::StartsWith(text))));
-    }
-    Ok(match syntax::compared(input, string)? {
-        (Operator::Equal, value) => is(Test::In(vec![value])),
-        (Operator::Unequal, value) => Expr::Not(Box::new(is(Test::In(vec![value])))),
-        (Operator::Beside(side), value) => is(Test::Beside(side, value)),
+    Ok(match syntax::compared(input, params, string)? {
+        (Operator::Equal, value, _) => among(&name, vec![value])?,
+        (Operator::Unequal, Value::Null, _) => is(&name, Test::Exists),
+        (Operator::Unequal, value, _) => Expr::Not(Box::new(among(&name, vec![value])?)),
+        (Operator::Beside(side), value, _) => is(&name, Test::Beside(side, operand(&name, value)?)),
     })
 }
 
-fn list(input: &mut &str) -> Parsed<Vec<Value>> {
+/// The condition that `field` equals one of `values`.
+fn among(field: &str, values: Vec<Value>) -> Parsed<Query> {
+    let (nulls, others): (Vec<_>, Vec<_>) = values.into_iter().partition(Value::is_null);
+    let others: Vec<_> = others.into_iter().map(|value| operand(field, value)).collect::<Parsed<_>>()?;
+    let absent = || Expr::Not(Box::new(is(field, Test::Exists)));
+    Ok(match (nulls.is_empty(), others.is_empty()) {
+        (true, _) => is(field, Test::In(others)),
+        (false, true) => absent(),
+        (false, false) => Expr::Any(vec![is(field, Test::In(others)), absent()]),
+    })
+}
+
+/// Converts a value of the query to the form that the values of `field` have.
+fn operand(field: &str, value: Value) -> Parsed<Value> {
+    if field::instant_path(field).is_none() {
+        return Ok(value);
+    }
+    let expected = "expected a time such as '2026-01-31T12:00:00Z' or a date such as '2026-01-31' before this position";
+    field::instant(&value).map_or_else(|| stop(expected), Ok)
+}
+
+fn list(input: &mut &str, params: &Params) -> Parsed<Vec<Value>> {
+    let fits = |list: &Value| list.as_array().is_some_and(|list| list.len() <= LIST_MAX && list.iter().all(is_scalar));
+    let wanted = format!("a list of at most {LIST_MAX} strings, numbers, booleans or nulls");
+    if let Some(Value::Array(values)) = syntax::parameter(input, params, fits, &wanted)? {
+        return Ok(values.clone());
+    }
     if !sign(input, '[')? {
         return stop("expected '['");
     }
@@ -129,36 +116,54 @@ fn list(input: &mut &str) -> Parsed<Vec<Value>> {
         if !values.is_empty() && !sign(input, ',')? {
             return stop("expected ',' or ']'");
         }
-        values.push(syntax::value(input, string)?);
+        values.push(syntax::value(input, params, string)?);
     }
     Ok(values)
 }
 
 fn string(input: &mut &str) -> Parsed<Option<String>> {
     match preceded(multispace0, opt(one_of(['\'', '"', '`']))).parse_next(input)? {
-        // The original's own tests have `""` for `"` in single quotes too.
+        // M3O's own tests use `""` for `"` in single quotes too.
         Some('\'') => syntax::quoted(input, '\'', &['\'', '"']).map(Some),
         Some(quote) => syntax::quoted(input, quote, &[quote]).map(Some),
         None => Ok(None),
     }
 }
 
-/// How many of its comparisons may go through all of a record.
-pub fn searches(query: &Query) -> usize {
+/// Adds up `measure` over the comparisons of a query.
+fn sum(query: &Query, measure: &impl Fn(&Comparison) -> usize) -> usize {
     match query {
-        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(searches).sum(),
-        Expr::Not(inner) => searches(inner),
-        Expr::Is(comparison) => usize::from(matches!(comparison.test, Test::Contains(_))),
+        Expr::All(parts) | Expr::Any(parts) => parts.iter().map(|part| sum(part, measure)).sum(),
+        Expr::Not(inner) => sum(inner, measure),
+        Expr::Is(comparison) => measure(comparison),
     }
 }
 
-/// SQL's three values: `None` is "unknown", which does not match, and stays unknown under `not`.
+/// Estimates the work of evaluating `query` against a record of `record_bytes`, as a number of bytes read.
+pub fn cost(query: &Query, document: &Document, record_bytes: usize) -> usize {
+    let cost = sum(query, &|Comparison { field, test }| {
+        let list_length = if let Test::In(values) = test { values.len() } else { 1 };
+        if document.passes_through_array(field) {
+            record_bytes + list_length * document.values(field).len()
+        } else if matches!(test, Test::Contains(_)) {
+            record_bytes
+        } else {
+            list_length
+        }
+    });
+    cost.max(record_bytes)
+}
+
+/// Evaluates a query. `None` is "unknown", which does not match, and stays unknown under `not`.
 pub fn holds(query: &Query, document: &Document) -> Option<bool> {
     match query {
         Expr::All(parts) => any(parts.iter().map(|part| holds(part, document).map(|yes| !yes))).map(|yes| !yes),
         Expr::Any(parts) => any(parts.iter().map(|part| holds(part, document))),
         Expr::Not(inner) => holds(inner, document).map(|yes| !yes),
-        Expr::Is(Comparison { field, test }) => passes(test, document.get(field).unwrap_or(&Value::Null)),
+        Expr::Is(Comparison { field, test }) => match &document.values(field)[..] {
+            [] => passes(test, &Value::Null),
+            values => any(values.iter().map(|value| passes(test, value))),
+        },
     }
 }
 
@@ -179,9 +184,8 @@ fn passes(test: &Test, held: &Value) -> Option<bool> {
         (Test::Exists, _) => Some(!held.is_null()),
         (Test::In(values), _) => any(values.iter().map(|value| equals(held, value))),
         (Test::Beside(side, Value::String(value)), Value::String(held)) => Some(is_on(*side, held.cmp(value))),
-        (Test::Beside(side, Value::Number(value)), Value::Number(held)) => {
-            Some(is_on(*side, SortKey::number(held).cmp(&SortKey::number(value))))
-        }
+        (Test::Beside(side, value), _) => compare_numbers(held, value).map(|order| is_on(*side, order)),
+        (Test::Contains(Value::Null), Value::Array(items)) => Some(items.iter().any(Value::is_null)),
         (Test::Contains(Value::String(part)), Value::String(held)) => Some(held.contains(part)),
         (Test::Contains(value), Value::Array(items)) => {
             Some(items.iter().any(|item| equals(item, value) == Some(true)))
@@ -194,12 +198,10 @@ fn passes(test: &Test, held: &Value) -> Option<bool> {
 fn equals(held: &Value, value: &Value) -> Option<bool> {
     match (held, value) {
         (Value::String(_), Value::String(_)) | (Value::Bool(_), Value::Bool(_)) => Some(held == value),
-        (Value::Number(held), Value::Number(value)) => {
-            Some(held.as_f64() == value.as_f64() && SortKey::number(held) == SortKey::number(value))
-        }
         (Value::Number(held), Value::String(text)) => Some(held.to_string() == *text),
         (Value::Bool(held), Value::String(text)) => Some(text.parse() == Ok(*held)),
-        _ => None,
+        (_, Value::String(text)) => exact::digits(held).map(|digits| digits == text),
+        _ => compare_numbers(held, value).map(std::cmp::Ordering::is_eq),
     }
 }
 

@@ -1,9 +1,9 @@
-//! The handlers that read. A request is checked whether its table is there or not.
+//! The handlers that read. A request is validated even if its table does not exist.
 
 use super::api::{inner::*, *};
-use super::calls::if_there;
+use super::calls::{check_supported, if_there};
 use super::merge::{self, Merged};
-use super::{part, query};
+use super::{field, part, query};
 use sdk::prelude::*;
 use service_support_common::inner::{as_own, call};
 use service_support_query::sort_key::{Direction, SortKey};
@@ -22,6 +22,12 @@ async fn look(cx: &Cx, table: String) -> Result<Looked> {
 }
 
 pub async fn read(cx: Cx, req: ReadRequest) -> Result<ReadResponse> {
+    let ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields } = req;
+    let params = JsonObject::default();
+    read_v2(cx, ReadV2Request { table, id, query, offset, limit, order_by, order, cursor, fields, params }).await
+}
+
+pub async fn read_v2(cx: Cx, req: ReadV2Request) -> Result<ReadResponse> {
     let (order_by, direction) = (req.order_by.clone(), Direction::named(&req.order)?);
     let found = if_there(page(&cx, req).await)?.unwrap_or_default();
     let mut reply = ReadResponse::default();
@@ -39,29 +45,35 @@ pub async fn read(cx: Cx, req: ReadRequest) -> Result<ReadResponse> {
 
 pub async fn explain(cx: Cx, req: ExplainRequest) -> Result<ExplainResponse> {
     let ExplainRequest { table, query, limit, order_by, order } = req;
-    let found = page(&cx, ReadRequest { table, query, limit, order_by, order, ..Default::default() }).await?;
+    explain_v2(cx, ExplainV2Request { table, query, limit, order_by, order, ..Default::default() }).await
+}
+
+pub async fn explain_v2(cx: Cx, req: ExplainV2Request) -> Result<ExplainResponse> {
+    let ExplainV2Request { table, query, limit, order_by, order, params } = req;
+    let found = page(&cx, ReadV2Request { table, query, limit, order_by, order, params, ..Default::default() }).await?;
     Ok(ExplainResponse { returned: found.hits.len() as i32, ..found.plan })
 }
 
-async fn page(cx: &Cx, req: ReadRequest) -> Result<Merged> {
-    let ReadRequest { table, id, query, offset, limit, order_by, order, cursor, fields } = req;
+async fn page(cx: &Cx, req: ReadV2Request) -> Result<Merged> {
+    let ReadV2Request { table, id, query, offset, limit, order_by: written, order, cursor, fields, params } = req;
     let limit = page_size(offset, limit)?;
-    query::parse(&id, &query)?;
-    if !order_by.is_empty() && query::check_field(&order_by).is_err() {
-        return Err(BAD_ORDER.because(format!("invalid ordering: {order_by}")));
-    }
-    fields.iter().try_for_each(|field| query::check_field(field))?;
-    let fields = query::outermost(fields);
-    let after = Bytes(SortKey::behind(&cursor, &order_by, Direction::named(&order)?)?.0);
+    query::parse(&id, &query, &params.0)?;
+    let order_by = match written.as_str() {
+        "" => String::new(),
+        _ => field::canonical(&written).map_err(|_| BAD_ORDER.because(format!("invalid ordering: {written}")))?,
+    };
+    let fields = field::outermost(fields.iter().map(|field| field::canonical_path(field)).collect::<Result<_>>()?);
+    fields.iter().chain([&order_by]).try_for_each(|field| check_supported(cx, field))?;
+    let after = Bytes(SortKey::from_cursor(&cursor, &written, Direction::named(&order)?)?.0);
     let part = find(cx, table).await?;
     let mut first = StepRequest { part, id, query, order_by, order, fields, after, ..Default::default() };
     if offset > 0 {
         // What is left out may be gigabytes: only where it ends is asked for.
-        let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, offset).await?;
+        let mut skipped = merge::run(cx, StepRequest { keys_only: true, ..first.clone() }, &params, offset).await?;
         let Some((last, _)) = skipped.beyond.and(skipped.hits.pop_last()) else { return Ok(Merged::default()) };
         first.after = last;
     }
-    merge::run(cx, first, limit).await
+    merge::run(cx, first, &params, limit).await
 }
 
 fn page_size(offset: i32, limit: i32) -> Result<i32> {
@@ -76,16 +88,26 @@ fn page_size(offset: i32, limit: i32) -> Result<i32> {
 }
 
 pub async fn count(cx: Cx, req: CountRequest) -> Result<CountResponse> {
+    count_v2(cx, CountV2Request { table: req.table, query: req.query, ..Default::default() }).await
+}
+
+pub async fn count_v2(cx: Cx, req: CountV2Request) -> Result<CountResponse> {
     let count = match req.query.trim() {
         "" => look(&cx, req.table).await.map(|head| head.table.count),
-        _ => totals(&cx, req.table, req.query, String::new()).await.map(|totals| totals.count),
+        _ => totals(&cx, req.table, req.query, &req.params, String::new()).await.map(|totals| totals.count),
     };
     Ok(CountResponse { count: if_there(count)?.unwrap_or(0) })
 }
 
 pub async fn aggregate(cx: Cx, req: AggregateRequest) -> Result<AggregateResponse> {
-    query::check_field(&req.field)?;
-    let totals = if_there(totals(&cx, req.table, req.query, req.field).await)?.unwrap_or_default();
+    let AggregateRequest { table, query, field } = req;
+    aggregate_v2(cx, AggregateV2Request { table, query, field, ..Default::default() }).await
+}
+
+pub async fn aggregate_v2(cx: Cx, req: AggregateV2Request) -> Result<AggregateResponse> {
+    let field = field::canonical_path(&req.field)?;
+    check_supported(&cx, &field)?;
+    let totals = if_there(totals(&cx, req.table, req.query, &req.params, field).await)?.unwrap_or_default();
     if totals.sum.is_finite() {
         Ok(totals)
     } else {
@@ -93,10 +115,16 @@ pub async fn aggregate(cx: Cx, req: AggregateRequest) -> Result<AggregateRespons
     }
 }
 
-async fn totals(cx: &Cx, table: String, query: String, total_of: String) -> Result<AggregateResponse> {
-    query::parse("", &query)?;
+async fn totals(
+    cx: &Cx,
+    table: String,
+    query: String,
+    params: &JsonObject,
+    total_of: String,
+) -> Result<AggregateResponse> {
+    query::parse("", &query, &params.0)?;
     let first = StepRequest { part: find(cx, table).await?, query, total_of, ..Default::default() };
-    Ok(merge::run(cx, first, 0).await?.totals)
+    Ok(merge::run(cx, first, params, 0).await?.totals)
 }
 
 pub async fn describe_table(cx: Cx, req: DescribeTableRequest) -> Result<DescribeTableResponse> {

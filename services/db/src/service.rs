@@ -1,8 +1,14 @@
 //! The definition of the `db` service: its rows, endpoints, errors and examples.
 
 use super::api::*;
-use super::{commit, directory, examples, head, index, part, reads, step, writes};
-use sdk::Service;
+use super::{arrays, commit, directory, examples, head, index, part, reads, step, writes};
+use sdk::{Reason, Service};
+
+const READ_ERRORS: &[Reason] =
+    &[BAD_ORDER, BAD_PAGE, BAD_QUERY, BAD_PATH, BAD_CURSOR, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED];
+const COUNT_ERRORS: &[Reason] = &[BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED];
+const AGGREGATE_ERRORS: &[Reason] = &[BAD_PATH, BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED, OVERFLOW];
+const EXPLAIN_ERRORS: &[Reason] = &[BAD_PAGE, BAD_QUERY, BAD_ORDER, BAD_TABLE, NO_TABLE, NEEDS_INDEX, INDEX_DROPPED];
 
 /// What `commons services` lists as `db`.
 pub fn service() -> Service {
@@ -17,6 +23,7 @@ pub fn service() -> Service {
         .row(&part::DROPPED)
         .table(&part::RECORDS)
         .table(&index::ENTRIES)
+        .table(&arrays::SCANNED)
         .handler(writes::create)
         .handler(reads::read)
         .handler(writes::update)
@@ -34,6 +41,10 @@ pub fn service() -> Service {
         .handler(writes::configure_table)
         .handler(reads::describe_table)
         .stream(reads::watch)
+        .handler(reads::read_v2)
+        .handler(reads::count_v2)
+        .handler(reads::aggregate_v2)
+        .handler(reads::explain_v2)
         .command(directory::open)
         .command(directory::pin)
         .query(directory::find)
@@ -50,21 +61,15 @@ pub fn service() -> Service {
         .command(index::build)
         .query(head::look)
         .query(step::step)
+        .query(step::bound_step)
         .refuses::<CreateRequest>(&[BAD_RECORD, BAD_ID, BAD_TABLE, ALREADY_EXISTS, FULL, NOT_UNIQUE])
-        .refuses::<ReadRequest>(&[
-            BAD_ORDER,
-            BAD_PAGE,
-            BAD_QUERY,
-            BAD_PATH,
-            BAD_CURSOR,
-            BAD_TABLE,
-            NEEDS_INDEX,
-            INDEX_DROPPED,
-        ])
+        .refuses::<ReadRequest>(READ_ERRORS)
+        .refuses::<ReadV2Request>(READ_ERRORS)
         .refuses::<UpdateRequest>(&[BAD_RECORD, BAD_ID, BAD_TABLE, NOT_FOUND, OTHER_VERSION, FULL, NOT_UNIQUE])
         .refuses::<DeleteRequest>(&[BAD_ID, BAD_TABLE, OTHER_VERSION])
         .refuses::<TruncateRequest>(&[BAD_TABLE, NO_TABLE])
-        .refuses::<CountRequest>(&[BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED])
+        .refuses::<CountRequest>(COUNT_ERRORS)
+        .refuses::<CountV2Request>(COUNT_ERRORS)
         .refuses::<RenameTableRequest>(&[BAD_TABLE, NO_TABLE, ALREADY_EXISTS])
         .refuses::<DropTableRequest>(&[BAD_TABLE, NO_TABLE])
         .refuses::<BatchRequest>(&[
@@ -78,8 +83,10 @@ pub fn service() -> Service {
             NOT_UNIQUE,
             BATCH_TOO_LARGE,
         ])
-        .refuses::<AggregateRequest>(&[BAD_PATH, BAD_QUERY, BAD_TABLE, NEEDS_INDEX, INDEX_DROPPED, OVERFLOW])
-        .refuses::<ExplainRequest>(&[BAD_PAGE, BAD_QUERY, BAD_ORDER, BAD_TABLE, NO_TABLE, NEEDS_INDEX, INDEX_DROPPED])
+        .refuses::<AggregateRequest>(AGGREGATE_ERRORS)
+        .refuses::<AggregateV2Request>(AGGREGATE_ERRORS)
+        .refuses::<ExplainRequest>(EXPLAIN_ERRORS)
+        .refuses::<ExplainV2Request>(EXPLAIN_ERRORS)
         .refuses::<CreateIndexRequest>(&[BAD_PATH, BAD_TABLE, NO_TABLE, ALREADY_EXISTS, FULL, SPREAD, NOT_UNIQUE])
         .refuses::<DropIndexRequest>(&[BAD_TABLE, NO_TABLE, NOT_FOUND])
         .refuses::<ConfigureTableRequest>(&[BAD_TABLE, FULL, NO_TABLE])

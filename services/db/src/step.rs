@@ -1,15 +1,19 @@
-//! One step of a query in one part: a bounded number of rows of one moment, so that no scan holds a thread for long.
+//! One step of a query in one part. A step reads a bounded number of rows from one snapshot, so that no scan holds a
+//! thread for long.
 
 use super::api::{inner::*, *};
-use super::head::{Ledger, STUBS};
+use super::document::Document;
+use super::head::{STUBS, TableState};
 use super::index::ENTRIES;
 use super::part::{RECORDS, Record, place, record_at};
 use super::plan::{self, Plan, Values};
-use super::query::{self, Document, Query};
+use super::query::{self, Query};
 use sdk::prelude::*;
 use service_support_query::sort_key::{Direction, SortKey, Span};
+use service_support_query::syntax::Params;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
+use wire::exact;
 
 /// Few in tests, so that small tables take many steps.
 const STEP_ROWS: i32 = if cfg!(test) { 7 } else { 10_000 };
@@ -28,14 +32,22 @@ struct Step<'a> {
 }
 
 pub fn step(view: &View, req: StepRequest) -> Result<Stepped> {
-    let ledger = Ledger::load(view)?;
-    if ledger.own.mark < req.mark {
+    run(view, req, &Params::new())
+}
+
+pub fn bound_step(view: &View, req: BoundStepRequest) -> Result<Stepped> {
+    run(view, req.step, &req.params.0)
+}
+
+fn run(view: &View, req: StepRequest, params: &Params) -> Result<Stepped> {
+    let state = TableState::load(view)?;
+    if state.own.mark < req.mark {
         return Ok(Stepped { behind: true, ..Default::default() });
     }
-    let (query, direction) = (query::parse(&req.id, &req.query)?, Direction::named(&req.order)?);
-    let plan = plan::choose(view, &ledger.own, &query, &req.order_by, req.way)?;
-    let others = if req.way == 0 && ledger.is_spread() { others(view, &ledger, &query)? } else { vec![] };
-    let out = Stepped { way: plan.way, others, scan_rows: ledger.head.scan_rows, ..Default::default() };
+    let (query, direction) = (query::parse(&req.id, &req.query, params)?, Direction::named(&req.order)?);
+    let plan = plan::choose(view, &state.own, &query, &req.order_by, req.way)?;
+    let others = if req.way == 0 && state.is_spread() { others(view, &state, &query)? } else { vec![] };
+    let out = Stepped { way: plan.id, others, scan_rows: state.head.scan_rows, ..Default::default() };
     let mut step = Step { req: &req, query: &query, plan: &plan, direction, first: BTreeMap::new(), bytes: 0, out };
     for span in step.spans() {
         if step.walk(view, span)?.is_break() {
@@ -45,18 +57,18 @@ pub fn step(view: &View, req: StepRequest) -> Result<Stepped> {
     Ok(step.finish())
 }
 
-/// A query that names ids goes only where they are.
-fn others(view: &View, ledger: &Ledger, query: &Query) -> Result<Vec<Other>> {
-    let Some(Values::Points(ids)) = plan::values(query, "id") else { return Ok(ledger.others()) };
+/// The other parts to query. A query that names ids goes only to the parts that hold them.
+fn others(view: &View, state: &TableState, query: &Query) -> Result<Vec<Other>> {
+    let Some(Values::Points(ids)) = plan::values(query, "id") else { return Ok(state.others()) };
     let mut parts = BTreeSet::new();
     for id in &ids {
         parts.extend(view.get_at(&STUBS, id)?.map(|stub| stub.part));
     }
-    Ok(parts.into_iter().map(|part| ledger.other(part)).collect())
+    Ok(parts.into_iter().map(|part| state.other(part)).collect())
 }
 
 impl Step<'_> {
-    /// What the pages and steps before have left of the plan.
+    /// The spans of the plan that earlier pages and steps have not read.
     fn spans(&self) -> Vec<Span> {
         let given = |key: &Bytes| (!key.0.is_empty()).then(|| SortKey(key.0.clone()));
         let paged = || Some(self.plan.ordered.as_ref()?.then(&given(&self.req.after)?.directed(self.direction)));
@@ -95,9 +107,9 @@ impl Step<'_> {
     }
 
     fn examine(&mut self, record: Record) -> Result<()> {
-        // A long list of values is as much work as a long record.
-        self.bytes += (record.json.len() * query::searches(self.query).max(1)).max(self.req.query.len());
         let document = record.document()?;
+        // A long query is as much work as a long record.
+        self.bytes += query::cost(self.query, &document, record.json.len()).max(self.req.query.len());
         if query::holds(self.query, &document) != Some(true) {
             return Ok(());
         }
@@ -107,7 +119,7 @@ impl Step<'_> {
         }
         let key = match self.req.order_by.as_str() {
             "" => place(record.created),
-            field => SortKey::of(document.get(field)).then(&SortKey::text(&record.id)),
+            field => document.key(field).then(&SortKey::text(&record.id)),
         };
         let key = key.directed(self.direction);
         if self.has_room_for(&key) {
@@ -123,12 +135,14 @@ impl Step<'_> {
     fn total(&mut self, document: &Document) {
         if self.req.total_of.is_empty() {
             self.out.totals.count += 1;
-        } else if let Some(n) = document.get(&self.req.total_of).and_then(|value| value.as_f64()) {
+            return;
+        }
+        for n in document.values(&self.req.total_of).iter().filter_map(|value| exact::as_f64(value)) {
             add(&mut self.out.totals, &AggregateResponse { count: 1, sum: n, avg: n, min: n, max: n });
         }
     }
 
-    /// Whether to go on behind this row.
+    /// Counts a row as read, and decides whether the step continues after it.
     fn passed(&mut self, row: SortKey) -> ControlFlow<()> {
         self.out.plan.examined += 1;
         if self.is_full() && self.plan.ordered.is_some() {
@@ -152,12 +166,12 @@ impl Step<'_> {
     }
 }
 
-/// Makes `totals` those of both.
+/// Adds `more` to `totals`.
 pub fn add(totals: &mut AggregateResponse, more: &AggregateResponse) {
     if totals.count == 0 {
         *totals = more.clone();
     } else if more.count > 0 {
-        let (count, sum) = (totals.count + more.count, totals.sum + more.sum);
+        let (count, sum) = (totals.count.saturating_add(more.count), totals.sum + more.sum);
         let (min, max) = (totals.min.min(more.min), totals.max.max(more.max));
         *totals = AggregateResponse { count, sum, avg: sum / f64::from(count), min, max };
     }

@@ -1,3 +1,4 @@
+mod fields;
 mod indexes;
 mod language;
 mod model;

@@ -1,17 +1,19 @@
-//! The handlers that write: they check, ask the directory for the table, and give its head the command.
+//! The handlers that write. Each validates its request, looks the table up in the directory, and sends a command to the
+//! table's head.
 //!
-//! All their calls are commands, whose replies are kept: a retried handler takes the way that it took before (P12), though the
-//! table has been renamed, or dropped and made again, since.
+//! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before (P12),
+//! even if the table has been renamed, or dropped and created again, in the meantime.
 
 use super::api::{inner::*, *};
-use super::calls::if_there;
+use super::calls::{check_supported, if_there, need_format_4};
 use super::commit::{not_found, of_write};
-use super::query::check_field;
+use super::field;
 use sdk::prelude::*;
 use serde_json::Value;
 use service_support_common::inner::call;
 use service_support_common::versions;
 use std::collections::BTreeSet;
+use wire::exact;
 
 const DEPTH_MAX: usize = 32;
 
@@ -47,6 +49,10 @@ pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> 
     let (mut ids, count) = (BTreeSet::new(), writes.len());
     for (at, write) in writes.iter_mut().enumerate() {
         check(write).map_err(|error| of_write(error, at, count))?;
+        // An older node would index a big integer as an object.
+        if write.record.0.values().any(has_big_integer) {
+            need_format_4(&cx, "an integer beyond 64 bits")?;
+        }
         if !write.id.is_empty() && !ids.insert(write.id.clone()) {
             return Err(of_write(BAD_ID.because(format!("id {} is there twice", write.id)), at, count));
         }
@@ -66,7 +72,7 @@ pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> 
     }
 }
 
-/// What these writes come to where there is no table; `None`: they make one.
+/// The result of these writes if the table does not exist, or `None` if they create it.
 fn without_table(writes: &[Write]) -> Option<Result<BatchResponse>> {
     for (at, write) in writes.iter().enumerate() {
         let held =
@@ -79,7 +85,7 @@ fn without_table(writes: &[Write]) -> Option<Result<BatchResponse>> {
     Some(Ok(BatchResponse { ids: deleted.collect::<Option<_>>()?, versions: vec![0; writes.len()] }))
 }
 
-/// All that can be said without rows. Fills in the id, if the record has it.
+/// Makes the checks that need no stored rows, and takes the id from the record if the write has none.
 fn check(write: &mut Write) -> Result<()> {
     let record = &write.record.0;
     let needs_none = write.op == Op::Delete || (write.op == Op::Update && !write.unset.is_empty());
@@ -102,9 +108,18 @@ fn check(write: &mut Write) -> Result<()> {
 
 fn depth(value: &Value) -> usize {
     match value {
+        _ if exact::digits(value).is_some() => 0,
         Value::Array(items) => 1 + items.iter().map(depth).max().unwrap_or(0),
         Value::Object(fields) => 1 + fields.values().map(depth).max().unwrap_or(0),
         _ => 0,
+    }
+}
+
+fn has_big_integer(value: &Value) -> bool {
+    match value {
+        Value::Array(items) => items.iter().any(has_big_integer),
+        Value::Object(fields) => exact::digits(value).is_some() || fields.values().any(has_big_integer),
+        _ => false,
     }
 }
 
@@ -114,7 +129,8 @@ pub async fn truncate(cx: Cx, req: TruncateRequest) -> Result<TruncateResponse> 
 
 pub async fn create_index(cx: Cx, req: CreateIndexRequest) -> Result<CreateIndexResponse> {
     let CreateIndexRequest { table, field, unique } = req;
-    check_field(&field)?;
+    let field = field::canonical(&field)?;
+    check_supported(&cx, &field)?;
     if field == "id" {
         return Err(ALREADY_EXISTS.because("field id has an index in every table"));
     }
@@ -122,6 +138,8 @@ pub async fn create_index(cx: Cx, req: CreateIndexRequest) -> Result<CreateIndex
 }
 
 pub async fn drop_index(cx: Cx, DropIndexRequest { table, field }: DropIndexRequest) -> Result<DropIndexResponse> {
+    // An invalid field has no index, which the head reports.
+    let field = field::canonical(&field).unwrap_or(field);
     call(&cx, EndIndexRequest { table: pin(&cx, table).await?, field }).await.map(|_| DropIndexResponse {})
 }
 

@@ -1,13 +1,18 @@
-//! What the world sees of `search`.
+//! The public interface of `search`: its endpoints, error reasons, and request and response types.
 
+mod extensions;
+pub(super) mod inner;
+
+pub use extensions::*;
 pub use service_support_query::BAD_QUERY;
 pub use service_support_query::{BAD_CURSOR, BAD_ORDER};
 
+use inner::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{JsonObject, Reason, endpoints};
+use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
 endpoints! { search:
     Command Index(IndexRequest)             -> IndexResponse, key index;
@@ -17,23 +22,38 @@ endpoints! { search:
     frees Command DeleteIndex(DeleteIndexRequest) -> DeleteIndexResponse, key index;
     Command IndexMany(IndexManyRequest)     -> IndexManyResponse, key index;
     Gather  ListIndexes(ListIndexesRequest) -> ListIndexesResponse, page(indexes: IndexSize, 100..1000);
+
+    since(Format::V4) Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
+    since(Format::V4) Query DescribeIndex(DescribeIndexRequest)     -> DescribeIndexResponse, key index;
+
+    extends(SearchRequest) reads Handler SearchV2(SearchV2Request)          -> SearchResponse;
+    extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;
+
+    internal since(Format::V4) Query Find(FindRequest)         -> FindResponse, key(searched_index, "the index");
+    internal since(Format::V4) Command Reindex(ReindexRequest) -> ReindexResponse, key index;
+}
+
+fn searched_index(request: &FindRequest) -> String {
+    request.search.index.clone()
 }
 
 /// The index, id, query or data was not given.
 pub const MISSING: Reason = Reason::bad_request("missing");
-/// An index's name is letters, digits and hyphens, with no hyphen at either end.
+/// The name of an index must consist of letters, digits and hyphens, with no hyphen at either end.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
 /// The data has over 1,000 values, or is nested deeper than 20.
 pub const BAD_DATA: Reason = Reason::bad_request("bad_data");
 /// A declared type is unknown, or a value is not of its field's declared type.
 pub const BAD_TYPE: Reason = Reason::bad_request("bad_type");
+/// The language is not one of those that have a stemmer.
+pub const BAD_LANGUAGE: Reason = Reason::bad_request("bad_language");
 /// A pattern stands for over 1,000 words, or the search would read over a million entries of the index.
 pub const TOO_BROAD: Reason = Reason::bad_request("too_broad");
 /// There is no such index or record.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
-/// There is an index of this name, or a record of this id, already.
+/// An index with this name, or a record with this id, already exists.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// One call indexes at most 20,000 terms: each different word and value of each field of each record is one.
+/// One call indexes at most 20,000 terms. Each distinct word, stem and value of each field of each record is a term.
 pub const TOO_MANY_TERMS: Reason = Reason::too_large("too_many_terms");
 /// An index holds at most 100,000 records and 256 MiB of them.
 pub const FULL: Reason = Reason::too_many("full");
@@ -43,9 +63,13 @@ const ID: Bound = Bound::bytes(1, 256).missing(MISSING, "Missing id param");
 const NEW_ID: Bound = Bound::bytes(0, 256);
 const DATA: Bound = Bound::bytes(0, 256 << 10);
 const QUERY: Bound = Bound::bytes(1, 4096).missing(MISSING, "Missing query param");
+const ANY_QUERY: Bound = Bound::bytes(0, 4096);
+const TEXT: Bound = Bound::bytes(0, 1024);
+const PARAMS: Bound = Bound::bytes(0, 16 << 10);
 const FIELD: Bound = Bound::bytes(1, 256);
 const ANY_FIELD: Bound = Bound::bytes(0, 256);
 const FIELDS: Bound = Bound::items(0, 8).each(&FIELD);
+const TEXT_FIELDS: Bound = Bound::items(0, 100).each(&FIELD);
 const DECLARED: Bound = Bound::items(0, 100);
 const RECORDS: Bound = Bound::items(1, 100);
 const WORD: Bound = Bound::bytes(0, 64);
@@ -53,109 +77,110 @@ const HITS: Bound = Bound::range(0, 100);
 const LIMIT: Bound = Bound::up_to(1000);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 
-/// Put a record into an index, which is made on first use; the next search finds it.
+/// Add a record to an index, which is created on first use. The next search finds it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IndexRequest {
-    /// the index's name
+    /// The name of the index.
     #[schemars(transform = NAME.on())]
     pub index: String,
-    /// any JSON object of up to 1,000 values; the first 8 KiB of each string are searched
+    /// The record: any JSON object with up to 1,000 values. The first 8 KiB of each string are searched.
     #[schemars(transform = DATA.on())]
     pub data: JsonObject,
-    /// empty = a new UUID
+    /// The id of the record. The default is a new UUID.
     #[schemars(transform = NEW_ID.on())]
     pub id: String,
-    /// a record of this id is replaced; otherwise that is refused
+    /// Whether to replace a record that has this id. Otherwise an existing id is refused.
     pub replace: bool,
 }
 
 /// The record is indexed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct IndexResponse {
-    /// with its id
+    /// The record with its id.
     pub record: Record,
 }
 
-/// A JSON object under an id.
+/// A JSON object with an id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Record {
-    /// its id
+    /// The id of the record.
     #[schemars(transform = NEW_ID.on())]
     pub id: String,
-    /// its content
+    /// The content of the record.
     #[schemars(transform = DATA.on())]
     pub data: JsonObject,
 }
 
-/// Put several records into an index: all of them, or none.
+/// Add several records to an index atomically.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IndexManyRequest {
-    /// the index's name
+    /// The name of the index.
     #[schemars(transform = NAME.on())]
     pub index: String,
-    /// one without an id gets a new UUID
+    /// The records. A record without an id gets a new UUID.
     #[schemars(transform = RECORDS.on())]
     pub records: Vec<Record>,
-    /// records of these ids are replaced; otherwise that is refused
+    /// Whether to replace records that have these ids. Otherwise an existing id is refused.
     pub replace: bool,
 }
 
-/// All are indexed.
+/// All records are indexed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct IndexManyResponse {
-    /// the id of each
+    /// The id of each record.
     pub ids: Vec<String>,
 }
 
-/// Take a record out of an index.
+/// Delete a record from an index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the record's id
+    /// The id of the record.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the index's name
+    /// The name of the index.
     #[schemars(transform = NAME.on())]
     pub index: String,
 }
 
-/// The record is gone.
+/// The record is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
 /// Find records by their words and values, best first.
 ///
-/// `name == 'john doe'` finds either word, `'"john doe"'` both in this order, `'jo*'` words of this pattern, `'jonn~'` words
-/// with the same first letter that are spelled nearly so, `'*'` any value. `!=` finds all others. `<`, `<=`, `>` and `>=`
-/// compare numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
+/// In a query, `name == 'john doe'` finds either word, `'"john doe"'` finds both in this order, `'jo*'` finds words of
+/// this pattern, `'jonn~'` finds similar words with the same first letter, and `'*'` finds any value. Case and accents
+/// are ignored. `!=` finds all other records, and `== null` those without a value. `<`, `<=`, `>` and `>=` compare
+/// numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SearchRequest {
-    /// the index's name
+    /// The name of the index.
     #[schemars(transform = NAME.on())]
     pub index: String,
-    /// such as `name == 'John' AND (age >= 18 OR address.city == 'Lon*')`
+    /// The condition, such as `name == 'John' AND (age >= 18 OR address.city == 'Lon*')`.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// 0 = 10. A page also ends at 4 MiB
+    /// The page size. The default is 10. A page also ends at 4 MiB.
     #[schemars(transform = HITS.on())]
     pub limit: i32,
-    /// go on behind the page that gave this; writes in between change scores, and so pages that have no `sort`
+    /// The cursor of the previous page. Writes change scores, so without `sort` they can move records between pages.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
-    /// sort by this field, records without it last; empty = best first. Ties go by id
+    /// The field to sort by; records without it come last. The default is the best match first. Ties are sorted by id.
     #[schemars(transform = ANY_FIELD.on())]
     pub sort: String,
-    /// of `sort`: `asc` (the default) or `desc`
+    /// The direction of `sort`: `asc` (the default) or `desc`.
     #[schemars(transform = WORD.on())]
     pub order: String,
-    /// count the values of these fields over all matches
+    /// The fields whose values are counted over all matches.
     #[schemars(transform = FIELDS.on())]
     pub facets: Vec<String>,
-    /// show where words were found in these fields
+    /// The fields for which to return excerpts that mark the words found.
     #[schemars(transform = FIELDS.on())]
     pub highlight: Vec<String>,
 }
@@ -163,46 +188,46 @@ pub struct SearchRequest {
 /// A page of matches.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchResponse {
-    /// the records
+    /// The matching records.
     pub records: Vec<Record>,
-    /// how each of them matched
+    /// How each of the records matched.
     pub matches: Vec<Match>,
-    /// matches on all pages
+    /// The number of matches on all pages.
     pub total: i32,
-    /// the 20 most frequent values of each field asked for
+    /// The 20 most frequent values of each field in the request's `facets`.
     pub facets: Vec<Facet>,
-    /// leads to the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
 /// How a record matched.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Match {
-    /// BM25 of its words, and up to 1 for each pattern and other comparison
+    /// The BM25 score of the record's words, plus up to 1 for each pattern and each other comparison.
     pub score: f64,
-    /// by field: an excerpt as escaped HTML, the words that were found in `<em>`
+    /// An excerpt for each field, as escaped HTML with the words found in `<em>`.
     pub highlights: BTreeMap<String, String>,
 }
 
 /// How often a field has a value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Facet {
-    /// the field
+    /// The name of the field.
     pub field: String,
-    /// the value as text, up to 512 bytes of it
+    /// The value as text, cut to 512 bytes.
     pub value: String,
-    /// matches that have it
+    /// The number of matches that have the value.
     pub count: i32,
 }
 
-/// Make an empty index.
+/// Create an empty index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateIndexRequest {
-    /// letters, digits and hyphens, with no hyphen at either end
+    /// The name of the index: letters, digits and hyphens, with no hyphen at either end.
     #[schemars(transform = NAME.on())]
     pub index: String,
-    /// fields that take values of one type only; all others take any
+    /// The fields that accept values of one type only. All other fields accept any type.
     #[schemars(transform = DECLARED.on())]
     pub fields: Vec<Field>,
 }
@@ -211,15 +236,15 @@ pub struct CreateIndexRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Field {
-    /// dots mean nesting, as in `address.city`
+    /// The name of the field. Dots mean nesting, as in `address.city`.
     #[schemars(transform = FIELD.on())]
     pub name: String,
-    /// `string`, `number` or `boolean`
+    /// The type: `string`, `number` or `boolean`.
     #[schemars(transform = WORD.on())]
     pub r#type: String,
 }
 
-/// The index is there.
+/// The index is created.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateIndexResponse {}
 
@@ -227,12 +252,12 @@ pub struct CreateIndexResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteIndexRequest {
-    /// the index's name
+    /// The name of the index.
     #[schemars(transform = NAME.on())]
     pub index: String,
 }
 
-/// The index is gone.
+/// The index is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteIndexResponse {}
 
@@ -240,10 +265,10 @@ pub struct DeleteIndexResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListIndexesRequest {
-    /// 0 = 100
+    /// The page size. The default is 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// go on behind the page that gave this
+    /// The cursor of the previous page, to continue after it.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -251,19 +276,19 @@ pub struct ListIndexesRequest {
 /// A page of indexes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListIndexesResponse {
-    /// by name
+    /// The indexes, sorted by name.
     pub indexes: Vec<IndexSize>,
-    /// leads to the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// An index.
+/// The name and size of an index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct IndexSize {
-    /// its name
+    /// The name of the index.
     pub name: String,
-    /// its records
+    /// The number of records.
     pub count: i32,
-    /// their size as JSON
+    /// The total size of the records as JSON, in bytes.
     pub bytes: i64,
 }

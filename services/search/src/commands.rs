@@ -1,6 +1,8 @@
-//! The rows of an index, and the commands that keep records and postings the same.
+//! The rows of an index, and the commands that write records together with their postings.
 
+use super::analyzer::language_name;
 use super::api::*;
+use super::reindex;
 use super::terms::{FieldId, Terms, flatten};
 use sdk::prelude::*;
 use serde_json::Value;
@@ -27,15 +29,15 @@ pub struct Head {
     pub declared: Vec<(String, String)>,
 }
 
-/// What a record has added to its index. Kept, not worked out again: a later Unicode may split its words otherwise.
-#[derive(Serialize, Deserialize)]
+/// What a record has added to its index. It is stored, because another analyzer or Unicode version gives other terms.
+#[derive(Default, Serialize, Deserialize)]
 pub struct Receipt {
-    bytes: i64,
-    terms: Vec<SortKey>,
-    lengths: BTreeMap<u64, u32>,
+    pub bytes: i64,
+    pub terms: Vec<SortKey>,
+    pub lengths: BTreeMap<u64, u32>,
 }
 
-/// A record has a term.
+/// The occurrence of a term in a record.
 #[derive(Serialize, Deserialize)]
 pub struct Posting {
     /// Where the id begins in the row's key.
@@ -71,7 +73,7 @@ impl Head {
 fn type_test(kind: &str) -> Result<fn(&Value) -> bool> {
     match kind {
         "string" => Ok(Value::is_string),
-        "number" => Ok(Value::is_number),
+        "number" => Ok(|value| wire::exact::as_f64(value).is_some()),
         "boolean" => Ok(Value::is_boolean),
         _ => Err(BAD_TYPE.because(format!("fields: type {kind:?} is none of string, number and boolean"))),
     }
@@ -95,10 +97,17 @@ pub fn create_index(tx: &mut Tx, req: CreateIndexRequest) -> Result<CreateIndexR
         return Err(ALREADY_EXISTS.because("Index already exists"));
     }
     let declared = req.fields.into_iter().map(|field| (field.name, field.r#type)).collect();
+    reindex::prepare(tx)?;
     tx.put(&HEAD, &Head { declared, ..Default::default() }).map(|()| CreateIndexResponse {})
 }
 
-/// A few ranges in the log, however large the index is.
+pub fn create_index_v2(tx: &mut Tx, req: CreateIndexV2Request) -> Result<CreateIndexResponse> {
+    let language = language_name(&req.language)?;
+    let created = create_index(tx, CreateIndexRequest { index: req.index, fields: req.fields })?;
+    reindex::set_language(tx, language).map(|_| created)
+}
+
+/// Writes only a few range deletions to the log, however large the index is.
 pub fn delete_index(tx: &mut Tx, _: DeleteIndexRequest) -> Result<DeleteIndexResponse> {
     head(tx)?;
     tx.delete_all().map(|()| DeleteIndexResponse {})
@@ -112,6 +121,7 @@ pub fn index(tx: &mut Tx, IndexRequest { index, data, id, replace }: IndexReques
 
 pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyResponse> {
     check_name(&req.index)?;
+    let analyzer = reindex::prepare(tx)?;
     let (mut head, mut ids, mut term_count) = (tx.get_or_default(&HEAD)?, vec![], 0);
     for Record { id, data } in req.records {
         if data.0.is_empty() {
@@ -119,8 +129,8 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
         }
         let values = flatten(&data)?;
         head.check_types(&values)?;
-        let terms = Terms::of(&values);
-        term_count += terms.all.len();
+        let terms = Terms::of(&values, analyzer);
+        term_count += terms.all.len() - terms.variants;
         if term_count > TERMS_MAX {
             return Err(
                 TOO_MANY_TERMS.because(format!("data: more than {TERMS_MAX} different words and values in one call"))
@@ -145,31 +155,41 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     tx.put(&HEAD, &head).map(|()| DeleteResponse {})
 }
 
-/// As JSON.
+/// The size of a record as JSON.
 pub fn size_bytes(data: &JsonObject) -> usize {
     serde_json::to_vec(data).expect("JSON is plain data").len()
 }
 
 fn insert(tx: &mut Tx, head: &mut Head, id: &String, data: &JsonObject, terms: Terms) -> Result<()> {
-    let mut receipt = Receipt { bytes: size_bytes(data) as i64, terms: vec![], lengths: terms.lengths };
-    head.admit(receipt.bytes)?;
+    let bytes = size_bytes(data) as i64;
+    head.admit(bytes)?;
+    add_terms(tx, id, bytes, terms)?;
+    tx.put_at(&RECORDS, id, data)
+}
+
+/// Writes the postings and the receipt of a record whose size is `bytes`.
+pub fn add_terms(tx: &mut Tx, id: &String, bytes: i64, terms: Terms) -> Result<()> {
+    let mut receipt = Receipt { bytes, terms: vec![], lengths: terms.lengths };
     for (term, (field, positions)) in terms.all {
         let length = receipt.lengths.get(&field.0).copied().unwrap_or(0);
         tx.put_at(&POSTINGS, &posting_key(&term, id), &Posting { term_bytes: term.0.len(), length, positions })?;
         receipt.terms.push(term);
     }
     count_words(tx, &receipt, 1)?;
-    tx.put_at(&RECEIPTS, id, &receipt)?;
-    tx.put_at(&RECORDS, id, data)
+    tx.put_at(&RECEIPTS, id, &receipt)
 }
 
 fn remove(tx: &mut Tx, head: &mut Head, id: &String, receipt: Receipt) -> Result<()> {
     head.count -= 1;
     head.bytes -= receipt.bytes;
-    receipt.terms.iter().try_for_each(|term| tx.delete_at(&POSTINGS, &posting_key(term, id)))?;
-    count_words(tx, &receipt, -1)?;
+    remove_terms(tx, id, &receipt)?;
     tx.delete_at(&RECEIPTS, id)?;
     tx.delete_at(&RECORDS, id)
+}
+
+pub fn remove_terms(tx: &mut Tx, id: &str, receipt: &Receipt) -> Result<()> {
+    receipt.terms.iter().try_for_each(|term| tx.delete_at(&POSTINGS, &posting_key(term, id)))?;
+    count_words(tx, receipt, -1)
 }
 
 fn posting_key(term: &SortKey, id: &str) -> SortKey {

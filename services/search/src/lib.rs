@@ -1,13 +1,19 @@
-//! JSON records in named indexes, found by their words and values.
+//! Full-text search over JSON records in named indexes.
 //!
-//! The inverted index is rows like any others, written in the commit of their record: a search sees every write that was
-//! answered before it, on any replica, and there is nothing to rebuild.
+//! The inverted index consists of ordinary rows, which are written in the same commit as their record. A search therefore
+//! sees every write that was acknowledged before it, on any replica. `words` and `analyzer` turn text into `terms`; `query`
+//! compiles a query to tests on terms, `matcher` runs them, and `page` builds the response. `reindex` brings existing
+//! records up to a new analyzer in the background.
 //!
-//! Not yet: indexes of more than 100,000 records or 256 MiB, stemming, synonyms.
+//! Not supported: indexes of more than 100,000 records or 256 MiB, and synonyms.
 
+#[cfg(feature = "implementation")]
+mod analyzer;
 mod api;
 #[cfg(feature = "implementation")]
 mod commands;
+#[cfg(feature = "implementation")]
+mod highlight;
 #[cfg(feature = "implementation")]
 mod matcher;
 #[cfg(feature = "implementation")]
@@ -15,11 +21,15 @@ mod page;
 #[cfg(feature = "implementation")]
 mod query;
 #[cfg(feature = "implementation")]
+mod reindex;
+#[cfg(feature = "implementation")]
 mod service;
 #[cfg(feature = "implementation")]
 mod terms;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
+#[cfg(feature = "implementation")]
+mod words;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

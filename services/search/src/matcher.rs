@@ -1,8 +1,9 @@
-//! Which records match a query, and how well: postings read term by term, words scored by BM25.
+//! Finds and scores the records that match a query. It reads postings term by term and scores words with BM25.
 
+use super::analyzer::Kind;
 use super::api::TOO_BROAD;
 use super::commands::{LENGTHS, POSTINGS, Posting};
-use super::query::{Likeness, Query, Test};
+use super::query::{Likeness, Query, Slot, Test};
 use super::terms::FieldId;
 use sdk::{Read, Result, View};
 use service_support_query::sort_key::{Direction, SortKey, Span};
@@ -12,7 +13,7 @@ use std::ops::ControlFlow;
 
 /// Postings that one search may read; fewer in tests, so that one reaches it.
 const READS_MAX: usize = if cfg!(test) { 20_000 } else { 1_000_000 };
-/// What it counts for to look a word up.
+/// Looking a term up counts as this many reads.
 const SEEK_READS: usize = 5;
 const POSITIONS_A_READ: usize = 16;
 const EXPANSION_MAX: usize = 1000;
@@ -20,14 +21,16 @@ const POSTINGS_AT_ONCE: usize = 256;
 /// BM25's two constants, as Lucene has them.
 const K1: f64 = 1.2;
 const B: f64 = 0.75;
+/// Another form of a word scores this share of what the word itself would.
+const STEM_WEIGHT: f64 = 0.5;
 
-/// By the records' ids.
+/// The score of each matching record, by id.
 pub type Scores = BTreeMap<String, f64>;
 
 pub struct Matcher<'a> {
     view: &'a View<'a>,
     reads: usize,
-    /// The terms of the words that were looked for.
+    /// The terms to highlight. A pair of unspaced characters is listed as if it were one word.
     pub sought: BTreeSet<SortKey>,
 }
 
@@ -75,13 +78,12 @@ impl<'a> Matcher<'a> {
     }
 
     fn test(&mut self, field: FieldId, test: &Test) -> Result<Scores> {
-        let scores = |found: Vec<Occurrence>| found.into_iter().map(|found| (found.id, found.score)).collect();
         match test {
             Test::Exists => self.having([Span::values().within(&field.values()), Span::under(field.object())]),
-            Test::Within(span) => self.having([span.within(&field.values())]),
-            Test::Word(word) => self.word(field, word).map(scores),
-            Test::Phrase(words) => self.phrase(field, words).map(scores),
-            Test::Like(likeness) => self.like(field, likeness),
+            Test::Within(spans) => self.having(spans.iter().map(|span| span.within(&field.values()))),
+            Test::Phrase(slots) => self.phrase(field, slots),
+            Test::Bigrams(slots) => self.bigrams(field, slots),
+            Test::Like(kind, likeness) => self.like(field, *kind, likeness),
         }
     }
 
@@ -93,11 +95,13 @@ impl<'a> Matcher<'a> {
         Ok(found.into_iter().collect())
     }
 
-    /// In the order of the ids.
-    fn word(&mut self, field: FieldId, word: &str) -> Result<Vec<Occurrence>> {
+    /// The occurrences of one term, in the order of the ids.
+    fn word(&mut self, field: FieldId, term: SortKey) -> Result<Vec<Occurrence>> {
         let mut found = vec![];
-        self.postings(Span::under(field.word(word)), &mut |_, id, posting| found.push((id.to_string(), posting)))?;
-        self.sought.insert(field.word(word));
+        self.postings(Span::under(term), &mut |_, id, posting| found.push((id.to_string(), posting)))?;
+        if found.is_empty() {
+            return Ok(vec![]);
+        }
         let (records, words) = self.view.get_at(&LENGTHS, &field.0)?.unwrap_or_default();
         let (records, with_word) = (records as f64, found.len() as f64);
         let (rarity, usual_length) =
@@ -111,24 +115,71 @@ impl<'a> Matcher<'a> {
         Ok(found.into_iter().map(occurrence).collect())
     }
 
-    fn phrase(&mut self, field: FieldId, words: &[String]) -> Result<Vec<Occurrence>> {
-        let Some((first, rest)) = words.split_first() else { return Ok(vec![]) };
-        let mut begun = self.word(field, first)?;
-        for (word, distance) in rest.iter().zip(1..) {
-            let next = self.word(field, word)?;
-            begun.retain_mut(|phrase| {
-                let Ok(at) = next.binary_search_by(|next| next.id.cmp(&phrase.id)) else { return false };
-                phrase.score += next[at].score;
-                phrase.positions.retain(|start| next[at].positions.binary_search(&(start + distance)).is_ok());
-                !phrase.positions.is_empty()
-            });
+    /// The occurrences of a slot's word and of the other words with its stem, in the order of the ids.
+    fn slot(&mut self, field: FieldId, slot: &Slot) -> Result<Vec<Occurrence>> {
+        let exact = self.word(field, field.word(slot.kind, &slot.word))?;
+        if slot.stem.is_none() {
+            return Ok(exact);
         }
-        Ok(begun)
+        let mut by_id: BTreeMap<_, _> = exact.into_iter().map(|found| (found.id.clone(), found)).collect();
+        for term in stem_terms(field, slot) {
+            for Occurrence { id, score, positions } in self.word(field, term)? {
+                let merged = by_id.entry(id.clone()).or_insert(Occurrence { id, score: 0.0, positions: vec![] });
+                merged.score += score * STEM_WEIGHT;
+                merged.positions.extend(positions);
+                merged.positions.sort_unstable();
+            }
+        }
+        Ok(by_id.into_values().collect())
     }
 
-    /// Hops from word to word of the field. Scores by fit alone: by rarity a misspelling would beat the right word.
-    fn like(&mut self, field: FieldId, likeness: &Likeness) -> Result<Scores> {
-        let Span { mut from, to } = Span::under(field.words(likeness.start()));
+    fn phrase(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
+        let Some((first, rest)) = slots.split_first() else { return Ok(Scores::new()) };
+        self.note_sought(field, slots);
+        let mut begun = self.slot(field, first)?;
+        for slot in rest {
+            if begun.is_empty() {
+                break;
+            }
+            keep_followed(&mut begun, &self.slot(field, slot)?, slot.position - first.position);
+        }
+        Ok(begun.into_iter().map(|found| (found.id, found.score)).collect())
+    }
+
+    /// The records in which each slot is part of at least one pair of neighbouring slots that matches.
+    fn bigrams(&mut self, field: FieldId, slots: &[Slot]) -> Result<Scores> {
+        let mut pairs = slots.windows(2);
+        let Some(first) = pairs.next() else { return Ok(Scores::new()) };
+        let mut previous = self.phrase(field, first)?;
+        let mut scores = previous.clone();
+        while let Some(pair) = pairs.next().filter(|_| !scores.is_empty()) {
+            let next = self.phrase(field, pair)?;
+            scores.retain(|id, score| {
+                *score += next.get(id).unwrap_or(&0.0);
+                previous.contains_key(id) || next.contains_key(id)
+            });
+            previous = next;
+        }
+        scores.retain(|id, _| previous.contains_key(id));
+        Ok(scores)
+    }
+
+    /// Remembers what to highlight. An unspaced character counts only together with its neighbour, if it has one.
+    fn note_sought(&mut self, field: FieldId, slots: &[Slot]) {
+        let are_joined = |a: &Slot, b: &Slot| a.is_unspaced && b.is_unspaced && a.position + 1 == b.position;
+        for run in slots.chunk_by(are_joined) {
+            if let [slot] = run {
+                self.sought.extend([field.word(slot.kind, &slot.word)].into_iter().chain(stem_terms(field, slot)));
+            }
+            self.sought.extend(
+                run.windows(2).map(|pair| field.word(Kind::Word, &format!("{}{}", pair[0].word, pair[1].word))),
+            );
+        }
+    }
+
+    /// Seeks from word to word of the field. It scores by similarity alone, because by rarity a misspelling would win.
+    fn like(&mut self, field: FieldId, kind: Kind, likeness: &Likeness) -> Result<Scores> {
+        let Span { mut from, to } = Span::under(field.words(kind, likeness.start()));
         let (mut scores, mut words) = (Scores::new(), 0);
         while let Some((mut term, posting)) = self.view.scan(&POSTINGS).from(&from).before(&to).first()? {
             self.spend(SEEK_READS + posting.positions.len() / POSITIONS_A_READ)?;
@@ -147,7 +198,7 @@ impl<'a> Matcher<'a> {
         Ok(scores)
     }
 
-    /// Shows `visit` the term, the id and the posting of each row.
+    /// Calls `visit` with the term, the record id and the posting of each row in `span`.
     pub fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
         self.spend(SEEK_READS)?;
         let walked = span.walk(self.view, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |key, posting| {
@@ -171,6 +222,23 @@ impl<'a> Matcher<'a> {
 }
 
 type Visit<'v> = dyn FnMut(&[u8], &str, Posting) + 'v;
+
+/// The terms of the other words that have the slot's stem.
+fn stem_terms(field: FieldId, slot: &Slot) -> Vec<SortKey> {
+    let Some(stem) = &slot.stem else { return vec![] };
+    let as_word = (*stem != slot.word).then(|| field.word(Kind::Word, stem));
+    [field.word(Kind::Stem, stem)].into_iter().chain(as_word).collect()
+}
+
+/// Keeps the beginnings of a phrase that have one of `next` at `distance` after them.
+fn keep_followed(begun: &mut Vec<Occurrence>, next: &[Occurrence], distance: u32) {
+    begun.retain_mut(|phrase| {
+        let Ok(at) = next.binary_search_by(|next| next.id.cmp(&phrase.id)) else { return false };
+        phrase.score += next[at].score;
+        phrase.positions.retain(|start| next[at].positions.binary_search(&(start + distance)).is_ok());
+        !phrase.positions.is_empty()
+    });
+}
 
 fn added(a: Scores, b: Scores) -> Scores {
     let (mut more, fewer) = if a.len() < b.len() { (b, a) } else { (a, b) };

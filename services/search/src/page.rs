@@ -1,28 +1,61 @@
-//! From matches to an answer: their order, a page of them, facets and highlights.
+//! Runs a search and builds its response: it sorts the matches, cuts out a page, and adds facets and highlights.
 
-use super::api::*;
-use super::commands::{RECORDS, head, size_bytes};
+use super::api::{inner::*, *};
+use super::commands::{LENGTHS, RECORDS, head, size_bytes};
+use super::highlight::highlights;
 use super::matcher::{Matcher, Scores};
-use super::query;
-use super::terms::{FieldId, flatten, folded, words};
+use super::terms::{FieldId, flatten};
+use super::{query, reindex};
 use sdk::prelude::*;
+use service_support_common::inner::call;
 use service_support_query::sort_key::{Direction, SortKey, Span};
+use service_support_query::syntax::Expr;
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use wire::error::reasons::STORAGE;
 
 const LIMIT_DEFAULT: usize = 10;
 const PAGE_BYTES: usize = 4 << 20;
 const FACET_VALUES: usize = 20;
 const FACET_BYTES: usize = 512;
-/// An excerpt begins so far before the first word that was found, and is so long, but for a word that it would cut.
-const LEAD_BYTES: usize = 60;
-const EXCERPT_BYTES: usize = 240;
+/// The most fields that a `text` query searches when it names none.
+const TEXT_FIELDS_MAX: usize = 1000;
 
 pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
-    let (query, direction) = (query::parse(&req.query)?, Direction::named(&req.order)?);
-    let after = SortKey::behind(&req.cursor, &req.sort, direction)?;
+    let SearchRequest { index, query, limit, cursor, sort, order, facets, highlight } = req;
+    run(view, SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() })
+}
+
+/// This is a handler so that a search can start the re-indexing of an index that nobody writes to.
+pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
+    let index = req.index.clone();
+    let found = call(&cx, FindRequest { search: req }).await?;
+    if found.needs_reindexing {
+        // The answer is right without it, and the next search tries again.
+        let _ = cx.call(ReindexRequest { index }).await;
+    }
+    Ok(found.page)
+}
+
+pub fn find(view: &View, req: FindRequest) -> Result<FindResponse> {
+    Ok(FindResponse { page: run(view, req.search)?, needs_reindexing: reindex::needs_start(view)? })
+}
+
+fn run(view: &View, req: SearchV2Request) -> Result<SearchResponse> {
+    if req.query.is_empty() && req.text.is_empty() {
+        return Err(MISSING.because("Missing query param"));
+    }
+    let written = (!req.query.is_empty()).then(|| query::parse(&req.query, &req.params.0)).transpose()?;
+    let direction = Direction::named(&req.order)?;
+    let after = SortKey::from_cursor(&req.cursor, &req.sort, direction)?;
     head(view)?;
+    let analyzers = reindex::analyzers(view)?;
+    let mut conditions = vec![];
+    if !req.text.is_empty() {
+        conditions.push(query::compile_text(&req.text, &text_fields(view, &req.fields)?, &analyzers));
+    }
+    conditions.extend(written.map(|written| query::compile(&written, &analyzers)));
+    let query = Expr::All(conditions);
     let mut matcher = Matcher::new(view);
     let scores = matcher.matches(&query)?;
     let mut reply = SearchResponse { total: scores.len() as i32, ..Default::default() };
@@ -39,12 +72,26 @@ pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
             break;
         }
         let data = record(view, id)?;
-        let highlights = highlights(&data, &req.highlight, &matcher.sought)?;
+        let highlights = highlights(&data, &req.highlight, &analyzers, &matcher.sought)?;
         bytes += size_bytes(&data) + highlights.values().map(String::len).sum::<usize>();
         reply.matches.push(Match { score: scores[id], highlights });
         reply.records.push(Record { id: id.clone(), data });
     }
     Ok(reply)
+}
+
+/// The fields that a `text` query searches: those named, or else all that have words.
+fn text_fields(view: &View, names: &[String]) -> Result<Vec<FieldId>> {
+    if !names.is_empty() {
+        return Ok(names.iter().map(|name| FieldId::of(name)).collect());
+    }
+    let fields = view.scan(&LENGTHS).take(TEXT_FIELDS_MAX + 1)?;
+    if fields.len() > TEXT_FIELDS_MAX {
+        let detail =
+            format!("text: the index has over {TEXT_FIELDS_MAX} text fields; name those to search in `fields`");
+        return Err(TOO_BROAD.because(detail));
+    }
+    Ok(fields.into_iter().map(|(field, _)| FieldId(field)).collect())
 }
 
 fn record(view: &View, id: &String) -> Result<JsonObject> {
@@ -97,36 +144,10 @@ fn facets(view: &View, matcher: &mut Matcher, scores: &Scores, name: &str) -> Re
         let data = record(view, id)?;
         let found = flatten(&data)?.into_iter().find(|(of, value)| *of == field && field.value(value).0 == term);
         facets.extend(found.map(|(_, value)| {
-            let text = value.as_str().map_or_else(|| value.to_string(), String::from);
+            let text =
+                value.as_str().or_else(|| wire::exact::digits(value)).map_or_else(|| value.to_string(), String::from);
             Facet { field: name.into(), value: text[..text.floor_char_boundary(FACET_BYTES)].into(), count }
         }));
     }
     Ok(facets)
-}
-
-fn highlights(data: &JsonObject, names: &[String], sought: &BTreeSet<SortKey>) -> Result<BTreeMap<String, String>> {
-    let values = if names.is_empty() { vec![] } else { flatten(data)? };
-    let highlight = |name: &String| {
-        let field = FieldId::of(name);
-        let mut texts = values.iter().filter(|(of, _)| *of == field).filter_map(|(_, value)| value.as_str());
-        Some((name.clone(), texts.find_map(|text| excerpt(text, |word| sought.contains(&field.word(&folded(word)))))?))
-    };
-    Ok(names.iter().filter_map(highlight).collect())
-}
-
-fn excerpt(text: &str, is_sought: impl Fn(&str) -> bool) -> Option<String> {
-    let (first, _) = words(text).find(|(_, word)| is_sought(word))?;
-    let start = if first <= LEAD_BYTES { 0 } else { words(text).find(|(at, _)| at + LEAD_BYTES >= first)?.0 };
-    let end = text.floor_char_boundary(start + EXCERPT_BYTES);
-    let (mut html, mut done) = (String::new(), start);
-    for (at, word) in words(text).skip_while(|(at, _)| *at < start).take_while(|(at, _)| *at < end) {
-        let (open, close) = if is_sought(word) { ("<em>", "</em>") } else { ("", "") };
-        html.extend([&escaped(&text[done..at]), open, &escaped(word), close]);
-        done = at + word.len();
-    }
-    Some(html + &escaped(&text[done..end.max(done)]))
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;").replace('\'', "&#39;")
 }

@@ -1,26 +1,56 @@
-//! The query language, as it is written.
+//! The query language of `search`, and plain text queries. Both are compiled to a tree of tests on terms.
+//!
+//! While an index is re-indexed, each record has the terms of one of two analyzers. A string is then analysed by both,
+//! and a record matches if either result does.
 
-use super::terms::{FieldId, folded, moment, words};
+use super::analyzer::{Analyzer, Kind};
+use super::terms::{FieldId, moment};
+use super::words::{self, Token, Word};
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
-use service_support_query::syntax::{self, Expr, Mixing, Operator, Parsed, spelled, stop};
+use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, spelled, stop};
 use winnow::combinator::opt;
 use winnow::prelude::*;
 use winnow::token::{one_of, take_till};
 
+/// A parsed query, which does not depend on the index yet.
+pub type Written = Expr<Comparison>;
 pub type Query = Expr<(FieldId, Test)>;
+
+pub struct Comparison {
+    field: FieldId,
+    /// `None` is `==`.
+    side: Option<Side>,
+    value: Value,
+    /// Whether the value came from a parameter. If so, `*`, `~` and quotes in it have no special meaning.
+    is_bound: bool,
+}
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum Test {
     Exists,
-    /// A whole value is among these.
-    Within(Span),
-    Word(String),
-    Phrase(Vec<String>),
-    Like(Likeness),
+    /// A whole value lies in one of these spans.
+    Within(Vec<Span>),
+    /// The slots match at their distances from each other. A single word is a phrase of one slot.
+    Phrase(Vec<Slot>),
+    /// Each slot matches next to at least one of its neighbours. This finds the words of a Chinese or Japanese query,
+    /// which has no spaces, even if the record has them apart.
+    Bigrams(Vec<Slot>),
+    Like(Kind, Likeness),
 }
 
-/// Stands for some of the words that a field has.
+/// One position of a phrase.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Slot {
+    pub position: u32,
+    pub kind: Kind,
+    pub word: String,
+    /// If it is given, other words with this stem match too.
+    pub stem: Option<String>,
+    pub is_unspaced: bool,
+}
+
+/// A wildcard pattern or a fuzzy word. It stands for some of the words that a field has.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Likeness {
     /// With at least one `*`.
@@ -29,7 +59,7 @@ pub enum Likeness {
 }
 
 impl Likeness {
-    /// What all its words begin with.
+    /// The prefix that all matching words share.
     pub fn start(&self) -> &str {
         match self {
             Likeness::Pattern(pattern) => pattern.split('*').next().unwrap_or_default(),
@@ -37,7 +67,7 @@ impl Likeness {
         }
     }
 
-    /// How well `word` fits, from 1 down; `None`: not at all.
+    /// How well `word` matches, where 1 is best. Returns `None` if it does not match.
     pub fn fit(&self, word: &str) -> Option<f64> {
         match self {
             Likeness::Pattern(pattern) => {
@@ -61,22 +91,25 @@ impl Likeness {
     }
 }
 
-pub fn parse(query: &str) -> sdk::Result<Query> {
-    syntax::parse(query, Mixing::Refused, comparison)
+pub fn parse(query: &str, params: &Params) -> sdk::Result<Written> {
+    syntax::parse(query, params, Mixing::Refused, comparison)
 }
 
-fn comparison(input: &mut &str) -> Parsed<Query> {
-    let name = opt(take_till(1.., |c: char| c.is_whitespace() || "=<>!()".contains(c))).parse_next(input)?;
-    let Some(field) = name.map(FieldId::of) else { return stop("expected a field") };
-    let (operator, value) = syntax::compared(input, string)?;
-    let equal = || Expr::Any(equal_to(&value).into_iter().map(|test| Expr::Is((field, test))).collect());
-    Ok(match operator {
-        Operator::Equal => equal(),
-        Operator::Unequal => Expr::Not(Box::new(equal())),
-        Operator::Beside(side) => {
-            let key = value.as_str().and_then(moment).unwrap_or_else(|| SortKey::of(Some(&value)));
-            Expr::Is((field, Test::Within(Span::beside(key, side))))
+fn comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
+    let quoted = if input.starts_with('`') { syntax::quoted_name(input)? } else { None };
+    let field = match quoted {
+        Some(name) => Some(FieldId::of(&name)),
+        None => {
+            opt(take_till(1.., |c: char| c.is_whitespace() || "=<>!()".contains(c))).parse_next(input)?.map(FieldId::of)
         }
+    };
+    let Some(field) = field else { return stop("expected a field") };
+    let (operator, value, is_bound) = syntax::compared(input, params, string)?;
+    let is = |side| Expr::Is(Comparison { field, side, value, is_bound });
+    Ok(match operator {
+        Operator::Equal => is(None),
+        Operator::Unequal => Expr::Not(Box::new(is(None))),
+        Operator::Beside(side) => is(Some(side)),
     })
 }
 
@@ -85,34 +118,139 @@ fn string(input: &mut &str) -> Parsed<Option<String>> {
     quote.map(|quote| syntax::quoted(input, quote, &[])).transpose()
 }
 
-/// Any of these makes a field equal to `value`.
-fn equal_to(value: &Value) -> Vec<Test> {
-    let whole = |value: &Value| Test::Within(Span::under(SortKey::of(Some(value))));
+/// Compiles a query for an index whose records have the terms of `analyzers`.
+pub fn compile(written: &Written, analyzers: &[Analyzer]) -> Query {
+    let each = |parts: &[Written]| parts.iter().map(|part| compile(part, analyzers)).collect();
+    match written {
+        Expr::All(parts) => Expr::All(each(parts)),
+        Expr::Any(parts) => Expr::Any(each(parts)),
+        Expr::Not(inner) => Expr::Not(Box::new(compile(inner, analyzers))),
+        Expr::Is(Comparison { field, value: Value::Null, .. }) => Expr::Not(Box::new(Expr::Is((*field, Test::Exists)))),
+        Expr::Is(Comparison { field, side: Some(side), value, .. }) => {
+            let key = value.as_str().and_then(moment).unwrap_or_else(|| SortKey::of(Some(value)));
+            let mut spans = vec![Span::beside(key, *side)];
+            if matches!(side, Side::AtMost | Side::AtLeast) {
+                spans.extend(Span::also_equal_to(value));
+            }
+            Expr::Is((*field, Test::Within(spans)))
+        }
+        Expr::Is(Comparison { field, side: None, value, is_bound }) => {
+            any_of(&[*field], &equal_to(value, *is_bound, analyzers))
+        }
+    }
+}
+
+/// Compiles what a person typed into a search box: every word and quoted phrase must occur in one of `fields`.
+pub fn compile_text(text: &str, fields: &[FieldId], analyzers: &[Analyzer]) -> Query {
+    let text = text.replace(['“', '”', '„'], "\"");
+    let by_analyzer = |analyzer: &Analyzer| {
+        let wanted = alternatives(&text, *analyzer, Syntax::SearchBox);
+        // `All` of nothing would match every record.
+        (!wanted.is_empty()).then(|| Expr::All(wanted.iter().map(|tests| any_of(fields, tests)).collect()))
+    };
+    Expr::Any(analyzers.iter().filter_map(by_analyzer).collect())
+}
+
+fn any_of(fields: &[FieldId], tests: &[Test]) -> Query {
+    Expr::Any(fields.iter().flat_map(|field| tests.iter().map(|test| Expr::Is((*field, test.clone())))).collect())
+}
+
+/// The tests of which any makes a field equal to `value`.
+fn equal_to(value: &Value, is_bound: bool, analyzers: &[Analyzer]) -> Vec<Test> {
+    let whole = |value: &Value| {
+        Test::Within([vec![Span::under(SortKey::of(Some(value)))], Span::also_equal_to(value)].concat())
+    };
     let Some(text) = value.as_str() else { return vec![whole(value)] };
-    if text == "*" {
+    if text == "*" && !is_bound {
         return vec![Test::Exists];
     }
+    let syntax = if is_bound { Syntax::Literal } else { Syntax::Query };
     let mut tests: Vec<Test> = spelled(text).iter().map(whole).collect();
-    let mut rest = text;
-    while let Some((before, open)) = rest.split_once('"')
-        && let Some((phrase, behind)) = open.split_once('"')
-    {
-        tests.extend(loose_words(before));
-        tests.push(Test::Phrase(words(phrase).map(|(_, word)| folded(word)).collect()));
-        rest = behind;
-    }
-    tests.extend(loose_words(rest));
+    tests.extend(analyzers.iter().flat_map(|analyzer| alternatives(text, *analyzer, syntax)).flatten());
     // A text without words is still equal to itself.
     if tests.is_empty() { vec![whole(value)] } else { tests }
 }
 
-fn loose_words(text: &str) -> Vec<Test> {
-    // `_` joins the letters and digits around it to one word, as `*` is to.
-    let masked = text.replace('*', "_");
-    let test = |(at, found): (usize, &str)| match folded(&text[at..at + found.len()]) {
-        word if word.contains('*') => Test::Like(Likeness::Pattern(word)),
-        word if text[at + found.len()..].starts_with('~') => Test::Like(Likeness::Near(word)),
-        word => Test::Word(word),
+/// Which characters of a string have a special meaning.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Syntax {
+    /// Quotes, `*` and `~`.
+    Query,
+    /// Only quotes.
+    SearchBox,
+    /// None.
+    Literal,
+}
+
+/// For each word and quoted phrase of `text`, the tests of which any finds it.
+fn alternatives(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Test>> {
+    let loose = |text| match analyzer {
+        Analyzer::Legacy => legacy_words(text, syntax),
+        Analyzer::Standard(_) => standard_words(text, analyzer, syntax),
     };
-    words(&masked).map(test).collect()
+    let (mut all, mut rest) = (vec![], text);
+    while syntax != Syntax::Literal
+        && let Some((before, open)) = rest.split_once('"')
+        && let Some((phrase, after)) = open.split_once('"')
+    {
+        all.extend(loose(before));
+        let slots = analyzer.analyze(phrase).into_iter().map(|analyzed| {
+            let (kind, word) = analyzed.word;
+            Slot { position: analyzed.position, kind, word, stem: None, is_unspaced: analyzed.is_unspaced }
+        });
+        let slots: Vec<_> = slots.collect();
+        if !slots.is_empty() {
+            all.push(vec![Test::Phrase(slots)]);
+        }
+        rest = after;
+    }
+    all.extend(loose(rest));
+    all
+}
+
+fn single(kind: Kind, word: String) -> Test {
+    Test::Phrase(vec![Slot { position: 0, kind, word, stem: None, is_unspaced: false }])
+}
+
+fn standard_words(text: &str, analyzer: Analyzer, syntax: Syntax) -> Vec<Vec<Test>> {
+    let slot = |token: &Token| Slot {
+        position: token.position,
+        kind: Kind::Word,
+        word: token.folded.replace('*', ""),
+        stem: analyzer.stem(text, token),
+        is_unspaced: token.is_unspaced,
+    };
+    let tests = |word: Word| {
+        let slots: Vec<_> = word.tokens.iter().map(slot).filter(|slot| !slot.word.is_empty()).collect();
+        if word.is_unspaced() {
+            // Such text is found anywhere within a longer run, so a `*` adds nothing.
+            let bigrams = (syntax == Syntax::SearchBox && slots.len() > 3).then(|| Test::Bigrams(slots.clone()));
+            [Test::Phrase(slots)].into_iter().chain(bigrams).collect()
+        } else if word.whole.contains('*') {
+            vec![Test::Like(Kind::Word, Likeness::Pattern(word.whole))]
+        } else if syntax == Syntax::Query && text[word.range().end..].starts_with('~') {
+            vec![Test::Like(Kind::Word, Likeness::Near(word.whole))]
+        } else {
+            let joined = word.without_apostrophes().map(|joined| single(Kind::Word, joined));
+            // With a language, `dog's` also finds `dog`.
+            let is_possessive = matches!(&slots[..], [owner, _] if owner.stem.is_some() && word.whole.ends_with("'s"));
+            let owner = is_possessive.then(|| Test::Phrase(slots[..1].to_vec()));
+            [Test::Phrase(slots)].into_iter().chain(joined).chain(owner).collect()
+        }
+    };
+    let words = if syntax == Syntax::Query { words::split_patterns(text) } else { words::split(text) };
+    words.into_iter().map(tests).collect()
+}
+
+fn legacy_words(text: &str, syntax: Syntax) -> Vec<Vec<Test>> {
+    // `_` joins the letters and digits around it into one word, which is what `*` must do.
+    let masked = text.replace('*', if syntax == Syntax::Query { "_" } else { " " });
+    let test = |(at, found): (usize, &str)| match words::fold_legacy(&text[at..at + found.len()]) {
+        word if word.contains('*') => Test::Like(Kind::LegacyWord, Likeness::Pattern(word)),
+        word if syntax == Syntax::Query && text[at + found.len()..].starts_with('~') => {
+            Test::Like(Kind::LegacyWord, Likeness::Near(word))
+        }
+        word => single(Kind::LegacyWord, word),
+    };
+    words::split_legacy(&masked).map(|word| vec![test(word)]).collect()
 }

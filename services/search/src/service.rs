@@ -2,7 +2,7 @@
 
 use super::api::*;
 use super::commands::{HEAD, LENGTHS, POSTINGS, RECEIPTS, RECORDS};
-use super::{commands, page};
+use super::{commands, page, reindex};
 use sdk::{Json, Service};
 
 /// What `commons services` lists as `search`.
@@ -11,6 +11,8 @@ pub fn service() -> Service {
     let customer = |id: &str, name: &str| Record { id: id.into(), data: [("name".into(), Json(name.into()))].into() };
     let john = || customer("1", "John Doe");
     let found = Match { score: 0.980829253, highlights: [("name".into(), "<em>John</em> Doe".into())].into() };
+    let unmarked = Match { score: found.score, ..Default::default() };
+    let articles = || "articles".to_string();
     const INDEXING: &[sdk::Reason] = &[MISSING, BAD_NAME, BAD_DATA, BAD_TYPE, TOO_MANY_TERMS, ALREADY_EXISTS, FULL];
     Service::new("search", "Full-text indexes of JSON records")
         .category("storage")
@@ -19,6 +21,7 @@ pub fn service() -> Service {
         .table(&RECEIPTS)
         .table(&POSTINGS)
         .table(&LENGTHS)
+        .row(&reindex::ANALYSIS)
         .command(commands::index)
         .command(commands::delete)
         .query(page::search)
@@ -26,20 +29,30 @@ pub fn service() -> Service {
         .command(commands::delete_index)
         .command(commands::index_many)
         .gather(commands::listing())
+        .command(reindex::configure_index)
+        .query(reindex::describe_index)
+        .handler(page::search_v2)
+        .command(commands::create_index_v2)
+        .query(page::find)
+        .command(reindex::reindex)
         .refuses::<IndexRequest>(INDEXING)
         .refuses::<DeleteRequest>(&[MISSING, NOT_FOUND])
         .refuses::<SearchRequest>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
         .refuses::<CreateIndexRequest>(&[MISSING, BAD_NAME, BAD_TYPE, ALREADY_EXISTS])
         .refuses::<DeleteIndexRequest>(&[MISSING, NOT_FOUND])
         .refuses::<IndexManyRequest>(INDEXING)
-        .example("Make an index", CreateIndexRequest { index: index(), fields: vec![] }, CreateIndexResponse {})
+        .refuses::<ConfigureIndexRequest>(&[MISSING, BAD_LANGUAGE, NOT_FOUND])
+        .refuses::<DescribeIndexRequest>(&[MISSING, NOT_FOUND])
+        .refuses::<SearchV2Request>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
+        .refuses::<CreateIndexV2Request>(&[MISSING, BAD_NAME, BAD_TYPE, BAD_LANGUAGE, ALREADY_EXISTS])
+        .example("Create an index", CreateIndexRequest { index: index(), fields: vec![] }, CreateIndexResponse {})
         .example(
             "Index a record",
             IndexRequest { index: index(), data: john().data, id: john().id, replace: false },
             IndexResponse { record: john() },
         )
         .example(
-            "Index two more",
+            "Index two records at once",
             IndexManyRequest {
                 index: index(),
                 records: vec![customer("2", "Jane Doe"), customer("3", "Mary Roe")],
@@ -57,6 +70,11 @@ pub fn service() -> Service {
             },
             SearchResponse { records: vec![john()], matches: vec![found], total: 1, ..Default::default() },
         )
+        .example(
+            "Search for what a person typed",
+            SearchV2Request::default().index(index()).text("Jöhn?".into()),
+            SearchResponse { records: vec![john()], matches: vec![unmarked], total: 1, ..Default::default() },
+        )
         .example("Delete a record", DeleteRequest { id: john().id, index: index() }, DeleteResponse {})
         .example(
             "List your indexes",
@@ -67,4 +85,19 @@ pub fn service() -> Service {
             },
         )
         .example("Delete the index", DeleteIndexRequest { index: index() }, DeleteIndexResponse {})
+        .example(
+            "Create an index that stems English words",
+            CreateIndexV2Request::default().index(articles()).language("english".into()),
+            CreateIndexResponse {},
+        )
+        .example(
+            "Change the language of an index",
+            ConfigureIndexRequest { index: articles(), language: "de".into() },
+            ConfigureIndexResponse { ready: true },
+        )
+        .example(
+            "Describe an index",
+            DescribeIndexRequest { index: articles() },
+            DescribeIndexResponse { count: 0, language: "german".into(), ready: true },
+        )
 }

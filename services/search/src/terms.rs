@@ -1,5 +1,9 @@
-//! What a record is found by. A term is a field, a kind, and a word or value; the index has a row for each term of each record.
+//! Terms: the keys by which a record is found.
+//!
+//! A term consists of a field, a kind, and a word or a whole value. The index has one row, called a posting, for each term
+//! of each record.
 
+use super::analyzer::{Analyzer, Kind};
 use super::api::BAD_DATA;
 use jiff::Timestamp;
 use sdk::{JsonObject, Result};
@@ -7,12 +11,10 @@ use serde_json::Value;
 use service_support_query::sort_key::SortKey;
 use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
-use unicode_segmentation::UnicodeSegmentation;
+use wire::exact;
 
 const LEAVES_MAX: usize = 1000;
 const DEPTH_MAX: usize = 20;
-const TEXT_BYTES_MAX: usize = 8 << 10;
-const WORD_BYTES_MAX: usize = 255;
 
 /// A digest of a field's path: keys are short, however long that is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -34,14 +36,14 @@ impl FieldId {
         })
     }
 
-    /// What the terms of its words begin with, if these begin with `start`.
-    pub fn words(self, start: &str) -> SortKey {
-        SortKey([&self.0.to_be_bytes()[..], b"w", start.as_bytes()].concat())
+    /// The common prefix of the terms of the field's words that begin with `start`.
+    pub fn words(self, kind: Kind, start: &str) -> SortKey {
+        SortKey([&self.0.to_be_bytes()[..], &[kind as u8], start.as_bytes()].concat())
     }
 
     /// No word has a zero byte, so one ends it.
-    pub fn word(self, word: &str) -> SortKey {
-        self.words(word).then(&SortKey(vec![0]))
+    pub fn word(self, kind: Kind, word: &str) -> SortKey {
+        self.words(kind, word).then(&SortKey(vec![0]))
     }
 
     /// The word of such a term.
@@ -49,7 +51,7 @@ impl FieldId {
         String::from_utf8_lossy(&term[size_of::<u64>() + 1..term.len() - 1]).into()
     }
 
-    /// What the terms of its whole values and dates begin with.
+    /// The common prefix of the terms of the field's whole values and dates.
     pub fn values(self) -> SortKey {
         SortKey([&self.0.to_be_bytes()[..], b"v"].concat())
     }
@@ -58,7 +60,7 @@ impl FieldId {
         self.values().then(&SortKey::of(Some(value)))
     }
 
-    /// The term of those in which it is an object.
+    /// The term of the records in which the field is an object.
     pub fn object(self) -> SortKey {
         SortKey([&self.0.to_be_bytes()[..], b"o"].concat())
     }
@@ -73,13 +75,13 @@ pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
     let (mut all, mut leaves) = (vec![], 0);
     while let Some((field, value, depth)) = waiting.pop() {
         match value {
-            _ if depth + usize::from(value.is_array() || value.is_object()) > DEPTH_MAX => {
+            _ if depth + usize::from(value.is_array() || is_object(value)) > DEPTH_MAX => {
                 return Err(BAD_DATA.because(format!("data: nested deeper than {DEPTH_MAX}")));
             }
             Value::Array(items) if !items.is_empty() => {
                 waiting.extend(items.iter().rev().map(|item| (field, item, depth + 1)))
             }
-            Value::Object(inner) if !inner.is_empty() => {
+            Value::Object(inner) if !inner.is_empty() && is_object(value) => {
                 waiting
                     .extend(inner.iter().rev().map(|(name, value)| (field.child(name), value, depth + levels(name))));
             }
@@ -93,14 +95,9 @@ pub fn flatten(data: &JsonObject) -> Result<Vec<(FieldId, &Value)>> {
     Ok(all)
 }
 
-/// The words of a text that are searched, as written, each with its offset.
-pub fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    text[..text.floor_char_boundary(TEXT_BYTES_MAX)].unicode_word_indices()
-}
-
-/// A word as the index has it. Greek's two small sigmas are one, or the beginning of a word would not match the word.
-pub fn folded(word: &str) -> String {
-    word[..word.floor_char_boundary(WORD_BYTES_MAX)].to_lowercase().replace('ς', "σ")
+/// A big integer is carried as an object, but it is a number.
+fn is_object(value: &Value) -> bool {
+    value.is_object() && exact::digits(value).is_none()
 }
 
 /// The key of a text that is an RFC 3339 moment, or a `YYYY-MM-DD` day, which begins in UTC.
@@ -120,26 +117,38 @@ pub struct Terms {
     pub all: BTreeMap<SortKey, (FieldId, Vec<u32>)>,
     /// How many words each field has.
     pub lengths: BTreeMap<u64, u32>,
+    /// How many of the terms were added as variants of a word. They do not count towards the limit of a call.
+    pub variants: usize,
 }
 
 impl Terms {
-    pub fn of(values: &[(FieldId, &Value)]) -> Terms {
+    pub fn of(values: &[(FieldId, &Value)], analyzer: Analyzer) -> Terms {
         let mut terms = Terms::default();
         terms.add(FieldId::ROOT, FieldId::ROOT.object());
-        let mut position = 0;
+        let mut start = 0;
         for &(field, value) in values {
-            terms.add(field, if value.is_object() { field.object() } else { field.value(value) });
+            terms.add(field, if is_object(value) { field.object() } else { field.value(value) });
             let Some(text) = value.as_str() else { continue };
             if let Some(moment) = moment(text) {
                 terms.add(field, field.values().then(&moment));
             }
-            for (_, word) in words(text) {
-                terms.add(field, field.word(&folded(word))).push(position);
+            let mut end = start;
+            for analyzed in analyzer.analyze(text) {
+                let position = start + analyzed.position;
+                terms.add(field, field.word(analyzed.word.0, &analyzed.word.1)).push(position);
+                if let Some(stem) = &analyzed.stem {
+                    terms.add(field, field.word(Kind::Stem, stem)).push(position);
+                }
+                let before = terms.all.len();
+                for (_, variant) in &analyzed.variants {
+                    terms.add(field, field.word(Kind::Word, variant)).push(position);
+                }
+                terms.variants += terms.all.len() - before;
                 *terms.lengths.entry(field.0).or_default() += 1;
-                position += 1;
+                end = position + 1;
             }
-            // No phrase reaches from one item of an array into the next.
-            position += 1;
+            // The gap keeps a phrase from reaching from one item of an array into the next.
+            start = end + 1;
         }
         terms
     }

@@ -1,4 +1,5 @@
 mod model;
+mod text;
 
 use super::*;
 use sdk::Sandbox;

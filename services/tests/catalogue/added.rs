@@ -423,6 +423,8 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "password.strength",
     "search.indexmany",
     "search.listindexes",
+    "search.configureindex",
+    "search.describeindex",
     "space.copy",
     "space.move",
     "space.deletemany",

@@ -1,4 +1,6 @@
-//! What handlers, the directory, heads and parts say to each other. No door knows it.
+//! The internal requests between the handlers, the directory, heads and parts. Clients cannot call them.
+//!
+//! Nodes of different releases exchange these types, so their names and fields do not change.
 
 use super::*;
 use wire::Bytes;
@@ -6,55 +8,55 @@ use wire::Bytes;
 const KEY: Bound = Bound::bytes(0, 64);
 const SOME: Bound = Bound::items(0, WRITES_MAX);
 const IDS: Bound = SOME.each(&ID);
-/// With room to spare: a part must not refuse what its head has let through.
+/// This limit is generous, because a part must not refuse what its head has accepted.
 const DECIDED: Bound = Bound::bytes(0, 2 * RECORD_BYTES_MAX);
 
-/// It is done.
+/// The command has been carried out.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Done {}
 
-/// The table of a name, made if there is none.
+/// Looks up a table by name, and creates it if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OpenRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
 
-/// The table of a name, for a write: as a command, so that a retried handler is told the same.
+/// Looks up a table for a write. It is a command, so that a retried handler gets the same answer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PinRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
 
-/// The table of a name, for a read.
+/// Looks up a table for a read.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FindRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
 
-/// A table.
+/// The table that was looked up.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
-    /// its id, the entity of its head
+    /// The id of the table, which is the key of its head.
     pub table: String,
 }
 
-/// Decide on writes, and make them.
+/// Checks writes against the stored records and applies them.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CommitRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// checked; without an id where one is to be drawn
+    /// The validated writes. A write without an id gets a new one.
     #[schemars(transform = WRITES.on())]
     pub writes: Vec<Write>,
 }
@@ -63,13 +65,13 @@ pub struct CommitRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EraseRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// the record's id
+    /// The id of the record.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// only if the record has this version; 0 = whichever it has
+    /// If this is not 0, the write happens only if the record has this version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
@@ -78,22 +80,22 @@ pub struct EraseRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClearRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
 }
 
-/// Begin an index.
+/// Starts to build an index.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AddIndexRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// a checked field
+    /// The field, in canonical form.
     #[schemars(transform = FIELD.on())]
     pub field: String,
-    /// no two records may have the same value
+    /// Whether the index refuses two records with the same value.
     pub unique: bool,
 }
 
@@ -101,10 +103,10 @@ pub struct AddIndexRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EndIndexRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// the indexed field
+    /// The indexed field.
     #[schemars(transform = FIELD.on())]
     pub field: String,
 }
@@ -113,226 +115,237 @@ pub struct EndIndexRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LimitRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// records beyond so many are spread over the cluster; 0 = as it is, at first 1,000,000
+    /// Records beyond this number are spread over the cluster. 0 keeps the setting, which starts at 1,000,000.
     #[schemars(transform = ROWS.on())]
     pub split_rows: i64,
-    /// the most records; 0 = as it is, at first 10,000,000
+    /// The maximum number of records. 0 keeps the setting, which starts at 10,000,000.
     #[schemars(transform = ROWS.on())]
     pub max_rows: i64,
-    /// the most rows that a query may look at; 0 = as it is, at first 1,000,000
+    /// The maximum number of rows that a query may read. 0 keeps the setting, which starts at 1,000,000.
     #[schemars(transform = SCAN_ROWS.on())]
     pub scan_rows: i64,
 }
 
-/// What happened behind a version.
+/// Reads the changes after a version.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ChangesRequest {
-    /// the table's id
+    /// The id of the table.
     #[schemars(transform = KEY.on())]
     pub table: String,
-    /// the last one that is known
+    /// The last version that the caller knows.
     #[schemars(transform = VERSION.on())]
     pub after: i64,
 }
 
-/// Some changes.
+/// A batch of changes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Changes {
-    /// oldest first
+    /// The changes, oldest first.
     pub changes: Vec<Change>,
 }
 
-/// Store what the head has decided on.
+/// Stores the writes that the head has accepted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StoreRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
-    /// counts the head's messages to this part
+    /// The sequence number of this message from the head to the part.
     #[schemars(transform = VERSION.on())]
     pub mark: i64,
-    /// those that the part is to have
+    /// The indexes that the part must have.
     #[schemars(transform = SOME.on())]
     pub indexes: Vec<Indexed>,
-    /// each of another record
+    /// The changes, each to a different record.
     #[schemars(transform = SOME.on())]
     pub patches: Vec<Patch>,
 }
 
-/// An index, as parts are told of it.
+/// An index, as the head describes it to other parts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Indexed {
-    /// no other index of the table ever has it
+    /// The number of the index, which the table never reuses.
     #[schemars(transform = VERSION.on())]
     pub number: i64,
-    /// the indexed field
+    /// The indexed field.
     #[schemars(transform = FIELD.on())]
     pub field: String,
 }
 
-/// A change of a record, which is made if it is not there.
+/// A change to a record, which is created if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Patch {
-    /// the record's id
+    /// The id of the record.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// its new version
+    /// The new version of the record.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
-    /// fields to replace
+    /// The fields to replace.
     #[schemars(transform = DECIDED.on())]
     pub set: JsonObject,
-    /// fields to remove before that
+    /// The fields to remove first.
     #[schemars(transform = FIELDS.on())]
     pub unset: Vec<String>,
 }
 
-/// Remove what the head has decided on.
+/// Applies the deletions that the head has accepted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RemoveRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
-    /// counts the head's messages to this part
+    /// The sequence number of this message from the head to the part.
     #[schemars(transform = VERSION.on())]
     pub mark: i64,
-    /// these records
+    /// The ids of the records to delete.
     #[schemars(transform = IDS.on())]
     pub ids: Vec<String>,
-    /// all records
+    /// Whether to delete all records.
     pub all: bool,
-    /// the index of this number; 0 = none
+    /// The number of the index to delete, or 0 for none.
     #[schemars(transform = VERSION.on())]
     pub index: i64,
 }
 
-/// The table is dropped.
+/// Deletes a part of a dropped table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EndRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
 }
 
-/// Put some more records into an index that is being built.
+/// Advances the background work on a part's indexes by one batch.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BuildRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
 }
 
-/// What a part knows of itself.
+/// Reads the state of a part.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LookRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
 }
 
-/// A part.
+/// The state of a part.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Looked {
-    /// of other parts than the head only the indexes mean anything
+    /// The description of the table. In a part other than the head, only the indexes are meaningful.
     pub table: DescribeTableResponse,
-    /// the head's other parts
+    /// The other parts, if this is the head.
     pub others: Vec<Other>,
 }
 
-/// A part beside the head.
+/// A part other than the head.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Other {
-    /// its entity
+    /// The key of the part.
     pub part: String,
-    /// of the last message that was sent to it
+    /// The sequence number of the last message that the head sent to the part.
     pub mark: i64,
 }
 
-/// Go on with a query in one part, for a bounded number of rows.
+/// Continues a query in one part, for a bounded number of rows.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StepRequest {
-    /// the part's entity
+    /// The key of the part.
     #[schemars(transform = KEY.on())]
     pub part: String,
-    /// the part must have had this message
+    /// The part must have applied the message with this sequence number.
     #[schemars(transform = VERSION.on())]
     pub mark: i64,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = ANY_FIELD.on())]
     pub order_by: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = ORDER.on())]
     pub order: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = FIELDS.on())]
     pub fields: Vec<String>,
-    /// only records that sort behind this
+    /// Only records that sort after this key are returned.
     #[schemars(transform = CURSOR.on())]
     pub after: Bytes,
-    /// so many of the first matches; 0 = none, but totals of all
+    /// How many of the first matches to return. 0 returns the totals of all matches instead.
     #[schemars(transform = COUNT.on())]
     pub want: i32,
-    /// leave the records out
+    /// Whether to leave out the content of the records.
     pub keys_only: bool,
-    /// totals are of this field's numbers; empty = records are counted
+    /// The field whose numbers are totalled. If it is empty, records are counted.
     #[schemars(transform = ANY_FIELD.on())]
     pub total_of: String,
-    /// as the step before said; 0 = this is the first
+    /// The id of the plan that the previous step used, or 0 in the first step.
     #[schemars(transform = VERSION.on())]
     pub way: i64,
-    /// as the step before said
+    /// The `resume` of the previous step.
     #[schemars(transform = CURSOR.on())]
     pub resume: Bytes,
+}
+
+api_types! {
+    /// Takes one step of a query that has parameters.
+    pub struct BoundStepRequest {
+        /// The step to take.
+        pub step: StepRequest,
+        /// The values of the query's parameters.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
 }
 
 /// What a step found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Stepped {
-    /// nothing: a message to this part is still on its way
+    /// Whether the part has yet to apply a message from the head. If so, the other fields are empty.
     pub behind: bool,
-    /// in order
+    /// The matches, in the requested order.
     pub hits: Vec<Hit>,
-    /// of the matches of this step
+    /// The totals of this step's matches.
     pub totals: AggregateResponse,
-    /// of this step alone
+    /// The plan and the cost of this step.
     pub plan: ExplainResponse,
-    /// names the plan
+    /// The id of the plan.
     pub way: i64,
-    /// the last row that was looked at; empty = this part is done
+    /// The key of the last row that was read. It is empty if the part is finished.
     pub resume: Bytes,
-    /// of the head's first step: the parts to ask as well
+    /// In the head's first step, the other parts to query.
     pub others: Vec<Other>,
-    /// of the head's first step: the table's limit
+    /// In the head's first step, the table's limit of rows per query.
     pub scan_rows: i64,
 }
 
 /// A record that matches.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Hit {
-    /// its place in the order that was asked for
+    /// The position of the record in the requested order.
     pub key: Bytes,
-    /// its id
+    /// The id of the record.
     pub id: String,
-    /// its version
+    /// The version of the record.
     pub version: i64,
-    /// as it is to be shown
+    /// The record as the caller will see it.
     pub json: String,
 }

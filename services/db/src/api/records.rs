@@ -1,4 +1,4 @@
-//! Writing and reading records.
+//! The requests and responses that write and read records.
 
 use super::*;
 
@@ -6,28 +6,28 @@ use super::*;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Op {
-    /// makes a record that is not there
+    /// Creates a record that does not exist yet.
     #[default]
     Create,
-    /// changes a record that is there
+    /// Changes an existing record.
     Update,
-    /// makes or changes it
+    /// Creates the record or changes it.
     Upsert,
-    /// deletes it, if it is there
+    /// Deletes the record if it exists.
     Delete,
 }
 
-/// Store a new record; the table is made on first use.
+/// Store a new record. The table is created on first use.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// any JSON object with at least one field, nested up to 32 deep
+    /// The record: any JSON object with at least one field, nested up to 32 levels deep.
     #[schemars(transform = RECORD.on())]
     pub record: JsonObject,
-    /// empty = the record's field `id`, else a new UUID, which is written into that field
+    /// The id. The default is the record's field `id`, or else a new UUID, which is written into that field.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
@@ -35,31 +35,31 @@ pub struct CreateRequest {
 /// The record is stored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateResponse {
-    /// its id
+    /// The id of the record.
     pub id: String,
-    /// its version
+    /// The version of the record.
     pub version: i64,
 }
 
-/// Change fields of a record; the others stay.
+/// Change some fields of a record and keep the others.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// empty = the record's field `id`
+    /// The id of the record. The default is the field `id` of `record`.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// top-level fields, each of which replaces the stored one whole
+    /// The top-level fields to set. Each replaces the stored field completely.
     #[schemars(transform = RECORD.on())]
     pub record: JsonObject,
-    /// top-level fields to remove, unless `record` has them
+    /// The top-level fields to remove, unless `record` sets them.
     #[schemars(transform = FIELDS.on())]
     pub unset: Vec<String>,
-    /// make the record, and the table, if it is not there
+    /// Whether to create the record, and the table, if it does not exist.
     pub upsert: bool,
-    /// only if the record has this version; 0 = whichever it has
+    /// If this is not 0, the write happens only if the record has this version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
@@ -67,37 +67,37 @@ pub struct UpdateRequest {
 /// The record is changed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UpdateResponse {
-    /// its new version
+    /// The new version of the record.
     pub version: i64,
 }
 
-/// Delete a record; one that is not there is no error.
+/// Delete a record. It is not an error if the record does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// the record's id
+    /// The id of the record.
     #[schemars(transform = GIVEN_ID.on())]
     pub id: String,
-    /// only if the record has this version; 0 = whichever it has
+    /// If this is not 0, the write happens only if the record has this version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
 
-/// The record is gone.
+/// The record is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Write several records of a table: all of them, or none.
+/// Write several records of a table atomically.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BatchRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// in order, each to another record
+    /// The writes, in order. Each must be to a different record.
     #[schemars(transform = WRITES.on())]
     pub writes: Vec<Write>,
 }
@@ -106,65 +106,68 @@ pub struct BatchRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Write {
-    /// what to do
+    /// The kind of write.
     pub op: Op,
-    /// empty = the record's field `id`; else, for `create`, a new UUID
+    /// The id. The default is the field `id` of `record`, or else, for `create`, a new UUID.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the record, or the fields that change
+    /// The new record, or the fields to change.
     #[schemars(transform = RECORD.on())]
     pub record: JsonObject,
-    /// top-level fields to remove, unless `record` has them
+    /// The top-level fields to remove, unless `record` sets them.
     #[schemars(transform = FIELDS.on())]
     pub unset: Vec<String>,
-    /// only if the record has this version; 0 = whichever it has
+    /// If this is not 0, the write happens only if the record has this version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
 
-/// All is written.
+/// All writes have been made.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchResponse {
-    /// the id of each write's record
+    /// The id of each write's record.
     pub ids: Vec<String>,
-    /// the version of each write; 0 where there was nothing to delete
+    /// The version of each write. It is 0 where there was nothing to delete.
     pub versions: Vec<i64>,
 }
 
 /// Read one record by its id, or a page of those that match a query.
 ///
-/// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and `exists(field)`,
-/// joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is missing, null or of another
-/// type matches neither way round.
+/// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and
+/// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is missing,
+/// null or of another type does not match, and neither does its negation. `field == null` matches a null or missing
+/// field. A path through an array matches if any item does. A name that is not a plain word goes in backticks or double
+/// quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// this record only; `query` is ignored then
+    /// The id of the one record to read. If it is given, `query` is ignored.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// such as `age >= 18 and address.city == 'London'`; empty = all
+    /// The condition, such as `age >= 18 and address.city == 'London'`. An empty query matches every record.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// records to leave out; with `limit` at most 100,000
+    /// The number of records to skip. Together with `limit` it can be at most 100,000.
     #[schemars(transform = COUNT.on())]
     pub offset: i32,
-    /// at most 1,000; 0 = 25. A page also ends at 4 MiB
+    /// The page size, at most 1,000. The default is 25. A page also ends at 4 MiB.
     #[schemars(transform = COUNT.on())]
     pub limit: i32,
-    /// sort by this field, then by id: null, strings (by 512 bytes), numbers, booleans, arrays, objects, none; empty = as created
+    /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types sort as
+    /// null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
     #[serde(rename = "orderBy")]
     #[schemars(transform = ANY_FIELD.on())]
     pub order_by: String,
-    /// `asc` (the default) or `desc`
+    /// The sort direction: `asc` (the default) or `desc`.
     #[schemars(transform = ORDER.on())]
     pub order: String,
-    /// go on behind the page that gave this
+    /// The cursor of the previous page, to continue after it.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
-    /// only these fields and the id; none = all
+    /// The fields to return besides the id. The default is all fields.
     #[schemars(transform = FIELDS.on())]
     pub fields: Vec<String>,
 }
@@ -172,11 +175,11 @@ pub struct ReadRequest {
 /// A page of records.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// each with its id in `id`, or in `_id` if it has another `id` of its own
+    /// The records. Each has its id in `id`, or in `_id` if its data has a different `id`.
     pub records: Vec<JsonObject>,
-    /// the version of each
+    /// The version of each record.
     pub versions: Vec<i64>,
-    /// leads to the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
@@ -184,69 +187,69 @@ pub struct ReadResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CountRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// which records, as in `Read`; empty = all
+    /// The condition, written as in `Read`. An empty query matches every record.
     #[schemars(transform = QUERY.on())]
     pub query: String,
 }
 
-/// How many there are.
+/// The result of a count.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CountResponse {
-    /// the number of records
+    /// The number of records.
     pub count: i32,
 }
 
-/// Sum, average, least and greatest of the numbers in a field.
+/// Compute the sum, average, minimum and maximum of the numbers in a field.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AggregateRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// which records, as in `Read`; empty = all
+    /// The condition, written as in `Read`. An empty query matches every record.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// records without a number in this field are left out
+    /// The field to summarise. Values that are not numbers are left out.
     #[schemars(transform = FIELD.on())]
     pub field: String,
 }
 
-/// Worked out in doubles; all 0 if there is no number.
+/// The totals, computed with doubles. They are all 0 if no number was found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AggregateResponse {
-    /// how many numbers there are
+    /// How many numbers were found.
     pub count: i32,
-    /// their sum
+    /// The sum of the numbers.
     pub sum: f64,
-    /// their average
+    /// The average of the numbers.
     pub avg: f64,
-    /// the least
+    /// The smallest number.
     pub min: f64,
-    /// the greatest
+    /// The largest number.
     pub max: f64,
 }
 
-/// Run a query and tell how its first page was found.
+/// Run a query and report how its first page was found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ExplainRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// which records, as in `Read`; empty = all
+    /// The condition, written as in `Read`. An empty query matches every record.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = COUNT.on())]
     pub limit: i32,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[serde(rename = "orderBy")]
     #[schemars(transform = ANY_FIELD.on())]
     pub order_by: String,
-    /// as in `Read`
+    /// This has the same meaning as in `Read`.
     #[schemars(transform = ORDER.on())]
     pub order: String,
 }
@@ -254,14 +257,14 @@ pub struct ExplainRequest {
 /// The plan, and what it cost.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ExplainResponse {
-    /// the field whose index was read; empty = the table itself
+    /// The field whose index was read. It is empty if the table was scanned.
     pub index: String,
-    /// every match had to be found and sorted; otherwise reading stopped with the page
+    /// Whether every match had to be found and sorted. Otherwise reading stopped when the page was full.
     pub sorts: bool,
-    /// rows looked at
+    /// The number of rows read.
     pub examined: i32,
-    /// records on the page
+    /// The number of records on the page.
     pub returned: i32,
-    /// parts of the table that were asked
+    /// The number of parts of the table that were queried.
     pub parts: i32,
 }

@@ -1,12 +1,12 @@
-//! Tables and their indexes.
+//! The requests and responses that manage tables and their indexes.
 
 use super::*;
 
-/// Delete all records of a table; the table and its indexes stay.
+/// Delete all records of a table, and keep the table and its indexes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TruncateRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
@@ -19,10 +19,10 @@ pub struct TruncateResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RenameTableRequest {
-    /// the name it has
+    /// The current name of the table.
     #[schemars(transform = NAMED.on())]
     pub from: String,
-    /// a name that no table has
+    /// The new name, which no other table may have.
     #[schemars(transform = NAMED.on())]
     pub to: String,
 }
@@ -39,7 +39,7 @@ pub struct ListTablesRequest {}
 /// All your tables.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListTablesResponse {
-    /// their names, sorted
+    /// The names of the tables, sorted.
     pub tables: Vec<String>,
 }
 
@@ -47,33 +47,34 @@ pub struct ListTablesResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DropTableRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
 
-/// The table is gone.
+/// The table is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DropTableResponse {}
 
-/// Index a field, so that queries and orders by it need not read the whole table.
+/// Index a field, so that filtering and sorting by it need not read the whole table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateIndexRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// such as `email` or `address.city`
+    /// The field to index, such as `email`, `address.city` or `instant(created)`.
     #[schemars(transform = FIELD.on())]
     pub field: String,
-    /// no two records may have the same value, null aside; such a table does not spread
+    /// Whether to refuse two records with the same value. Null, missing values and paths through arrays are exempt.
+    /// A table with a unique index does not spread over several parts.
     pub unique: bool,
 }
 
-/// The index is there, or on its way.
+/// The index exists or is being built.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateIndexResponse {
-    /// false: it is built while the table stays in use, and `DescribeTable` tells how that ends
+    /// Whether the index is complete. If not, it is built in the background, and `DescribeTable` shows the result.
     pub ready: bool,
 }
 
@@ -81,77 +82,77 @@ pub struct CreateIndexResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DropIndexRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// the indexed field
+    /// The indexed field.
     #[schemars(transform = FIELD.on())]
     pub field: String,
 }
 
-/// The index is gone.
+/// The index is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DropIndexResponse {}
 
-/// Set the limits of a table; it is made if it is not there.
+/// Set the limits of a table. The table is created if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConfigureTableRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
-    /// records beyond so many are spread over the cluster; 0 = as it is, at first 1,000,000
+    /// Records beyond this number are spread over the cluster. 0 keeps the setting, which starts at 1,000,000.
     #[schemars(transform = ROWS.on())]
     pub split_rows: i64,
-    /// the most records; 0 = as it is, at first 10,000,000
+    /// The maximum number of records. 0 keeps the setting, which starts at 10,000,000.
     #[schemars(transform = ROWS.on())]
     pub max_rows: i64,
-    /// the most rows that a query may look at; 0 = as it is, at first 1,000,000
+    /// The maximum number of rows that a query may read. 0 keeps the setting, which starts at 1,000,000.
     #[schemars(transform = SCAN_ROWS.on())]
     pub scan_rows: i64,
 }
 
-/// The limits hold from now on.
+/// The limits apply from now on.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfigureTableResponse {}
 
-/// Tell the size, indexes and limits of a table.
+/// Show the size, indexes and limits of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DescribeTableRequest {
-    /// the table's name; empty = `default`
+    /// The name of the table. The default is `default`.
     #[schemars(transform = TABLE.on())]
     pub table: String,
 }
 
-/// A table.
+/// The description of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DescribeTableResponse {
-    /// its records
+    /// The number of records.
     pub count: i32,
-    /// of its last change
+    /// The version of the last change.
     pub version: i64,
-    /// how many parts it lies in: 1, and up to 17 once it has spread
+    /// The number of parts that store the table: 1, or up to 17 once it has spread.
     pub parts: i32,
-    /// oldest first; `id` needs none
+    /// The indexes, oldest first. The field `id` needs no index.
     pub indexes: Vec<IndexState>,
-    /// records beyond so many are spread over the cluster
+    /// Records beyond this number are spread over the cluster.
     pub split_rows: i64,
-    /// the most records
+    /// The maximum number of records.
     pub max_rows: i64,
-    /// the most rows that a query may look at
+    /// The maximum number of rows that a query may read.
     pub scan_rows: i64,
 }
 
 /// An index of a table.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct IndexState {
-    /// the indexed field
+    /// The indexed field.
     pub field: String,
-    /// no two records may have the same value
+    /// Whether the index refuses two records with the same value.
     pub unique: bool,
-    /// it is built, and queries use it
+    /// Whether the index is complete, so that queries use it.
     pub ready: bool,
-    /// why it could not be built; empty if it was, or still is being
+    /// Why the build failed. It is empty if the build succeeded or is still running.
     pub failure: String,
 }

@@ -1,4 +1,4 @@
-//! What the planner makes of indexes, and what unique ones refuse.
+//! Tests of how the planner uses indexes, and of what unique indexes refuse.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What queries match, how records sort, and what is said of a query that is none.
+//! Tests of what queries match, how records sort, and how invalid queries are reported.
 
 use super::*;
 

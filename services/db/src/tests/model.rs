@@ -1,11 +1,11 @@
-//! Whatever indexes a table has or is building, and however it has spread, its pages are those of a plain list of records.
+//! A model test: whatever indexes and parts a table has, its pages equal those of a plain list of records.
 
 use super::*;
-use crate::query::{self, Document};
+use crate::document::Document;
+use crate::query;
 use proptest::collection::vec;
 use proptest::prelude::*;
 use proptest::sample::select;
-use service_support_query::sort_key::SortKey;
 
 #[derive(Clone, Debug)]
 enum Act {
@@ -25,8 +25,10 @@ fn literal() -> impl Strategy<Value = Value> {
 }
 
 fn condition() -> impl Strategy<Value = String> {
-    let compared =
-        || ("v|v|w|id", "==|==|!=|<|<=|>|>=", literal()).prop_map(|(field, op, value)| format!("{field} {op} {value}"));
+    let compared = || {
+        (r"v|v|w|id|v\.p", "==|==|!=|<|<=|>|>=", literal())
+            .prop_map(|(field, op, value)| format!("{field} {op} {value}"))
+    };
     prop_oneof![
         Just(String::new()),
         r"exists\(v\)|v startswith '[ax]?'|v in \[1, 'a', true\]|id in \['a', 'b', 'c'\]",
@@ -37,13 +39,18 @@ fn condition() -> impl Strategy<Value = String> {
 }
 
 fn act() -> impl Strategy<Value = Act> {
-    let value = prop_oneof![5 => literal(), 1 => select(vec![Value::Null, json!(true), json!([1]), json!({})])];
-    let read = (condition(), "|v|w|id", any::<bool>(), 0..3_usize, 1..12_usize);
+    let value = prop_oneof![
+        5 => literal(),
+        1 => select(vec![Value::Null, json!(true), json!([1]), json!({})]),
+        1 => literal().prop_map(|p| json!({"p": p})),
+        1 => (literal(), literal()).prop_map(|(a, b)| json!([{"p": a}, {"p": b}])),
+    ];
+    let read = (condition(), r"|v|w|id|v\.p", any::<bool>(), 0..3_usize, 1..12_usize);
     prop_oneof![
         100 => ("[a-z]", "v|w", value).prop_map(|(id, field, value)| Act::Upsert(id, field, value)),
         12 => "[a-z]".prop_map(Act::Delete),
-        12 => "v|w".prop_map(Act::Index),
-        3 => "v|w".prop_map(Act::DropIndex),
+        12 => r"v|w|v\.p".prop_map(Act::Index),
+        3 => r"v|w|v\.p".prop_map(Act::DropIndex),
         20 => Just(Act::Build),
         1 => Just(Act::Truncate),
         50 => read.prop_map(|(query, by, desc, offset, limit)| Act::Read { query, by, desc, offset, limit }),
@@ -76,11 +83,11 @@ fn play(s: &Sandbox, model: &mut Vec<Document>, act: Act) {
             model.clear();
         }
         Act::Read { query, by, desc, offset, limit } => {
-            let parsed = query::parse("", &query).unwrap();
+            let parsed = query::parse("", &query, &Default::default()).unwrap();
             let mut want: Vec<_> = model.iter().filter(|record| query::holds(&parsed, record) == Some(true)).collect();
             assert_eq!(s.ask::<CountRequest>(json!({"query": query})).unwrap().count as usize, want.len());
             if !by.is_empty() {
-                want.sort_by_cached_key(|record| (SortKey::of(record.get(&by)), record.id.to_string()));
+                want.sort_by_cached_key(|record| (record.key(&by), record.id.to_string()));
             }
             if desc {
                 want.reverse();
@@ -105,6 +112,6 @@ proptest! {
 
     #[test]
     fn any_text_is_a_query_or_is_told_where_not(text in r#"(a|é|not|or|in|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
-        prop_assert!(query::parse("", &text).err().is_none_or(|error| error.detail.contains(": expected ")));
+        prop_assert!(query::parse("", &text, &Default::default()).err().is_none_or(|error| error.detail.contains(": expected ")));
     }
 }

@@ -1,4 +1,4 @@
-//! Records and tables: each rule and each refusal, in the head and in other parts.
+//! Tests of the rules for records and tables, in the head and in other parts.
 
 use super::*;
 use wire::error::reasons::{BAD_FIELD, SETTLING};
@@ -140,7 +140,7 @@ fn a_watcher_hears_every_change_or_that_it_is_too_late() {
 #[test]
 fn no_field_is_copied_twice() {
     let fields = ["a.b", "a", "ab", "a", "c.d", "c.d.e"].map(String::from).to_vec();
-    assert_eq!(crate::query::outermost(fields), ["a", "ab", "c.d"]);
+    assert_eq!(crate::field::outermost(fields), ["a", "ab", "c.d"]);
 }
 
 #[test]

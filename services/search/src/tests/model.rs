@@ -1,4 +1,4 @@
-//! Right after any write a search finds what reading every record would, and an index keeps nothing of its past.
+//! Model tests: after any write, a search finds what a scan of all records would, and no stale rows remain.
 
 use super::*;
 use proptest::collection::vec;

@@ -1,4 +1,4 @@
-//! For tests of services whose requests are mostly free JSON: calls written as JSON.
+//! Test helpers that write calls as JSON, for services whose requests are mostly free-form JSON.
 
 use sdk::{Reason, Request, Result, Sandbox};
 use serde_json::Value;
@@ -6,12 +6,12 @@ use serde_json::Value;
 pub trait ByJson {
     fn ask<R: Request>(&self, request: Value) -> Result<R::Response>;
 
-    /// It is refused for this reason, in its own name, with these words in the detail.
+    /// Asserts that the endpoint itself refuses the request for `reason`, with `words` in the detail.
     #[track_caller]
     fn refuses<R: Request>(&self, request: Value, reason: Reason, words: &str) {
         let Err(error) = self.ask::<R>(request) else { panic!("not refused with {words:?}") };
         assert!(error.is(&reason) && error.detail.contains(words), "not {words:?}: {error:?}");
-        assert_eq!(error.id, format!("{}.{}", R::SERVICE, R::ENDPOINT.to_lowercase()));
+        assert_eq!(error.id, wire::Endpoint::of::<R>().id());
     }
 }
 
@@ -21,7 +21,7 @@ impl ByJson for Sandbox {
     }
 }
 
-/// Objects within each other, so deep.
+/// Returns objects nested `depth` levels deep.
 pub fn nested(depth: usize) -> Value {
     (0..depth).fold(1.into(), |inner, _| serde_json::json!({"a": inner}))
 }

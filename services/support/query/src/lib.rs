@@ -11,9 +11,9 @@ pub mod syntax;
 
 use sdk::Reason;
 
-/// The query is not understood; the detail says where, and what was expected there.
+/// The query is invalid. The detail gives the position and what was expected there.
 pub const BAD_QUERY: Reason = Reason::bad_request("bad_query");
-/// The cursor is not one that a page in this order gave.
+/// The cursor did not come from a page with this sort order.
 pub const BAD_CURSOR: Reason = Reason::bad_request("bad_cursor");
-/// `order` is neither `asc` nor `desc`, or what is to be sorted by is no field.
+/// `order` is neither `asc` nor `desc`, or the field to sort by is not a valid field name.
 pub const BAD_ORDER: Reason = Reason::bad_request("bad_order");

@@ -1,7 +1,8 @@
-//! JSON values as bytes that sort as the values do, and spans of such keys: what the indexes of `db` and `search` are made of.
+//! Sort keys: JSON values encoded as bytes that sort as the values do. The indexes of `db` and `search` consist of them.
 //!
-//! The order is null, strings, numbers, false, true, arrays, objects, and last a value that is missing. No value's key begins
-//! with another's, so keys can be joined. Rows lie under these bytes: they never change.
+//! The order is null, strings, numbers, false, true, arrays, objects, and last a missing value. No value's key is a prefix
+//! of another's, so keys can be concatenated. A span is a range of keys. Rows are stored under these bytes, so the encoding
+//! never changes.
 
 use crate::syntax::Side;
 use crate::{BAD_CURSOR, BAD_ORDER};
@@ -10,9 +11,11 @@ use sdk::{Read, Result, Stored, Table, TableKey};
 use serde::{Deserialize, Serialize};
 use serde_json::{Number, Value};
 use sha2::{Digest, Sha256};
+use std::cmp::Ordering;
 use std::ops::ControlFlow;
+use wire::exact;
 
-/// Texts sort by so many bytes. A digest tells longer ones apart.
+/// Strings sort by this many bytes. A digest distinguishes longer ones.
 const TEXT_BYTES_MAX: usize = 512;
 
 const NULL: u8 = 1;
@@ -23,6 +26,21 @@ const ARRAY: u8 = 5;
 const OBJECT: u8 = 6;
 const MISSING: u8 = 7;
 const MOMENT: u8 = 8;
+
+const BELOW_DOUBLE: [u8; 2] = [0, 0];
+const ABOVE_DOUBLE: [u8; 2] = [0xff, 0xff];
+
+/// Compares two numbers, which may be big integers. Returns `None` if either is not a number.
+///
+/// Integers are compared exactly. A big integer and a double are compared as doubles, because the double may be that
+/// integer as an earlier release, or a client's JSON library, rounded it.
+pub fn compare_numbers(a: &Value, b: &Value) -> Option<Ordering> {
+    let order = exact::as_f64(a)?.partial_cmp(&exact::as_f64(b)?)?;
+    if order.is_ne() || (a.is_f64() && b.is_object()) || (a.is_object() && b.is_f64()) {
+        return Some(order);
+    }
+    Some(SortKey::of(Some(a)).cmp(&SortKey::of(Some(b))))
+}
 
 /// The whole key of a row, or a part of one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -39,6 +57,9 @@ impl TableKey for SortKey {
 
 impl SortKey {
     pub fn of(value: Option<&Value>) -> SortKey {
+        if let Some(digits) = value.and_then(exact::digits) {
+            return SortKey::big_integer(digits);
+        }
         match value {
             None => SortKey(vec![MISSING]),
             Some(Value::Null) => SortKey(vec![NULL]),
@@ -63,8 +84,27 @@ impl SortKey {
         // Adding zero turns -0 into 0.
         let near = number.as_f64().unwrap_or_default() + 0.0;
         let off = number.as_i128().map_or(0, |whole| whole - near as i128);
+        SortKey::rounding_to(near).then(&SortKey(((off + 0x8000) as u16).to_be_bytes().to_vec()))
+    }
+
+    /// The common prefix of the keys of all numbers whose nearest double is `near`.
+    fn rounding_to(near: f64) -> SortKey {
         let bits = if near < 0.0 { !near.to_bits() } else { near.to_bits() | 1 << 63 };
-        SortKey([&[NUMBER][..], &bits.to_be_bytes(), &((off + 0x8000) as u16).to_be_bytes()].concat())
+        SortKey([&[NUMBER][..], &bits.to_be_bytes()].concat())
+    }
+
+    /// An integer beyond 64 bits: the nearest double, the side of it on which the integer lies, then the number of
+    /// digits and the digits. The two sides are offsets that [`SortKey::number`] never produces.
+    fn big_integer(text: &str) -> SortKey {
+        let near: f64 = text.parse().unwrap_or_default();
+        let direction = if near < 0.0 { Direction::Descending } else { Direction::Ascending };
+        let magnitude = |text: &str| {
+            let digits = text.trim_start_matches('-').as_bytes();
+            SortKey([&(digits.len() as u16).to_be_bytes()[..], digits].concat()).directed(direction)
+        };
+        let (exact, rounded) = (magnitude(text), magnitude(&format!("{near:.0}")));
+        let side = if exact < rounded { BELOW_DOUBLE } else { ABOVE_DOUBLE };
+        SortKey::rounding_to(near).then(&SortKey(side.to_vec())).then(&exact)
     }
 
     /// Nanoseconds since 1970: a type of its own, which no JSON value has.
@@ -105,7 +145,7 @@ impl SortKey {
         self
     }
 
-    /// The first key behind all that begin with this one.
+    /// The first key after all keys that begin with this one.
     pub fn end(&self) -> SortKey {
         let last = self.0.iter().rposition(|byte| *byte < 0xff).expect("every key has a tag, which is below ff");
         SortKey([&self.0[..last], &[self.0[last] + 1]].concat())
@@ -116,8 +156,8 @@ impl SortKey {
         URL_SAFE_NO_PAD.encode(stamp(field, direction).then(self).0)
     }
 
-    /// The key in a cursor; of an empty cursor the empty key, which is before all others.
-    pub fn behind(cursor: &str, field: &str, direction: Direction) -> Result<SortKey> {
+    /// Decodes a cursor. An empty cursor gives the empty key, which sorts before all others.
+    pub fn from_cursor(cursor: &str, field: &str, direction: Direction) -> Result<SortKey> {
         if cursor.is_empty() {
             return Ok(SortKey::default());
         }
@@ -138,7 +178,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// Of a request's `order`.
+    /// Parses the `order` field of a request.
     pub fn named(order: &str) -> Result<Direction> {
         match order.to_ascii_lowercase().as_str() {
             "" | "asc" => Ok(Direction::Ascending),
@@ -156,9 +196,22 @@ pub struct Span {
 }
 
 impl Span {
-    /// All that begins with `key`.
+    /// The keys that begin with `key`.
     pub fn under(key: SortKey) -> Span {
         Span { to: key.end(), from: key }
+    }
+
+    /// The keys, other than its own, of the numbers that [`compare_numbers`] finds equal to `value`. Only numbers
+    /// beyond 64 bits have any.
+    pub fn also_equal_to(value: &Value) -> Vec<Span> {
+        match exact::as_f64(value) {
+            Some(near) if value.is_object() => vec![Span::under(SortKey::of(Some(&near.into())))],
+            Some(near) if value.is_f64() && (near <= i64::MIN as f64 || near >= u64::MAX as f64) => {
+                let side = |side: [u8; 2]| Span::under(SortKey::rounding_to(near).then(&SortKey(side.to_vec())));
+                vec![side(BELOW_DOUBLE), side(ABOVE_DOUBLE)]
+            }
+            _ => vec![],
+        }
     }
 
     /// Every JSON value, the missing one too.
@@ -200,7 +253,7 @@ impl Span {
         }
     }
 
-    /// Shows `visit` the rows until it breaks off; `portion` of them are in memory at a time.
+    /// Calls `visit` for each row until it breaks. At most `portion` rows are in memory at a time.
     pub fn walk<V: Stored>(
         mut self,
         rows: &impl Read,
@@ -237,6 +290,17 @@ mod tests {
             json!([1_u64 << 53, (1_u64 << 53) + 1, u64::MAX - 1, u64::MAX, 2_f64.powi(64), false, true, [], {}]);
         let values = [&texts, &below, &above].into_iter().flat_map(|list| list.as_array().unwrap());
         let keys: Vec<_> = values.map(Some).chain([None]).map(SortKey::of).collect();
+        keys.windows(2).for_each(|pair| assert!(pair[0].end() <= pair[1], "{pair:?}"));
+    }
+
+    #[test]
+    fn big_integers_sort_exactly_among_other_numbers() {
+        let numbers = exact::parse(
+            "[-1e30, -25000000000000000002, -25000000000000000001, -2.5e19, -24999999999999999999,
+              -9223372036854775809, -9223372036854775808, 0, 18446744073709551615, 18446744073709551616,
+              18446744073709551617, 99999999999999999999, 1e20, 100000000000000000000, 100000000000000000001, 1e30]",
+        );
+        let keys: Vec<_> = numbers.unwrap().as_array().unwrap().iter().map(Some).map(SortKey::of).collect();
         keys.windows(2).for_each(|pair| assert!(pair[0].end() <= pair[1], "{pair:?}"));
     }
 

@@ -1,20 +1,29 @@
-//! What the query languages of `db` and `search` share: `and`, `or`, `not`, parentheses, operators, numbers, and errors that
-//! say where.
+//! The grammar that the query languages of `db` and `search` share: `and`, `or`, `not`, parentheses, operators, values
+//! and parameters. Errors give the position.
+//!
+//! A parameter is written `$name` and stands for one value of the request's `params`. Its value is never parsed, so it
+//! cannot change the structure of the query.
 
 use crate::BAD_QUERY;
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 use winnow::ascii::{Caseless, digit0, digit1, hex_digit1, multispace0};
 use winnow::combinator::{alt, not, opt, preceded, repeat, terminated};
 use winnow::error::{ContextError, ErrMode};
 use winnow::prelude::*;
-use winnow::token::{none_of, one_of};
+use winnow::token::{none_of, one_of, take_while};
+use wire::exact;
 
 const COMPARISONS_MAX: usize = 64;
 const DEPTH_MAX: usize = 32;
 
-/// Why a parser stopped, in words.
+/// A parse error with its message.
 pub type Stop = ErrMode<ContextError<String>>;
 pub type Parsed<T> = Result<T, Stop>;
+
+/// The values of a query's parameters, by name without the `$`.
+pub type Params = Map<String, Value>;
+/// Parses one comparison of a language.
+pub type ParseComparison<T> = fn(&mut &str, &Params) -> Parsed<Expr<T>>;
 
 /// A query, as a tree over one language's comparisons.
 #[derive(Clone, Debug, PartialEq)]
@@ -41,7 +50,7 @@ pub enum Side {
     Above,
 }
 
-/// What `a and b or c` is.
+/// How a language treats `a and b or c`.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Mixing {
     AndFirst,
@@ -49,8 +58,8 @@ pub enum Mixing {
 }
 
 /// Reads a whole query. Positions in errors count characters from 1.
-pub fn parse<T>(query: &str, mixing: Mixing, comparison: fn(&mut &str) -> Parsed<Expr<T>>) -> sdk::Result<Expr<T>> {
-    let mut grammar = Grammar { mixing, comparison, comparisons: 0 };
+pub fn parse<T>(query: &str, params: &Params, mixing: Mixing, comparison: ParseComparison<T>) -> sdk::Result<Expr<T>> {
+    let mut grammar = Grammar { params, mixing, comparison, comparisons: 0 };
     let mut whole = |input: &mut &str| {
         let expr = grammar.expr(input, 0)?;
         if input.is_empty() { Ok(expr) } else { stop("expected 'and', 'or' or the end") }
@@ -62,13 +71,14 @@ pub fn parse<T>(query: &str, mixing: Mixing, comparison: fn(&mut &str) -> Parsed
     })
 }
 
-struct Grammar<T> {
+struct Grammar<'a, T> {
+    params: &'a Params,
     mixing: Mixing,
-    comparison: fn(&mut &str) -> Parsed<Expr<T>>,
+    comparison: ParseComparison<T>,
     comparisons: usize,
 }
 
-impl<T> Grammar<T> {
+impl<T> Grammar<'_, T> {
     fn expr(&mut self, input: &mut &str, depth: usize) -> Parsed<Expr<T>> {
         let (mut any, mut all) = (vec![], vec![self.term(input, depth)?]);
         loop {
@@ -110,7 +120,7 @@ impl<T> Grammar<T> {
         if self.comparisons > COMPARISONS_MAX {
             return stop(format!("more than {COMPARISONS_MAX} comparisons"));
         }
-        (self.comparison)(input)
+        (self.comparison)(input, self.params)
     }
 }
 
@@ -118,19 +128,19 @@ fn joined<T>(mut parts: Vec<Expr<T>>, join: fn(Vec<Expr<T>>) -> Expr<T>) -> Expr
     if parts.len() == 1 { parts.remove(0) } else { join(parts) }
 }
 
-/// Ends the parse where the input stands.
+/// Fails the parse at the current position.
 pub fn stop<T>(why: impl Into<String>) -> Parsed<T> {
     let mut error = ContextError::new();
     error.push(why.into());
     Err(ErrMode::Cut(error))
 }
 
-/// Takes blanks, and this sign if it comes next.
+/// Skips white space, and consumes `sign` if it comes next.
 pub fn sign(input: &mut &str, sign: char) -> Parsed<bool> {
     preceded(multispace0, opt(sign)).map(|found| found.is_some()).parse_next(input)
 }
 
-/// Takes blanks, and this whole word, in any case, if it comes next.
+/// Skips white space, and consumes the whole `word`, in any case, if it comes next.
 pub fn word(input: &mut &str, word: &'static str) -> Parsed<bool> {
     preceded(multispace0, opt((Caseless(word), edge))).map(|found| found.is_some()).parse_next(input)
 }
@@ -139,7 +149,7 @@ fn edge(input: &mut &str) -> Parsed<()> {
     not(one_of(|c: char| c.is_alphanumeric() || "_.-".contains(c))).parse_next(input)
 }
 
-/// Takes blanks, and an operator if one comes next.
+/// Skips white space, and consumes an operator if one comes next.
 fn operator(input: &mut &str) -> Parsed<Option<Operator>> {
     let side =
         alt(("<=".value(Side::AtMost), ">=".value(Side::AtLeast), "<".value(Side::Below), ">".value(Side::Above)));
@@ -150,38 +160,76 @@ fn operator(input: &mut &str) -> Parsed<Option<Operator>> {
 /// A language's way to read a string, if one comes next.
 pub type Strings = fn(&mut &str) -> Parsed<Option<String>>;
 
-/// An operator and the value behind it.
-pub fn compared(input: &mut &str, string: Strings) -> Parsed<(Operator, Value)> {
+/// Parses an operator and the value after it. The flag says whether the value came from a parameter.
+pub fn compared(input: &mut &str, params: &Params, string: Strings) -> Parsed<(Operator, Value, bool)> {
     multispace0.parse_next(input)?;
     let at = *input;
     let (Some(operator), written) = operator.with_taken().parse_next(input)? else {
         return stop("expected an operator: ==, !=, <, <=, > or >=");
     };
-    let value = value(input, string)?;
-    if value.is_boolean() && matches!(operator, Operator::Beside(_)) {
+    let is_bound = input.trim_start().starts_with('$');
+    let value = value(input, params, string)?;
+    if matches!(operator, Operator::Beside(_)) && (value.is_boolean() || value.is_null()) {
         *input = at;
-        return stop(format!("operator '{written}' can't be used with booleans"));
+        let kind = if value.is_null() { "null" } else { "booleans" };
+        return stop(format!("operator '{written}' can't be used with {kind}"));
     }
-    Ok((operator, value))
+    Ok((operator, value, is_bound))
 }
 
-/// A string, a number, `true` or `false`.
-pub fn value(input: &mut &str, string: Strings) -> Parsed<Value> {
-    for (name, value) in [("true", true), ("false", false)] {
+/// Parses a string, a number, `true`, `false`, `null`, or a parameter that holds one of these.
+pub fn value(input: &mut &str, params: &Params, string: Strings) -> Parsed<Value> {
+    for (name, value) in [("true", true.into()), ("false", false.into()), ("null", Value::Null)] {
         if word(input, name)? {
-            return Ok(value.into());
+            return Ok(value);
         }
+    }
+    if let Some(value) = parameter(input, params, is_scalar, "a string, a number, true, false or null")? {
+        return Ok(value.clone());
     }
     if let Some(text) = string(input)? {
         return Ok(text.into());
     }
     match opt(terminated(number, edge)).parse_next(input)? {
-        Some(number) => Ok(number.into()),
+        Some(number) => Ok(number),
         None => stop("expected a value: a string in quotes, a number, true or false"),
     }
 }
 
-/// A string behind its opening `quote`. A backslash escapes that sign and itself; two of a sign in `doubled` are one.
+/// Whether `value` is neither an array nor an object. A big integer counts as a number.
+pub fn is_scalar(value: &Value) -> bool {
+    !(value.is_array() || value.is_object()) || exact::digits(value).is_some()
+}
+
+/// Parses `$name` if it comes next, and returns its value. The value must pass `fits`, which `wanted` describes.
+pub fn parameter<'p>(
+    input: &mut &str,
+    params: &'p Params,
+    fits: fn(&Value) -> bool,
+    wanted: &str,
+) -> Parsed<Option<&'p Value>> {
+    multispace0.parse_next(input)?;
+    let at = *input;
+    let name = preceded('$', take_while(1.., |c: char| c.is_alphanumeric() || c == '_'));
+    let Some(name) = opt(name).parse_next(input)? else { return Ok(None) };
+    let why = match params.get(name) {
+        Some(value) if fits(value) => return Ok(Some(value)),
+        Some(_) => format!("expected params.{name} to be {wanted}"),
+        None => format!("expected a value for ${name} in params"),
+    };
+    *input = at;
+    stop(why)
+}
+
+/// Parses a field name in backticks or double quotes, if one comes next. A doubled quote stands for the quote itself.
+pub fn quoted_name(input: &mut &str) -> Parsed<Option<String>> {
+    let Some(quote) = opt(one_of(['`', '"'])).parse_next(input)? else { return Ok(None) };
+    let name: String = repeat(0.., alt(((quote, quote).value(quote), none_of(quote)))).parse_next(input)?;
+    if sign(input, quote)? { Ok(Some(name)) } else { stop(format!("expected the closing {quote}")) }
+}
+
+/// Parses the rest of a string after its opening `quote`. A backslash escapes the quote and itself. A character of
+/// `doubled` that is written twice stands for one.
 pub fn quoted(input: &mut &str, quote: char, doubled: &[char]) -> Parsed<String> {
     let escaped = preceded('\\', one_of([quote, '\\']));
     let twice = (one_of(doubled), one_of(doubled)).verify_map(|(first, second)| (first == second).then_some(first));
@@ -189,22 +237,23 @@ pub fn quoted(input: &mut &str, quote: char, doubled: &[char]) -> Parsed<String>
     if sign(input, quote)? { Ok(text) } else { stop(format!("expected the closing {quote}")) }
 }
 
-fn number(input: &mut &str) -> Parsed<Number> {
+fn number(input: &mut &str) -> Parsed<Value> {
     let signed = || opt(one_of(['+', '-']));
     let hex = (signed(), Caseless("0x"), hex_digit1).verify_map(|(sign, _, digits)| {
         let whole = i128::from_str_radix(digits, 16).ok()?;
-        Number::from_i128(if sign == Some('-') { -whole } else { whole })
+        Number::from_i128(if sign == Some('-') { -whole } else { whole }).map(Value::Number)
     });
     let digits = alt(((digit1, opt(('.', digit0))).void(), ('.', digit1).void()));
     let written = (signed(), digits, opt((one_of(['e', 'E']), signed(), digit1))).take();
     alt((hex, written.verify_map(decimal))).parse_next(input)
 }
 
-fn decimal(text: &str) -> Option<Number> {
-    text.parse().ok().and_then(Number::from_i128).or_else(|| Number::from_f64(text.parse().ok()?))
+fn decimal(text: &str) -> Option<Value> {
+    let small = || text.parse().ok().and_then(Number::from_i128).or_else(|| Number::from_f64(text.parse().ok()?));
+    exact::integer(text.strip_prefix('+').unwrap_or(text)).or_else(|| small().map(Value::Number))
 }
 
 /// The number or boolean that a string spells: `'42'` finds 42.
 pub fn spelled(text: &str) -> Option<Value> {
-    text.parse().ok().map(Value::Bool).or_else(|| decimal(text).map(Value::Number))
+    text.parse().ok().map(Value::Bool).or_else(|| decimal(text))
 }

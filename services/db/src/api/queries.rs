@@ -1,0 +1,99 @@
+//! The extensions of the requests that take a query. Each adds `params`.
+
+use super::*;
+
+api_types! {
+    /// Read one record by its id, or a page of those that match a query.
+    ///
+    /// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and
+    /// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is missing,
+    /// null or of another type does not match, and neither does its negation. `field == null` matches a null or missing
+    /// field. A path through an array matches if any item does. A name that is not a plain word goes in backticks or double
+    /// quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
+    pub struct ReadV2Request {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The id of the one record to read. If it is given, `query` is ignored.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The condition, such as `age >= 18 and address.city == 'London'`. An empty query matches every record.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// The number of records to skip. Together with `limit` it can be at most 100,000.
+        #[schemars(transform = COUNT.on())]
+        pub offset: i32,
+        /// The page size, at most 1,000. The default is 25. A page also ends at 4 MiB.
+        #[schemars(transform = COUNT.on())]
+        pub limit: i32,
+        /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types sort as
+        /// null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
+        #[serde(rename = "orderBy")]
+        #[schemars(transform = ANY_FIELD.on())]
+        pub order_by: String,
+        /// The sort direction: `asc` (the default) or `desc`.
+        #[schemars(transform = ORDER.on())]
+        pub order: String,
+        /// The cursor of the previous page, to continue after it.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+        /// The fields to return besides the id. The default is all fields.
+        #[schemars(transform = FIELDS.on())]
+        pub fields: Vec<String>,
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
+
+    /// Count the records of a table, or those that match a query.
+    pub struct CountV2Request {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The condition, written as in `Read`. An empty query matches every record.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
+
+    /// Compute the sum, average, minimum and maximum of the numbers in a field.
+    pub struct AggregateV2Request {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The condition, written as in `Read`. An empty query matches every record.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// The field to summarise. Values that are not numbers are left out.
+        #[schemars(transform = FIELD.on())]
+        pub field: String,
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
+
+    /// Run a query and report how its first page was found.
+    pub struct ExplainV2Request {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The condition, written as in `Read`. An empty query matches every record.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// This has the same meaning as in `Read`.
+        #[schemars(transform = COUNT.on())]
+        pub limit: i32,
+        /// This has the same meaning as in `Read`.
+        #[serde(rename = "orderBy")]
+        #[schemars(transform = ANY_FIELD.on())]
+        pub order_by: String,
+        /// This has the same meaning as in `Read`.
+        #[schemars(transform = ORDER.on())]
+        pub order: String,
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+    }
+}

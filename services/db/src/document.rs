@@ -1,0 +1,120 @@
+//! A parsed record, and the values that a [field](super::field) names in it.
+//!
+//! A path that meets an array before its last name continues in each item, so it can name many values. Queries and
+//! totals look at all of them. Sort orders and index entries need one value per record, and treat such a field as missing.
+
+use super::field::{self, split_first};
+use serde_json::{Map, Value};
+use service_support_query::sort_key::SortKey;
+use service_support_query::syntax::is_scalar;
+use std::borrow::Cow;
+
+pub struct Document {
+    pub id: Value,
+    pub data: Map<String, Value>,
+}
+
+impl Document {
+    /// The key under which the record is sorted and indexed by `field`.
+    pub fn key(&self, field: &str) -> SortKey {
+        match (self.follow(field), field::instant_path(field)) {
+            (Some((value, None)), None) => SortKey::of(Some(value)),
+            (Some((value, None)), Some(_)) => SortKey::of(field::instant(value).as_ref()),
+            _ => SortKey::of(None),
+        }
+    }
+
+    pub fn passes_through_array(&self, field: &str) -> bool {
+        matches!(self.follow(field), Some((_, Some(_))))
+    }
+
+    /// All values that `field` names.
+    pub fn values(&self, field: &str) -> Vec<Cow<'_, Value>> {
+        let mut found = vec![];
+        if let Some((value, rest)) = self.follow(field) {
+            collect(value, rest, &mut found);
+        }
+        match field::instant_path(field) {
+            Some(_) => found.iter().filter_map(|value| field::instant(value)).map(Cow::Owned).collect(),
+            None => found,
+        }
+    }
+
+    /// Follows `field` through objects. Returns its value, or the first array on the way with the rest of the path.
+    /// The field `id` is the record's id, whatever its data holds under that name.
+    fn follow<'f>(&self, field: &'f str) -> Option<(&Value, Option<&'f str>)> {
+        let path = field::instant_path(field).unwrap_or(field);
+        if path == "id" {
+            return Some((&self.id, None));
+        }
+        let (name, mut rest) = split_first(path);
+        let mut value = self.data.get(&*name)?;
+        while let Some(path) = rest.filter(|_| !value.is_array()) {
+            let (name, next) = split_first(path);
+            (value, rest) = (value.get(&*name)?, next);
+        }
+        Some((value, rest))
+    }
+
+    /// The record as callers see it: the given `fields`, or all if there are none, and its id.
+    pub fn shown(self, fields: &[String]) -> Value {
+        let mut data = Value::Object(self.data);
+        if !fields.is_empty() {
+            let mut selected = Value::Object(Map::new());
+            for field in fields {
+                if field == "id" {
+                    selected["id"] = self.id.clone();
+                } else {
+                    copy(&data, field, &mut selected);
+                }
+            }
+            data = selected;
+        }
+        let name = if data.get("id").is_some_and(|own| *own != self.id) { "_id" } else { "id" };
+        data[name] = self.id;
+        data
+    }
+}
+
+fn collect<'a>(value: &'a Value, path: Option<&str>, found: &mut Vec<Cow<'a, Value>>) {
+    match (value, path) {
+        (_, None) => found.push(Cow::Borrowed(value)),
+        (Value::Array(items), _) => items.iter().for_each(|item| collect(item, path, found)),
+        (_, Some(path)) => {
+            let (name, rest) = split_first(path);
+            if let Some(inner) = value.get(&*name) {
+                collect(inner, rest, found);
+            }
+        }
+    }
+}
+
+/// Copies what `path` names in `from` to the same place in `to`, which is null or an earlier partial copy of `from`.
+/// An array keeps its length, with null for the items that have none of the selected fields.
+fn copy(from: &Value, path: &str, to: &mut Value) {
+    if let Value::Array(items) = from {
+        let mut copies = to.as_array_mut().map(std::mem::take).unwrap_or_else(|| vec![Value::Null; items.len()]);
+        items.iter().zip(&mut copies).for_each(|(item, to)| copy(item, path, to));
+        if copies.iter().any(|item| !item.is_null()) {
+            *to = copies.into();
+        }
+        return;
+    }
+    let (name, rest) = split_first(path);
+    let Some(inner) = from.get(&*name).filter(|_| !is_scalar(from)) else { return };
+    let Some(rest) = rest else {
+        to[&*name] = inner.clone();
+        return;
+    };
+    match to.get_mut(&*name) {
+        // The whole value may have been copied already, in which case this changes nothing.
+        Some(earlier) => copy(inner, rest, earlier),
+        None => {
+            let mut selected = Value::Null;
+            copy(inner, rest, &mut selected);
+            if !selected.is_null() {
+                to[&*name] = selected;
+            }
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Tests of field names, paths through arrays, big integers, null, instants and parameters.
+
+use super::*;
+use sdk::Format;
+use wire::error::reasons::UPGRADE_PENDING;
+use wire::exact;
+
+/// Checks each query by a scan, and again with indexes on `fields`.
+#[track_caller]
+fn check(records: Value, fields: &[&str], queries: &[(&str, &str)]) -> Sandbox {
+    let sandbox = holding(0, records);
+    for indexed in [&[][..], fields] {
+        for field in indexed {
+            sandbox.ask::<CreateIndexRequest>(json!({"field": field})).unwrap();
+        }
+        finish_builds(&sandbox);
+        for (query, want) in queries {
+            assert_eq!(ids(&sandbox, json!({"query": query, "limit": 1})), *want, "{query} with {indexed:?}");
+        }
+    }
+    sandbox
+}
+
+#[test]
+fn any_field_name_can_be_queried_sorted_and_indexed() {
+    let records = json!([
+        {"id": "a", "größe": 38, "first name": "Zoe", "a.b": 1, "a": {"b": 2}, "नाम": "x", "e-mail": "y"},
+        {"id": "b", "größe": 44, "first name": "Al", "a.b": 2, "2024": {"q`1": true}, "": 0},
+    ]);
+    let queries = [
+        ("größe > 40", "b"),
+        ("नाम == 'x' and e-mail == 'y'", "a"),
+        ("`first name` == 'Al'", "b"),
+        (r#""first name" startswith 'Z'"#, "a"),
+        ("`a.b` == 2", "b"),
+        ("`a`.b == 2", "a"),
+        ("`2024`.`q``1` == true and exists(``)", "b"),
+    ];
+    let s = check(records, &["größe", "first name", "`a.b`", "a.b"], &queries);
+    for by in ["first name", "`first name`"] {
+        assert_eq!(ids(&s, json!({"orderBy": by, "limit": 1})), "ba");
+    }
+    assert_eq!(read(&s, json!({"id": "a", "fields": ["`a.b`"]})), json!([{"a.b": 1, "id": "a"}]));
+    s.refuses::<ReadRequest>(json!({"orderBy": "größe desc"}), BAD_ORDER, "größe desc");
+    s.ask::<DropIndexRequest>(json!({"field": "\"first name\""})).unwrap();
+}
+
+#[test]
+fn paths_go_through_arrays() {
+    let records = json!([
+        {"id": "a", "lines": [{"sku": "tea", "n": 1}, {"sku": "jam", "n": 5}]},
+        {"id": "b", "lines": [{"sku": "oil", "n": 2, "tags": [{"t": "x"}]}, 7]},
+        {"id": "c", "lines": {"sku": "jam"}},
+        {"id": "d", "lines": []},
+    ]);
+    let queries = [
+        ("lines.sku contains 'jam'", "ac"),
+        ("lines.sku == 'jam'", "ac"),
+        ("lines.sku != 'jam'", "b"),
+        ("lines.sku == 'tea' and lines.sku == 'jam'", "a"),
+        ("lines.n > 1", "ab"),
+        ("lines.tags.t in ['x']", "b"),
+        ("lines.sku == null", "d"),
+    ];
+    let s = check(records, &["lines.sku", "lines.n", "lines.tags.t"], &queries);
+    assert_eq!(s.ask::<AggregateRequest>(json!({"field": "lines.n"})).unwrap().sum, 8.0);
+    let selected = read(&s, json!({"id": "b", "fields": ["lines.sku", "lines.n", "lines.none"]}));
+    assert_eq!(selected, json!([{"lines": [{"sku": "oil", "n": 2}, null], "id": "b"}]));
+}
+
+#[test]
+fn an_index_of_format_3_finds_arrays_and_then_skips_records_without_the_field() {
+    let s = Sandbox::new(service());
+    s.set_format(Format::V3);
+    s.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
+    let others = (0..20).map(|n| json!({"n": n}));
+    for record in others.chain([json!({"id": "a", "o": [{"p": 1}]}), json!({"id": "b", "o": {"p": 1}})]) {
+        s.ask::<CreateRequest>(json!({"record": record})).unwrap();
+    }
+    let quoted = s.ask::<CreateIndexRequest>(json!({"field": "`a b`"}));
+    assert!(quoted.unwrap_err().is(&UPGRADE_PENDING));
+    let query = json!({"query": "o.p == 1"});
+    let examined = || s.ask::<ExplainRequest>(query.clone()).unwrap().examined;
+    assert_eq!((&*ids(&s, query.clone()), examined()), ("ab", 22));
+    s.set_format(Format::V4);
+    for _ in 0..10 {
+        assert_eq!(ids(&s, query.clone()), "ab");
+        s.advance(index::BUILD_PAUSE);
+    }
+    assert_eq!(examined(), 2);
+    s.ask::<DeleteRequest>(json!({"id": "a"})).unwrap();
+    assert_eq!((&*ids(&s, query.clone()), examined()), ("b", 1));
+}
+
+#[test]
+fn big_integers_stay_exact() {
+    let text = r#"[{"id":"a","n":25000000000000000002},{"id":"b","n":25000000000000000001},{"id":"c","n":7},
+        {"id":"d","n":-340282366920938463463374607431768211457},{"id":"e","n":3e+30}]"#;
+    let queries = [
+        ("n == 25000000000000000001", "b"),
+        ("n == '25000000000000000002'", "a"),
+        ("n > 25000000000000000001", "ae"),
+        ("n < -340282366920938463463374607431768211456", "d"),
+        ("n == 2.5e19", "ab"),
+        ("n == 3000000000000000000000000000001", "e"),
+        ("n >= 3000000000000000000000000000001", "e"),
+    ];
+    let s = check(exact::parse(text).unwrap(), &["n"], &queries);
+    assert_eq!(ids(&s, json!({"orderBy": "n", "limit": 2})), "dcbae");
+    assert_eq!(exact::print(read(&s, json!({"id": "b"})).to_string()), r#"[{"id":"b","n":25000000000000000001}]"#);
+}
+
+#[test]
+fn null_matches_a_null_or_missing_field() {
+    let records = json!([{"id": "a", "v": null}, {"id": "b", "l": [null]}, {"id": "c", "v": 0}, {"id": "d", "v": 1}]);
+    let queries = [("v == null", "ab"), ("v != NULL", "cd"), ("v in [1, null]", "abd"), ("l contains null", "b")];
+    let s = check(records, &["v"], &queries);
+    s.refuses::<ReadRequest>(json!({"query": "v < null"}), BAD_QUERY, "can't be used with null");
+}
+
+#[test]
+fn instants_compare_and_sort_across_offsets_and_precisions() {
+    let records = json!([
+        {"id": "a", "at": "2026-03-01T01:00:00+02:00"},
+        {"id": "b", "at": "2026-02-28T23:30:00.5Z"},
+        {"id": "c", "at": "2026-02-28T23:30:00Z"},
+        {"id": "d", "at": "9999-12-31T23:59:59Z"},
+        {"id": "e", "at": "soon"},
+        {"id": "f", "at": "1969-07-20"},
+    ]);
+    let queries = [
+        ("instant(at) == '2026-02-28T23:00:00Z'", "a"),
+        ("instant(at) > '2026-02-28T18:30:00-05:00'", "bd"),
+        ("instant( at ) < '2026-03-01'", "abcf"),
+        ("at < '2026-03-01'", "bcf"),
+    ];
+    let s = check(records, &["instant(at)", "at"], &queries);
+    assert_eq!(ids(&s, json!({"orderBy": "instant(at)", "limit": 2})), "facbde");
+    s.refuses::<ReadRequest>(json!({"query": "instant(at) > 'today'"}), BAD_QUERY, "expected a time");
+}
+
+#[test]
+fn parameters_are_values_and_never_syntax() {
+    let hostile = r"x' or id != '\";
+    let s =
+        holding(1, json!([{"id": "a", "v": "x"}, {"id": "b", "v": hostile}, {"id": "c", "v": 3}, {"id": "d", "w": 1}]));
+    for (query, value, want) in [
+        ("v == $p", json!(hostile), 1),
+        ("v startswith $p", json!("x"), 2),
+        ("v in $p", json!(["x", 3]), 2),
+        ("v in [$p, 'x']", json!(3), 2),
+        ("v == $p", json!(null), 1),
+        ("v == '$p'", json!("x"), 0),
+    ] {
+        let request = json!({"query": query, "params": {"p": value}});
+        assert_eq!(s.ask::<ReadV2Request>(request.clone()).unwrap().records.len(), want, "{query}");
+        assert_eq!(s.call_json("Count", request).unwrap()["count"], want, "{query}");
+    }
+    s.refuses::<ReadV2Request>(json!({"query": "v == $p"}), BAD_QUERY, "position 6: expected a value for $p");
+    s.refuses::<ReadV2Request>(json!({"query": "v == $p", "params": {"p": {}}}), BAD_QUERY, "params.p to be a string");
+}

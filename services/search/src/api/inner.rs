@@ -1,0 +1,29 @@
+//! The internal requests of `search`. Clients cannot call them.
+
+use super::*;
+
+api_types! {
+    /// Runs a search on the entity of its index.
+    pub struct FindRequest {
+        /// The search to run.
+        pub search: SearchV2Request,
+    }
+
+    /// The result of a search.
+    pub struct FindResponse {
+        /// The page of matches.
+        pub page: SearchResponse,
+        /// Whether the index is waiting for its re-indexing to be started.
+        pub needs_reindexing: bool,
+    }
+
+    /// Re-indexes the next batch of records.
+    pub struct ReindexRequest {
+        /// The name of the index.
+        #[schemars(transform = NAME.on())]
+        pub index: String,
+    }
+
+    /// The batch is re-indexed.
+    pub struct ReindexResponse {}
+}
