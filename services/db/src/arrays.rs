@@ -3,7 +3,8 @@
 //! An index has one value per record, and files such a record under "missing". A query that uses the index must still
 //! test the record, because any item of the array may match. In format 4 the index therefore lists these records
 //! separately. An index that was made earlier gets its list from a background scan, which the first write to the part,
-//! or the first query that needs it, starts. Until the list is complete, queries test every record filed under "missing".
+//! or the first query that needs it, starts. Until the list is complete, queries test every record filed under
+//! "missing".
 
 use super::api::inner::BuildRequest;
 use super::document::Document;

@@ -1,7 +1,8 @@
 //! A parsed record, and the values that a [field](super::field) names in it.
 //!
 //! A path that meets an array before its last name continues in each item, so it can name many values. Queries and
-//! totals look at all of them. Sort orders and index entries need one value per record, and treat such a field as missing.
+//! totals look at all of them. Sort orders and index entries need one value per record, and treat such a field as
+//! missing.
 
 use super::field::{self, split_first};
 use serde_json::{Map, Value};

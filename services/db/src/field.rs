@@ -18,7 +18,8 @@ use winnow::combinator::opt;
 use winnow::prelude::*;
 use winnow::token::{one_of, take_while};
 
-/// Added to nanoseconds since 1970, it makes every instant of the years 0 to 9999 a positive number of 21 digits or fewer.
+/// Added to nanoseconds since 1970, it makes every instant of the years 0 to 9999 a positive number of 21 digits or
+/// fewer.
 const INSTANT_BIAS_NS: i128 = 10_i128.pow(20);
 
 /// Returns the canonical text of a field that is given on its own, as in `orderBy`.

@@ -1,16 +1,16 @@
 //! Tables of JSON records, with a query language and indexes.
 //!
 //! The `directory` maps a name to its table. A table consists of parts, each of which is an entity. The first part, the
-//! `head`, decides every write (`commit`) and holds the first million records; later records go to 16 more parts (`part`).
-//! A query is planned (`plan`) and run (`step`) in each part, and the results are merged (`merge`).
+//! `head`, decides every write (`commit`) and holds the first million records; later records go to 16 more parts
+//! (`part`). A query is planned (`plan`) and run (`step`) in each part, and the results are merged (`merge`).
 //!
-//! A read sees every write that was acknowledged before it began. Up to 10,000 rows or 4 MiB of one part are read from one
-//! snapshot; a record's bytes count once for each `contains` and each path through an array in the query. A longer read, or
-//! one with an `offset`, may see some of the writes made while it runs. It may then miss a record, or count it twice, if
-//! those writes move the record within the index that the read follows.
+//! A read sees every write that was acknowledged before it began. Up to 10,000 rows or 4 MiB of one part are read from
+//! one snapshot; a record's bytes count once for each `contains` and each path through an array in the query. A longer
+//! read, or one with an `offset`, may see some of the writes made while it runs. It may then miss a record, or count it
+//! twice, if those writes move the record within the index that the read follows.
 //!
-//! Not supported: indexes of several fields or of the items of an array, a unique index on a table that has several parts,
-//! and records in `Watch`.
+//! Not supported: indexes of several fields or of the items of an array, a unique index on a table that has several
+//! parts, and records in `Watch`.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "512"]

@@ -1,8 +1,8 @@
 //! The query language of `db`: its parser, and the evaluation of a query against one record.
 //!
-//! Evaluation uses SQL's three truth values. A comparison with a field that is missing, null or of another type is unknown.
-//! `field == null` is the exception: it means `not exists(field)`. If a field names several values, because its path passes
-//! through an array, a comparison holds if it holds for any of them.
+//! Evaluation uses SQL's three truth values. A comparison with a field that is missing, null or of another type is
+//! unknown. `field == null` is the exception: it means `not exists(field)`. If a field names several values, because
+//! its path passes through an array, a comparison holds if it holds for any of them.
 
 use super::document::Document;
 use super::field;

@@ -1,8 +1,8 @@
 //! The handlers that write. Each validates its request, looks the table up in the directory, and sends a command to the
 //! table's head.
 //!
-//! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before (P12),
-//! even if the table has been renamed, or dropped and created again, in the meantime.
+//! All their calls are commands, whose replies are stored. A retried handler therefore makes the same calls as before
+//! (P12), even if the table has been renamed, or dropped and created again, in the meantime.
 
 use super::api::{inner::*, *};
 use super::calls::{check_supported, if_there, need_format_4};

@@ -112,7 +112,8 @@ impl Analyzer {
         all
     }
 
-    /// Returns the folded stem of a token of `text`, if there is a language. Stemmers need the accents, so folding is last.
+    /// Returns the folded stem of a token of `text`, if there is a language. Stemmers need the accents, so folding is
+    /// last.
     pub fn stem(self, text: &str, token: &Token) -> Option<String> {
         let Analyzer::Standard(Some(algorithm)) = self else { return None };
         if token.is_unspaced || token.range.len() > WORD_BYTES_MAX {
@@ -123,5 +124,27 @@ impl Analyzer {
             word = word.replace('I', "ı").replace('İ', "i");
         }
         Some(fold(&Stemmer::create(algorithm).stem(&word.to_lowercase()))).filter(|stem| !stem.is_empty())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use proptest::prelude::*;
+
+    /// Latin, Cyrillic, Arabic and Tamil words, punctuation, and any other character.
+    const TEXT: &str = r"([a-zà-ÿİı]{1,9}|[а-я]{1,9}|[\u0621-\u064a]{1,9}|[\u0b85-\u0bcd]{1,9}|[ '_.,1猫]|.){0,9}";
+
+    proptest! {
+        #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
+
+        #[test]
+        fn any_text_gives_tokens_in_order_in_every_language(text in TEXT) {
+            for (language, ..) in LANGUAGES {
+                let tokens = Analyzer::standard(language).analyze(&text);
+                prop_assert!(tokens.iter().all(|token| !token.word.1.is_empty() && !token.word.1.contains('\0')));
+                prop_assert!(tokens.is_sorted_by(|a, b| a.range.end <= b.range.start && a.position < b.position));
+            }
+        }
     }
 }

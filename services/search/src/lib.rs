@@ -1,9 +1,9 @@
 //! Full-text search over JSON records in named indexes.
 //!
-//! The inverted index consists of ordinary rows, which are written in the same commit as their record. A search therefore
-//! sees every write that was acknowledged before it, on any replica. `words` and `analyzer` turn text into `terms`; `query`
-//! compiles a query to tests on terms, `matcher` runs them, and `page` builds the response. `reindex` brings existing
-//! records up to a new analyzer in the background.
+//! The inverted index consists of ordinary rows, which are written in the same commit as their record. A search
+//! therefore sees every write that was acknowledged before it, on any replica. `words` and `analyzer` turn text into
+//! `terms`; `query` compiles a query to tests on terms, `matcher` runs them, and `page` builds the response. `reindex`
+//! brings existing records up to a new analyzer in the background.
 //!
 //! Not supported: indexes of more than 100,000 records or 256 MiB, and synonyms.
 

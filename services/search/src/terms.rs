@@ -1,7 +1,7 @@
 //! Terms: the keys by which a record is found.
 //!
-//! A term consists of a field, a kind, and a word or a whole value. The index has one row, called a posting, for each term
-//! of each record.
+//! A term consists of a field, a kind, and a word or a whole value. The index has one row, called a posting, for each
+//! term of each record.
 
 use super::analyzer::{Analyzer, Kind};
 use super::api::BAD_DATA;

@@ -6,10 +6,10 @@ api_types! {
     /// Read one record by its id, or a page of those that match a query.
     ///
     /// A query compares fields with `==`, `!=`, `<`, `<=`, `>`, `>=`, `in [1, 2]`, `contains`, `startswith` and
-    /// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is missing,
-    /// null or of another type does not match, and neither does its negation. `field == null` matches a null or missing
-    /// field. A path through an array matches if any item does. A name that is not a plain word goes in backticks or double
-    /// quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
+    /// `exists(field)`, joined by `not`, `and`, `or` and parentheses. As in SQL, a comparison with a field that is
+    /// missing, null or of another type does not match, and neither does its negation. `field == null` matches a null
+    /// or missing field. A path through an array matches if any item does. A name that is not a plain word goes in
+    /// backticks or double quotes, as in `"first name"`. `instant(field)` compares RFC 3339 strings as points in time.
     pub struct ReadV2Request {
         /// The name of the table. The default is `default`.
         #[schemars(transform = TABLE.on())]
@@ -26,8 +26,9 @@ api_types! {
         /// The page size, at most 1,000. The default is 25. A page also ends at 4 MiB.
         #[schemars(transform = COUNT.on())]
         pub limit: i32,
-        /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types sort as
-        /// null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
+        /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types
+        /// sort as null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are
+        /// sorted by id.
         #[serde(rename = "orderBy")]
         #[schemars(transform = ANY_FIELD.on())]
         pub order_by: String,
@@ -40,7 +41,8 @@ api_types! {
         /// The fields to return besides the id. The default is all fields.
         #[schemars(transform = FIELDS.on())]
         pub fields: Vec<String>,
-        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }
@@ -53,7 +55,8 @@ api_types! {
         /// The condition, written as in `Read`. An empty query matches every record.
         #[schemars(transform = QUERY.on())]
         pub query: String,
-        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }
@@ -69,7 +72,8 @@ api_types! {
         /// The field to summarise. Values that are not numbers are left out.
         #[schemars(transform = FIELD.on())]
         pub field: String,
-        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }
@@ -92,7 +96,8 @@ api_types! {
         /// This has the same meaning as in `Read`.
         #[schemars(transform = ORDER.on())]
         pub order: String,
-        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a query.
+        /// The values of the `$name` parameters in `query`. Pass user input here, because it is never parsed as a
+        /// query.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }

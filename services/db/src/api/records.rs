@@ -156,8 +156,8 @@ pub struct ReadRequest {
     /// The page size, at most 1,000. The default is 25. A page also ends at 4 MiB.
     #[schemars(transform = COUNT.on())]
     pub limit: i32,
-    /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types sort as
-    /// null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
+    /// The field to sort by, or `instant(field)` for RFC 3339 times. The default is the order of creation. Types sort
+    /// as null, strings (by their first 512 bytes), numbers, booleans, arrays, objects, missing. Ties are sorted by id.
     #[serde(rename = "orderBy")]
     #[schemars(transform = ANY_FIELD.on())]
     pub order_by: String,

@@ -112,6 +112,7 @@ proptest! {
 
     #[test]
     fn any_text_is_a_query_or_is_told_where_not(text in r#"(a|é|not|or|in|exists|==|<|1|e|0x|[-. ,'"`\\()\[\]]){0,12}"#) {
-        prop_assert!(query::parse("", &text, &Default::default()).err().is_none_or(|error| error.detail.contains(": expected ")));
+        let parsed = query::parse("", &text, &Default::default());
+        prop_assert!(parsed.err().is_none_or(|error| error.detail.contains(": expected ")));
     }
 }

@@ -5,10 +5,10 @@ use super::*;
 api_types! {
     /// Find records by their words and values, best first.
     ///
-    /// In a query, `name == 'john doe'` finds either word, `'"john doe"'` finds both in this order, `'jo*'` finds words of
-    /// this pattern, `'jonn~'` finds similar words with the same first letter, and `'*'` finds any value. Case and accents
-    /// are ignored. `!=` finds all other records, and `== null` those without a value. `<`, `<=`, `>` and `>=` compare
-    /// numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
+    /// In a query, `name == 'john doe'` finds either word, `'"john doe"'` finds both in this order, `'jo*'` finds words
+    /// of this pattern, `'jonn~'` finds similar words with the same first letter, and `'*'` finds any value. Case and
+    /// accents are ignored. `!=` finds all other records, and `== null` those without a value. `<`, `<=`, `>` and `>=`
+    /// compare numbers, dates, or the first 512 bytes of strings. `NOT`, `AND`, `OR` and parentheses join comparisons.
     pub struct SearchV2Request {
         /// The name of the index.
         #[schemars(transform = NAME.on())]
@@ -19,10 +19,12 @@ api_types! {
         /// The page size. The default is 10. A page also ends at 4 MiB.
         #[schemars(transform = HITS.on())]
         pub limit: i32,
-        /// The cursor of the previous page. Writes change scores, so without `sort` they can move records between pages.
+        /// The cursor of the previous page. Writes change scores, so without `sort` they can move records between
+        /// pages.
         #[schemars(transform = CURSOR.on())]
         pub cursor: String,
-        /// The field to sort by; records without it come last. The default is the best match first. Ties are sorted by id.
+        /// The field to sort by; records without it come last. The default is the best match first. Ties are sorted by
+        /// id.
         #[schemars(transform = ANY_FIELD.on())]
         pub sort: String,
         /// The direction of `sort`: `asc` (the default) or `desc`.
@@ -34,14 +36,16 @@ api_types! {
         /// The fields for which to return excerpts that mark the words found.
         #[schemars(transform = FIELDS.on())]
         pub highlight: Vec<String>,
-        /// What a person typed into a search box. Every word, and every phrase in double quotes, must occur in the record.
-        /// No other character has a special meaning. Give `text`, `query` or both; with both, a record must match both.
+        /// What a person typed into a search box. Every word, and every phrase in double quotes, must occur in the
+        /// record. No other character has a special meaning. Give `text`, `query` or both; with both, a record must
+        /// match both.
         #[schemars(transform = TEXT.on())]
         pub text: String,
         /// The fields in which `text` is searched. The default is all fields.
         #[schemars(transform = TEXT_FIELDS.on())]
         pub fields: Vec<String>,
-        /// The values of the `$name` parameters in `query`. In such a string, `*`, `~` and quotes have no special meaning.
+        /// The values of the `$name` parameters in `query`. In such a string, `*`, `~` and quotes have no special
+        /// meaning.
         #[schemars(transform = PARAMS.on())]
         pub params: JsonObject,
     }
@@ -54,9 +58,9 @@ api_types! {
         /// The fields that accept values of one type only. All other fields accept any type.
         #[schemars(transform = DECLARED.on())]
         pub fields: Vec<Field>,
-        /// The language by which words are stemmed, so that `running` finds `runs`: `arabic`, `danish`, `dutch`, `english`,
-        /// `finnish`, `french`, `german`, `hungarian`, `italian`, `norwegian`, `portuguese`, `romanian`, `russian`,
-        /// `spanish`, `swedish`, `tamil` or `turkish`, or a code such as `en`. The default is `none`.
+        /// The language by which words are stemmed, so that `running` finds `runs`: `arabic`, `danish`, `dutch`,
+        /// `english`, `finnish`, `french`, `german`, `hungarian`, `italian`, `norwegian`, `portuguese`, `romanian`,
+        /// `russian`, `spanish`, `swedish`, `tamil` or `turkish`, or a code such as `en`. The default is `none`.
         #[schemars(transform = WORD.on())]
         pub language: String,
     }
@@ -66,9 +70,9 @@ api_types! {
         /// The name of the index.
         #[schemars(transform = NAME.on())]
         pub index: String,
-        /// The language by which words are stemmed, so that `running` finds `runs`: `arabic`, `danish`, `dutch`, `english`,
-        /// `finnish`, `french`, `german`, `hungarian`, `italian`, `norwegian`, `portuguese`, `romanian`, `russian`,
-        /// `spanish`, `swedish`, `tamil` or `turkish`, or a code such as `en`. The default is `none`.
+        /// The language by which words are stemmed, so that `running` finds `runs`: `arabic`, `danish`, `dutch`,
+        /// `english`, `finnish`, `french`, `german`, `hungarian`, `italian`, `norwegian`, `portuguese`, `romanian`,
+        /// `russian`, `spanish`, `swedish`, `tamil` or `turkish`, or a code such as `en`. The default is `none`.
         #[schemars(transform = WORD.on())]
         pub language: String,
     }

@@ -1,8 +1,9 @@
-//! Sort keys: JSON values encoded as bytes that sort as the values do. The indexes of `db` and `search` consist of them.
+//! Sort keys: JSON values encoded as bytes that sort as the values do. The indexes of `db` and `search` consist of
+//! them.
 //!
-//! The order is null, strings, numbers, false, true, arrays, objects, and last a missing value. No value's key is a prefix
-//! of another's, so keys can be concatenated. A span is a range of keys. Rows are stored under these bytes, so the encoding
-//! never changes.
+//! The order is null, strings, numbers, false, true, arrays, objects, and last a missing value. No value's key is a
+//! prefix of another's, so keys can be concatenated. A span is a range of keys. Rows are stored under these bytes, so
+//! the encoding never changes.
 
 use crate::syntax::Side;
 use crate::{BAD_CURSOR, BAD_ORDER};
@@ -79,7 +80,8 @@ impl SortKey {
         SortKey::closed(STRING, text)
     }
 
-    /// The nearest double, then how far a whole number lies from it: exact for all of i64, u64 and f64 among each other.
+    /// The nearest double, then how far a whole number lies from it: exact for all of i64, u64 and f64 among each
+    /// other.
     pub fn number(number: &Number) -> SortKey {
         // Adding zero turns -0 into 0.
         let near = number.as_f64().unwrap_or_default() + 0.0;
@@ -224,7 +226,8 @@ impl Span {
         Span::under(SortKey::open(STRING, text))
     }
 
-    /// The values of `key`'s type on this side of it. Long texts that keys cannot put in order with it are on both sides.
+    /// The values of `key`'s type on this side of it. Long texts that keys cannot put in order with it are on both
+    /// sides.
     pub fn beside(mut key: SortKey, side: Side) -> Span {
         let is_long = key.0.len() > TEXT_BYTES_MAX + 2;
         if is_long {
