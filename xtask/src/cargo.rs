@@ -44,7 +44,7 @@ pub fn build(profile: Profile, program: &str) -> Result<PathBuf> {
         (Profile::Dev, _) => &["--workspace", "--example", "wallet"],
         // The node is selected alone, so that no other package adds a feature such as tokio's `test-util` to it.
         (Profile::Release, "commons") => &["--release", "--package", "node"],
-        // Selecting the node too lets these programs reuse its dependencies.
+        // Selecting the node too lets the load generator reuse its dependencies.
         (Profile::Release, _) => &["--release", "--package", "node", "--package", program],
     };
     run(with_rocksdb(profile, &["build", "--bin", program])?.args(selection))?;

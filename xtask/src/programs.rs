@@ -14,8 +14,12 @@ pub fn build(_: &[String]) -> Result<()> {
 }
 
 pub fn simulate(args: &[String]) -> Result<()> {
-    let (profile, args) = Profile::from_args(args);
-    run(Command::new(cargo::build(profile, "simulations")?).args(args).current_dir(paths::root()))
+    run(simulator().args(args))
+}
+
+/// The optimised simulator, up to where its own arguments begin. It needs no RocksDB.
+pub fn simulator() -> Command {
+    cargo::command(&["run", "--profile", "simulation", "--package", "simulations", "--bin", "simulations", "--"])
 }
 
 pub fn chaos(args: &[String]) -> Result<()> {

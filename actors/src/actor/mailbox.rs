@@ -117,7 +117,7 @@ impl Mailbox {
     /// rejection.
     pub fn abandon(&self) -> VecDeque<Command> {
         self.lock().woken = false;
-        self.parcels().into_iter().for_each(|incoming| (incoming.reply)(None));
+        self.take_batches().into_iter().for_each(|incoming| (incoming.reply)(None));
         self.drain()
     }
 
@@ -155,7 +155,7 @@ impl Inbox for Mailbox {
         interleave_accounts(std::mem::take(&mut inner.commands))
     }
 
-    fn parcels(&self) -> Vec<IncomingBatch> {
+    fn take_batches(&self) -> Vec<IncomingBatch> {
         std::mem::take(&mut self.lock().batches)
     }
 }

@@ -42,7 +42,7 @@ pub trait Inbox: Send + Sync + 'static {
     /// Takes all waiting commands, in order.
     fn drain(&self) -> VecDeque<Command>;
     /// Takes all waiting message batches.
-    fn parcels(&self) -> Vec<IncomingBatch>;
+    fn take_batches(&self) -> Vec<IncomingBatch>;
 }
 
 /// The outcome of one of the shard's proposals. Outcomes must reach [`ShardDriver::handle_events`] in order.
@@ -79,7 +79,7 @@ pub struct ShardConfig {
     pub rows: Arc<ReplicaCell>,
     pub inbox: Arc<dyn Inbox>,
     /// Sends the shard's messages and launches its handlers.
-    pub carrier: Arc<dyn OutboxRelay>,
+    pub relay: Arc<dyn OutboxRelay>,
     /// The number of groups that own entities.
     pub groups: u16,
     /// The cluster's key, from which the key for sensitive replies is derived.
@@ -185,7 +185,7 @@ impl ShardDriver {
         for (batch, failures) in batches {
             let (on_event, to) = (self.on_event.clone(), batch.to.clone());
             let done = Box::new(move |ack| on_event(ShardEvent::Delivery(DeliveryOutcome { to, ack })));
-            self.config.carrier.carry(batch, failures, done);
+            self.config.relay.send(batch, failures, done);
         }
     }
 
@@ -215,7 +215,7 @@ impl ShardDriver {
             // The current leader fires them. Anything that this shard proposed would be rejected.
             return;
         }
-        let TimerBlockers { clock_off, disk_full } = self.config.carrier.hinders(self.config.group.id());
+        let TimerBlockers { clock_off, disk_full } = self.config.relay.timer_blockers(self.config.group.id());
         if clock_off {
             return;
         }
@@ -292,7 +292,7 @@ impl ShardDriver {
             self.shard.close();
             return self.refuse_waiting();
         };
-        let mut waiting = Some((self.config.inbox.drain(), self.config.inbox.parcels()));
+        let mut waiting = Some((self.config.inbox.drain(), self.config.inbox.take_batches()));
         let (shard, random) = (&mut self.shard, &mut self.random);
         let steps = store.view(|rows| {
             let (commands, batches) = waiting.take().unwrap_or_default();
@@ -312,7 +312,7 @@ impl ShardDriver {
             Step::Propose { term, entry, replies, launches } => {
                 let (on_event, epoch, n) = (self.on_event.clone(), replies.epoch, replies.n);
                 replies.proposed();
-                let relay = self.config.carrier.clone();
+                let relay = self.config.relay.clone();
                 let done = move |how| {
                     replies.finish(how);
                     if how == Settled::Applied {
@@ -345,7 +345,7 @@ impl ShardDriver {
     }
 
     fn fail_waiting(&self, error: wire::Error) {
-        fail(self.config.inbox.drain(), self.config.inbox.parcels(), &error);
+        fail(self.config.inbox.drain(), self.config.inbox.take_batches(), &error);
     }
 }
 

@@ -58,7 +58,7 @@ impl Inbox for TestInbox {
     fn drain(&self) -> VecDeque<Command> {
         std::mem::take(&mut *self.0.lock().unwrap())
     }
-    fn parcels(&self) -> Vec<IncomingBatch> {
+    fn take_batches(&self) -> Vec<IncomingBatch> {
         vec![]
     }
 }
@@ -67,13 +67,13 @@ impl Inbox for TestInbox {
 struct NoRelay;
 
 impl OutboxRelay for NoRelay {
-    fn carry(&self, _: crate::messaging::MessageBatch, _: u32, done: crate::messaging::AckCallback) {
+    fn send(&self, _: crate::messaging::MessageBatch, _: u32, done: crate::messaging::AckCallback) {
         done(None);
     }
 
     fn launch(&self, _: crate::messaging::Launch) {}
 
-    fn hinders(&self, _: GroupId) -> crate::messaging::TimerBlockers {
+    fn timer_blockers(&self, _: GroupId) -> crate::messaging::TimerBlockers {
         crate::messaging::TimerBlockers::default()
     }
 }
@@ -101,7 +101,7 @@ impl Fixture {
             group: group.clone(),
             rows: ReplicaCell::of(ReplicaStore::bootstrap(Arc::new(Memory::new()), ReplicaId(2), state).unwrap()),
             inbox: inbox.clone(),
-            carrier: Arc::new(NoRelay),
+            relay: Arc::new(NoRelay),
             groups: 4,
             public_url: "".into(),
             key: [3; 32],

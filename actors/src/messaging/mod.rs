@@ -100,14 +100,14 @@ pub struct Launch {
 pub trait OutboxRelay: Send + Sync + 'static {
     /// Delivers `batch` to the leader of the receiving shard. `failures` counts the attempts in a row that made no
     /// progress on its channel, and lengthens the wait before this one.
-    fn carry(&self, batch: MessageBatch, failures: u32, done: AckCallback);
+    fn send(&self, batch: MessageBatch, failures: u32, done: AckCallback);
 
     /// Runs a handler on some node, on a best-effort basis. A job that needs it to run checks later and launches it
     /// again.
     fn launch(&self, launch: Launch);
 
     /// What currently keeps the timers of `group` from firing.
-    fn hinders(&self, group: wire::ids::GroupId) -> TimerBlockers;
+    fn timer_blockers(&self, group: wire::ids::GroupId) -> TimerBlockers;
 }
 
 /// The conditions that keep timers from firing.

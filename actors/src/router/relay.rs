@@ -43,7 +43,7 @@ impl RouterRelay {
 }
 
 impl OutboxRelay for RouterRelay {
-    fn carry(&self, batch: MessageBatch, failures: u32, done: AckCallback) {
+    fn send(&self, batch: MessageBatch, failures: u32, done: AckCallback) {
         match self.router() {
             Some(router) => router.parts.delivery.send(batch, failures, done),
             None => drop(tokio::spawn(async move {
@@ -58,7 +58,7 @@ impl OutboxRelay for RouterRelay {
         self.runtime.spawn(run_launched(router, self.launch_permits.clone(), launch));
     }
 
-    fn hinders(&self, group: GroupId) -> TimerBlockers {
+    fn timer_blockers(&self, group: GroupId) -> TimerBlockers {
         let Some(router) = self.router() else { return TimerBlockers::default() };
         let peers = &router.parts.cluster.peers;
         TimerBlockers { clock_off: peers.clock_off().is_some(), disk_full: peers.no_room(group) }

@@ -106,7 +106,7 @@ impl Router {
                     group: group.handle.clone(),
                     rows: group.rows.clone(),
                     inbox: mailbox.clone(),
-                    carrier: relay.clone(),
+                    relay: relay.clone(),
                     groups: initial.topology.groups,
                     key,
                     public_url: node.public_url.clone(),

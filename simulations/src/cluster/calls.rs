@@ -94,15 +94,20 @@ impl World {
         tasks.calls += 1;
         let call = tasks.calls;
         tasks.waiting.insert(call, (there, reply));
-        self.carry(machine, there, Arrival::Call { from: machine, life, call, body, left }, (machine, life, call));
+        self.deliver_once(
+            machine,
+            there,
+            Arrival::Call { from: machine, life, call, body, left },
+            (machine, life, call),
+        );
     }
 
     fn answer_peer(&mut self, machine: usize, to: Caller, answer: Result<bytes::Bytes, Error>) {
-        self.carry(machine, to.0, Arrival::Answered { life: to.1, call: to.2, answer }, to);
+        self.deliver_once(machine, to.0, Arrival::Answered { life: to.1, call: to.2, answer }, to);
     }
 
     /// Delivers a call once or not at all. If it is lost, the caller gets a connection error.
-    fn carry(&mut self, from: usize, to: usize, arrival: Arrival, (caller, life, call): Caller) {
+    fn deliver_once(&mut self, from: usize, to: usize, arrival: Arrival, (caller, life, call): Caller) {
         let cut = self.wires.is_cut(from, to, self.now) || self.faulty && self.rng.chance(self.plan.drop_pm);
         if cut || self.plan.calls_cut_ms.contains(&(self.now / MS)) {
             let noticed = self.rng.below(NOTICED_MS * MS);

@@ -7,7 +7,7 @@ use crate::invariants::EntryId;
 use bytes::Bytes;
 use cluster::entry::{Entry, Fence};
 use cluster::group::{Group, Settled};
-use cluster::node::mark;
+use cluster::runtime::mark;
 use storage::state::Op;
 use wire::ids::{GroupId, Index, Term};
 

@@ -5,9 +5,9 @@ use super::mutants::Mutant;
 use super::network::Arrival;
 use super::world::{MS, Step, World};
 use cluster::group::Group;
-use cluster::meta::request::Ask;
-use cluster::node::Yield;
-use cluster::skew::{Exchange, OFF_MS, Skew, Standing};
+use cluster::meta::request::MetaRequest;
+use cluster::runtime::Exclusion;
+use cluster::skew::{Exchange, OFF_MS, Skew, SkewStatus};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::NodeId;
@@ -45,7 +45,7 @@ fn true_ns(now_us: u64) -> i64 {
 
 /// What a node's process knows about the other nodes' clocks.
 pub struct ClockComparison {
-    pub standing: Standing,
+    pub standing: SkewStatus,
     /// The wall clock when it first served.
     pub agreed: Option<Wall>,
     /// And when the others were last asked.
@@ -60,7 +60,7 @@ pub struct ClockComparison {
 impl Default for ClockComparison {
     fn default() -> ClockComparison {
         ClockComparison {
-            standing: Standing::Unknown,
+            standing: SkewStatus::Unknown,
             agreed: None,
             wall: Wall::default(),
             skew: Skew::default(),
@@ -124,7 +124,7 @@ impl World {
             self.calls += 1;
             let (call, life) = (self.calls, self.machines[machine].lives);
             self.living(machine).compared.asked.insert(call, (node, wall, now));
-            self.send(machine, to, Arrival::Ask { from: machine, life, call, ask: Ask::Clock });
+            self.send(machine, to, Arrival::Ask { from: machine, life, call, ask: MetaRequest::Clock });
         }
         match self.living(machine).compared.asked.is_empty() {
             true => self.judge(machine),
@@ -171,8 +171,8 @@ impl World {
         life.compared.standing = life.compared.skew.standing(&others, alone, at);
         life.compared.agreed = life.compared.agreed.or(life.compared.standing.serves().then_some(life.compared.wall));
         let leaps = life.compared.agreed.is_some_and(|wall| wall.ahead_ns > OFF_MS * MS_NS);
-        let off = matches!(life.compared.standing, Standing::Off(_));
-        if life.turning.yields().set(Yield::Clock, off && !unheeded) && off {
+        let off = matches!(life.compared.standing, SkewStatus::Off(_));
+        if life.turning.yields().set(Exclusion::Clock, off && !unheeded) && off {
             self.counts.clock_offs += 1;
             self.trace.line(self.now, format_args!("machine {machine} yields: its clock is off"));
         }
@@ -189,7 +189,7 @@ impl World {
     /// It answers nothing from its own rows, as its router has it.
     pub(super) fn is_clock_off(&self, machine: usize) -> bool {
         let life = self.machines[machine].life.as_ref();
-        life.is_some_and(|life| matches!(life.compared.standing, Standing::Off(_)))
+        life.is_some_and(|life| matches!(life.compared.standing, SkewStatus::Off(_)))
     }
 
     /// A node whose clock is off all others' knows it and leads nothing that others can, and no other node thinks so.

@@ -5,7 +5,7 @@ use super::mutants::Mutant;
 use super::process::log_options;
 use super::world::{MS, World};
 use cluster::consensus::Damage;
-use cluster::node::Fatal;
+use cluster::runtime::Fatal;
 use std::sync::Arc;
 use storage::disk::{Disk, Fault, MemoryDisk, Op, Rule};
 use storage::log::Log;

@@ -2,8 +2,8 @@
 
 use super::world::{MS, Step, World};
 use cluster::group::Group;
-use cluster::node::{Level, Yield};
-use cluster::topology::Stage;
+use cluster::runtime::{DiskLevel, Exclusion};
+use cluster::topology::ReplicaStage;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
@@ -17,7 +17,10 @@ impl World {
     /// Fills the disk for a while.
     pub(super) fn fill(&mut self, machine: usize) {
         let until = self.now + self.rng.between(500, self.plan.full_ms_max) * MS;
-        let level = *self.rng.pick(&[Level::Low, Level::Full, Level::Full, Level::Spent]).unwrap_or(&Level::Full);
+        let level = *self
+            .rng
+            .pick(&[DiskLevel::Low, DiskLevel::Full, DiskLevel::Full, DiskLevel::Spent])
+            .unwrap_or(&DiskLevel::Full);
         self.machines[machine].full = Some((until, level));
         self.trace.line(self.now, format_args!("machine {machine}: its disk is {level:?}"));
     }
@@ -34,18 +37,18 @@ impl World {
         let at = &mut self.machines[machine];
         let (Some(life), Some(meta)) = (&mut at.life, at.meta.clone()) else { return };
         at.full = at.full.filter(|(until, _)| *until > now);
-        let (level, free) = at.full.map_or((Level::Fine, u64::MAX), |(_, level)| (level, 4_000));
+        let (level, free) = at.full.map_or((DiskLevel::Fine, u64::MAX), |(_, level)| (level, 4_000));
         let (room, yields) = (life.turning.room(), life.turning.yields());
         room.found(level, free);
-        if yields.set(Yield::Full, level >= Level::Full) && level >= Level::Full {
+        if yields.set(Exclusion::Full, level >= DiskLevel::Full) && level >= DiskLevel::Full {
             self.counts.fulls += 1;
         }
-        let is_slow = yields.list().contains(&Yield::Slow);
+        let is_slow = yields.list().contains(&Exclusion::Slow);
         if std::mem::replace(&mut life.member.was_slow, is_slow) != is_slow && is_slow {
             self.counts.slows += 1;
         }
         let mut full: BTreeSet<NodeId> = life.member.full.clone();
-        match level >= Level::Full {
+        match level >= DiskLevel::Full {
             true => full.insert(me),
             false => full.remove(&me),
         };
@@ -59,7 +62,7 @@ impl World {
     /// Shuts a process down gracefully, transferring its leaderships first.
     pub fn stop(&mut self, machine: usize) {
         let Some(life) = self.machines[machine].life.as_mut() else { return };
-        if life.turning.yields().set(Yield::Stopping, true) {
+        if life.turning.yields().set(Exclusion::Stopping, true) {
             life.member.stopping = Some(self.now);
             self.trace.line(self.now, format_args!("machine {machine} is to stop"));
             self.later(machine, 1, Step::Leave);
@@ -93,7 +96,7 @@ impl World {
     fn has_heir(&self, machine: usize, group: GroupId) -> bool {
         let at = &self.machines[machine];
         let (Some(meta), Some(life)) = (&at.meta, &at.life) else { return false };
-        let others = meta.topology.of(group).filter(|p| p.stage == Stage::Here && Some(p.node) != at.node);
+        let others = meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active && Some(p.node) != at.node);
         let mut heard = others.filter_map(|placed| life.member.heard.get(self.book.get(&placed.node)?));
         heard.any(|heard| self.now < heard + LIVES_MS * MS)
     }

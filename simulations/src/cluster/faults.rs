@@ -2,8 +2,8 @@
 
 use super::world::{Event, MS, World};
 use cluster::consensus::Role;
-use cluster::meta::{Duty, Meta, steward};
-use cluster::topology::{Placed, Stage};
+use cluster::meta::{DesiredState, Meta, controller};
+use cluster::topology::{Placement, ReplicaStage};
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
 #[derive(Clone, Copy, Debug)]
@@ -156,11 +156,12 @@ impl World {
         let Some(node) = self.machines[machine].node else { return false };
         let Some(meta) = self.newest() else { return false };
         let whole = |group: GroupId| {
-            let mut placed: Vec<&Placed> = meta.topology.of(group).collect();
+            let mut placed: Vec<&Placement> = meta.topology.of(group).collect();
             placed.sort_by_key(|placed| placed.replica);
             let Some((_, view)) = self.leader(group) else { return false };
             let here: Vec<ReplicaId> = placed.iter().map(|placed| placed.replica).collect();
-            let settled = placed.iter().all(|placed| placed.stage == Stage::Here) && view.conf.learners.is_empty();
+            let settled =
+                placed.iter().all(|placed| placed.stage == ReplicaStage::Active) && view.conf.learners.is_empty();
             settled && view.conf.voters_outgoing.is_empty() && view.conf.voters == here
         };
         // Until the others have on disk that a third one votes, a group is still of two. Older plans keep their traces.
@@ -180,15 +181,15 @@ impl World {
 
 /// Whoever is to hold nothing holds nothing.
 fn nobody_else_goes(meta: &Meta) -> bool {
-    meta.duties.values().all(|duty| *duty == Duty::Drain)
+    meta.duties.values().all(|duty| *duty == DesiredState::Drain)
         && !meta.topology.placed.iter().any(|placed| meta.duties.contains_key(&placed.node))
 }
 
 /// A replica goes to a node that has none of its group, if there is one.
 pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
     let works = |node: &NodeId| !meta.duties.contains_key(node);
-    let here = |placed: &&Placed| placed.stage == Stage::Here && works(&placed.node);
-    let here: Vec<Placed> = meta.topology.placed.iter().filter(here).copied().collect();
+    let here = |placed: &&Placement| placed.stage == ReplicaStage::Active && works(&placed.node);
+    let here: Vec<Placement> = meta.topology.placed.iter().filter(here).copied().collect();
     if here.is_empty() {
         return Err("what there is leaves".into());
     }
@@ -204,9 +205,9 @@ pub fn move_one(meta: &mut Meta, choice: u64) -> Result<(), String> {
 
 /// That replica leaves, and another comes on `to`.
 pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), String> {
-    let placed = meta.topology.placed.iter_mut().find(|p| p.replica == replica && p.stage == Stage::Here);
+    let placed = meta.topology.placed.iter_mut().find(|p| p.replica == replica && p.stage == ReplicaStage::Active);
     let placed = placed.ok_or("it has left")?;
-    placed.stage = Stage::Leaving;
+    placed.stage = ReplicaStage::Leaving;
     let group = placed.group;
     meta.topology.place(group, to);
     Ok(())
@@ -215,5 +216,5 @@ pub fn move_to(meta: &mut Meta, replica: ReplicaId, to: NodeId) -> Result<(), St
 /// As many replicas of each group from now on, as far as there are nodes.
 pub fn resize(meta: &mut Meta, replication: u8) -> Result<(), String> {
     meta.topology.replication = replication;
-    steward::plan(meta)
+    controller::plan(meta)
 }

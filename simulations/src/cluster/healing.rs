@@ -7,8 +7,8 @@ use super::machine::Machine;
 use super::operator::DOWN_MS_MAX;
 use super::world::{MS, World};
 use cluster::group::Group;
-use cluster::meta::{Duty, Meta, steward};
-use cluster::topology::Stage;
+use cluster::meta::{DesiredState, Meta, controller};
+use cluster::topology::ReplicaStage;
 use storage::state::{Order, View};
 use wire::ids::{GroupId, ReplicaId};
 
@@ -137,11 +137,11 @@ impl World {
                 return Some(format!("machine {number} ended, and {:?} was not removed or lives", machine.node));
             }
         }
-        if let Some(node) = newest.duties.iter().find(|(_, duty)| **duty == Duty::Leave).map(|(node, _)| node) {
+        if let Some(node) = newest.duties.iter().find(|(_, duty)| **duty == DesiredState::Leave).map(|(node, _)| node) {
             return Some(format!("{node} is still to leave"));
         }
         let mut after = newest.clone();
-        if steward::plan(&mut after).is_err() || after != *newest {
+        if controller::plan(&mut after).is_err() || after != *newest {
             return Some("not everything is where it should be".into());
         }
         for (number, machine) in self.members() {
@@ -162,7 +162,7 @@ impl World {
     fn unrest_of(&self, group: GroupId) -> Option<String> {
         let meta = self.newest()?;
         let Some((_, view)) = self.leader(group) else { return Some(format!("{group} has no leader")) };
-        if let Some(leaving) = meta.topology.of(group).find(|placed| placed.stage == Stage::Leaving) {
+        if let Some(leaving) = meta.topology.of(group).find(|placed| placed.stage == ReplicaStage::Leaving) {
             return Some(format!("{} of {group} is still leaving; {:?}", leaving.replica, view.conf));
         }
         let mut here: Vec<ReplicaId> = meta.topology.of(group).map(|placed| placed.replica).collect();

@@ -1,4 +1,4 @@
-//! Leases of worker numbers, which the meta leader grants as in `actors::machine` and `actors::router`.
+//! Leases of worker numbers, which the meta leader grants as in `actors::node_services` and `actors::router`.
 
 use super::network::Arrival;
 use super::world::{MS, Step, World};

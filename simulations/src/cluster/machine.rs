@@ -6,9 +6,9 @@ use super::process::{NodeProcess, OpenFailure};
 use super::tasks::Tasks;
 use super::world::{Event, MS, Step, World};
 use cluster::meta::Meta;
-use cluster::node::Level;
+use cluster::runtime::DiskLevel;
 use std::sync::Arc;
-use storage::disk::{Fate, MemoryDisk};
+use storage::disk::{CrashMode, MemoryDisk};
 use storage::state::Memory;
 use wire::ids::{NodeId, ReplicaId};
 
@@ -36,7 +36,7 @@ pub struct Machine {
     pub removed: bool,
     pub wall: Wall,
     /// The disk's pressure level, and when it ends.
-    pub full: Option<(u64, Level)>,
+    pub full: Option<(u64, DiskLevel)>,
     pub slow_until: u64,
     pub paused: bool,
     /// What came while it was paused.
@@ -82,7 +82,10 @@ impl World {
             let _ = life.writer.write(jobs);
         }
         // Not by sectors: damage is the log's own tests' business.
-        let fate = *self.rng.pick(&[Fate::Kept, Fate::Lost, Fate::Pages, Fate::Pages]).unwrap_or(&Fate::Lost);
+        let fate = *self
+            .rng
+            .pick(&[CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages])
+            .unwrap_or(&CrashMode::Lost);
         at.disk = at.disk.crash(fate);
         at.engine = Arc::new(match self.rng.below(3) {
             0 => at.engine.crash(),
@@ -164,7 +167,7 @@ impl World {
     }
 }
 
-fn leads(handle: &cluster::node::Handle) -> bool {
+fn leads(handle: &cluster::runtime::GroupHandle) -> bool {
     use cluster::group::Group;
     handle.leading().is_some()
 }

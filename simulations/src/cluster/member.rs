@@ -6,12 +6,12 @@ use super::network::Arrival;
 use super::world::{Event, MS, Step, World};
 use cluster::consensus::{GroupView, Input, Role};
 use cluster::group::Group;
-use cluster::meta::request::{Answer, Ask, GroupReport, Report};
-use cluster::meta::steward::Steward;
-use cluster::meta::warden::{self, Act};
-use cluster::meta::{self, Meta, NodeRow, Services, duty};
-use cluster::node;
-use cluster::topology::Placed;
+use cluster::meta::controller::PlacementController;
+use cluster::meta::reconciler::{self, MembershipAction};
+use cluster::meta::request::{GroupReport, MetaRequest, MetaResponse, Report};
+use cluster::meta::{self, Meta, NodeRow, Services, desired_state};
+use cluster::runtime;
+use cluster::topology::Placement;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use storage::replica::{Generation, ReplicaStore};
@@ -28,7 +28,7 @@ const HEARD_MS: u64 = 1000;
 /// The membership state of a node's process, which is lost when the process ends.
 #[derive(Default)]
 pub struct Membership {
-    pub steward: Steward,
+    pub steward: PlacementController,
     /// Who should lead, as the steward last said.
     pub orders: BTreeMap<GroupId, ReplicaId>,
     pub registered: bool,
@@ -148,7 +148,7 @@ impl World {
             holders.chain(meta.nodes.iter().map(|row| row.node)).filter(|n| Some(*n) != me).collect();
         let any = self.rng.pick(&others).copied();
         if let Some(node) = self.stranger(machine, &meta).or(any) {
-            self.ask(machine, node, Ask::Get { newer_than: meta.version() });
+            self.ask(machine, node, MetaRequest::Get { newer_than: meta.version() });
         }
     }
 
@@ -163,7 +163,7 @@ impl World {
         ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
     }
 
-    fn ask(&mut self, machine: usize, node: NodeId, ask: Ask) {
+    fn ask(&mut self, machine: usize, node: NodeId, ask: MetaRequest) {
         if let Some(to) = self.book.get(&node).copied() {
             let life = self.machines[machine].lives;
             self.send(machine, to, Arrival::Ask { from: machine, life, call: 0, ask });
@@ -171,7 +171,7 @@ impl World {
     }
 
     /// Sends one request to the presumed meta leader.
-    pub(super) fn ask_leader(&mut self, machine: usize, ask: Ask) {
+    pub(super) fn ask_leader(&mut self, machine: usize, ask: MetaRequest) {
         let Some(meta) = self.machines[machine].meta.clone() else { return };
         let life = self.living(machine);
         let leader =
@@ -189,7 +189,7 @@ impl World {
         let report = report.then(|| self.machines[machine].meta.as_ref().map_or(0, |meta| meta.version()));
         let life = self.living(machine);
         let looks = life.looks.clone();
-        life.asks.put(node::Ask::Look { done: Box::new(move |views| looks.put((report, views))) });
+        life.asks.put(runtime::Ask::Look { done: Box::new(move |views| looks.put((report, views))) });
     }
 
     pub(super) fn hear_looks(&mut self, machine: usize) {
@@ -201,7 +201,7 @@ impl World {
                 let incoming = self.living(machine).receiver.incoming();
                 let groups = views.into_iter().map(GroupReport::of).collect();
                 let report = Report { node, version, yields, groups, incoming };
-                self.ask_leader(machine, Ask::Report(report));
+                self.ask_leader(machine, MetaRequest::Report(report));
             } else {
                 views.iter().filter(|view| view.role == Role::Leader).for_each(|view| self.tend(machine, &meta, view));
             }
@@ -210,22 +210,22 @@ impl World {
 
     /// A group led here is taken towards what meta has placed.
     fn tend(&mut self, machine: usize, meta: &Meta, view: &GroupView) {
-        let placed: Vec<Placed> = meta.topology.of(view.group).copied().collect();
+        let placed: Vec<Placement> = meta.topology.of(view.group).copied().collect();
         let group = view.group;
         let leaver = self.leaver(meta, view).filter(|_| self.plan.has(Mutant::LeadDrained));
         let life = self.living(machine);
-        let next = warden::next(view, &placed, life.member.orders.get(&group).copied());
-        let ask = match leaver.map(Act::HandOver).or(next) {
+        let next = reconciler::next(view, &placed, life.member.orders.get(&group).copied());
+        let ask = match leaver.map(MembershipAction::HandOver).or(next) {
             None => return,
-            Some(Act::HandOver(to)) => {
+            Some(MembershipAction::HandOver(to)) => {
                 life.member.orders.remove(&group);
                 self.counts.transfers += 1;
-                node::Ask::Input(Input::Transfer { group, to })
+                runtime::Ask::Input(Input::Transfer { group, to })
             }
-            Some(Act::Change(change)) => {
+            Some(MembershipAction::Change(change)) => {
                 self.counts.changes += 1;
                 self.trace.line(self.now, format_args!("{group} in {}: {change:?}", view.term));
-                node::Ask::Change { group, change, done: Box::new(drop) }
+                runtime::Ask::Change { group, change, done: Box::new(drop) }
             }
         };
         self.living(machine).asks.put(ask);
@@ -251,7 +251,7 @@ impl World {
         let row = self.row(machine);
         let node = row.node;
         let lost = self.machines[machine].floor.is_none();
-        self.ask_leader(machine, if lost { Ask::Lost(node) } else { Ask::Register(row) });
+        self.ask_leader(machine, if lost { MetaRequest::Lost(node) } else { MetaRequest::Register(row) });
         Ok(())
     }
 
@@ -266,13 +266,19 @@ impl World {
             self.send(
                 machine,
                 to,
-                Arrival::Ask { from: machine, life: 0, call: 0, ask: Ask::Join(wire::Formats::KNOWN) },
+                Arrival::Ask { from: machine, life: 0, call: 0, ask: MetaRequest::Join(wire::Formats::KNOWN) },
             );
         }
     }
 
-    pub(super) fn hear_answer(&mut self, machine: usize, life: u64, call: u64, answer: Answer) -> Result<(), String> {
-        if let Answer::Joined { node, meta, .. } = answer {
+    pub(super) fn hear_answer(
+        &mut self,
+        machine: usize,
+        life: u64,
+        call: u64,
+        answer: MetaResponse,
+    ) -> Result<(), String> {
+        if let MetaResponse::Joined { node, meta, .. } = answer {
             if self.machines[machine].node.is_none() {
                 self.machines[machine].node = Some(node);
                 self.book.insert(node, machine);
@@ -286,12 +292,12 @@ impl World {
             return Ok(());
         }
         match answer {
-            Answer::Clock { received, answered } => self.hear_clock(machine, call, received, answered),
-            Answer::Registered(meta) => {
+            MetaResponse::Clock { received, answered } => self.hear_clock(machine, call, received, answered),
+            MetaResponse::Registered(meta) => {
                 self.living(machine).member.registered = true;
                 self.learn(machine, &meta)?;
             }
-            Answer::Reported(orders) => {
+            MetaResponse::Reported(orders) => {
                 let version = orders.version;
                 let member = &mut self.living(machine).member;
                 member.full = orders.full.into_iter().collect();
@@ -301,15 +307,15 @@ impl World {
                     self.fetch(machine);
                 }
             }
-            Answer::Meta(Some(meta)) => self.learn(machine, &meta)?,
-            Answer::Lost { floor, meta } => {
+            MetaResponse::Meta(Some(meta)) => self.learn(machine, &meta)?,
+            MetaResponse::Lost { floor, meta } => {
                 // On disk before any replica is made.
                 self.machines[machine].floor.get_or_insert(floor);
                 self.learn(machine, &meta)?;
             }
-            Answer::Elsewhere(hint) => self.living(machine).member.hint = hint.map(|(node, _)| node),
-            Answer::Refused(why) if why == duty::removed(self.row(machine).node) => self.end(machine),
-            Answer::Refused(why) => return Err(format!("machine {machine} is refused: {why}")),
+            MetaResponse::Elsewhere(hint) => self.living(machine).member.hint = hint.map(|(node, _)| node),
+            MetaResponse::Refused(why) if why == desired_state::removed(self.row(machine).node) => self.end(machine),
+            MetaResponse::Refused(why) => return Err(format!("machine {machine} is refused: {why}")),
             _ => {}
         }
         Ok(())

@@ -7,8 +7,8 @@ use super::world::{MS, Step, World};
 use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
-use cluster::meta::request::{Answer, Ask};
-use cluster::meta::{DataKey, Meta, MetaError, amend, found, hears, steward};
+use cluster::meta::request::{MetaRequest, MetaResponse};
+use cluster::meta::{DataKey, Meta, MetaError, amend, controller, found, hears};
 use cluster::topology::Topology;
 use std::future::Future;
 use std::pin::Pin;
@@ -20,7 +20,7 @@ const STEWARD_MS: u64 = 500;
 /// Identifies a call by its machine, that machine's incarnation and the call's number.
 type Caller = (usize, u64, u64);
 
-type Amended = Result<(Answer, Meta), MetaError>;
+type Amended = Result<(MetaResponse, Meta), MetaError>;
 
 /// A change to meta that is in flight, and the caller that waits for it.
 pub struct Amending {
@@ -30,10 +30,10 @@ pub struct Amending {
 
 /// A change and what its caller is answered.
 type Change = Box<dyn FnOnce(&mut Meta) -> Result<(), String>>;
-type Answers = Box<dyn FnOnce(&Meta) -> Answer>;
+type Answers = Box<dyn FnOnce(&Meta) -> MetaResponse>;
 
 impl World {
-    pub(super) fn serve(&mut self, machine: usize, who: Caller, ask: Ask) -> Result<(), String> {
+    pub(super) fn serve(&mut self, machine: usize, who: Caller, ask: MetaRequest) -> Result<(), String> {
         if self.machines[machine].life.is_none() {
             return Ok(());
         }
@@ -43,21 +43,25 @@ impl World {
             self.seat(machine).is_some_and(|store| hears(&self.living(machine).handles[&GroupId::META], &store));
         let now = self.clock();
         let answer = match ask {
-            Ask::Get { newer_than } => Answer::Meta((meta.version() > newer_than).then(|| (*meta).clone())),
-            Ask::Clock => Answer::Clock { received: self.wall_ns(machine), answered: self.wall_ns(machine) },
+            MetaRequest::Get { newer_than } => {
+                MetaResponse::Meta((meta.version() > newer_than).then(|| (*meta).clone()))
+            }
+            MetaRequest::Clock => {
+                MetaResponse::Clock { received: self.wall_ns(machine), answered: self.wall_ns(machine) }
+            }
             _ if !leads && !hears => {
                 let leader = self.living(machine).handles[&GroupId::META].leader();
                 let node = leader.and_then(|replica| meta.topology.node_of(GroupId::META, replica));
-                Answer::Elsewhere(node.map(|node| (node, String::new())))
+                MetaResponse::Elsewhere(node.map(|node| (node, String::new())))
             }
-            Ask::Report(report) => {
+            MetaRequest::Report(report) => {
                 let orders = self.living(machine).member.steward.hear(report, &meta, now);
                 who_may_lead(&meta, &orders)?;
-                Answer::Reported(orders)
+                MetaResponse::Reported(orders)
             }
-            Ask::Join(formats) => {
-                let change: Change = Box::new(move |meta| steward::join(meta, formats).map(drop));
-                let answers: Answers = Box::new(|meta| Answer::Joined {
+            MetaRequest::Join(formats) => {
+                let change: Change = Box::new(move |meta| controller::join(meta, formats).map(drop));
+                let answers: Answers = Box::new(|meta| MetaResponse::Joined {
                     cluster: ClusterId([7; 16]),
                     // The one that was next before.
                     node: wire::ids::NodeId(meta.topology.next_node.0 - 1),
@@ -67,22 +71,23 @@ impl World {
                 self.amend(machine, Some(who), change, answers);
                 return Ok(());
             }
-            Ask::Register(row) => {
+            MetaRequest::Register(row) => {
                 let lets_in = self.plan.has(Mutant::LetInAgain);
                 let change: Change = Box::new(move |meta| {
                     meta.removed.retain(|node| !lets_in || *node != row.node);
-                    steward::register(meta, row)?;
-                    steward::plan(meta)
+                    controller::register(meta, row)?;
+                    controller::plan(meta)
                 });
-                self.amend(machine, Some(who), change, Box::new(|m| Answer::Registered(m.clone())));
+                self.amend(machine, Some(who), change, Box::new(|m| MetaResponse::Registered(m.clone())));
                 return Ok(());
             }
-            Ask::Lost(node) => {
-                let change: Change = Box::new(move |meta| steward::lost(meta, node));
+            MetaRequest::Lost(node) => {
+                let change: Change = Box::new(move |meta| controller::lost(meta, node));
                 let floor = move |meta: &Meta| {
                     let mine = meta.topology.placed.iter().filter(|p| p.node == node);
-                    let here = mine.filter(|p| p.stage == cluster::topology::Stage::Here).map(|p| p.replica).min();
-                    Answer::Lost { floor: here.unwrap_or(meta.topology.next_replica), meta: meta.clone() }
+                    let here =
+                        mine.filter(|p| p.stage == cluster::topology::ReplicaStage::Active).map(|p| p.replica).min();
+                    MetaResponse::Lost { floor: here.unwrap_or(meta.topology.next_replica), meta: meta.clone() }
                 };
                 self.amend(machine, Some(who), change, Box::new(floor));
                 return Ok(());
@@ -93,7 +98,7 @@ impl World {
         Ok(())
     }
 
-    fn answer(&mut self, machine: usize, (to, life, call): Caller, answer: Answer) {
+    fn answer(&mut self, machine: usize, (to, life, call): Caller, answer: MetaResponse) {
         self.send(machine, to, Arrival::Answer { from: machine, life, call, answer });
     }
 
@@ -124,7 +129,7 @@ impl World {
             let topology = Topology::founded(row.node, groups);
             let meta =
                 found(&handle, &store, &Meta::founding(row, topology, DataKey::Plain([3; 32])), epoch, now_ns).await?;
-            Ok((Answer::Meta(None), meta))
+            Ok((MetaResponse::Meta(None), meta))
         });
         life.amends.push(Amending { future, for_whom: None });
     }
@@ -145,12 +150,12 @@ impl World {
                     self.learn(machine, &meta)?;
                     answer
                 }
-                Err(MetaError::Refused(why)) => Answer::Refused(why),
+                Err(MetaError::Refused(why)) => MetaResponse::Refused(why),
                 Err(error) => {
                     if let Some(life) = &mut self.machines[machine].life {
                         life.member.founding = false;
                     }
-                    Answer::NotYet(error.to_string())
+                    MetaResponse::NotYet(error.to_string())
                 }
             };
             if let Some(who) = for_whom {
@@ -172,13 +177,13 @@ impl World {
             if hasty {
                 retire_at_once(meta);
             }
-            steward::turn(meta, &gone)
+            controller::reconcile(meta, &gone)
         };
         let mut after = (*meta).clone();
         let changed = turn(&mut after);
         if changed.is_ok() && after != *meta {
             let change: Change = Box::new(turn);
-            self.amend(machine, None, change, Box::new(|_| Answer::Meta(None)));
+            self.amend(machine, None, change, Box::new(|_| MetaResponse::Meta(None)));
         }
         Ok(())
     }
@@ -187,7 +192,7 @@ impl World {
     pub fn script(&mut self, change: impl FnOnce(&mut Meta) -> Result<(), String> + 'static) -> bool {
         let leader = (0..self.machines.len()).find(|at| self.leads_meta(*at) && !self.machines[*at].paused);
         let Some(machine) = leader else { return false };
-        self.amend(machine, None, Box::new(change), Box::new(|_| Answer::Meta(None)));
+        self.amend(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
         // Polled for the first time here: nothing has come to this node.
         self.hear_amends(machine).expect("nothing is violated by asking");
         self.plan_parts(machine);
@@ -197,7 +202,7 @@ impl World {
     /// Leadership of a group goes to somebody.
     pub fn step_down(&mut self, machine: usize, group: GroupId) {
         if let Some(life) = &self.machines[machine].life {
-            life.asks.put(cluster::node::Ask::Input(Input::StepDown { group }));
+            life.asks.put(cluster::runtime::LoopRequest::Input(Input::StepDown { group }));
             self.plan_parts(machine);
         }
     }

@@ -1,8 +1,8 @@
 //! The cluster world: several nodes that form a cluster in memory, on one virtual clock.
 //!
 //! It runs this production code: the segment log (on disks with faults), the memory engine, the consensus core with its
-//! log writer and applier, snapshots through [`cluster::node::Receiver`], the meta group as changed by
-//! [`cluster::meta::amend`], and the pure decision logic of placement and membership changes. It simulates the clock,
+//! log writer and applier, snapshots through [`cluster::runtime::Receiver`], the meta group as changed by
+//! [`cluster::meta::update`], and the pure decision logic of placement and membership changes. It simulates the clock,
 //! the network, the disks, and the glue that `cluster::member` implements with tokio.
 //!
 //! Clients propose fenced entries to the leader and read through it. Checkers inspect every entry that any replica

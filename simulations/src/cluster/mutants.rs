@@ -1,9 +1,9 @@
 //! The mutants of the cluster world. Each removes one rule, and the checkers must detect that. All but one are
 //! implemented in this world, so production code does not contain them.
 
-use cluster::consensus::Happening;
-use cluster::meta::{Duty, Meta};
-use cluster::node::ApplyJob;
+use cluster::consensus::EntryPayload;
+use cluster::meta::{DesiredState, Meta};
+use cluster::runtime::ApplyJob;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
@@ -38,7 +38,8 @@ pub enum Mutant {
 
 /// Whatever is on them, nodes that are to leave are nodes no more.
 pub(super) fn retire_at_once(meta: &mut Meta) {
-    let leave: Vec<NodeId> = meta.duties.iter().filter(|(_, d)| **d == Duty::Leave).map(|(node, _)| *node).collect();
+    let leave: Vec<NodeId> =
+        meta.duties.iter().filter(|(_, d)| **d == DesiredState::Leave).map(|(node, _)| *node).collect();
     for node in leave {
         meta.nodes.retain(|row| row.node != node);
         meta.duties.remove(&node);
@@ -50,7 +51,7 @@ pub(super) fn retire_at_once(meta: &mut Meta) {
 pub(super) fn swap_entries(job: &mut ApplyJob) {
     if let ApplyJob::Entries { entries, .. } = job
         && let [(first, _), (second, _), ..] = entries.as_mut_slice()
-        && let (Happening::Entry(first), Happening::Entry(second)) = (&mut first.what, &mut second.what)
+        && let (EntryPayload::Entry(first), EntryPayload::Entry(second)) = (&mut first.what, &mut second.what)
     {
         std::mem::swap(first, second);
     }
@@ -64,8 +65,8 @@ pub(super) fn drop_tail(job: &mut ApplyJob, moved_in: &mut BTreeSet<GroupId>) {
         && moved_in.remove(group)
     {
         for (committed, _) in entries {
-            if matches!(committed.what, Happening::Entry(_)) {
-                committed.what = Happening::Nothing;
+            if matches!(committed.what, EntryPayload::Entry(_)) {
+                committed.what = EntryPayload::Nothing;
             }
         }
     }

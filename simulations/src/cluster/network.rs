@@ -8,7 +8,7 @@ use crate::consensus::network::Network;
 use actors::peers::PeerError;
 use bytes::Bytes;
 use cluster::consensus::Input;
-use cluster::meta::request::{Answer, Ask};
+use cluster::meta::request::{MetaRequest, MetaResponse};
 use std::time::Duration;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
@@ -26,13 +26,13 @@ pub enum Arrival {
         from: usize,
         life: u64,
         call: u64,
-        ask: Ask,
+        ask: MetaRequest,
     },
     Answer {
         from: usize,
         life: u64,
         call: u64,
-        answer: Answer,
+        answer: MetaResponse,
     },
     Lease {
         from: usize,
@@ -110,7 +110,9 @@ impl World {
         match arrival {
             Arrival::Frame { messages, .. } => {
                 if let Some(life) = &self.machines[machine].life {
-                    messages.into_iter().for_each(|message| life.asks.put(cluster::node::Ask::Input(message)));
+                    messages
+                        .into_iter()
+                        .for_each(|message| life.asks.put(cluster::runtime::LoopRequest::Input(message)));
                 }
             }
             Arrival::Ask { from, life, call, ask } => self.serve(machine, (from, life, call), ask)?,

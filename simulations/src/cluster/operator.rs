@@ -3,10 +3,10 @@
 use super::machine::Machine;
 use super::world::{Event, MS, World};
 use cluster::consensus::GroupView;
-use cluster::meta::{Duty, Meta, duty, steward};
-use cluster::topology::Placed;
+use cluster::meta::{DesiredState, Meta, controller, desired_state};
+use cluster::topology::Placement;
 use std::sync::Arc;
-use storage::disk::Fate;
+use storage::disk::CrashMode;
 use wire::ids::{NodeId, ReplicaId};
 
 /// The longest that a node is down that is to be removed.
@@ -15,32 +15,32 @@ pub const DOWN_MS_MAX: u64 = 5_000;
 impl World {
     /// A node is drained; one of which anything is wanted already works like others again.
     pub(super) fn drain(&mut self, machine: usize) {
-        self.want(machine, Duty::Drain);
+        self.want(machine, DesiredState::Drain);
     }
 
     /// Most that are removed are down.
     pub(super) fn remove(&mut self, machine: usize) {
-        self.want(machine, Duty::Leave);
+        self.want(machine, DesiredState::Leave);
         if self.rng.chance(500) {
             let down = self.rng.between(1_000, DOWN_MS_MAX) * MS;
             self.crash(machine, down);
         }
     }
 
-    fn want(&mut self, machine: usize, wanted: Duty) {
+    fn want(&mut self, machine: usize, wanted: DesiredState) {
         let force = self.rng.chance(500);
         // Who shrinks a group while one of its disks is lost has lost two.
         let Some(node) = self.machines[machine].node.filter(|_| self.has_all_disks()) else { return };
         self.script(move |meta| {
             let wanted = Some(wanted).filter(|_| !meta.duties.contains_key(&node));
-            duty::set(meta, node, wanted, force)?;
-            steward::plan(meta)
+            desired_state::set(meta, node, wanted, force)?;
+            controller::plan(meta)
         });
     }
 
     /// A replica that is to go, as long as it votes.
     pub(super) fn leaver(&self, meta: &Meta, view: &GroupView) -> Option<ReplicaId> {
-        let goes = |placed: &&Placed| meta.duties.contains_key(&placed.node) && view.conf.votes(placed.replica);
+        let goes = |placed: &&Placement| meta.duties.contains_key(&placed.node) && view.conf.votes(placed.replica);
         meta.topology.of(view.group).find(goes).map(|placed| placed.replica).filter(|goes| *goes != view.replica)
     }
 
@@ -51,14 +51,15 @@ impl World {
             return;
         }
         let holds = |meta: &Meta, node: NodeId| meta.topology.placed.iter().any(|placed| placed.node == node);
-        let drained = |meta: &Meta, node: NodeId| meta.duties.get(&node) == Some(&Duty::Drain) && !holds(meta, node);
+        let drained =
+            |meta: &Meta, node: NodeId| meta.duties.get(&node) == Some(&DesiredState::Drain) && !holds(meta, node);
         let counts = &mut self.counts;
         for row in &meta.nodes {
             let Some(before) = before else { continue };
             let had = before.node(row.node);
             counts.weighs += u64::from(had.is_some_and(|had| had.weight != row.weight));
             let (old, new) = (before.duties.get(&row.node), meta.duties.get(&row.node));
-            counts.drains += u64::from(old.is_none() && new == Some(&Duty::Drain));
+            counts.drains += u64::from(old.is_none() && new == Some(&DesiredState::Drain));
             counts.undrains += u64::from(old.is_some() && new.is_none());
             counts.drained += u64::from(!drained(before, row.node) && drained(meta, row.node));
         }
@@ -71,7 +72,7 @@ impl World {
         let at = &mut self.machines[machine];
         if at.life.take().is_some_and(|life| life.fsync_fails) {
             // The injected fault was meant only for this incarnation.
-            at.disk = at.disk.crash(Fate::Kept);
+            at.disk = at.disk.crash(CrashMode::Kept);
         }
         at.paused = false;
         at.backlog.clear();

@@ -1,4 +1,4 @@
-//! Steps the components of a node. It does with events what `cluster::node::threads` does with threads and channels.
+//! Steps the components of a node. It does with events what `cluster::runtime::threads` does with threads and channels.
 
 use super::mutants::{self, Mutant};
 use super::network::Arrival;
@@ -6,7 +6,7 @@ use super::process::NodeProcess;
 use super::world::{MS, Step, World};
 use cluster::consensus::Input;
 use cluster::group::Group;
-use cluster::node::{ApplyJob, Ask, Job};
+use cluster::runtime::{ApplyJob, LoopJob, LoopRequest};
 use std::collections::BTreeMap;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index, ReplicaId};
@@ -69,30 +69,30 @@ impl World {
             asks.push(ask);
         }
         if now >= life.turning.core().next_tick() {
-            asks.push(Ask::Input(Input::Tick));
+            asks.push(LoopRequest::Input(Input::Tick));
         }
         let jobs = life.turning.turn(asks, now);
         let mut frames: BTreeMap<usize, Vec<Input>> = BTreeMap::new();
         for job in jobs {
             match job {
-                Job::Log(job) => {
+                LoopJob::Log(job) => {
                     self.counts.purges +=
                         job.batch.appends.iter().filter(|append| append.purge.is_some()).count() as u64;
                     let life = self.living(machine);
                     if hasty {
-                        life.asks.put(Ask::Input(Input::Synced(job.id)));
+                        life.asks.put(LoopRequest::Input(Input::Synced(job.id)));
                     }
                     life.log_queue.push(job);
                 }
-                Job::Apply(job) => self.living(machine).apply_queue.push(job),
-                Job::Flush(_) => self.flush(machine)?,
-                Job::Send { group, to, bytes } => {
+                LoopJob::Apply(job) => self.living(machine).apply_queue.push(job),
+                LoopJob::Flush(_) => self.flush(machine)?,
+                LoopJob::Send { group, to, bytes } => {
                     let node = self.machines[machine].node_of(group, to);
                     if let Some(there) = node.and_then(|node| self.book.get(&node)) {
                         frames.entry(*there).or_default().push(Input::Message { group, to, bytes });
                     }
                 }
-                Job::Snapshot(job) => self.snapshot_job(machine, job)?,
+                LoopJob::Snapshot(job) => self.snapshot_job(machine, job)?,
             }
         }
         for (to, frame) in frames {
@@ -127,7 +127,7 @@ impl World {
             Err(fatal) => return self.log_failed(machine, &fatal),
         };
         for id in synced.into_iter().filter(|_| !hasty) {
-            life.asks.put(Ask::Input(Input::Synced(id)));
+            life.asks.put(LoopRequest::Input(Input::Synced(id)));
         }
         if life.log_queue.is_empty() {
             self.later(machine, LOG_QUIET_MS * MS, Step::Seal);
@@ -178,7 +178,7 @@ impl World {
                 self.checkers.hashes.has(*group, store.replica(), hash.index, hash)?;
             }
         }
-        inputs.into_iter().for_each(|input| life.asks.put(Ask::Input(input)));
+        inputs.into_iter().for_each(|input| life.asks.put(LoopRequest::Input(input)));
         Ok(())
     }
 
@@ -209,7 +209,7 @@ impl World {
         for (group, (replica, index)) in applied {
             let still = life.slots.get(&group).and_then(|slot| slot.get()).is_some_and(|s| s.replica() == replica);
             if still {
-                life.asks.put(Ask::Input(Input::Flushed { group, index }));
+                life.asks.put(LoopRequest::Input(Input::Flushed { group, index }));
             }
         }
         Ok(())

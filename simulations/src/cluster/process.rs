@@ -11,11 +11,12 @@ use super::snapshots::SnapshotData;
 use super::tasks::Tasks;
 use crate::invariants::EntryId;
 use crate::node::Queue;
-use actors::clock::Hand;
+use actors::clock::SlewedClock;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
 use cluster::group::Settled;
-use cluster::node::{
-    Applier, ApplyJob, Ask, Handle, LogJob, Loop, OpenError, Origin, Parts, Receiver, SendAsk, Slot, Writer, mark,
+use cluster::runtime::{
+    Applier, ApplyJob, GroupHandle, LogJob, LogWriter, LoopRequest, OpenError, Origin, ReadyLoop, Receiver,
+    ReplicaCell, RuntimeParts, SendRequest, mark,
 };
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,13 +27,13 @@ use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, Index, NodeId};
 
 pub struct NodeProcess {
-    pub turning: Loop,
-    pub writer: Writer,
+    pub turning: ReadyLoop,
+    pub writer: LogWriter,
     pub applier: Applier,
     pub receiver: Receiver,
-    pub slots: Arc<BTreeMap<GroupId, Arc<Slot>>>,
-    pub handles: BTreeMap<GroupId, Handle>,
-    pub asks: Arc<Queue<Ask>>,
+    pub slots: Arc<BTreeMap<GroupId, Arc<ReplicaCell>>>,
+    pub handles: BTreeMap<GroupId, GroupHandle>,
+    pub asks: Arc<Queue<LoopRequest>>,
     pub looks: Arc<Queue<(Option<u64>, Vec<GroupView>)>>,
     pub settled: Arc<Queue<(EntryId, Settled)>>,
     /// A read of a client, what it must show at least, and whether the round held.
@@ -54,7 +55,7 @@ pub struct NodeProcess {
     pub leases: Vec<Leasing>,
     pub compared: ClockComparison,
     /// The clock calls live by.
-    pub hand: Hand,
+    pub hand: SlewedClock,
     /// Router, actors and services, in a world that has any.
     pub tasks: Option<Tasks>,
 }
@@ -65,7 +66,7 @@ pub enum OpenFailure {
     #[error("log: {0}")]
     Log(#[from] storage::log::OpenError),
     #[error("parts: {0}")]
-    Parts(#[from] OpenError),
+    RuntimeParts(#[from] OpenError),
 }
 
 pub(super) fn log_options(plan: &Plan, node: NodeId) -> Options {
@@ -98,22 +99,22 @@ impl NodeProcess {
             ..Settings::default()
         };
         let origin = if founds { Origin::Founded(plan.groups) } else { Origin::Joined(plan.groups) };
-        let parts = Parts::open_as(origin, engine.clone(), log, recovered, settings, now)?;
-        let asks: Arc<Queue<Ask>> = Arc::default();
+        let parts = RuntimeParts::open_as(origin, engine.clone(), log, recovered, settings, now)?;
+        let asks: Arc<Queue<LoopRequest>> = Arc::default();
         let to_loop = asks.clone();
-        let send: SendAsk = Arc::new(move |ask| {
+        let send: SendRequest = Arc::new(move |ask| {
             to_loop.put(ask);
             None
         });
         let (handles, receiver) = (parts.handles(send.clone()), parts.receiver(send));
-        let mut hand = Hand::new(wall_ns, now);
+        let mut hand = SlewedClock::new(wall_ns, now);
         for (_, store) in parts.stores.iter().filter(|(group, _)| **group != GroupId::META) {
             for writer in writers(plan) {
                 let mark = mark(store, &writer).map_err(OpenError::State)?;
                 hand.not_before(wire::Rfc3339(mark.map_or(0, |mark| mark.now_ns)));
             }
         }
-        let Parts { turning, writer, applier, slots, .. } = parts;
+        let RuntimeParts { turning, writer, applier, slots, .. } = parts;
         Ok(NodeProcess {
             turning,
             writer,

@@ -5,7 +5,7 @@
 use super::world::{Event, World};
 use bytes::Bytes;
 use cluster::consensus::{Input, SnapshotHandle, SnapshotId};
-use cluster::node::{Ask, Receiver, SnapshotHead, SnapshotJob, SnapshotName, members};
+use cluster::runtime::{LoopRequest, Receiver, SnapshotHead, SnapshotJob, SnapshotName, members};
 use std::ops::ControlFlow;
 use std::sync::mpsc;
 use std::thread::JoinHandle;
@@ -116,7 +116,7 @@ impl World {
                 let (_, conf) = members(&state).map_err(|error| error.to_string())?;
                 life.held.insert(id, SnapshotData { name: SnapshotName::of(&state, chunk_bytes), chunks });
                 let handle = SnapshotHandle { group, id, index: state.applied, term: state.applied_term, conf };
-                life.asks.put(Ask::Input(Input::SnapshotBuilt(handle)));
+                life.asks.put(LoopRequest::Input(Input::SnapshotBuilt(handle)));
             }
             SnapshotJob::Release { snapshot } => drop(life.held.remove(&snapshot)),
             SnapshotJob::Stream { group, to, snapshot, message } => {
@@ -124,7 +124,7 @@ impl World {
                 let node = self.machines[machine].node_of(group, to).and_then(|node| self.book.get(&node).copied());
                 let (Some(SnapshotData { name, chunks }), Some(there)) = (held, node) else {
                     let ended = Input::SnapshotSent { group, to, ok: false };
-                    self.living(machine).asks.put(Ask::Input(ended));
+                    self.living(machine).asks.put(LoopRequest::Input(ended));
                     return Ok(());
                 };
                 let bytes = chunks.iter().map(|chunk| chunk.len() as u64).sum();
@@ -199,7 +199,7 @@ impl World {
             Some(ended) => self.end_stream(stream, ended)?,
             None => {
                 let (group, to) = (stream.group, stream.replica);
-                self.living(from).asks.put(Ask::Input(Input::SnapshotMoved { group, to }));
+                self.living(from).asks.put(LoopRequest::Input(Input::SnapshotMoved { group, to }));
                 self.plan_parts(from);
                 self.streams.insert(number, stream);
                 self.at(again, Event::Chunk(number));
@@ -215,7 +215,7 @@ impl World {
         if self.machines[from].lives == life
             && let Some(life) = &self.machines[from].life
         {
-            life.asks.put(Ask::Input(Input::SnapshotSent { group, to, ok: ended.is_ok() }));
+            life.asks.put(LoopRequest::Input(Input::SnapshotSent { group, to, ok: ended.is_ok() }));
             self.plan_parts(from);
         }
         Ok(())

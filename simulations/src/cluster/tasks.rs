@@ -6,14 +6,14 @@ use crate::consensus::Rng;
 use crate::node::Queue;
 use crate::outside::MockOutbound;
 use actors::call::{Answer, Call, Dispatch};
-use actors::machine::Me;
+use actors::env::Env;
+use actors::node_services::NodeConfig;
 use actors::peers::{PeerError, Peers};
-use actors::router::{GroupSeat, Router};
+use actors::router::{GroupEntry, Router};
 use actors::shard::Mutants;
-use actors::surroundings::Surroundings;
 use bytes::Bytes;
 use cluster::meta::Meta;
-use cluster::node::Room;
+use cluster::runtime::DiskPressure;
 use futures::future::BoxFuture;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
@@ -102,7 +102,7 @@ struct VirtualEnv {
     mutants: Mutants,
 }
 
-impl Surroundings for VirtualEnv {
+impl Env for VirtualEnv {
     fn wall_ns(&self) -> i64 {
         self.wall_ns.load(Ordering::Relaxed)
     }
@@ -237,15 +237,15 @@ impl NodeProcess {
     ) {
         let room = self.turning.room();
         let Some(tasks) = &mut self.tasks else { return };
-        let seat = |(group, handle): (&GroupId, &cluster::node::Handle)| {
-            (*group, GroupSeat { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
+        let seat = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
+            (*group, GroupEntry { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
         };
         let groups = self.handles.iter().map(seat).collect();
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
         let (out, slot, surroundings) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
         let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
-        let me = Me { node, incarnation, public_url: "".into(), outbound: Arc::new(way), surroundings };
+        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), surroundings };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),
@@ -259,7 +259,7 @@ impl NodeProcess {
 struct SimulatedPeers {
     me: NodeId,
     out: Arc<Queue<TaskOutput>>,
-    room: Room,
+    room: DiskPressure,
     standing: Arc<ClusterView>,
 }
 

@@ -3,7 +3,7 @@
 
 use super::rng::Rng;
 use super::trace::{checksum, mix};
-use cluster::consensus::{BatchId, Conf, Generation, Happening, LogSeed, Sync};
+use cluster::consensus::{BatchId, Conf, EntryPayload, Generation, LogSeed, Sync};
 use std::collections::{BTreeMap, VecDeque};
 use storage::log::{LogBatch, ReplicaAppend, Start};
 use wire::ids::{Index, ReplicaId, Term};
@@ -132,15 +132,15 @@ impl State {
         State { applied: Index(1), term: Term(1), conf, hash: 0, count: 0 }
     }
 
-    pub fn apply(&mut self, index: Index, term: Term, what: &Happening) {
+    pub fn apply(&mut self, index: Index, term: Term, what: &EntryPayload) {
         self.applied = index;
         self.term = term;
         self.count += 1;
         self.hash = mix(self.hash, mix(index.0, term.0));
         match what {
-            Happening::Nothing => {}
-            Happening::Entry(bytes) => self.hash = mix(self.hash, checksum(bytes)),
-            Happening::Members(conf) => {
+            EntryPayload::Nothing => {}
+            EntryPayload::Entry(bytes) => self.hash = mix(self.hash, checksum(bytes)),
+            EntryPayload::Members(conf) => {
                 self.conf = conf.clone();
                 self.hash = mix(self.hash, conf.voters.iter().fold(7, |hash, voter| mix(hash, voter.0)));
             }

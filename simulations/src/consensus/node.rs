@@ -3,7 +3,7 @@
 use super::disk::{LogDisk, State, StoredReplica};
 use super::plan::{Plan, Sabotage};
 use cluster::consensus::{
-    Committed, Conf, Core, Damage, Effect, Generation, Health, Input, ReplicaSeed, Settings, SnapshotId, StateSeed,
+    Committed, Conf, Core, Damage, Effect, Generation, Input, LogHealth, ReplicaSeed, Settings, SnapshotId, StateSeed,
 };
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -91,7 +91,7 @@ impl Node {
             let flushed = &place.flushed;
             let conf = newer.get(group).unwrap_or(&flushed.conf).clone();
             let state = StateSeed { applied: flushed.applied, applied_term: flushed.term, conf };
-            ReplicaSeed { group: *group, replica: place.replica, log, state, health: Health::Whole }
+            ReplicaSeed { group: *group, replica: place.replica, log, state, health: LogHealth::Whole }
         };
         self.places.iter().map(seed).collect()
     }

@@ -4,7 +4,7 @@ use super::checkers::Violation;
 use super::disk::State;
 use super::node::Job;
 use super::world::{Event, MS, World};
-use cluster::consensus::{Happening, Input, SnapshotHandle, SnapshotId};
+use cluster::consensus::{EntryPayload, Input, SnapshotHandle, SnapshotId};
 use wire::ids::{GroupId, ReplicaId};
 
 /// The value in an entry's bytes.
@@ -39,17 +39,17 @@ impl World {
                     if entry.index.0 != place.live.applied.0 + 1 {
                         return Err(format!("n{node} applies {} of {group} after {}", entry.index, place.live.applied));
                     }
-                    if let Happening::Members(conf) = &entry.what {
+                    if let EntryPayload::Members(conf) = &entry.what {
                         self.clients.membership(group, &place.live.conf, conf, entry.index);
                     }
                     place.live.apply(entry.index, entry.term, &entry.what);
                     self.checkers.applied(group, place)?;
                     match &entry.what {
-                        Happening::Entry(bytes) => {
+                        EntryPayload::Entry(bytes) => {
                             self.checkers.outcomes.applied(group, entry.index, value_of(bytes), entry.ticket)?;
                         }
-                        Happening::Members(_) => self.changes += 1,
-                        Happening::Nothing => {}
+                        EntryPayload::Members(_) => self.changes += 1,
+                        EntryPayload::Nothing => {}
                     }
                 }
                 let index = place.live.applied;

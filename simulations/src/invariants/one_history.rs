@@ -3,7 +3,7 @@
 
 use crate::oracle::Ledger;
 use bytes::Bytes;
-use cluster::consensus::{Committed, Happening};
+use cluster::consensus::{Committed, EntryPayload};
 use cluster::entry::Entry;
 use cluster::invariants::clock_never_falls;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ pub type EntryId = (GroupId, String, u64, u64);
 /// Every entry that anybody applied.
 #[derive(Default)]
 pub struct History {
-    entries: BTreeMap<(GroupId, Index), (Term, Happening)>,
+    entries: BTreeMap<(GroupId, Index), (Term, EntryPayload)>,
     groups: BTreeMap<GroupId, Model>,
     /// Which of them had their effect.
     pub ledger: Ledger<EntryId>,
@@ -59,10 +59,10 @@ impl History {
         }
         model.applied = *index;
         self.entries.insert((group, *index), (*term, what.clone()));
-        if matches!(what, Happening::Members(_)) {
+        if matches!(what, EntryPayload::Members(_)) {
             self.changed.insert(group, *index);
         }
-        let Happening::Entry(bytes) = what else { return Ok(()) };
+        let EntryPayload::Entry(bytes) = what else { return Ok(()) };
         let entry = Entry::decode(bytes.clone()).map_err(|error| error.to_string())?;
         let (writer, epoch, n) = (entry.fence.writer, entry.fence.epoch, entry.fence.n);
         let before = model.views.get(&writer).copied();
@@ -85,7 +85,7 @@ impl History {
     /// It would start again under the newest membership that was applied, and that has these voters.
     pub fn keeps_voters(&self, group: GroupId, replica: ReplicaId, voters: &[ReplicaId]) -> bool {
         let Some(index) = self.changed.get(&group) else { return false };
-        let Some((_, Happening::Members(conf))) = self.entries.get(&(group, *index)) else { return false };
+        let Some((_, EntryPayload::Members(conf))) = self.entries.get(&(group, *index)) else { return false };
         conf.voters == voters && conf.voters_outgoing.is_empty() && self.flushed.get(&replica) >= Some(index)
     }
 

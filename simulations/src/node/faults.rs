@@ -2,9 +2,9 @@
 
 use super::process::ShardId;
 use super::world::{Event, MS, World};
-use actors::host::Inbox;
+use actors::driver::Inbox;
 use cluster::consensus::Input;
-use cluster::node::Ask;
+use cluster::runtime::LoopRequest;
 use wire::ids::GroupId;
 
 #[derive(Clone, Copy, Debug)]
@@ -62,7 +62,7 @@ impl World {
             Fault::StepDown => {
                 let group = GroupId(self.rng.below(u64::from(self.plan.groups) + 1));
                 self.trace.line(self.now, format_args!("{group} steps down"));
-                self.living().asks.put(Ask::Input(Input::StepDown { group }));
+                self.living().asks.put(LoopRequest::Input(Input::StepDown { group }));
             }
             Fault::DropShard => {
                 let shards: Vec<ShardId> = self.living().hosts.keys().copied().collect();

@@ -3,7 +3,7 @@
 use super::process::{NodeProcess, OpenError};
 use super::world::{Event, MS, World};
 use std::sync::Arc;
-use storage::disk::{Fate, Fault as DiskFault, Op, Rule};
+use storage::disk::{CrashMode, Fault as DiskFault, Op, Rule};
 
 /// A restart that fails is tried again so often.
 const OPENS_MAX: u32 = 5;
@@ -22,8 +22,8 @@ impl World {
         }
         drop(life);
         // Not by sectors: a page of neither version is damage, which the log refuses by name (P17; its own tests).
-        let fates = [Fate::Kept, Fate::Lost, Fate::Pages, Fate::Pages];
-        let fate = *self.rng.pick(&fates).unwrap_or(&Fate::Lost);
+        let fates = [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages, CrashMode::Pages];
+        let fate = *self.rng.pick(&fates).unwrap_or(&CrashMode::Lost);
         self.disk = self.disk.crash(fate);
         self.disk.set_capacity(None);
         self.engine = Arc::new(match self.rng.below(3) {
@@ -52,7 +52,7 @@ impl World {
                 Err(error) if left > 0 && is_of_this_fault(&error) => {
                     self.counts.failed_opens += 1;
                     self.trace.line(self.now, format_args!("open fails: {error}"));
-                    self.disk = self.disk.crash(Fate::Pages);
+                    self.disk = self.disk.crash(CrashMode::Pages);
                     self.engine = Arc::new(self.engine.crash_by(self.rng.next()));
                 }
                 Err(error) => return Err(format!("the node does not start again: {error}")),

@@ -2,8 +2,8 @@
 
 use super::process::{Queue, ShardId};
 use super::world::{Event, World};
-use actors::host::Inbox;
-use actors::parcel::{Arrived, Carrier, Hinders, Launch, Parcel, Receipt, ReceiptTo};
+use actors::driver::Inbox;
+use actors::messaging::{Ack, AckCallback, IncomingBatch, Launch, MessageBatch, OutboxRelay, TimerBlockers};
 use actors::shard::Command;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -16,7 +16,7 @@ const GIVEN_UP_US: u64 = 200_000;
 #[derive(Default)]
 pub struct ShardInbox {
     pub commands: Queue<Command>,
-    pub parcels: Queue<Arrived>,
+    pub parcels: Queue<IncomingBatch>,
 }
 
 impl Inbox for ShardInbox {
@@ -28,7 +28,7 @@ impl Inbox for ShardInbox {
         self.commands.take_all()
     }
 
-    fn parcels(&self) -> Vec<Arrived> {
+    fn take_batches(&self) -> Vec<IncomingBatch> {
         self.parcels.take_all().into()
     }
 }
@@ -36,19 +36,19 @@ impl Inbox for ShardInbox {
 /// The outgoing message batches and their receivers' acknowledgements.
 #[derive(Default)]
 pub struct MessageQueues {
-    handed_in: Queue<(Parcel, u32, ReceiptTo)>,
-    said: Arc<Queue<(u64, Option<Receipt>)>>,
+    handed_in: Queue<(MessageBatch, u32, AckCallback)>,
+    said: Arc<Queue<(u64, Option<Ack>)>>,
 }
 
 /// The message batches in flight, by number. The sender of each gets its result once.
 #[derive(Default)]
 pub struct BatchesInFlight {
-    parcels: BTreeMap<u64, (Parcel, Option<ReceiptTo>)>,
+    parcels: BTreeMap<u64, (MessageBatch, Option<AckCallback>)>,
     made: u64,
 }
 
-impl Carrier for MessageQueues {
-    fn carry(&self, parcel: Parcel, tries: u32, done: ReceiptTo) {
+impl OutboxRelay for MessageQueues {
+    fn send(&self, parcel: MessageBatch, tries: u32, done: AckCallback) {
         self.handed_in.put((parcel, tries, done));
     }
 
@@ -56,8 +56,8 @@ impl Carrier for MessageQueues {
         // No service of this world has async code.
     }
 
-    fn hinders(&self, _: GroupId) -> Hinders {
-        Hinders::default()
+    fn timer_blockers(&self, _: GroupId) -> TimerBlockers {
+        TimerBlockers::default()
     }
 }
 
@@ -109,15 +109,15 @@ impl World {
         );
         self.trace.line(self.now, format_args!("{line}"));
         let said = self.living().mail.said.clone();
-        let reply: ReceiptTo = Box::new(move |receipt| said.put((id, receipt)));
-        self.living().inbox(shard).parcels.put(Arrived { parcel, no_room: None, reply });
+        let reply: AckCallback = Box::new(move |receipt| said.put((id, receipt)));
+        self.living().inbox(shard).parcels.put(IncomingBatch { parcel, no_room: None, reply });
         let delay = self.delay(self.plan.wake_us);
         self.at(delay, Event::Wake(self.lives, shard));
         Ok(())
     }
 
     /// Delivers the result of a message batch to its sender.
-    pub(super) fn said(&mut self, id: u64, receipt: Option<Receipt>) -> Result<(), String> {
+    pub(super) fn said(&mut self, id: u64, receipt: Option<Ack>) -> Result<(), String> {
         let done = self.living().under_way.parcels.get_mut(&id).and_then(|(_, done)| done.take());
         if let Some(done) = done {
             self.trace.line(self.now, format_args!("parcel {id}: {receipt:?}"));
@@ -127,7 +127,7 @@ impl World {
     }
 }
 
-fn shard_of(parcel: &Parcel) -> Option<ShardId> {
+fn shard_of(parcel: &MessageBatch) -> Option<ShardId> {
     let service = super::process::SERVICES.iter().find(|name| **name == parcel.to.service)?;
     Some((service, parcel.to.group))
 }

@@ -2,10 +2,10 @@
 //! the feature `mutants`. The rest are implemented in this world, so production code does not contain them.
 
 use super::process::ShardId;
-use cluster::consensus::Happening;
+use cluster::consensus::EntryPayload;
 use cluster::entry::{Entry, Fence};
 use cluster::group::{Done, Group, ReadDone, Settled};
-use cluster::node::ApplyJob;
+use cluster::runtime::ApplyJob;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use storage::replica::ReplicaStore;
@@ -88,10 +88,10 @@ impl Unfence {
     pub fn rewrite(&mut self, stores: &BTreeMap<GroupId, ReplicaStore>, job: &mut ApplyJob) {
         let ApplyJob::Entries { group, entries } = job else { return };
         for (committed, _) in entries {
-            let Happening::Entry(bytes) = &committed.what else { continue };
+            let EntryPayload::Entry(bytes) = &committed.what else { continue };
             let Ok(mut entry) = Entry::decode(bytes.clone()) else { continue };
             let shard = (leak(&entry.fence.writer), *group);
-            let stored = || cluster::node::mark(&stores[group], &entry.fence.writer).ok().flatten();
+            let stored = || cluster::runtime::mark(&stores[group], &entry.fence.writer).ok().flatten();
             let mark = self.marks.get(&shard).copied().or_else(|| stored().map(|mark| (mark.epoch, mark.n)));
             if entry.fence.n == 0 {
                 self.marks.insert(shard, (entry.fence.epoch, 0));
@@ -100,7 +100,7 @@ impl Unfence {
             let Some((epoch, n)) = mark else { continue };
             entry.fence = Fence { epoch, n: n + 1, ..entry.fence };
             self.marks.insert(shard, (epoch, n + 1));
-            committed.what = Happening::Entry(entry.encode());
+            committed.what = EntryPayload::Entry(entry.encode());
         }
     }
 }

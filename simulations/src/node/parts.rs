@@ -1,12 +1,12 @@
-//! Steps the components of the node. It does with events what `cluster::node::threads` does with threads and channels.
+//! Steps the components of the node. It does with events what `cluster::runtime::threads` does with threads and channels.
 
 use super::mutants::Mutant;
 use super::process::{NodeProcess, ShardId};
 use super::world::{Event, MS, World};
-use actors::host::{Ended, Word};
+use actors::driver::{ProposalOutcome, ShardEvent};
 use cluster::consensus::Input;
 use cluster::group::Settled;
-use cluster::node::{Ask, Fatal, Job};
+use cluster::runtime::{Fatal, LoopJob, LoopRequest};
 use std::collections::BTreeMap;
 use storage::state::Engine;
 use wire::ids::{GroupId, Index};
@@ -76,24 +76,24 @@ impl World {
             asks.push(ask);
         }
         if now >= life.turning.core().next_tick() {
-            asks.push(Ask::Input(Input::Tick));
+            asks.push(LoopRequest::Input(Input::Tick));
         }
         let mut flush = false;
         let mut lines = Vec::new();
         for job in life.turning.turn(asks, now) {
             match job {
-                Job::Log(job) => {
+                LoopJob::Log(job) => {
                     if hasty {
-                        life.asks.put(Ask::Input(Input::Synced(job.id)));
+                        life.asks.put(LoopRequest::Input(Input::Synced(job.id)));
                     }
                     let entries: usize = job.batch.appends.iter().map(|append| append.entries.len()).sum();
                     let purges = job.batch.appends.iter().filter(|append| append.purge.is_some()).count();
                     lines.push((job.id.0, entries, purges));
                     life.log_queue.push(job);
                 }
-                Job::Apply(job) => life.apply_queue.push(job),
-                Job::Flush(_) => flush = true,
-                Job::Send { .. } | Job::Snapshot(_) => return Err("a node alone sends to nobody".into()),
+                LoopJob::Apply(job) => life.apply_queue.push(job),
+                LoopJob::Flush(_) => flush = true,
+                LoopJob::Send { .. } | LoopJob::Snapshot(_) => return Err("a node alone sends to nobody".into()),
             }
         }
         for (id, entries, purges) in lines {
@@ -124,7 +124,7 @@ impl World {
         let entries = jobs.len();
         match life.writer.write(jobs) {
             Ok(ids) if hasty => drop(ids),
-            Ok(ids) => ids.into_iter().for_each(|id| life.asks.put(Ask::Input(Input::Synced(id)))),
+            Ok(ids) => ids.into_iter().for_each(|id| life.asks.put(LoopRequest::Input(Input::Synced(id)))),
             Err(fatal) => return self.fatal(fatal),
         }
         self.trace.line(self.now, format_args!("wrote {entries} batches"));
@@ -155,7 +155,7 @@ impl World {
         match life.applier.apply(jobs) {
             Ok(inputs) => {
                 let line = format!("applied {inputs:?}");
-                inputs.into_iter().for_each(|input| life.asks.put(Ask::Input(input)));
+                inputs.into_iter().for_each(|input| life.asks.put(LoopRequest::Input(input)));
                 self.trace.line(self.now, format_args!("{line}"));
                 Ok(())
             }
@@ -182,21 +182,21 @@ impl World {
         self.trace.line(self.now, format_args!("flushed"));
         let life = self.living();
         for (group, index) in applied {
-            life.asks.put(Ask::Input(Input::Flushed { group, index }));
+            life.asks.put(LoopRequest::Input(Input::Flushed { group, index }));
         }
         self.at(self.plan.flush_every_ms * MS, Event::Flush(self.lives));
         Ok(())
     }
 
-    pub(super) fn hear(&mut self, shard: ShardId, word: Word) -> Result<(), String> {
-        if let Word::Ended(Ended { how: Settled::NotRun, .. }) = word {
+    pub(super) fn hear(&mut self, shard: ShardId, word: ShardEvent) -> Result<(), String> {
+        if let ShardEvent::Ended(ProposalOutcome { how: Settled::NotRun, .. }) = word {
             self.counts.proposals_lost += 1;
         }
         self.trace.line(self.now, format_args!("{shard:?} hears {word:?}"));
         let now = self.moment();
         // The events of a dropped shard reach its successor, which must ignore them.
         if let Some(host) = self.living().hosts.get_mut(&shard) {
-            host.hear([word], now);
+            host.handle_events([word], now);
         }
         Ok(())
     }
@@ -219,7 +219,7 @@ impl World {
             .collect();
         for shard in shards {
             let store = life.stores[&shard.1].clone();
-            if life.hosts.contains_key(&shard) || actors::host::has_work(&store, shard.0, now.time) {
+            if life.hosts.contains_key(&shard) || actors::driver::has_work(&store, shard.0, now.time) {
                 life.host(&plan, shard).tick(now);
             }
         }

@@ -4,11 +4,11 @@ use super::messages::{BatchesInFlight, MessageQueues, ShardInbox};
 use super::mutants::{EarlyReplyGroup, Mutant, Unfence};
 use super::plan::Plan;
 use super::probe;
-use actors::clock::Hand;
-use actors::host::{Host, Place, Post, Word};
+use actors::clock::SlewedClock;
+use actors::driver::{EventCallback, ShardConfig, ShardDriver, ShardEvent};
 use cluster::consensus::Settings;
 use cluster::group::Group;
-use cluster::node::{Applier, ApplyJob, Ask, LogJob, Loop, Parts, SendAsk, Writer};
+use cluster::runtime::{Applier, ApplyJob, LogJob, LogWriter, LoopRequest, ReadyLoop, RuntimeParts, SendRequest};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::collections::{BTreeMap, VecDeque};
@@ -55,13 +55,13 @@ impl<T> Queue<T> {
 pub type ReadEnded = (u64, bool);
 
 pub struct NodeProcess {
-    pub turning: Loop,
-    pub writer: Writer,
+    pub turning: ReadyLoop,
+    pub writer: LogWriter,
     pub applier: Applier,
     pub stores: BTreeMap<GroupId, ReplicaStore>,
     pub groups: BTreeMap<GroupId, Arc<dyn Group>>,
-    pub asks: Arc<Queue<Ask>>,
-    pub words: Arc<Queue<(ShardId, Word)>>,
+    pub asks: Arc<Queue<LoopRequest>>,
+    pub words: Arc<Queue<(ShardId, ShardEvent)>>,
     pub mail: Arc<MessageQueues>,
     pub under_way: BatchesInFlight,
     pub reads: Arc<Queue<ReadEnded>>,
@@ -69,9 +69,9 @@ pub struct NodeProcess {
     pub writing: Option<Vec<LogJob>>,
     pub apply_queue: Vec<ApplyJob>,
     pub applying: Option<Vec<ApplyJob>>,
-    pub hand: Hand,
+    pub hand: SlewedClock,
     pub inboxes: BTreeMap<ShardId, Arc<ShardInbox>>,
-    pub hosts: BTreeMap<ShardId, Host>,
+    pub hosts: BTreeMap<ShardId, ShardDriver>,
     /// When the latest event for each shard arrives. This keeps a shard's events in order.
     pub settled_at: BTreeMap<ShardId, u64>,
     pub turn_planned: bool,
@@ -89,7 +89,7 @@ pub enum OpenError {
     #[error("log: {0}")]
     Log(#[from] storage::log::OpenError),
     #[error("parts: {0}")]
-    Parts(#[from] cluster::node::OpenError),
+    Parts(#[from] cluster::runtime::OpenError),
     #[error("marks: {0}")]
     Marks(#[from] storage::replica::Error),
 }
@@ -121,8 +121,8 @@ impl NodeProcess {
             mutants: Mutant::of_core(plan.mutant),
             ..Settings::default()
         };
-        let parts = Parts::open(engine.clone(), log, recovered, plan.groups, settings, now)?;
-        let asks: Arc<Queue<Ask>> = Arc::default();
+        let parts = RuntimeParts::open(engine.clone(), log, recovered, plan.groups, settings, now)?;
+        let asks: Arc<Queue<LoopRequest>> = Arc::default();
         let turned_away: Arc<Mutex<u32>> = Arc::default();
         let send = sender(asks.clone(), turned_away.clone());
         let groups = parts.handles(send).into_iter().map(|(id, handle)| {
@@ -131,15 +131,15 @@ impl NodeProcess {
             (id, if hasty { Arc::new(EarlyReplyGroup(handle)) as Arc<dyn Group> } else { handle })
         });
         let groups = groups.collect();
-        let mut hand = Hand::new(wall_ns, now);
+        let mut hand = SlewedClock::new(wall_ns, now);
         for (group, store) in &parts.stores {
             for service in SERVICES.iter().filter(|_| *group != GroupId::META) {
-                if let Some(mark) = cluster::node::mark(store, service)? {
+                if let Some(mark) = cluster::runtime::mark(store, service)? {
                     hand.not_before(wire::Rfc3339(mark.now_ns));
                 }
             }
         }
-        let Parts { turning, writer, applier, stores, .. } = parts;
+        let RuntimeParts { turning, writer, applier, stores, .. } = parts;
         Ok(NodeProcess {
             turning,
             writer,
@@ -174,33 +174,35 @@ impl NodeProcess {
     }
 
     /// The shard's host, started if need be.
-    pub fn host(&mut self, plan: &Plan, shard: ShardId) -> &mut Host {
+    pub fn host(&mut self, plan: &Plan, shard: ShardId) -> &mut ShardDriver {
         if !self.hosts.contains_key(&shard) {
             self.shards_made += 1;
-            let place = Place {
+            let place = ShardConfig {
                 service: Arc::new(service(shard.0)),
                 group: self.groups[&shard.1].clone(),
-                rows: cluster::node::Slot::of(self.stores[&shard.1].clone()),
+                rows: cluster::runtime::ReplicaCell::of(self.stores[&shard.1].clone()),
                 inbox: self.inbox(shard),
-                carrier: self.mail.clone(),
+                relay: self.mail.clone(),
                 groups: plan.groups,
                 public_url: "".into(),
                 key: [3; 32],
             };
             let words = self.words.clone();
-            let post: Post = Arc::new(move |word| words.put((shard, word)));
+            let post: EventCallback = Arc::new(move |word| words.put((shard, word)));
             let random = StdRng::seed_from_u64(plan.seed ^ (self.number << 40) ^ (self.shards_made << 20));
-            self.hosts.insert(shard, Host::new(place, post, random).with_mutants(Mutant::of_shards(plan.mutant)));
+            let mut driver = ShardDriver::new(place, post, random).with_mutants(Mutant::of_shards(plan.mutant));
+            driver.set_format(wire::Formats::KNOWN.newest);
+            self.hosts.insert(shard, driver);
         }
         self.hosts.get_mut(&shard).expect("just made")
     }
 }
 
 /// Returns a sender that works like the production one, but can be made to reject requests as a stopping node does.
-fn sender(asks: Arc<Queue<Ask>>, turned_away: Arc<Mutex<u32>>) -> SendAsk {
+fn sender(asks: Arc<Queue<LoopRequest>>, turned_away: Arc<Mutex<u32>>) -> SendRequest {
     Arc::new(move |ask| {
         let mut left = turned_away.lock().unwrap_or_else(PoisonError::into_inner);
-        if *left > 0 && matches!(ask, Ask::Propose { .. }) {
+        if *left > 0 && matches!(ask, LoopRequest::Propose { .. }) {
             *left -= 1;
             return Some(ask);
         }

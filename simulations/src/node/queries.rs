@@ -2,7 +2,7 @@
 
 use super::calls::Reply;
 use super::world::World;
-use actors::host::{Committed, group_time};
+use actors::driver::{Committed, group_time};
 use sdk::View;
 use sdk::runtime::{Run, Scope};
 use tokio::sync::oneshot;
@@ -92,7 +92,8 @@ impl World {
             tables: service.tables().into(),
         };
         let store = self.living().stores[&group].clone();
-        let reply = store.view(|rows| Ok(run(&View::new(scope, &Committed(rows)), body)));
+        let reply = store
+            .view(|rows| Ok(run(&View::new(scope, &Committed(rows)).with_format(wire::Formats::KNOWN.newest), body)));
         reply.map(|reply| reply.map(Into::into)).map_err(|error| format!("rows cannot be read: {error}"))
     }
 }

@@ -10,8 +10,8 @@ use super::process::{NodeProcess, ShardId};
 use super::report::Counts;
 use super::time::Clocks;
 use crate::consensus::{Rng, Trace};
-use actors::host::Word;
-use actors::parcel::Receipt;
+use actors::driver::ShardEvent;
+use actors::messaging::Ack;
 use actors::shard::Now;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -31,9 +31,9 @@ pub enum Event {
     Flush(u64),
     Flushed(u64, BTreeMap<GroupId, Index>),
     Seal(u64),
-    Hear(u64, ShardId, Word),
+    Hear(u64, ShardId, ShardEvent),
     Parcel(u64, u64),
-    Said(u64, u64, Option<Receipt>),
+    Said(u64, u64, Option<Ack>),
     Wake(u64, ShardId),
     Sweep(u64),
     Client(usize),

@@ -1,7 +1,7 @@
 //! Measures how the production placement algorithm distributes replicas.
 
-use cluster::meta::{DataKey, Meta, NodeRow, Services, steward};
-use cluster::topology::{GROUPS_MAX, Stage, Topology};
+use cluster::meta::{DataKey, Meta, NodeRow, Services, controller};
+use cluster::topology::{GROUPS_MAX, ReplicaStage, Topology};
 use std::collections::BTreeMap;
 use std::time::Instant;
 use wire::Formats;
@@ -34,9 +34,9 @@ pub fn measure(nodes: usize) -> Placement {
     let meta_bytes = wire::codec::encode(&meta).map_or(0, |bytes| bytes.len());
     join(&mut meta);
     let began = Instant::now();
-    steward::plan(&mut meta).expect("there are nodes");
+    controller::plan(&mut meta).expect("there are nodes");
     let plan_ms = began.elapsed().as_secs_f64() * 1000.0;
-    let moved = meta.topology.placed.iter().filter(|placed| placed.stage == Stage::Leaving).count();
+    let moved = meta.topology.placed.iter().filter(|placed| placed.stage == ReplicaStage::Leaving).count();
     // Leaders are spread evenly over the nodes that hold replicas.
     let holders = held.values().filter(|held| **held > 0).count().max(1);
     let leaderless = groups.div_ceil(holders) as f64 / groups as f64;
@@ -44,17 +44,17 @@ pub fn measure(nodes: usize) -> Placement {
 }
 
 fn join(meta: &mut Meta) {
-    let node = steward::join(meta, Formats::KNOWN).expect("it knows the formats");
-    steward::register(meta, row(node.0)).expect("it was let in");
+    let node = controller::join(meta, Formats::KNOWN).expect("it knows the formats");
+    controller::register(meta, row(node.0)).expect("it was let in");
 }
 
 /// All moves are over.
 fn settle(meta: &mut Meta) {
     for _ in 0..10 {
         let before = meta.topology.placed.len();
-        steward::plan(meta).expect("there are nodes");
-        let leaves = meta.topology.placed.iter().any(|placed| placed.stage == Stage::Leaving);
-        meta.topology.placed.retain(|placed| placed.stage == Stage::Here);
+        controller::plan(meta).expect("there are nodes");
+        let leaves = meta.topology.placed.iter().any(|placed| placed.stage == ReplicaStage::Leaving);
+        meta.topology.placed.retain(|placed| placed.stage == ReplicaStage::Active);
         if !leaves && before == meta.topology.placed.len() {
             return;
         }

@@ -4,7 +4,7 @@
 use super::{broken, sure};
 use crate::node::probe::{AppendRequest, LookRequest};
 use crate::run::{Client, Run};
-use actors::outcome::OutcomeRequest;
+use actors::system::outcome::OutcomeRequest;
 use futures::future::join;
 use std::time::Duration;
 use wire::Outcome;

@@ -4,7 +4,7 @@ use crate::consensus::Trace;
 
 #[test]
 fn the_same_seed_gives_the_same_trace_byte_for_byte() {
-    for seed in [0, 3] {
+    for seed in if cfg!(feature = "long-tests") { vec![0, 3] } else { vec![3] } {
         let run = || run_with(Plan::of(seed), Trace::kept(), &services(), &all()).expect("a clean seed");
         let traces: Vec<_> = (0..3).map(|_| run()).collect();
         assert!(traces[0].counts.calls > 100, "{:?}", traces[0].counts);
@@ -18,10 +18,9 @@ fn the_same_seed_gives_the_same_trace_byte_for_byte() {
     }
 }
 
-/// What CI runs on every commit beside fresh seeds; `cargo xtask simulate --world services --seeds 1000` runs more.
 #[test]
 fn random_seeds_hold() {
-    for seed in 0..20 {
+    for seed in 0..if cfg!(feature = "long-tests") { 20 } else { 3 } {
         let plan = Plan::of(seed);
         if let Err(why) = run_with(plan.clone(), Trace::default(), &services(), &all()) {
             panic!("seed {seed}: {why}\n{plan:?}\nreplay: cargo xtask simulate --world services --seed {seed} --trace");

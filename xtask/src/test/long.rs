@@ -3,9 +3,8 @@
 use super::run_within;
 use super::steps::{LIGHT, api_features, run_chaos, run_tests};
 use crate::cargo::{self, Profile};
-use crate::drill;
+use crate::{drill, programs};
 use anyhow::Result;
-use std::process::Command;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 /// Compiles packages one at a time, because a workspace build unifies features and so hides missing ones.
@@ -23,19 +22,17 @@ pub fn first_service() -> Result<()> {
     run_within(30, &mut cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--test", "first_service"])?)
 }
 
-/// A mutant switches off one safety rule. The simulations must detect every one of them.
+/// Runs the simulations' tests with all their seeds, and with the mutants: switches that each disable one safety rule.
 pub fn mutants() -> Result<()> {
-    // Selecting `node` too gives the dependencies the features that they were already compiled with.
-    let packages = ["test", "-p", "simulations", "-p", "node", "--lib", "--features", "simulations/mutants"];
-    // The directed schedules of `consensus` also check their mutants when the feature is on.
-    run_within(45, cargo::with_rocksdb(Profile::Dev, &packages)?.args(["--", "mutants::", "consensus::tests::"]))
+    let args = ["test", "--profile", "simulation", "-p", "simulations", "--lib", "--features", "mutants,long-tests"];
+    run_within(60, &mut cargo::command(&args))
 }
 
 pub fn fresh_seeds() -> Result<()> {
     let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
     // This is printed first, so that a run which hangs can be repeated too.
     eprintln!("to repeat this run: cargo xtask simulate --slice --from {from}");
-    run_within(45, Command::new(cargo::build(Profile::Dev, "simulations")?).args(["--slice", "--from", &from]))
+    run_within(45, programs::simulator().args(["--slice", "--from", &from]))
 }
 
 pub fn upgrade() -> Result<()> {

@@ -87,12 +87,12 @@ pub fn released() -> Result<()> {
     run_within(10, Command::new("python3").arg("tests/released/check.py").arg(node).current_dir(paths::root()))
 }
 
+/// Runs seeds of the consensus world. The tests of `simulations` run seeds of the others.
 pub fn simulate() -> Result<()> {
-    for (world, seeds) in [("consensus", "100"), ("node", "10"), ("cluster", "10"), ("services", "2")] {
-        let mut command = Command::new(cargo::build(Profile::Dev, "simulations")?);
-        run_within(10, command.args(["--world", world, "--from", "1000", "--seeds", seeds]))?;
-    }
-    Ok(())
+    run_within(
+        10,
+        Command::new(cargo::build(Profile::Dev, "simulations")?).args(["--world", "consensus", "--seeds", "100"]),
+    )
 }
 
 pub fn schemathesis() -> Result<()> {

@@ -4,7 +4,7 @@ use super::directed::{settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use cluster::group::Group;
-use cluster::skew::Standing;
+use cluster::skew::SkewStatus;
 use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
@@ -16,7 +16,7 @@ fn leads(world: &World, machine: usize) -> bool {
     life.handles.values().any(|handle| handle.leading().is_some())
 }
 
-fn standing(world: &World, machine: usize) -> Standing {
+fn standing(world: &World, machine: usize) -> SkewStatus {
     world.machines[machine].life.as_ref().expect("it is up").compared.standing
 }
 
@@ -27,10 +27,10 @@ fn whoever_is_off_leads_nothing_within_two_seconds_and_serves_again_once_it_is_b
         let (off, _) = world.leader(GROUP).expect("led");
         world.machines[off].wall.ahead_ns += ahead_ms * 1_000_000;
         world.run_until(world.now + NOTICED_MS * MS, |_| false).expect("nothing is violated");
-        assert!(matches!(standing(&world, off), Standing::Off(_)), "{ahead_ms} ms: {:?}", standing(&world, off));
+        assert!(matches!(standing(&world, off), SkewStatus::Off(_)), "{ahead_ms} ms: {:?}", standing(&world, off));
         assert!(!leads(&world, off), "seed {seed}: it leads {NOTICED_MS} ms later");
         let others: Vec<usize> = (0..3).filter(|at| *at != off).collect();
-        assert!(others.iter().all(|at| standing(&world, *at) == Standing::Fine), "and nobody else is");
+        assert!(others.iter().all(|at| standing(&world, *at) == SkewStatus::Fine), "and nobody else is");
         until(&mut world, |world| world.leader(GROUP).is_some_and(|(at, view)| at != off && view.serving));
         world.set_clocks_right();
         until(&mut world, |world| world.unrest().is_none());
@@ -47,7 +47,7 @@ fn of_two_nobody_can_tell_who_is_wrong() {
         let mut world = settled(Plan::calm(seed, 2));
         world.machines[0].wall.ahead_ns += 60_000_000_000;
         world.run_until(world.now + 5_000 * MS, |_| false).expect("nothing is violated");
-        assert!((0..2).all(|at| matches!(standing(&world, at), Standing::Unclear(_))));
+        assert!((0..2).all(|at| matches!(standing(&world, at), SkewStatus::Unclear(_))));
         assert!(world.leader(GROUP).is_some_and(|(_, view)| view.serving), "it goes on");
         world.set_clocks_right();
         world.heal().expect("it heals");
@@ -63,8 +63,8 @@ fn drift_is_followed_until_it_is_too_much() {
     world.machines[fast].wall.drift_ppm = 50_000;
     world.machines[fast].wall.ahead_ns -= (since as i64) * 50;
     world.run_until(since + 9_000 * MS, |_| false).expect("nothing is violated");
-    assert_eq!(standing(&world, fast), Standing::Fine, "less than half a second");
-    until(&mut world, |world| matches!(standing(world, fast), Standing::Off(_)));
+    assert_eq!(standing(&world, fast), SkewStatus::Fine, "less than half a second");
+    until(&mut world, |world| matches!(standing(world, fast), SkewStatus::Off(_)));
     let took_ms = (world.now - since) / MS;
     assert!((10_000..=19_000).contains(&took_ms), "{took_ms} ms");
 }

@@ -4,7 +4,7 @@ use crate::cluster::faults::move_to;
 use crate::cluster::world::MS;
 use crate::cluster::{Mutant, Plan, World, run};
 use crate::consensus::Trace;
-use cluster::topology::Stage;
+use cluster::topology::ReplicaStage;
 use std::panic::catch_unwind;
 use wire::ids::{GroupId, NodeId, ReplicaId};
 
@@ -28,7 +28,7 @@ pub(super) fn until(world: &mut World, enough: impl Fn(&World) -> bool) {
 /// The replica of the group on a node, as meta has placed it.
 fn on(world: &World, node: u64) -> Option<ReplicaId> {
     let meta = world.machines.iter().filter_map(|at| at.meta.as_ref()).max_by_key(|meta| meta.version())?;
-    let here = meta.topology.of(GROUP).find(|p| p.node == NodeId(node) && p.stage == Stage::Here);
+    let here = meta.topology.of(GROUP).find(|p| p.node == NodeId(node) && p.stage == ReplicaStage::Active);
     here.map(|placed| placed.replica)
 }
 

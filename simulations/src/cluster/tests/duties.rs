@@ -3,14 +3,14 @@
 use super::directed::{settled, until};
 use crate::cluster::{Plan, World};
 use crate::consensus::Trace;
-use cluster::meta::{Duty, duty, steward};
+use cluster::meta::{DesiredState, controller, desired_state};
 use wire::ids::NodeId;
 
-fn want(world: &mut World, node: u64, wanted: Option<Duty>) {
+fn want(world: &mut World, node: u64, wanted: Option<DesiredState>) {
     until(world, |world| (0..world.machines.len()).any(|at| world.leads_meta(at)));
     let asked = world.script(move |meta| {
-        duty::set(meta, NodeId(node), wanted, false)?;
-        steward::plan(meta)
+        desired_state::set(meta, NodeId(node), wanted, false)?;
+        controller::plan(meta)
     });
     assert!(asked);
     until(world, move |world| {
@@ -29,7 +29,7 @@ fn a_drained_node_holds_nothing_until_it_works_again() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 4));
         let node = 1 + seed % 4;
-        want(&mut world, node, Some(Duty::Drain));
+        want(&mut world, node, Some(DesiredState::Drain));
         until(&mut world, |world| replicas(world, node) == 0 && world.unrest().is_none());
         let life = world.machines[world.book[&NodeId(node)]].life.as_ref().expect("it is up");
         assert!(life.slots.values().all(|slot| slot.get().is_none()), "what it had is deleted");
@@ -46,7 +46,7 @@ fn a_removed_node_ends_and_its_folder_is_refused() {
         let mut world = settled(Plan::calm(seed, 4));
         let node = 1 + seed % 4;
         let machine = world.book[&NodeId(node)];
-        want(&mut world, node, Some(Duty::Leave));
+        want(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == 1 && world.machines[machine].life.is_none());
         world.start_again(machine);
         let lives = world.machines[machine].lives;
@@ -64,7 +64,7 @@ fn a_node_that_is_down_is_removed_and_hears_so_when_it_comes_back() {
         let node = 1 + seed % 4;
         let machine = world.book[&NodeId(node)];
         world.crash(machine, 15_000_000);
-        want(&mut world, node, Some(Duty::Leave));
+        want(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == 1);
         assert!(world.machines[machine].life.is_none(), "it is down still");
         until(&mut world, |world| world.machines[machine].removed);
@@ -80,7 +80,7 @@ fn a_removed_node_whose_acquaintances_are_all_removed_too_hears_nothing_and_lead
     world.crash(first, 600_000_000);
     until(&mut world, |world| world.newest().is_some_and(|meta| meta.nodes.len() == 6));
     for node in 1..=3 {
-        want(&mut world, node, Some(Duty::Leave));
+        want(&mut world, node, Some(DesiredState::Leave));
         until(&mut world, |world| world.counts.removes == node);
         assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "while one is left, that one would tell it");
     }

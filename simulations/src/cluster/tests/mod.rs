@@ -2,6 +2,7 @@
 //! reach.
 
 mod clocks;
+#[cfg(feature = "long-tests")]
 mod counts;
 mod determinism;
 mod directed;

@@ -3,9 +3,9 @@
 use super::directed::{cut_off, settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
-use cluster::meta::{Meta, NodeRow, steward};
+use cluster::meta::{Meta, NodeRow, controller};
 use std::sync::Arc;
-use storage::disk::{Fate, MemoryDisk};
+use storage::disk::{CrashMode, MemoryDisk};
 use storage::state::Memory;
 use wire::ids::GroupId;
 
@@ -22,7 +22,12 @@ struct Backup {
 impl Backup {
     fn of(world: &World, machine: usize) -> Backup {
         let at = &world.machines[machine];
-        Backup { machine, disk: at.disk.copy().crash(Fate::Kept), engine: at.engine.crash(), meta: at.meta.clone() }
+        Backup {
+            machine,
+            disk: at.disk.copy().crash(CrashMode::Kept),
+            engine: at.engine.crash(),
+            meta: at.meta.clone(),
+        }
     }
 
     fn put_back(self, world: &mut World, down_ms: u64) {
@@ -116,6 +121,6 @@ fn meta_refuses_a_folder_that_missed_two_starts() {
         until(&mut world, |world| world.machines[1].life.as_ref().is_some_and(|life| life.member.registered));
     }
     let mut meta = world.newest().expect("founded").clone();
-    let why = steward::register(&mut meta, put_back).expect_err("refused");
+    let why = controller::register(&mut meta, put_back).expect_err("refused");
     assert!(why.contains("old backup"), "{why}");
 }

@@ -1,8 +1,7 @@
 use crate::cluster::{Plan, run};
 use crate::consensus::Trace;
 
-/// What CI runs on every commit; `cargo xtask simulate --world cluster --seeds 2000` runs more.
-const SEEDS: u64 = 100;
+const SEEDS: u64 = if cfg!(feature = "long-tests") { 100 } else { 25 };
 
 #[test]
 fn random_seeds_hold() {

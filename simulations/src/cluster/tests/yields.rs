@@ -4,7 +4,7 @@ use super::directed::{settled, until};
 use crate::cluster::world::MS;
 use crate::cluster::{Plan, World};
 use cluster::group::Group;
-use cluster::node::Level;
+use cluster::runtime::DiskLevel;
 use wire::ids::GroupId;
 
 const GROUP: GroupId = GroupId(1);
@@ -24,7 +24,7 @@ fn one_full_disk_of_three_leads_nothing_takes_nothing_and_nobody_waits_for_it() 
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 3));
         let (full, _) = world.leader(GROUP).expect("led");
-        world.machines[full].full = Some((u64::MAX, Level::Full));
+        world.machines[full].full = Some((u64::MAX, DiskLevel::Full));
         until(&mut world, |world| !leads(world, full));
         world.run_until(world.now + 1_000 * MS, |_| false).expect("nothing is violated");
         let (before, acknowledged, refused) = (last(&world, full), world.counts.acknowledged, world.counts.no_rooms);
@@ -42,7 +42,7 @@ fn without_a_quorum_of_disks_with_room_deletes_go_on_and_nothing_else() {
     for seed in 0..5 {
         let mut world = settled(Plan::calm(seed, 3));
         for machine in 0..2 {
-            world.machines[machine].full = Some((u64::MAX, Level::Full));
+            world.machines[machine].full = Some((u64::MAX, DiskLevel::Full));
         }
         // Until the orders came round.
         world.run_until(world.now + 4_000 * MS, |_| false).expect("nothing is violated");

@@ -4,7 +4,7 @@ use super::scenario::{PROBE, Scenario};
 use crate::node::Plan;
 use crate::node::calls::{Done, Kind};
 use cluster::consensus::Input;
-use cluster::node::Ask;
+use cluster::runtime::LoopRequest;
 
 /// Words to shards take so long that the next command runs before the shard knows that its ground is gone.
 fn slow_words() -> Plan {
@@ -35,7 +35,7 @@ fn p1_a_lost_term_with_proposals_in_flight() {
     scenario.add(client, Kind::Append, "e");
     let before = scenario.begin(client, Kind::Append, "e");
     scenario.run_ms(1);
-    scenario.world.living().asks.put(Ask::Input(Input::StepDown { group: PROBE.1 }));
+    scenario.world.living().asks.put(LoopRequest::Input(Input::StepDown { group: PROBE.1 }));
     let behind: Vec<usize> = (0..5).map(|_| scenario.begin(client, Kind::Append, "e")).collect();
     // Asked again under their ids until they ran: each once, wherever they stood when the term was lost.
     let all = behind.into_iter().chain([before]).map(|call| scenario.end(call)).collect::<Vec<_>>();

@@ -4,7 +4,7 @@
 use super::scenario::Scenario;
 use crate::node::Plan;
 use crate::node::calls::{Done, Kind};
-use storage::disk::Fate;
+use storage::disk::CrashMode;
 
 fn slow_disk() -> Scenario {
     let mut scenario = Scenario::with(Plan { sync_us: (500_000, 500_000), ..Plan::quiet() });
@@ -34,7 +34,7 @@ fn p3_what_a_crash_takes_nobody_was_told_of() {
     let client = scenario.bare("alice");
     let calls = [Kind::Append, Kind::Refuse, Kind::Peek].map(|kind| scenario.begin(client, kind, "e"));
     scenario.run_ms(300);
-    scenario.crash(Fate::Lost);
+    scenario.crash(CrashMode::Lost);
     assert!(calls.iter().all(|call| scenario.world.calls[*call].done == Some(Done::Unknown)));
     scenario.serve();
     assert_eq!(scenario.look("alice", "e").len, 1);
@@ -42,7 +42,7 @@ fn p3_what_a_crash_takes_nobody_was_told_of() {
 
 #[test]
 fn p3_what_was_answered_is_there_after_every_crash() {
-    for fate in [Fate::Kept, Fate::Lost, Fate::Pages] {
+    for fate in [CrashMode::Kept, CrashMode::Lost, CrashMode::Pages] {
         let mut scenario = Scenario::new();
         let client = scenario.session("alice");
         for len in 1..=20 {

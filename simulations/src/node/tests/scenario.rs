@@ -11,7 +11,7 @@ use crate::node::world::{Event, MS};
 use crate::node::{Plan, World};
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use storage::disk::Fate;
+use storage::disk::CrashMode;
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
 
@@ -121,7 +121,7 @@ impl Scenario {
     }
 
     /// The machine stops now, and starts again when told to serve.
-    pub fn crash(&mut self, fate: Fate) {
+    pub fn crash(&mut self, fate: CrashMode) {
         self.world.life = None;
         self.world.disk = self.world.disk.crash(fate);
         self.world.engine = Arc::new(self.world.engine.crash());
@@ -130,7 +130,7 @@ impl Scenario {
     }
 
     pub fn restart(&mut self) {
-        self.crash(Fate::Lost);
+        self.crash(CrashMode::Lost);
         self.serve();
     }
 

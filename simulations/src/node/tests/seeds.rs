@@ -1,8 +1,7 @@
 use crate::consensus::Trace;
 use crate::node::{Counts, Plan, run};
 
-/// What CI runs on every commit; `cargo xtask simulate --world node --seeds 2000` runs more.
-const SEEDS: u64 = 200;
+const SEEDS: u64 = if cfg!(feature = "long-tests") { 200 } else { 24 };
 
 #[test]
 fn random_seeds_hold_and_meet_what_they_are_for() {
