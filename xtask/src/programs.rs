@@ -14,12 +14,13 @@ pub fn build(_: &[String]) -> Result<()> {
 }
 
 pub fn simulate(args: &[String]) -> Result<()> {
-    run(simulator().args(args))
+    run(simulator()?.args(args))
 }
 
-/// The optimised simulator, up to where its own arguments begin. It needs no RocksDB.
-pub fn simulator() -> Command {
-    cargo::command(&["run", "--profile", "simulation", "--package", "simulations", "--bin", "simulations", "--"])
+pub fn simulator() -> Result<Command> {
+    let mut command = Command::new(cargo::build(Profile::Dev, "simulations")?);
+    command.current_dir(paths::root());
+    Ok(command)
 }
 
 pub fn chaos(args: &[String]) -> Result<()> {

@@ -24,15 +24,17 @@ pub fn first_service() -> Result<()> {
 
 /// Runs the simulations' tests with all their seeds, and with the mutants: switches that each disable one safety rule.
 pub fn mutants() -> Result<()> {
-    let args = ["test", "--profile", "simulation", "-p", "simulations", "--lib", "--features", "mutants,long-tests"];
-    run_within(60, &mut cargo::command(&args))
+    let features = "simulations/mutants,simulations/long-tests";
+    // Selecting `node` too gives most dependencies the features that they were already compiled with.
+    let args = ["test", "-p", "simulations", "-p", "node", "--lib", "--features", features];
+    run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
 }
 
 pub fn fresh_seeds() -> Result<()> {
     let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
     // This is printed first, so that a run which hangs can be repeated too.
     eprintln!("to repeat this run: cargo xtask simulate --slice --from {from}");
-    run_within(45, programs::simulator().args(["--slice", "--from", &from]))
+    run_within(45, programs::simulator()?.args(["--slice", "--from", &from]))
 }
 
 pub fn upgrade() -> Result<()> {

@@ -89,10 +89,7 @@ pub fn released() -> Result<()> {
 
 /// Runs seeds of the consensus world. The tests of `simulations` run seeds of the others.
 pub fn simulate() -> Result<()> {
-    run_within(
-        10,
-        Command::new(cargo::build(Profile::Dev, "simulations")?).args(["--world", "consensus", "--seeds", "100"]),
-    )
+    run_within(10, programs::simulator()?.args(["--world", "consensus", "--seeds", "200"]))
 }
 
 pub fn schemathesis() -> Result<()> {
