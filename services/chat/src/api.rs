@@ -1,4 +1,4 @@
-//! What the world sees of `chat`.
+//! The endpoints, errors and API types of the `chat` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ endpoints! { chat:
     internal Query   News(NewsRequest)   -> NewsResponse,  key group_id;
 }
 
-/// Most members of a group.
+/// The most members in a group.
 pub const MEMBERS_MAX: usize = 10_000;
 
 pub const MISSING_GROUP_ID: Reason = Reason::bad_request("missing_group_id");
@@ -32,15 +32,15 @@ pub const MISSING_TEXT: Reason = Reason::bad_request("missing_text");
 pub const NOT_FOUND: Reason = Reason::not_found("group_not_found");
 /// Only members may send.
 pub const NOT_A_MEMBER: Reason = Reason::bad_request("not_a_member");
-/// Nobody joins a private group by himself.
+/// A user cannot join a private group without an invitation.
 pub const PRIVATE: Reason = Reason::forbidden("private_group");
 pub const FULL: Reason = Reason::too_many("group_full");
-/// `before` or `after` is no id of a message.
+/// `before` or `after` is not a message id.
 pub const BAD_ID: Reason = Reason::bad_request("bad_message_id");
-/// A message under this `client` was sent before, and somebody has deleted it.
+/// A message with this `client` id was sent earlier and has since been deleted.
 pub const DELETED: Reason = Reason::conflict("message_deleted");
 
-/// The doors enforce these, and the docs show them.
+/// The limits of the request fields. A node enforces them, and the API description shows them.
 const GROUP: Bound = Bound::bytes(1, 64).missing(MISSING_GROUP_ID, "missing group id");
 const USER: Bound = Bound::bytes(1, 128).missing(MISSING_USER_ID, "missing user id");
 const SOMEONE: Bound = Bound::bytes(0, 128);
@@ -52,320 +52,320 @@ const ID: Bound = Bound::bytes(0, 64);
 const LIMIT: Bound = Bound::up_to(1000);
 const SEQ: Bound = Bound::range(0, i64::MAX);
 
-/// A group of people who talk.
+/// A chat group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
-    /// group id
+    /// The id of the group.
     pub id: String,
-    /// the group's name
+    /// The name of the group.
     pub name: String,
-    /// the group's description
+    /// The description of the group.
     pub description: String,
-    /// when it was made
+    /// When the group was created.
     pub created_at: Rfc3339,
-    /// user ids, in alphabetical order
+    /// The user ids of the members, in alphabetical order.
     pub user_ids: BTreeSet<String>,
-    /// closed to strangers
+    /// Whether only invited users can join.
     pub private: bool,
 }
 
 /// A message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Message {
-    /// message id given by the server
+    /// The id that the server gave the message.
     pub id: String,
-    /// caller-chosen id that made the retry safe
+    /// The id that the sender chose to make retries safe.
     pub client: String,
-    /// group the message belongs to
+    /// The id of the message's group.
     pub group_id: String,
-    /// who said it
+    /// The user id of the sender.
     pub user_id: String,
-    /// send time, later than all before it in the group
+    /// When the message was sent. It is later than every earlier message of the group.
     pub sent_at: Rfc3339,
-    /// the message's subject
+    /// The subject of the message.
     pub subject: String,
-    /// the message's text
+    /// The text of the message.
     pub text: String,
 }
 
-/// Make a group.
+/// Creates a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// the chat's name
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// the chat's description
+    /// The description of the group.
     #[schemars(transform = DESCRIPTION.on())]
     pub description: String,
-    /// who is in it from the start; optional
+    /// The user ids of the first members, if any.
     #[schemars(transform = USERS.on())]
     pub user_ids: Vec<String>,
-    /// closed to strangers: only who was invited can join
+    /// Whether only invited users can join.
     pub private: bool,
 }
 
-/// It is made.
+/// The group that was created.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateResponse {
-    /// the group
+    /// The group.
     pub group: Group,
 }
 
-/// Read what was said, the newest messages first asked for and the oldest of them first shown.
+/// Reads the messages of a group. By default it returns the most recent ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HistoryRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// how many messages, 100 by default
+    /// The most messages to return. The default is 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
-    /// only messages before the one of this id: the next page back
+    /// If set, only messages before the one with this id are returned. Use it to page backwards.
     #[schemars(transform = ID.on())]
     pub before: String,
-    /// only messages behind the one of this id, the oldest of those
+    /// If set, the messages right after the one with this id are returned.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
 
-/// What was said.
+/// A page of a group's history.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryResponse {
-    /// the messages, oldest first
+    /// The messages, oldest first.
     pub messages: Vec<Message>,
 }
 
-/// Say something in a group.
+/// Sends a message to a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendRequest {
-    /// caller-chosen id that makes a retry safe: the same user sends it once in 24 hours
+    /// An id of your choice that makes retries safe. For 24 hours, the same user and id return the first message.
     #[schemars(transform = SOMEONE.on())]
     pub client: String,
-    /// group the message goes to
+    /// The id of the group to send to.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// who is speaking
+    /// The user id of the sender.
     #[schemars(transform = USER.on())]
     pub user_id: String,
-    /// the chat's subject
+    /// The subject of the message.
     #[schemars(transform = NAME.on())]
     pub subject: String,
-    /// the chat's text
+    /// The text of the message.
     #[schemars(transform = TEXT.on())]
     pub text: String,
 }
 
-/// It was said.
+/// The message that was sent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SendResponse {
-    /// the message
+    /// The message.
     pub message: Message,
 }
 
-/// List the groups, in the order in which they were made.
+/// Lists groups, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// keep groups this user is in; optional
+    /// If set, only the groups of this user are listed.
     #[schemars(transform = SOMEONE.on())]
     pub user_id: String,
-    /// how many, 100 by default
+    /// The most groups to return. The default is 100.
     pub limit: i64,
-    /// where the last page ended
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// Some groups.
+/// A page of groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the groups
+    /// The groups.
     pub groups: Vec<Group>,
-    /// for the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Delete a group and all that was said in it; who follows it has reached the end.
+/// Deletes a group and its messages, and ends its open streams.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// the group, as it was
+    /// The deleted group.
     pub group: Group,
 }
 
-/// Join a group and hear what the others say from now on.
+/// Joins a group and streams the messages that other members send.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JoinRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
-    /// the last message that was seen: how to go on after a broken connection
+    /// To resume a broken stream, pass the id of the last message received.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
 
-/// Somebody else said something.
+/// A message from another member.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct JoinResponse {
-    /// the message
+    /// The message.
     pub message: Message,
 }
 
-/// Take somebody into a group.
+/// Adds a user to a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InviteRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
 }
 
-/// Who is in it now.
+/// The group with its current members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InviteResponse {
-    /// the group
+    /// The group.
     pub group: Group,
 }
 
-/// Leave a group; what the user follows of it ends.
+/// Leaves a group, and ends the user's streams of it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaveRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
 }
 
-/// Who is in it now.
+/// The group with its current members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeaveResponse {
-    /// the group
+    /// The group.
     pub group: Group,
 }
 
-/// Put somebody out of a group.
+/// Removes a user from a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KickRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
 }
 
-/// Who is in it now.
+/// The group with its current members.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct KickResponse {
-    /// the group
+    /// The group.
     pub group: Group,
 }
 
-/// Name or describe a group anew.
+/// Changes the name, description or privacy of a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// its new name; not given = as it is
+    /// The new name. If it is left out, the name stays.
     #[schemars(transform = NAME.on())]
     pub name: Option<String>,
-    /// its new description; not given = as it is
+    /// The new description. If it is left out, the description stays.
     #[schemars(transform = DESCRIPTION.on())]
     pub description: Option<String>,
-    /// is it closed to strangers; not given = as it is
+    /// Whether only invited users can join. If it is left out, the setting stays.
     pub private: Option<bool>,
 }
 
-/// As it is now.
+/// The updated group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UpdateResponse {
-    /// the group
+    /// The group.
     pub group: Group,
 }
 
-/// Take back a message.
+/// Deletes a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteMessageRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// message id; it need not exist
+    /// The id of the message. It does not have to exist.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteMessageResponse {}
 
-/// Somebody joins.
+/// Makes a user a member, and finds where the user's stream starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EnterRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
-    /// as in Join
+    /// The `after` of the `Join` request.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
 
-/// Where he stands.
+/// The position at which a stream starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EnterResponse {
-    /// number of the message in front of that place
+    /// The sequence number of the last message before that position.
     pub after: u64,
 }
 
-/// What was said behind a place.
+/// Reads the messages after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NewsRequest {
-    /// group id
+    /// The id of the group.
     #[schemars(transform = GROUP.on())]
     pub group_id: String,
-    /// user id
+    /// The id of the user.
     #[schemars(transform = USER.on())]
     pub user_id: String,
-    /// number of the message in front of it
+    /// The sequence number of the last message before the position.
     #[schemars(transform = SEQ.on())]
     pub after: u64,
 }
 
-/// That, as far as others said it.
+/// The messages that other members sent after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NewsResponse {
-    /// in order
+    /// The messages, oldest first.
     pub messages: Vec<Message>,
-    /// number of the last one, one's own counted
+    /// The sequence number of the last message read, including the user's own.
     pub last: u64,
-    /// the group is gone, or this user is no longer in it
+    /// Whether the group was deleted or the user is no longer a member.
     pub over: bool,
 }

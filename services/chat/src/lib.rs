@@ -1,8 +1,9 @@
-//! Groups of people who talk: members, history, live messages.
+//! The `chat` service: chat groups with members, a message history and live delivery.
 //!
-//! Whoever calls is an application that speaks for its users: a `user_id` is data, not a login.
+//! The caller is an application that acts for its users, so a `user_id` is plain data and is not authenticated.
 //!
-//! Not yet: editing messages, reactions, read markers, who is typing, search, delivery to a webhook.
+//! There is no editing of messages, no reactions, read markers or typing indicators, no search and no delivery to a
+//! webhook.
 
 mod api;
 #[cfg(feature = "implementation")]

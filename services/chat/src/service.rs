@@ -2,15 +2,15 @@
 
 use super::api::*;
 use super::commands;
-use super::commands::{ABOUT, CLIENTS, LOG, MESSAGES};
+use super::commands::{CLIENTS, GROUP_ROW, LOG, MESSAGES};
 use sdk::{Service, Time};
 
-/// What `commons services` lists as `chat`.
+/// Returns the `chat` service.
 pub fn service() -> Service {
     examples(
         Service::new("chat", "Group chats with members, history and live messages")
             .category("messaging")
-            .row(&ABOUT)
+            .row(&GROUP_ROW)
             .row(&LOG)
             .table(&MESSAGES)
             .table(&CLIENTS)
@@ -68,22 +68,22 @@ fn examples(service: Service) -> Service {
     let Message { client, subject, text, .. } = said();
     service
         .example(
-            "Make a group",
+            "Create a group",
             CreateRequest { name: "general".into(), description: "The general group".into(), ..Default::default() },
             CreateResponse { group: group("general", &[]) },
         )
         .example(
-            "Take somebody into it",
+            "Add a user to a group",
             InviteRequest { group_id: group_id(), user_id: user_id() },
             InviteResponse { group: group("general", &["user-1"]) },
         )
         .example(
-            "Say something, once, however often it is sent",
+            "Send a message with an id that makes retries safe",
             SendRequest { client, group_id: group_id(), user_id: user_id(), subject, text },
             SendResponse { message: said() },
         )
         .stream_example(
-            "Join, and hear what the others said since the group was made",
+            "Join a group and receive its earlier messages",
             JoinRequest {
                 group_id: group_id(),
                 user_id: "user-2".into(),
@@ -92,17 +92,17 @@ fn examples(service: Service) -> Service {
             vec![JoinResponse { message: said() }],
         )
         .example(
-            "Read what was said",
+            "Read the history",
             HistoryRequest { group_id: group_id(), ..Default::default() },
             HistoryResponse { messages: vec![said()] },
         )
         .example(
-            "Take a message back",
+            "Delete a message",
             DeleteMessageRequest { group_id: group_id(), id: said().id },
             DeleteMessageResponse {},
         )
         .example(
-            "Name the group anew",
+            "Rename a group",
             UpdateRequest { group_id: group_id(), name: Some("random".into()), ..Default::default() },
             UpdateResponse { group: group("random", &["user-1", "user-2"]) },
         )
@@ -112,14 +112,18 @@ fn examples(service: Service) -> Service {
             ListResponse { groups: vec![group("random", &["user-1", "user-2"])], cursor: String::new() },
         )
         .example(
-            "Leave it",
+            "Leave a group",
             LeaveRequest { group_id: group_id(), user_id: "user-2".into() },
             LeaveResponse { group: group("random", &["user-1"]) },
         )
         .example(
-            "Put somebody out of it",
+            "Remove a user from a group",
             KickRequest { group_id: group_id(), user_id: user_id() },
             KickResponse { group: group("random", &[]) },
         )
-        .example("Delete it", DeleteRequest { group_id: group_id() }, DeleteResponse { group: group("random", &[]) })
+        .example(
+            "Delete a group",
+            DeleteRequest { group_id: group_id() },
+            DeleteResponse { group: group("random", &[]) },
+        )
 }

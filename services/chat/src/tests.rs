@@ -34,7 +34,7 @@ fn the_examples() {
 }
 
 #[test]
-fn groups_are_listed_in_the_order_in_which_they_were_made() {
+fn groups_are_listed_oldest_first() {
     let (chat, first) = chat(&["ann"]);
     let mut ids = vec![first];
     for n in 0..5 {
@@ -79,7 +79,7 @@ fn history_is_read_in_pages_both_ways() {
 }
 
 #[test]
-fn a_member_hears_what_others_say_on_every_device() {
+fn a_member_receives_the_messages_of_others_on_every_device() {
     let (chat, group) = chat(&["ann"]);
     say(&chat, &group, "ann", "before");
     for _device in 0..2 {
@@ -96,7 +96,7 @@ fn a_member_hears_what_others_say_on_every_device() {
 }
 
 #[test]
-fn who_is_put_out_hears_no_more() {
+fn a_removed_member_receives_no_more_messages() {
     let (chat, group) = chat(&["ann", "bob"]);
     let id = group.clone();
     chat.meanwhile(move |chat| drop(say(chat, &id, "ann", "1")));

@@ -1,4 +1,4 @@
-//! What the world sees of `comments`.
+//! The endpoints, errors and API types of the `comments` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,7 +25,7 @@ endpoints! { comments:
     internal Command Tally(TallyRequest) -> CountResponse, key topic;
 }
 
-/// Neither subject nor text, or no comment at all.
+/// The request has no comment, or the comment has neither a subject nor a text.
 pub const EMPTY: Reason = Reason::bad_request("empty_comment");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("comment_not_found");
@@ -38,7 +38,7 @@ const ANY_TOPIC: Bound = Bound::bytes(0, 1024);
 const AUTHOR: Bound = Bound::bytes(0, 256);
 const METADATA: Bound = Bound::entries(0, 32).names(&Bound::chars(0, 64)).each(&Bound::bytes(0, 1024));
 
-/// Whether a comment is shown, waits for a moderator, or was turned down.
+/// Whether a comment is shown, is waiting for a moderator, or was rejected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Status {
@@ -48,7 +48,7 @@ pub enum Status {
     Hidden,
 }
 
-/// Which comments come first.
+/// The order in which comments are listed.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Order {
@@ -57,132 +57,132 @@ pub enum Order {
     Newest,
 }
 
-/// What somebody said about something.
+/// A comment on a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Comment {
-    /// comment id
+    /// The id of the comment.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// when it was made
+    /// When the comment was created.
     pub created: Rfc3339,
-    /// when subject and text were last set
+    /// When the subject and the text were last set.
     pub updated: Rfc3339,
-    /// its subject
+    /// The subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// its text
+    /// The text.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// the page or object it is about
+    /// The page or object that the comment is about.
     #[schemars(transform = ANY_TOPIC.on())]
     pub topic: String,
-    /// the comment it replies to, which may be gone
+    /// The id of the comment that this one replies to. That comment may have been deleted.
     #[schemars(transform = ANY_ID.on())]
     pub parent: String,
-    /// who wrote it
+    /// Who wrote the comment.
     #[schemars(transform = AUTHOR.on())]
     pub author: String,
-    /// whatever you keep with it
+    /// Your own data about the comment.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// only visible ones are counted, and listed unless others are asked for
+    /// The moderation status. Only visible comments are counted, and only they are listed by default.
     pub status: Status,
-    /// the sum of its votes
+    /// The sum of the votes.
     #[schemars(transform = Bound::any().on())]
     pub score: i64,
-    /// 1 at first, one more with each Update and Moderate
+    /// The version, which starts at 1 and rises by one with each `Update` and `Moderate`.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// The comment as it is now.
+/// The current state of a comment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CommentResponse {
-    /// the comment
+    /// The comment.
     pub comment: Comment,
 }
 
-/// Make a comment with a subject, a text or both.
+/// Creates a comment with a subject, a text or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// its subject
+    /// The subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// its text
+    /// The text.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// the page or object it is about
+    /// The page or object that the comment is about.
     #[schemars(transform = ANY_TOPIC.on())]
     pub topic: String,
-    /// the comment it replies to; not checked
+    /// The id of the comment that this one replies to. It is not checked.
     #[schemars(transform = ANY_ID.on())]
     pub parent: String,
-    /// who wrote it
+    /// Who wrote the comment.
     #[schemars(transform = AUTHOR.on())]
     pub author: String,
-    /// whatever you keep with it
+    /// Your own data about the comment.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// `pending` holds it for a moderator
+    /// The initial status. `pending` holds the comment for a moderator.
     pub status: Status,
 }
 
-/// Read a comment, whatever its status.
+/// Reads a comment of any status.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// comment id
+    /// The id of the comment.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Replace the subject and text of a comment.
+/// Replaces the subject and the text of a comment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// its id, subject and text; the rest is ignored
+    /// The id of the comment, and its new subject and text. Other fields are ignored.
     pub comment: Comment,
-    /// only if the comment still has this version; 0 = whatever it has
+    /// The version that the comment must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Delete a comment and its votes; replies stay. No error if there is none.
+/// Deletes a comment and its votes, but not its replies. Deleting one that does not exist succeeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// comment id
+    /// The id of the comment.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// the comment as it was, if there was one
+    /// The deleted comment, if it existed.
     pub comment: Option<Comment>,
 }
 
-/// List comments: all, those of a topic, or the replies to one.
+/// Lists all comments, the comments on a topic, or the replies to a comment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only comments about this
+    /// If set, only comments on this topic are listed.
     #[schemars(transform = ANY_TOPIC.on())]
     pub topic: String,
-    /// only replies to this comment; quicker together with its topic
+    /// If set, only replies to this comment are listed. Setting `topic` too makes this faster.
     #[schemars(transform = ANY_ID.on())]
     pub parent: String,
-    /// only comments of this status
+    /// The status of the comments to list.
     pub status: Status,
-    /// which come first
+    /// Whether the oldest or the newest comments come first.
     pub order: Order,
-    /// most comments on a page; 0 = 100
+    /// The most comments to return. 0 means 100.
     #[schemars(transform = Bound::up_to(1000).on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor of the previous page. Leave it empty for the first page.
     #[schemars(transform = Bound::bytes(0, CURSOR_BYTES_MAX).on())]
     pub cursor: String,
 }
@@ -190,88 +190,89 @@ pub struct ListRequest {
 /// A page of comments.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the comments
+    /// The comments.
     pub comments: Vec<Comment>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Follow comments of every status as they are created, changed and deleted.
+/// Streams the changes to comments of any status as they are created, updated and deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EventsRequest {
-    /// only this comment; empty = all
+    /// The id of the one comment to follow. If it is empty, all comments are followed.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// go on behind this position, up to 10 minutes later; empty = from now on
+    /// To resume a broken stream within 10 minutes, pass the last `position` here. If it is empty, the stream starts
+    /// now.
     #[schemars(transform = POSITION.on())]
     pub after: String,
 }
 
-/// A change of a comment.
+/// A change to a comment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventsResponse {
-    /// `create`, `update` or `delete`
+    /// What happened: `create`, `update` or `delete`.
     pub event: String,
-    /// the comment after the change; a deleted one as it was
+    /// The comment after the change, or just before its deletion.
     pub comment: Comment,
-    /// send it as `after` to go on from here
+    /// The position of this change. Pass it as `after` to resume from here.
     pub position: String,
 }
 
-/// Vote a comment up or down. Only the last vote of a user counts.
+/// Votes a comment up or down. Only a user's last vote counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VoteRequest {
-    /// comment id
+    /// The id of the comment.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// who votes
+    /// The user who votes.
     #[schemars(transform = Bound::bytes(1, 256).on())]
     pub user: String,
-    /// 1 = up, -1 = down, 0 = take the vote back
+    /// The vote: 1 for up, -1 for down, or 0 to withdraw it.
     #[schemars(transform = Bound::range(-1, 1).on())]
     pub value: i32,
 }
 
-/// Show, hold or hide a comment.
+/// Shows, holds or hides a comment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ModerateRequest {
-    /// comment id
+    /// The id of the comment.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// its status from now on
+    /// The new status.
     pub status: Status,
-    /// only if the comment still has this version, the one you read; 0 = whatever it has
+    /// The version that the moderator read, which the comment must still have. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Count the visible comments of a topic. A change is counted a moment after it is answered.
+/// Counts the visible comments on a topic. The count follows a change after a short delay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CountRequest {
-    /// the page or object
+    /// The page or object whose comments are counted.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
 }
 
-/// How many there are.
+/// The number of comments on a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CountResponse {
-    /// visible comments, replies included
+    /// The number of visible comments, including replies.
     pub count: i64,
 }
 
-/// Tell a topic that it has a visible comment more, or less.
+/// Changes a topic's count of visible comments.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TallyRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the difference
+    /// The number to add to the count.
     #[schemars(transform = Bound::range(-1, 1).on())]
     pub by: i64,
 }

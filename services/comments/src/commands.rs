@@ -1,4 +1,4 @@
-//! A comment with its votes, and the count of a topic.
+//! The commands and queries on a comment and its votes, and on the comment count of a topic.
 
 use super::api::*;
 use super::pages::{BY_CREATED, BY_TOPIC};
@@ -8,7 +8,7 @@ use service_support_common::records::{Dated, next_version, this_second};
 
 pub static COMMENT: Row<Dated<Comment>> = Row::new("comment").large().index(&BY_CREATED).index(&BY_TOPIC);
 pub static VOTES: Table<String, i32> = Table::new("votes");
-/// On a topic's entity, which is also a comment's if the topic is named like one.
+/// The count is stored on the topic's entity. If a topic's name equals a comment's id, they share that entity.
 pub static COUNT: Row<i64> = Row::new("count");
 
 impl Followed for Comment {
@@ -34,7 +34,7 @@ fn save(tx: &mut Tx, event: Event, row: Dated<Comment>) -> Result<CommentRespons
     Ok(CommentResponse { comment: row.record })
 }
 
-/// Tells the topic what a comment was and is; `None`: not there.
+/// Updates the topic's count for a change of status. `None` means that the comment does not exist.
 fn recount(tx: &mut Tx, topic: &str, was: Option<Status>, is: Option<Status>) -> Result<()> {
     let by = i64::from(is == Some(Status::Visible)) - i64::from(was == Some(Status::Visible));
     if by != 0 && !topic.is_empty() {
@@ -100,7 +100,7 @@ pub async fn events(cx: Cx, req: EventsRequest, out: Sink<EventsResponse>) -> Re
     changes::follow::<Comment>(cx, req.id, req.after, out).await
 }
 
-/// The version stays, or nobody could edit a popular comment.
+/// A vote does not change the version. Otherwise nobody could edit a popular comment.
 pub fn vote(tx: &mut Tx, req: VoteRequest) -> Result<CommentResponse> {
     let mut row = need(tx)?;
     let before = tx.get_at(&VOTES, &req.user)?.unwrap_or(0);

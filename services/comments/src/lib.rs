@@ -1,8 +1,10 @@
-//! Comments on anything: threads, votes, moderation, and a live feed of their changes.
+//! The `comments` service: comments on any topic, with threads, votes, moderation and a live change feed.
 //!
-//! Whoever calls is an application that speaks for its users: `author` and `user` are data, not logins.
+//! The caller is an application that acts for its users, so `author` and `user` are plain data and are not
+//! authenticated.
 //!
-//! Not yet: asking `spam` by itself; make a comment `pending`, classify it, and `Moderate`.
+//! The service does not call `spam` itself. To filter spam, create a comment as `pending`, classify it, and call
+//! `Moderate`.
 
 mod api;
 #[cfg(feature = "implementation")]

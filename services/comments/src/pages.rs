@@ -1,4 +1,7 @@
-//! `List`. A gather has one index and one direction, so there are four, and a handler that chooses.
+//! The `List` endpoint.
+//!
+//! A gather reads one index in one direction. There are therefore four internal gathers, and a handler that chooses
+//! among them.
 
 use super::api::*;
 use super::commands::COMMENT;
@@ -15,24 +18,24 @@ pub static BY_CREATED: Index<Dated<Comment>, i64> =
 pub static BY_TOPIC: Index<Dated<Comment>, (String, i64)> =
     Index::new("by_topic", |row: &Dated<Comment>| Some((topic_key(&row.record.topic)?, row.created.0)));
 
-/// Of one length, so that none is the beginning of another.
+/// Returns the topic's key in the index. All keys have the same length, so none is a prefix of another.
 fn topic_key(topic: &str) -> Option<String> {
     (!topic.is_empty()).then(|| sdk::hex(&Sha256::digest(topic)[..16]))
 }
 
-/// One of the four.
-trait Way: Clone + Default + Send + Sync + 'static {
+/// The index and direction of one of the four gathers.
+trait Traversal: Clone + Default + Send + Sync + 'static {
     const ENDPOINT: &'static str;
     const OF_TOPIC: bool;
     const NEWEST: bool;
 }
 
-macro_rules! way {
+macro_rules! traversal {
     ($name:ident, of_topic: $of_topic:literal, newest: $newest:literal) => {
         #[derive(Clone, Default)]
         struct $name;
 
-        impl Way for $name {
+        impl Traversal for $name {
             const ENDPOINT: &'static str = concat!("~", stringify!($name));
             const OF_TOPIC: bool = $of_topic;
             const NEWEST: bool = $newest;
@@ -40,33 +43,33 @@ macro_rules! way {
     };
 }
 
-way!(Oldest, of_topic: false, newest: false);
-way!(Newest, of_topic: false, newest: true);
-way!(OldestOfTopic, of_topic: true, newest: false);
-way!(NewestOfTopic, of_topic: true, newest: true);
+traversal!(Oldest, of_topic: false, newest: false);
+traversal!(Newest, of_topic: false, newest: true);
+traversal!(OldestOfTopic, of_topic: true, newest: false);
+traversal!(NewestOfTopic, of_topic: true, newest: true);
 
 #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(default, bound = "")]
 #[schemars(bound = "")]
-struct PageRequest<W: Way> {
+struct PageRequest<T: Traversal> {
     topic_key: String,
     parent: String,
     status: Status,
     limit: i64,
     cursor: String,
     #[serde(skip)]
-    way: PhantomData<W>,
+    traversal: PhantomData<T>,
 }
 
-impl<W: Way> Request for PageRequest<W> {
+impl<T: Traversal> Request for PageRequest<T> {
     type Response = ListResponse;
     type Kind = kind::Gather;
     const SERVICE: &'static str = "comments";
-    const ENDPOINT: &'static str = W::ENDPOINT;
+    const ENDPOINT: &'static str = T::ENDPOINT;
     const INTERNAL: bool = true;
 }
 
-impl<W: Way> Page for PageRequest<W> {
+impl<T: Traversal> Page for PageRequest<T> {
     type Item = Comment;
     const LIMIT: Limit = Limit { default: 100, max: 1000 };
 
@@ -79,7 +82,7 @@ impl<W: Way> Page for PageRequest<W> {
     }
 }
 
-impl<W: Way> PageRequest<W> {
+impl<T: Traversal> PageRequest<T> {
     fn of(ListRequest { topic, parent, status, limit, cursor, .. }: ListRequest) -> Self {
         PageRequest {
             topic_key: topic_key(&topic).unwrap_or_default(),
@@ -87,7 +90,7 @@ impl<W: Way> PageRequest<W> {
             status,
             limit,
             cursor,
-            way: PhantomData,
+            traversal: PhantomData,
         }
     }
 
@@ -95,8 +98,8 @@ impl<W: Way> PageRequest<W> {
         let all = Listing::of(&COMMENT, |_, Dated { record, .. }, req: &Self| {
             (record.status == req.status && (req.parent.is_empty() || record.parent == req.parent)).then_some(record)
         });
-        let ordered = if W::OF_TOPIC { all.by(&BY_TOPIC).prefix(|req| &req.topic_key) } else { all.by(&BY_CREATED) };
-        if W::NEWEST { ordered.backwards() } else { ordered }
+        let ordered = if T::OF_TOPIC { all.by(&BY_TOPIC).prefix(|req| &req.topic_key) } else { all.by(&BY_CREATED) };
+        if T::NEWEST { ordered.backwards() } else { ordered }
     }
 }
 

@@ -4,7 +4,7 @@ use super::api::*;
 use super::{commands, pages};
 use sdk::Service;
 
-/// What `commons services` lists as `comments`.
+/// Returns the `comments` service.
 pub fn service() -> Service {
     let service = Service::new("comments", "Comments with threads, votes and moderation")
         .category("web")
@@ -43,32 +43,32 @@ fn examples(service: Service) -> Service {
             CreateRequest { text: first().text, topic: topic(), ..Default::default() },
             CommentResponse { comment: first() },
         )
-        .example("Read it", ReadRequest { id: id() }, CommentResponse { comment: first() })
+        .example("Read a comment", ReadRequest { id: id() }, CommentResponse { comment: first() })
         .example(
-            "The newest comments on the page",
+            "List the newest comments on a page",
             ListRequest { topic: topic(), order: Order::Newest, ..Default::default() },
             ListResponse { comments: vec![first()], cursor: String::new() },
         )
-        .example("Count them", CountRequest { topic: topic() }, CountResponse { count: 1 })
+        .example("Count the comments on a page", CountRequest { topic: topic() }, CountResponse { count: 1 })
         .example(
-            "Vote one up",
+            "Vote a comment up",
             VoteRequest { id: id(), user: "user-1".into(), value: 1 },
             CommentResponse { comment: liked() },
         )
         .stream_example(
-            "Follow all comments from a known position on",
+            "Resume the change feed after a position",
             EventsRequest { after: "1".into(), ..Default::default() },
             vec![EventsResponse { event: "update".into(), comment: liked(), position: "2".into() }],
         )
         .example(
-            "Edit it",
+            "Edit a comment",
             UpdateRequest { comment: Comment { id: id(), text: edited().text, ..Comment::default() }, version: 1 },
             CommentResponse { comment: edited() },
         )
         .example(
-            "Hide it",
+            "Hide a comment",
             ModerateRequest { id: id(), status: Status::Hidden, version: 0 },
             CommentResponse { comment: hidden() },
         )
-        .example("Delete it", DeleteRequest { id: id() }, DeleteResponse { comment: Some(hidden()) })
+        .example("Delete a comment", DeleteRequest { id: id() }, DeleteResponse { comment: Some(hidden()) })
 }

@@ -11,7 +11,7 @@ fn create(on: &Sandbox, request: CreateRequest) -> Comment {
     on.call(CreateRequest { subject: "a".into(), ..request }).unwrap().comment
 }
 
-/// All of them, two at a time.
+/// Lists all matching comments in pages of two.
 fn listed(on: &Sandbox, mut request: ListRequest) -> Vec<Comment> {
     let mut all = vec![];
     loop {

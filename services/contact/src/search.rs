@@ -44,7 +44,7 @@ pub fn is_cjk(c: char) -> bool {
 }
 
 pub async fn birthdays(cx: Cx, req: BirthdaysRequest) -> Result<BirthdaysResponse> {
-    let mut request = BornRequest { now: cx.here().now(), days: req.days, ..BornRequest::default() };
+    let mut request = BornRequest { now: cx.node_context().now(), days: req.days, ..BornRequest::default() };
     let mut birthdays = vec![];
     loop {
         let page = inner::call(&cx, request.clone()).await?;

@@ -4,7 +4,7 @@ use super::api::*;
 use super::{commands, export, import, search};
 use sdk::Service;
 
-/// What `commons services` lists as `contact`.
+/// Returns the `contact` service.
 pub fn service() -> Service {
     let service = Service::new("contact", "An address book with search, birthdays, vCard and CSV")
         .category("social")

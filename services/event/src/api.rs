@@ -1,4 +1,4 @@
-//! What the world sees of `event`.
+//! The endpoints, errors and API types of the `event` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,25 +26,25 @@ endpoints! { event:
     internal frees Command Trim(TrimRequest)  -> LeaveResponse,        key topic;
 }
 
-/// Longest message, in bytes of JSON.
+/// The largest message, in bytes of JSON.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 10;
-/// Most events of one PublishBatch.
+/// The most events in one `PublishBatch`.
 pub const BATCH_MAX: usize = 1000;
-/// An event that was given back or not acknowledged so often is dead.
+/// How many failed deliveries move an event to the dead-letter topic. A delivery fails by `Nack` or by a missing `Ack`.
 pub const TRIES_MAX: u32 = 5;
 
 pub const TOPIC_BLANK: Reason = Reason::bad_request("topic_blank");
 pub const MESSAGE_TOO_LARGE: Reason = Reason::too_large("message_too_large");
-/// `after` is no id of an event.
+/// `after` is not an event id.
 pub const BAD_ID: Reason = Reason::bad_request("bad_event_id");
-/// `after` and `offset` are two places to begin at.
+/// Both `after` and `offset` are set, but a consumer can start at only one position.
 pub const TWO_STARTS: Reason = Reason::bad_request("two_starts");
 /// Only a group can have its events acknowledged.
 pub const NO_GROUP: Reason = Reason::bad_request("no_group");
-/// The group has as many consumers as it may have.
+/// The group already has the most consumers that are allowed.
 pub const GROUP_FULL: Reason = Reason::too_many("group_full");
 
-/// The doors enforce these, and the docs show them.
+/// The limits of the request fields. A node enforces them, and the API description shows them.
 const TOPIC: Bound = Bound::bytes(1, 256).missing(TOPIC_BLANK, "topic is blank");
 const NAME: Bound = Bound::bytes(0, 256);
 const ID: Bound = Bound::bytes(0, 64);
@@ -58,25 +58,25 @@ const NEWS: Bound = Bound::items(1, BATCH_MAX);
 const SEQ: Bound = Bound::range(0, i64::MAX);
 const SEQS: Bound = Bound::items(0, 64).each(&SEQ);
 
-/// Publish an event: it is kept for seven days, and everybody who consumes the topic gets it.
+/// Publishes an event to the consumers of a topic. It is kept for seven days.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PublishRequest {
-    /// topic to publish to
+    /// The topic to publish to.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// message, any JSON object
+    /// The message, which can be any JSON object.
     #[schemars(transform = MESSAGE.on())]
     pub message: JsonObject,
-    /// within a group, events with the same key are consumed one after the other; empty = none
+    /// An optional ordering key. Within a group, events with the same key are consumed one after another.
     #[schemars(transform = NAME.on())]
     pub key: String,
 }
 
-/// It is kept.
+/// The event is stored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PublishResponse {
-    /// the event's id
+    /// The id of the event.
     pub id: String,
 }
 
@@ -84,59 +84,59 @@ pub struct PublishResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct News {
-    /// message, any JSON object
+    /// The message, which can be any JSON object.
     #[schemars(transform = MESSAGE.on())]
     pub message: JsonObject,
-    /// as in Publish
+    /// An optional ordering key, as in `Publish`.
     #[schemars(transform = NAME.on())]
     pub key: String,
 }
 
-/// Publish several events at once: all of them or none, one after the other.
+/// Publishes several events in order. Either all of them are stored or none is.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PublishBatchRequest {
-    /// topic to publish to
+    /// The topic to publish to.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the events, in order
+    /// The events in order.
     #[schemars(transform = NEWS.on())]
     pub events: Vec<News>,
 }
 
-/// They are kept.
+/// The events are stored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PublishBatchResponse {
-    /// the events' ids, in order
+    /// The ids of the events, in order.
     pub ids: Vec<String>,
 }
 
-/// Follow a topic: what is published from now on, or from an earlier place.
+/// Streams the events of a topic, starting now or at an earlier position.
 ///
-/// Without a group everybody gets everything. Within a group each event goes to one of its consumers, and again to another
-/// if that one leaves before it has taken it: at least once. Over HTTP and WebSockets an event is taken when it is handed to the
-/// connection: where none may be lost with that, say `manual_ack`. The group's place is kept while nobody consumes, as long as the
-/// topic has events.
+/// Without a group, every consumer receives every event. Within a group, each event is delivered at least once: it goes
+/// to one consumer, and to another if the first leaves before taking it. Over HTTP and WebSockets an event counts as
+/// taken when it is handed to the connection, so set `manual_ack` if a broken connection must not lose events. A group
+/// keeps its position while it has no consumers, as long as the topic has events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConsumeRequest {
-    /// topic to follow
+    /// The topic to subscribe to.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// consumer group that shares the events; optional
+    /// The consumer group that shares the events, if any.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// start from this RFC 3339 time (milliseconds allowed); not given = from now on
+    /// The RFC 3339 time to start at, which may have milliseconds. If it is left out, the stream starts now.
     pub offset: Rfc3339,
-    /// start behind the event of this id: how to go on after a broken connection
+    /// The id of the event to start after. To resume a broken stream, pass the last id received.
     #[schemars(transform = ID.on())]
     pub after: String,
-    /// a group that was here before starts from `offset` or `after` again, not where it was
+    /// Whether an existing group restarts at `offset` or `after` instead of its stored position.
     pub reset: bool,
-    /// an event of a group is done when Ack says so, not when it was taken
+    /// Whether a group's event is finished only by `Ack`, instead of when it is taken.
     pub manual_ack: bool,
-    /// with `manual_ack`: how many seconds a consumer has for an event before others get it, counted from when it was done with
-    /// the one before; 30 by default
+    /// With `manual_ack`, how many seconds a consumer has for an event before it goes to another. The time starts when
+    /// the consumer finishes the previous event. The default is 30.
     #[schemars(transform = WAIT.on())]
     pub ack_wait: i64,
 }
@@ -144,136 +144,136 @@ pub struct ConsumeRequest {
 /// One event of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConsumeResponse {
-    /// the topic
+    /// The name of the topic.
     pub topic: String,
-    /// event id
+    /// The id of the event.
     pub id: String,
-    /// when it was published, later than all before it
+    /// When the event was published. It is later than every earlier event of the topic.
     pub timestamp: Rfc3339,
-    /// the event body, JSON object
+    /// The message, a JSON object.
     pub message: JsonObject,
-    /// its key, if it has one
+    /// The ordering key, if the event has one.
     pub key: String,
-    /// events between the last one and this one are no longer kept
+    /// Whether events between the previous one and this one were deleted before they could be delivered.
     pub gap: bool,
 }
 
-/// Read what is kept of a topic, oldest first.
+/// Reads the stored events of a topic, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// the event's topic
+    /// The topic to read.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// how many events, 25 by default; fewer come when they are large
+    /// The most events to return. The default is 25. Fewer are returned if they are large.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
-    /// how many to skip; 0 by default
+    /// The number of events to skip.
     #[schemars(transform = OFFSET.on())]
     pub offset: i32,
 }
 
-/// A kept event.
+/// A stored event.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Ev {
-    /// event id
+    /// The id of the event.
     pub id: String,
-    /// when it was published
+    /// When the event was published.
     pub timestamp: Rfc3339,
-    /// message, any JSON object
+    /// The message, which can be any JSON object.
     pub message: JsonObject,
 }
 
-/// Some events of a topic.
+/// A page of a topic's events.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// the events
+    /// The events.
     pub events: Vec<Ev>,
 }
 
-/// Say that events were dealt with: their group does not get them again.
+/// Acknowledges events, so that their group does not receive them again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AckRequest {
-    /// the events' topic
+    /// The topic of the events.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group that they were consumed in
+    /// The group that consumed them.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the events' ids
+    /// The ids of the events.
     #[schemars(transform = IDS.on())]
     pub ids: Vec<String>,
 }
 
-/// It was heard.
+/// The number of events that the call affected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AckResponse {
-    /// how many of them were still to be dealt with
+    /// How many of the events were still waiting for an acknowledgement.
     pub events: i32,
 }
 
-/// Give events back, so that another consumer of the group gets them.
+/// Rejects events, so that the group receives them again.
 ///
-/// After five tries an event goes to the topic `TOPIC.dead`.
+/// After five failed deliveries, an event moves to the dead-letter topic `TOPIC.dead`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NackRequest {
-    /// the events' topic
+    /// The topic of the events.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group that they were consumed in
+    /// The group that consumed them.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the events' ids
+    /// The ids of the events.
     #[schemars(transform = IDS.on())]
     pub ids: Vec<String>,
 }
 
-/// It was heard.
+/// The number of events that the call affected.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NackResponse {
-    /// how many of them were still to be dealt with
+    /// How many of the events were still waiting for an acknowledgement.
     pub events: i32,
 }
 
-/// List the topics that have events.
+/// Lists the topics that have events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TopicsRequest {
-    /// how many, 100 by default
+    /// The most topics to return. The default is 100.
     pub limit: i64,
-    /// where the last page ended
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
 /// A topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Topic {
-    /// its name
+    /// The name.
     pub name: String,
-    /// how many events are kept
+    /// The number of stored events.
     pub events: i64,
-    /// bytes that they take
+    /// The size of the stored events, in bytes.
     pub bytes: i64,
-    /// when the last one was published
+    /// When the last event was published.
     pub last: Rfc3339,
 }
 
-/// Some topics.
+/// A page of topics.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TopicsResponse {
-    /// by name
+    /// The topics, ordered by name.
     pub topics: Vec<Topic>,
-    /// for the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// List the groups that consume a topic, and how far they are.
+/// Lists the consumer groups of a topic, with their progress.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GroupsRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
 }
@@ -281,146 +281,146 @@ pub struct GroupsRequest {
 /// A group of consumers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Group {
-    /// its name
+    /// The name.
     pub name: String,
-    /// how many consume just now
+    /// The number of connected consumers.
     pub consumers: i32,
-    /// events that nobody has dealt with yet
+    /// The number of events that the group has not finished.
     pub lag: i64,
-    /// those of them that some consumer has
+    /// How many of those events are assigned to a consumer.
     pub given: i64,
 }
 
 /// The groups of a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GroupsResponse {
-    /// by name, the first thousand
+    /// The first 1,000 groups, ordered by name.
     pub groups: Vec<Group>,
 }
 
-/// Delete a topic: its events, and where its groups are.
+/// Deletes a topic with its events and the positions of its groups.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the topic; it need not exist
+    /// The name of the topic. It does not have to exist.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Where a start lies in the topic.
+/// Finds the position at which a consumer starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PlaceRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// as in Consume
+    /// The field of the same name in the `Consume` request.
     pub offset: Rfc3339,
-    /// as in Consume
+    /// The field of the same name in the `Consume` request.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
 
-/// A place in the topic.
+/// A position in a topic.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlaceResponse {
-    /// the number of the event in front of it
+    /// The sequence number of the last event before the position.
     pub after: u64,
 }
 
-/// The events behind a place.
+/// Reads the events after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AfterRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// number of the event in front of them
+    /// The sequence number of the last event before the position.
     #[schemars(transform = SEQ.on())]
     pub after: u64,
 }
 
-/// Some events, and where they end.
+/// The events after a position.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AfterResponse {
-    /// in order
+    /// The events in order.
     pub events: Vec<ConsumeResponse>,
-    /// number of the last one
+    /// The sequence number of the last event.
     pub last: u64,
 }
 
-/// What changes when a group can give out another event.
+/// Reads the counters that change when a group may have another event to deliver.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StateRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the consumer has no room: new events are nothing to it
+    /// Whether the consumer is full, so that new events do not concern it.
     pub full: bool,
 }
 
-/// A group's state, to be compared.
+/// The counters of a group. A consumer waits for them to change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StateResponse {
-    /// number of the next event of the topic
+    /// The sequence number of the topic's next event.
     pub next: u64,
-    /// how often events of the group became free again
+    /// How often events of the group have become available again.
     pub freed: u64,
 }
 
-/// A consumer joins its group.
+/// Adds a consumer to its group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JoinRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the consumer
+    /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
-    /// as in Consume
+    /// The field of the same name in the `Consume` request.
     pub offset: Rfc3339,
-    /// as in Consume
+    /// The field of the same name in the `Consume` request.
     #[schemars(transform = ID.on())]
     pub after: String,
-    /// as in Consume
+    /// The field of the same name in the `Consume` request.
     pub reset: bool,
 }
 
-/// A consumer tells what it has done with its events, and asks for more.
+/// Reports a consumer's progress and asks for more events.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NextRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the consumer
+    /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
-    /// numbers of events that its reader has taken
+    /// The sequence numbers of the events that the consumer's client has taken.
     #[schemars(transform = SEQS.on())]
     pub done: Vec<u64>,
-    /// numbers of those under way to its reader
+    /// The sequence numbers of the events that are in flight to the client.
     #[schemars(transform = SEQS.on())]
     pub held: Vec<u64>,
-    /// how many more it can have
+    /// How many more events the consumer can accept.
     #[schemars(transform = OFFSET.on())]
     pub want: u32,
-    /// seconds for an Ack; 0 = an event that is taken is done
+    /// The seconds allowed for an `Ack`. 0 means that an event is finished when it is taken.
     #[schemars(transform = OFFSET.on())]
     pub ack_wait: u32,
 }
@@ -428,60 +428,60 @@ pub struct NextRequest {
 /// Events for one consumer.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NextResponse {
-    /// in order
+    /// The events in order.
     pub events: Vec<ConsumeResponse>,
-    /// their numbers
+    /// The sequence numbers of the events.
     pub seqs: Vec<u64>,
-    /// the group as it is now
+    /// The current counters of the group.
     pub state: StateResponse,
-    /// there are others that this answer had no room for
+    /// Whether more events are available than fit in this reply.
     pub more: bool,
-    /// the consumer has as many as it may have
+    /// Whether the consumer holds the most events that are allowed.
     pub full: bool,
 }
 
-/// A consumer leaves, or has not been heard of: what it had and did not take is free again.
+/// Removes a consumer that left or whose lease expired, and releases the events that it had not taken.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaveRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the consumer
+    /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
-    /// numbers of events that its reader has taken
+    /// The sequence numbers of the events that the consumer's client has taken.
     #[schemars(transform = SEQS.on())]
     pub done: Vec<u64>,
 }
 
-/// Done.
+/// The empty reply of an internal command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LeaveResponse {}
 
-/// A consumer has not acknowledged its oldest event in time.
+/// Checks whether a consumer has failed to acknowledge its oldest event in time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LateRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// the group
+    /// The name of the group.
     #[schemars(transform = NAME.on())]
     pub group: String,
-    /// the consumer
+    /// The id of the consumer.
     #[schemars(transform = ID.on())]
     pub member: String,
 }
 
-/// Events that are old enough go.
+/// Deletes the events that are older than the retention period.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TrimRequest {
-    /// the topic
+    /// The name of the topic.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
 }

@@ -1,14 +1,16 @@
-//! Groups: each event goes to one consumer, and again to another when that one is lost before it has taken it.
+//! The stored state of consumer groups. Each event goes to one consumer, and to another if the first is lost before
+//! taking it.
 //!
-//! A group looks at the events in order. What it has looked at and is not done with is *open*: given to a consumer, or free to be
-//! given again. Events with the same key are with one consumer at a time, so that they are dealt with in order. A consumer that is
-//! not heard of for [`LEASE`] has left.
+//! A group reads the topic in order. An event that it has read but not finished is *open*. An open event is either
+//! *held* by a consumer or *free* to be delivered again. An event is *taken* when the consumer's client has received
+//! it. Events with the same key are held by one consumer at a time, so they are processed in order. A consumer that
+//! makes no call for [`LEASE`] has left.
 //!
-//! Where events wait for an Ack, the oldest one of a consumer is on the clock, and the next one once that is dealt with: who works
-//! through sixteen of them has the whole time for each.
+//! With manual acknowledgement, the deadline runs only for a consumer's oldest event, and starts for the next one when
+//! that is finished. A consumer that holds sixteen events therefore has the full time for each.
 //!
-//! An event that goes well costs no scan and no timer: a scan steps over all rows that ever were deleted in its range, until the
-//! engine has compacted them away.
+//! A successful delivery needs no scan and no timer. That matters because a scan steps over every deleted row in its
+//! range until the storage engine has compacted them.
 
 use super::api::*;
 use super::log::{EVENTS, Event, Log, TOPIC};
@@ -16,109 +18,111 @@ use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// A consumer is taken for lost after so long.
+/// How long a consumer may make no call before it counts as lost.
 pub const LEASE: Duration = Duration::from_secs(15);
-/// Events that one consumer has at a time.
+/// The most events that one consumer holds at a time.
 pub const GIVEN_MAX: usize = 16;
 const MEMBERS_MAX: u32 = 1000;
 
-/// How far each group is.
-pub static GROUPS: Table<String, Sharing> = Table::new("groups").version(2);
-/// The events that a consumer has, by group and consumer.
+/// The progress of each group.
+pub static GROUPS: Table<String, Progress> = Table::new("groups").version(2);
+/// The held events, by group and consumer.
 pub static HELD: Table<(String, String), Held> = Table::new("held").version(2);
-/// Open events that nobody has, by group, in order.
+/// The free events, by group and sequence number.
 pub static FREE: Table<(String, u64), Open> = Table::new("free");
-/// Events that somebody may say a word of, by group and id: their consumer (empty: they are free) and number.
+/// The events that can be acknowledged, by group and id. The value is the consumer, which is empty for a free event,
+/// and the sequence number.
 pub static AWAITED: Table<(String, u128), (String, u64)> = Table::new("awaited");
-/// The consumer that has events of a key, by group and key, and how many.
+/// By group and key, the consumer that holds events with that key, and how many it holds.
 pub static KEYS: Table<(String, String), (String, u32)> = Table::new("keys");
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Sharing {
-    /// The first event that it has not looked at.
+pub struct Progress {
+    /// The first event that the group has not read.
     pub next: u64,
-    /// How often events, or room for them, became free again.
+    /// How often events, or capacity for them, have become available again.
     pub freed: u64,
-    /// Its rows in [`FREE`].
+    /// The number of the group's rows in [`FREE`].
     pub free: u64,
-    /// The events of all its rows in [`HELD`].
+    /// The number of events in the group's rows in [`HELD`].
     pub given: u64,
     pub members: u32,
-    /// Events went before anybody had them: whoever gets the next one hears of it.
+    /// Whether events were deleted before their delivery. The next delivered event reports the gap.
     pub gap: bool,
 }
 
-/// An event that a group is not done with.
+/// An event that a group has read but not finished.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Open {
     pub seq: u64,
     pub id: u128,
     pub key: String,
-    /// Given back so often.
+    /// The number of failed deliveries.
     pub tries: u32,
-    /// It is done when somebody says so, within so many seconds; 0: when it was taken.
+    /// The seconds allowed for an `Ack`. 0 means that the event is finished when it is taken.
     pub ack_wait: u32,
-    /// Its consumer's reader has it.
+    /// Whether the consumer's client has received the event.
     pub taken: bool,
 }
 
-/// What one consumer has.
+/// The events that one consumer holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
-    /// The oldest first.
+    /// The events, oldest first.
     pub open: Vec<Open>,
-    /// When the oldest has failed. The consumer's timer is due then or earlier, and set anew if it was early.
+    /// The deadline of the oldest event. The consumer's timer fires then or earlier, and is set again if it was early.
     pub late: Option<Time>,
 }
 
-/// Works on one group; what changed is written at the end.
-pub struct Work<'t, 'a> {
+/// A change to one group. [`GroupTx::end`] writes the rows that changed.
+pub struct GroupTx<'t, 'a> {
     pub tx: &'t mut Tx<'a>,
     pub topic: String,
     pub group: String,
-    pub sharing: Sharing,
+    pub progress: Progress,
     pub log: Log,
-    /// `sharing` as it is in its row.
-    stored: Option<Sharing>,
-    /// Consumers that were looked at: as they are in their rows, and now.
+    /// The stored value of `progress`.
+    stored: Option<Progress>,
+    /// The stored and the current events of each consumer that has been loaded.
     held: BTreeMap<String, (Held, Held)>,
 }
 
-impl<'t, 'a> Work<'t, 'a> {
-    /// `None`: there is no such group.
+impl<'t, 'a> GroupTx<'t, 'a> {
+    /// Returns `None` if the group does not exist.
     pub fn on(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Option<Self>> {
-        Ok(Some(Work::on_any(tx, topic, group)?).filter(|work| work.stored.is_some()))
+        Ok(Some(GroupTx::on_any(tx, topic, group)?).filter(|work| work.stored.is_some()))
     }
 
-    /// A topic that was deleted took its groups with it: they go on with the first event of the new one.
+    /// Also opens a group that does not exist. Deleting a topic deletes its groups, whose consumers continue with the
+    /// first event of the new topic.
     pub fn on_any(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Self> {
         let (log, group) = (tx.get_or_default(&TOPIC)?, group.to_string());
         let stored = tx.get_at(&GROUPS, &group)?;
-        let sharing = stored.clone().unwrap_or_else(|| Sharing { next: log.first, ..Sharing::default() });
-        Ok(Work { tx, topic: topic.into(), group, sharing, log, stored, held: BTreeMap::new() })
+        let progress = stored.clone().unwrap_or_else(|| Progress { next: log.first, ..Progress::default() });
+        Ok(GroupTx { tx, topic: topic.into(), group, progress, log, stored, held: BTreeMap::new() })
     }
 
     pub fn end(mut self) -> Result<StateResponse> {
         for (member, (stored, mut held)) in std::mem::take(&mut self.held) {
-            self.keep_time(&member, &mut held)?;
-            let whose = (self.group.clone(), member);
+            self.set_deadline(&member, &mut held)?;
+            let row_key = (self.group.clone(), member);
             match held {
                 held if held == stored => {}
-                held if held.open.is_empty() => self.tx.delete_at(&HELD, &whose)?,
-                held => self.tx.put_at(&HELD, &whose, &held)?,
+                held if held.open.is_empty() => self.tx.delete_at(&HELD, &row_key)?,
+                held => self.tx.put_at(&HELD, &row_key, &held)?,
             }
         }
-        if self.stored.as_ref() != Some(&self.sharing) {
-            self.tx.put_at(&GROUPS, &self.group, &self.sharing)?;
+        if self.stored.as_ref() != Some(&self.progress) {
+            self.tx.put_at(&GROUPS, &self.group, &self.progress)?;
         }
-        Ok(StateResponse { next: self.log.next, freed: self.sharing.freed })
+        Ok(StateResponse { next: self.log.next, freed: self.progress.freed })
     }
 
-    /// The clock of a consumer runs for its oldest event, if that waits for a word.
-    fn keep_time(&mut self, member: &str, held: &mut Held) -> Result<()> {
+    /// Sets the deadline of a consumer's oldest event, if that event needs an acknowledgement.
+    fn set_deadline(&mut self, member: &str, held: &mut Held) -> Result<()> {
         let Some(oldest) = held.open.first().filter(|oldest| oldest.ack_wait > 0) else { return Ok(()) };
         let late = *held.late.get_or_insert(self.tx.now().plus(Duration::from_secs(oldest.ack_wait.into())));
-        let name = clock(&self.group, member);
+        let name = deadline_timer(&self.group, member);
         if self.tx.timer(&name)?.is_some_and(|due| due <= late) {
             return Ok(());
         }
@@ -126,7 +130,7 @@ impl<'t, 'a> Work<'t, 'a> {
         self.tx.set_timer(&name, late, LateRequest { topic, group, member })
     }
 
-    /// What a consumer has.
+    /// Returns the events that a consumer holds.
     pub fn held(&mut self, member: &str) -> Result<&mut Held> {
         if !self.held.contains_key(member) {
             let stored = self.tx.get_at(&HELD, &(self.group.clone(), member.to_string()))?.unwrap_or_default();
@@ -135,48 +139,49 @@ impl<'t, 'a> Work<'t, 'a> {
         Ok(&mut self.held.get_mut(member).expect("it was just looked for").1)
     }
 
-    /// Events that nobody has, the oldest first.
+    /// Returns the free events, oldest first.
     pub fn unheld(&self, limit: usize) -> Result<Vec<Open>> {
-        let found = match limit.min(self.sharing.free as usize) {
+        let found = match limit.min(self.progress.free as usize) {
             0 => vec![],
             limit => self.tx.scan(&FREE).only(&self.group).take(limit)?,
         };
         Ok(found.into_iter().map(|(_, open)| open).collect())
     }
 
-    /// The event of this number, if that consumer has it; of no consumer: if it is free.
+    /// Returns the event if `member` holds it. With an empty `member`, returns it if it is free.
     pub fn find(&mut self, member: &str, seq: u64) -> Result<Option<Open>> {
         match member {
-            "" if self.sharing.free == 0 => Ok(None),
+            "" if self.progress.free == 0 => Ok(None),
             "" => self.tx.get_at(&FREE, &(self.group.clone(), seq)),
             _ => Ok(self.held(member)?.open.iter().find(|open| open.seq == seq).cloned()),
         }
     }
 
-    /// Keeps a consumer's lease; it begins with the first.
+    /// Starts or renews a consumer's lease.
     pub fn renew(&mut self, member: &str) -> Result<()> {
-        let (name, now) = (lease(&self.group, member), self.tx.now());
+        let (name, now) = (lease_timer(&self.group, member), self.tx.now());
         let ends = self.tx.timer(&name)?;
         if ends.is_some_and(|ends| now.until(ends) > LEASE * 2 / 3) {
             return Ok(());
         }
         if ends.is_none() {
-            if self.sharing.members >= MEMBERS_MAX {
+            if self.progress.members >= MEMBERS_MAX {
                 return Err(GROUP_FULL.because(format!("{MEMBERS_MAX} consumers are in this group")));
             }
-            self.sharing.members += 1;
+            self.progress.members += 1;
         }
         let (topic, group, member) = (self.topic.clone(), self.group.clone(), member.to_string());
         self.tx.set_timer(&name, now.plus(LEASE), LeaveRequest { topic, group, member, done: vec![] })
     }
 
-    /// The consumer has it no more, and with it perhaps nothing of its key; of no consumer: it is free no more.
-    pub fn take_back(&mut self, member: &str, open: &Open) -> Result<()> {
+    /// Removes an event from its consumer, and releases its key if it was the last with that key. With an empty
+    /// `member`, removes it from the free events.
+    pub fn release(&mut self, member: &str, open: &Open) -> Result<()> {
         if open.ack_wait > 0 {
             self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;
         }
         if member.is_empty() {
-            self.sharing.free -= 1;
+            self.progress.free -= 1;
             return self.tx.delete_at(&FREE, &(self.group.clone(), open.seq));
         }
         let held = self.held(member)?;
@@ -185,9 +190,9 @@ impl<'t, 'a> Work<'t, 'a> {
             held.late = None;
         }
         held.open.retain(|other| other.seq != open.seq);
-        self.sharing.given -= 1;
-        // It may have waited for room.
-        self.sharing.freed += u64::from(was_full && open.ack_wait > 0);
+        self.progress.given -= 1;
+        // The consumer may be waiting for capacity.
+        self.progress.freed += u64::from(was_full && open.ack_wait > 0);
         if open.key.is_empty() {
             return Ok(());
         }
@@ -195,51 +200,52 @@ impl<'t, 'a> Work<'t, 'a> {
         match self.tx.get_at(&KEYS, &key)? {
             Some((holder, events)) if events > 1 => self.tx.put_at(&KEYS, &key, &(holder, events - 1)),
             Some(_) => {
-                // Others may wait for just that.
-                self.sharing.freed += u64::from(self.sharing.free > 0);
+                // Free events may be waiting for this key.
+                self.progress.freed += u64::from(self.progress.free > 0);
                 self.tx.delete_at(&KEYS, &key)
             }
             None => Ok(()),
         }
     }
 
-    /// Another consumer may have it. Until one does, a late Ack still counts.
+    /// Frees an event for another consumer. Until one receives it, a late `Ack` still counts.
     pub fn free(&mut self, member: &str, open: Open) -> Result<()> {
-        self.take_back(member, &open)?;
-        self.sharing.freed += 1;
-        self.set_aside(Open { taken: false, ..open })
+        self.release(member, &open)?;
+        self.progress.freed += 1;
+        self.store_free(Open { taken: false, ..open })
     }
 
-    /// It is open, and nobody's.
-    pub fn set_aside(&mut self, open: Open) -> Result<()> {
-        self.await_word("", &open)?;
-        self.sharing.free += 1;
+    /// Stores an event as free.
+    pub fn store_free(&mut self, open: Open) -> Result<()> {
+        self.await_ack("", &open)?;
+        self.progress.free += 1;
         self.tx.put_at(&FREE, &(self.group.clone(), open.seq), &open)
     }
 
-    fn await_word(&mut self, member: &str, open: &Open) -> Result<()> {
+    fn await_ack(&mut self, member: &str, open: &Open) -> Result<()> {
         if open.ack_wait == 0 {
             return Ok(());
         }
         self.tx.put_at(&AWAITED, &(self.group.clone(), open.id), &(member.to_string(), open.seq))
     }
 
-    /// It was not dealt with: another try, or none any more.
+    /// Counts a failed delivery, and frees the event or moves it to the dead-letter topic.
     pub fn failed(&mut self, member: &str, mut open: Open) -> Result<()> {
         open.tries += 1;
         let dead = format!("{}.dead", self.topic);
         if open.tries < TRIES_MAX || dead.len() > 256 {
             return self.free(member, open);
         }
-        self.take_back(member, &open)?;
+        self.release(member, &open)?;
         if let Some(Event { message, key, .. }) = self.tx.get_at(&EVENTS, &open.seq)? {
             self.tx.send(PublishRequest { topic: dead, message, key })?.or_parked();
         }
         Ok(())
     }
 
-    /// Is something of its key with another consumer? One that may give it back gets nothing else of the key either.
-    pub fn is_held_back(&self, member: &str, key: &str, ack_wait: u32) -> Result<bool> {
+    /// Returns whether another consumer holds an event with this key. With manual acknowledgement the consumer's own
+    /// events count too, because it may still reject them.
+    pub fn is_key_blocked(&self, member: &str, key: &str, ack_wait: u32) -> Result<bool> {
         if key.is_empty() {
             return Ok(false);
         }
@@ -254,8 +260,8 @@ impl<'t, 'a> Work<'t, 'a> {
             let events = self.tx.get_at(&KEYS, &key)?.map_or(0, |(_, events)| events);
             self.tx.put_at(&KEYS, &key, &(member.to_string(), events + 1))?;
         }
-        self.await_word(member, &open)?;
-        self.sharing.given += 1;
+        self.await_ack(member, &open)?;
+        self.progress.given += 1;
         let held = self.held(member)?;
         let place = held.open.partition_point(|other| other.seq < open.seq);
         if place == 0 {
@@ -266,12 +272,12 @@ impl<'t, 'a> Work<'t, 'a> {
     }
 }
 
-/// The timer of a consumer's lease.
-pub fn lease(group: &str, member: &str) -> String {
+/// Returns the name of the timer that ends a consumer's lease.
+pub fn lease_timer(group: &str, member: &str) -> String {
     format!("lease/{member}/{group}")
 }
 
-/// The timer that looks whether a consumer's oldest event is late.
-pub fn clock(group: &str, member: &str) -> String {
+/// Returns the name of the timer that checks the deadline of a consumer's oldest event.
+pub fn deadline_timer(group: &str, member: &str) -> String {
     format!("ack/{member}/{group}")
 }

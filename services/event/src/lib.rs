@@ -1,7 +1,8 @@
-//! Events by topic: published, followed live, read again, shared among the consumers of a group.
+//! The `event` service: durable topics of events, which can be streamed live, replayed, or shared among the consumers
+//! of a group.
 //!
-//! Not yet: topics by pattern (`user.*`), keeping only the last event of a key, delivery to a webhook, and the account-wide limits
-//! `event.retention` and `event.max_bytes` (they come with *Accounts*; 7 days and 1 GiB a topic until then).
+//! A topic keeps its events for 7 days and holds at most 1 GiB; neither limit can be configured. There are no topic
+//! patterns (`user.*`), no compaction by key and no delivery to a webhook.
 
 mod api;
 #[cfg(feature = "implementation")]
@@ -21,7 +22,7 @@ pub use api::*;
 #[cfg(feature = "implementation")]
 pub use service::service;
 
-/// A message of one field, for tests and examples.
+/// Returns a message with one field, for tests and examples.
 pub fn message(field: &str, value: &str) -> sdk::JsonObject {
     sdk::JsonObject([(field.to_string(), value.into())].into_iter().collect())
 }

@@ -1,50 +1,50 @@
-//! A topic as a log: events under dense numbers, their moments strictly later one than the other.
+//! The log of a topic. Events have consecutive sequence numbers and strictly increasing times.
 //!
-//! A new topic does not begin with 1 but with the microseconds since 1970: whoever still holds a place in one that was deleted
-//! stands before the events of the new one, not among them.
+//! A new topic's first sequence number is the time in microseconds since 1970, not 1. A position in a deleted topic of
+//! the same name therefore lies before the new events, not among them.
 
 use super::api::*;
 use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, new_id, read_id, show_id};
 use std::time::Duration;
 
-/// How long events are kept at least; they go within an hour behind that.
+/// The retention period. An event is deleted within an hour after it ends.
 const KEPT_FOR: Duration = Duration::from_secs(7 * 86_400);
 const TRIMMED_EVERY: Duration = Duration::from_secs(3600);
-/// A topic that holds more bytes loses its oldest events, down to seven eighths of that. Tests fill a smaller one.
+/// A larger topic loses its oldest events until it has seven eighths of this size. Tests use a smaller limit.
 pub const BYTES_MAX: u64 = if cfg!(test) { 1 << 20 } else { 1 << 30 };
-/// What an event takes beside its message and key.
+/// The bytes counted for an event in addition to its message and key.
 pub const EVENT_BYTES: u64 = 100;
-/// What one answer holds of events.
-pub const ANSWER_BYTES: usize = 1 << 20;
+/// The most bytes of events in one reply.
+pub const REPLY_BYTES: usize = 1 << 20;
 
-/// The timer that trims.
+/// The name of the timer that deletes old events.
 const TRIM: &str = "trim";
 
 pub static TOPIC: Row<Log> = Row::new("topic");
 pub static EVENTS: Table<u64, Event> = Table::new("events").large();
 
-/// The events `first..next` are kept.
+/// The extent of a topic: the events `first..next` are stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Log {
     pub first: u64,
     pub next: u64,
-    /// When the last one was published.
+    /// When the last event was published.
     pub last: Time,
-    /// Of all events there ever were.
+    /// The total size of all events ever published.
     pub bytes: u64,
-    /// Of those that are gone.
+    /// The total size of the deleted events.
     pub gone_bytes: u64,
 }
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Event {
-    /// A UUID of version 7 (RFC 9562): it begins with its milliseconds.
+    /// A version 7 UUID (RFC 9562), which starts with its time in milliseconds.
     pub id: u128,
     pub at: Time,
     pub key: String,
     pub message: JsonObject,
-    /// Of all events there ever were, up to this one and with it.
+    /// The total size of all events up to and including this one.
     pub bytes: u64,
 }
 
@@ -92,10 +92,10 @@ pub fn id_of(id: &str) -> Result<u128> {
     read_id(id).ok_or_else(|| BAD_ID.because("it is no id of an event: those are UUIDs"))
 }
 
-/// The event of this id, and its number.
+/// Returns the sequence number and the event with this id.
 fn find(rows: &impl Read, log: &Log, id: &str) -> Result<Option<(u64, Event)>> {
     let id = id_of(id)?;
-    for seq in first_behind(rows, log, |event| moment(event.id) < moment(id))?..log.next {
+    for seq in first_not_before(rows, log, |event| moment(event.id) < moment(id))?..log.next {
         match rows.get_at(&EVENTS, &seq)? {
             Some(event) if event.id == id => return Ok(Some((seq, event))),
             Some(event) if moment(event.id) == moment(id) => {}
@@ -105,12 +105,12 @@ fn find(rows: &impl Read, log: &Log, id: &str) -> Result<Option<(u64, Event)>> {
     Ok(None)
 }
 
-/// The first event that `before` does not hold for.
-fn first_behind(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool) -> Result<u64> {
+/// Returns the sequence number of the first event for which `before` is false.
+fn first_not_before(rows: &impl Read, log: &Log, before: impl Fn(&Event) -> bool) -> Result<u64> {
     first_not(log.first, log.next, |seq| Ok(rows.get_at(&EVENTS, &seq)?.is_none_or(|event| before(&event))))
 }
 
-/// The number of the event in front of the place at which a consumer starts.
+/// Returns the sequence number of the last event before a consumer's starting position.
 pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
     if offset != Time::default() && !after.is_empty() {
         return Err(TWO_STARTS.because("offset and after: give one of them"));
@@ -120,15 +120,15 @@ pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
         if let Some((seq, _)) = find(rows, &log, after)? {
             return Ok(seq);
         }
-        // It is no longer kept: all that came later.
+        // The event has been deleted, so start with the first later one.
         let id = id_of(after)?;
-        match first_behind(rows, &log, |event| moment(event.id) < moment(id))? {
-            // Nor are others that came behind it, for all we know: a place further in front says so.
+        match first_not_before(rows, &log, |event| moment(event.id) < moment(id))? {
+            // Later events may have been deleted too. An earlier position makes the consumer see a gap.
             first if first == log.first => first.saturating_sub(1),
             first => first,
         }
     } else if offset != Time::default() {
-        first_behind(rows, &log, |event| event.at < offset)?
+        first_not_before(rows, &log, |event| event.at < offset)?
     } else {
         log.next
     };
@@ -140,17 +140,17 @@ pub fn place(view: &View, req: PlaceRequest) -> Result<PlaceResponse> {
 }
 
 pub fn after(view: &View, req: AfterRequest) -> Result<AfterResponse> {
-    let found = view.scan(&EVENTS).after(&req.after).within(ANSWER_BYTES).take(256)?;
+    let found = view.scan(&EVENTS).after(&req.after).within(REPLY_BYTES).take(256)?;
     let mut events = vec![];
     let (mut last, mut before) = (0, req.after);
     for (seq, event) in found {
-        events.push(shown(&req.topic, event, before > 0 && before + 1 < seq));
+        events.push(to_response(&req.topic, event, before > 0 && before + 1 < seq));
         (last, before) = (seq, seq);
     }
     Ok(AfterResponse { events, last })
 }
 
-pub fn shown(topic: &str, event: Event, gap: bool) -> ConsumeResponse {
+pub fn to_response(topic: &str, event: Event, gap: bool) -> ConsumeResponse {
     let Event { id, at, key, message, .. } = event;
     ConsumeResponse { topic: topic.into(), id: show_id(id), timestamp: at, message, key, gap }
 }
@@ -159,12 +159,12 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     let log = view.get_or_default(&TOPIC)?;
     let limit = if req.limit <= 0 { 25 } else { req.limit as usize };
     let from = log.first.saturating_add(u64::try_from(req.offset).unwrap_or(0));
-    let found = view.scan(&EVENTS).from(&from).within(4 * ANSWER_BYTES).take(limit)?;
+    let found = view.scan(&EVENTS).from(&from).within(4 * REPLY_BYTES).take(limit)?;
     let ev = |(_, event): (u64, Event)| Ev { id: show_id(event.id), timestamp: event.at, message: event.message };
     Ok(ReadResponse { events: found.into_iter().map(ev).collect() })
 }
 
-/// Every topic that holds events.
+/// Lists the topics that have events.
 pub fn topics() -> Listing<TopicsRequest, Log> {
     Listing::of(&TOPIC, |name, log, _| {
         let Log { first, next, last, bytes, gone_bytes } = log;
@@ -173,9 +173,9 @@ pub fn topics() -> Listing<TopicsRequest, Log> {
     })
 }
 
-/// Takes away the events at the front for which this holds.
-fn cut(tx: &mut Tx, log: &mut Log, goes: impl Fn(&Event) -> bool) -> Result<()> {
-    let first = first_behind(tx, log, goes)?;
+/// Deletes the oldest events for as long as `is_deleted` is true.
+fn cut(tx: &mut Tx, log: &mut Log, is_deleted: impl Fn(&Event) -> bool) -> Result<()> {
+    let first = first_not_before(tx, log, is_deleted)?;
     if first > log.first {
         log.gone_bytes = tx.get_at(&EVENTS, &(first - 1))?.map_or(log.bytes, |last| last.bytes);
         tx.delete_range(&EVENTS, &0, &first);
@@ -189,14 +189,14 @@ fn trim_at(tx: &mut Tx, oldest: Time) -> Result<()> {
     tx.set_timer(TRIM, oldest.plus(KEPT_FOR + TRIMMED_EVERY), TrimRequest { topic })
 }
 
-/// The oldest event is old enough.
+/// Runs when the oldest event has passed the retention period.
 pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     let Some(mut log) = tx.get(&TOPIC)? else { return Ok(LeaveResponse {}) };
     let now = tx.now();
     cut(tx, &mut log, |event| event.at.plus(KEPT_FOR) <= now)?;
     match tx.get_at(&EVENTS, &log.first)? {
         Some(oldest) => trim_at(tx, oldest.at)?,
-        // A topic without events goes, and so do groups that nobody is in: nothing waits for them.
+        // An empty topic is deleted together with its idle groups, because no event is waiting for them.
         None if super::share::drop_idle(tx)? => return tx.delete(&TOPIC).map(|()| LeaveResponse {}),
         None => {}
     }

@@ -7,7 +7,7 @@ use super::message;
 use super::{consume, log, share};
 use sdk::{Service, Time};
 
-/// What `commons services` lists as `event`.
+/// Returns the `event` service.
 pub fn service() -> Service {
     examples(
         Service::new("event", "Publish events to topics, consume live or replay")
@@ -60,12 +60,12 @@ fn examples(service: Service) -> Service {
             PublishResponse { id: id() },
         )
         .example(
-            "Read it",
+            "Read the events of a topic",
             ReadRequest { topic: topic(), ..Default::default() },
             ReadResponse { events: vec![Ev { id: id(), timestamp: Time(1), message: signup() }] },
         )
         .stream_example(
-            "Consume what was published since a moment, as one of a group",
+            "Consume a topic in a group, starting at a given time",
             ConsumeRequest { topic: topic(), group: group(), offset: Time(1), manual_ack: true, ..Default::default() },
             vec![ConsumeResponse {
                 topic: topic(),
@@ -76,12 +76,12 @@ fn examples(service: Service) -> Service {
             }],
         )
         .example(
-            "Say that it was dealt with",
+            "Acknowledge an event",
             AckRequest { topic: topic(), group: group(), ids: vec![id()] },
             AckResponse { events: 1 },
         )
         .example(
-            "Give back what was dealt with already",
+            "Reject an event that is already acknowledged",
             NackRequest { topic: topic(), group: group(), ids: vec![id()] },
             NackResponse { events: 0 },
         )
@@ -93,7 +93,7 @@ fn examples(service: Service) -> Service {
             },
         )
         .example(
-            "See how far the group is",
+            "Show the progress of the groups",
             GroupsRequest { topic: topic() },
             GroupsResponse { groups: vec![Group { name: group(), lag: 2, ..Default::default() }] },
         )
@@ -105,5 +105,5 @@ fn examples(service: Service) -> Service {
                 cursor: String::new(),
             },
         )
-        .example("Delete one", DeleteRequest { topic: topic() }, DeleteResponse {})
+        .example("Delete a topic", DeleteRequest { topic: topic() }, DeleteResponse {})
 }

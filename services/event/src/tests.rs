@@ -98,7 +98,7 @@ fn a_consumer_gets_what_comes_from_its_start_on() {
 }
 
 #[test]
-fn a_feed_that_breaks_off_goes_on_behind_any_event() {
+fn a_broken_stream_resumes_after_any_event() {
     let events = events();
     for n in 0..40 {
         publish(&events, &format!("{n} "));
@@ -115,7 +115,7 @@ fn a_feed_that_breaks_off_goes_on_behind_any_event() {
 }
 
 #[test]
-fn events_go_after_a_week_and_a_consumer_hears_of_the_gap() {
+fn events_expire_after_a_week_and_a_consumer_sees_the_gap() {
     let events = events();
     let old = publish(&events, "a");
     publish(&events, "b");
@@ -157,7 +157,7 @@ fn a_topic_that_is_full_loses_its_oldest_events() {
 }
 
 #[test]
-fn a_topic_that_begins_again_is_behind_every_place_in_the_old_one() {
+fn a_recreated_topic_starts_after_every_position_in_the_old_one() {
     let events = events();
     let old = publish(&events, "a");
     events.advance(Duration::from_millis(1));

@@ -1,4 +1,4 @@
-//! What the world sees of `lists`.
+//! The endpoints, errors and API types of the `lists` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -26,16 +26,16 @@ endpoints! { lists:
     Command Archive(ArchiveRequest) -> WholeResponse, key id;
 }
 
-/// Most items of a list.
+/// The most items in a list.
 pub const ITEMS_MAX: usize = 10_000;
 
-/// Neither name nor items, or no list at all.
+/// The request has no list, or the list has neither a name nor items.
 pub const EMPTY: Reason = Reason::bad_request("empty_list");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("list_not_found");
 /// The list would have over 10,000 items or over 1 MiB.
 pub const FULL: Reason = Reason::bad_request("list_full");
-/// The call names no place that the list has.
+/// The request names a position that the list does not have.
 pub const BAD_INDEX: Reason = Reason::bad_request("bad_index");
 
 const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "Missing List ID");
@@ -44,283 +44,284 @@ const ITEM: Bound = Bound::bytes(0, 8 << 10);
 const ITEMS: Bound = Bound::items(0, ITEMS_MAX).each(&ITEM);
 const INDEX: Bound = Bound::range(0, ITEMS_MAX as i64);
 
-/// Texts in order, under a name.
+/// A named list of texts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct List {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// when it was made
+    /// When the list was created.
     pub created: Rfc3339,
-    /// when it last changed
+    /// When the list last changed.
     pub updated: Rfc3339,
-    /// its name
+    /// The name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// its items; the same may be there twice
+    /// The items in order. Duplicates are allowed.
     #[schemars(transform = ITEMS.on())]
     pub items: Vec<String>,
-    /// one for each item; empty while no item is marked
+    /// The task of each item. It is empty while no item is marked.
     #[schemars(transform = Bound::items(0, ITEMS_MAX).on())]
     pub tasks: Vec<Task>,
-    /// listed only when asked for
+    /// Whether the list is archived. `List` returns archived lists only when asked to.
     pub archived: bool,
-    /// 1 at first, one more with each change
+    /// The version, which starts at 1 and rises by one with each change.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// What a to-do list knows of an item. It moves with its item.
+/// The to-do state of an item. It moves with the item.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Task {
-    /// it is done
+    /// Whether the task is done.
     pub done: bool,
-    /// when it should be, in Unix seconds; 0 = any time
+    /// When the task is due, in Unix seconds. 0 means that it has no due time.
     #[schemars(transform = Bound::any().on())]
     pub due: i64,
-    /// who does it
+    /// Who the task is assigned to.
     #[schemars(transform = Bound::bytes(0, 256).on())]
     pub assignee: String,
 }
 
-/// The list as it is now.
+/// The current state of a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WholeResponse {
-    /// the list
+    /// The list.
     pub list: List,
 }
 
-/// Some items, and how the list stands now.
+/// Some items of a list, with its current length and version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ItemsResponse {
-    /// those that were read or taken out, if any
+    /// The items that were read or removed, if any.
     pub items: Vec<String>,
-    /// one for each of them; empty if none is marked
+    /// The task of each of these items. It is empty if none of them is marked.
     pub tasks: Vec<Task>,
-    /// items in the list
+    /// The number of items in the list.
     pub length: u32,
-    /// the list's version
+    /// The version of the list.
     pub version: i64,
 }
 
-/// Make a list with a name, items or both.
+/// Creates a list with a name, items or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// its name
+    /// The name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// its items
+    /// The items in order.
     #[schemars(transform = ITEMS.on())]
     pub items: Vec<String>,
 }
 
-/// Read a whole list.
+/// Reads a whole list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Replace the name, items and tasks of a list.
+/// Replaces the name, items and tasks of a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// its id, and the new values
+    /// The id of the list, and its new values.
     pub list: List,
-    /// only if the list still has this version; 0 = whatever it has
+    /// The version that the list must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Delete a list. No error if there is none.
+/// Deletes a list. Deleting one that does not exist succeeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// the list as it was, if there was one
+    /// The deleted list, if it existed.
     pub list: Option<List>,
 }
 
-/// List the lists, oldest first.
+/// Returns the lists, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// most lists on a page; 0 = 100
+    /// The most lists to return. 0 means 100.
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
-    /// only lists whose name begins with this
+    /// If set, only lists whose name starts with this text are returned.
     #[schemars(transform = NAME.on())]
     pub name_prefix: String,
-    /// the archived lists instead of the others
+    /// Whether to return the archived lists instead of the others.
     pub archived: bool,
 }
 
 /// A page of lists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the lists
+    /// The lists.
     pub lists: Vec<List>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Follow lists as they are created, changed and deleted.
+/// Streams the changes to lists as they are created, updated and deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EventsRequest {
-    /// only this list; empty = all
+    /// The id of the one list to follow. If it is empty, all lists are followed.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// go on behind this position, up to 10 minutes later; empty = from now on
+    /// To resume a broken stream within 10 minutes, pass the last `position` here. If it is empty, the stream starts
+    /// now.
     #[schemars(transform = POSITION.on())]
     pub after: String,
 }
 
-/// A change of a list.
+/// A change to a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventsResponse {
-    /// `create`, `update` or `delete`
+    /// What happened: `create`, `update` or `delete`.
     pub event: String,
-    /// the list after the change; a deleted one as it was
+    /// The list after the change, or just before its deletion.
     pub list: List,
-    /// send it as `after` to go on from here
+    /// The position of this change. Pass it as `after` to resume from here.
     pub position: String,
 }
 
-/// Read a part of a list.
+/// Reads a range of a list's items.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RangeRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// items to leave out
+    /// The number of items to skip.
     #[schemars(transform = INDEX.on())]
     pub offset: u32,
-    /// most items; 0 = 100
+    /// The most items to return. 0 means 100.
     #[schemars(transform = INDEX.on())]
     pub limit: u32,
 }
 
-/// Add items at the end of a list, or at its front.
+/// Adds items to the end or the front of a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PushRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// they keep this order
+    /// The items to add. They keep their order.
     #[schemars(transform = ITEMS.on())]
     pub items: Vec<String>,
-    /// before the first item instead
+    /// Whether to add them at the front instead of the end.
     pub front: bool,
 }
 
-/// Take items off the end of a list, or off its front. No two callers get the same one.
+/// Removes items from the end or the front of a list. No two callers get the same item.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PopRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// most items to take; 0 = 1. They come in the list's order
+    /// The most items to remove. 0 means 1. They are returned in the order of the list.
     #[schemars(transform = INDEX.on())]
     pub count: u32,
-    /// the first ones instead of the last
+    /// Whether to remove the first items instead of the last.
     pub front: bool,
 }
 
-/// Put an item in at a given place.
+/// Inserts an item at a given position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InsertRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the place it gets, from 0
+    /// The position of the new item, counted from 0.
     #[schemars(transform = INDEX.on())]
     pub index: u32,
-    /// the item
+    /// The item to insert.
     #[schemars(transform = ITEM.on())]
     pub item: String,
-    /// only if the list still has this version; 0 = whatever it has
+    /// The version that the list must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Take one item out, by its place or by its text.
+/// Removes one item, chosen by its position or by its text.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RemoveRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// its place, from 0
+    /// The position of the item, counted from 0.
     #[schemars(transform = INDEX.on())]
     pub index: Option<u32>,
-    /// or its text: the first such item, if there is one
+    /// Or the text of the item. The first item with this text is removed, if there is one.
     #[schemars(transform = ITEM.on())]
     pub item: Option<String>,
-    /// only if the list still has this version; 0 = whatever it has
+    /// The version that the list must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Move an item to another place.
+/// Moves an item to another position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MoveRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the place it has, from 0
+    /// The current position of the item, counted from 0.
     #[schemars(transform = INDEX.on())]
     pub from: u32,
-    /// the place it gets
+    /// The new position of the item.
     #[schemars(transform = INDEX.on())]
     pub to: u32,
-    /// only if the list still has this version; 0 = whatever it has
+    /// The version that the list must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Say of an item whether it is done, when it is due and who does it.
+/// Sets whether an item is done, when it is due and who it is assigned to.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MarkRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the item's place, from 0
+    /// The position of the item, counted from 0.
     #[schemars(transform = INDEX.on())]
     pub index: u32,
-    /// replaces what was said before
+    /// The new task, which replaces the previous one.
     pub task: Task,
-    /// only if the list still has this version; 0 = whatever it has
+    /// The version that the list must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Put a list away, or bring it back.
+/// Archives a list, or restores it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ArchiveRequest {
-    /// list id
+    /// The id of the list.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// bring it back
+    /// Whether to restore the list instead of archiving it.
     pub restore: bool,
 }

@@ -1,4 +1,7 @@
-//! Whole lists. A list is one row: `List` and every event show all of it, so a row an item would save no write.
+//! The endpoints that act on a whole list.
+//!
+//! A list is stored as one row. `List` and every change event return the whole list, so a row for each item would save
+//! no writes.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -27,7 +30,7 @@ pub fn need(rows: &impl Read) -> Result<Dated<List>> {
     rows.need(&LIST, NOT_FOUND, "List not found")
 }
 
-/// The row with the version and time of a change that is yet to be made and saved.
+/// Returns the list's row with its next version and the current time. The caller changes and saves it.
 pub fn revise(tx: &Tx, version: i64) -> Result<Dated<List>> {
     let mut row = need(tx)?;
     row.record.version = next_version("list", row.record.version, version)?;

@@ -1,6 +1,8 @@
-//! Named lists of texts: to-do lists, waiting lists, small queues; with a live feed of their changes.
+//! The `lists` service: named lists of texts, such as to-do lists, waiting lists and small queues, with a live change
+//! feed.
 //!
-//! Every change writes the whole list, and the feed keeps a copy for ten minutes: a long, busy queue belongs in `event`.
+//! Every change rewrites the whole list, and the feed keeps a copy for ten minutes. Use `event` for a long or busy
+//! queue.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -68,7 +68,7 @@ fn any_edits_do_what_they_do_to_a_deque() {
             let (id, item, before, version) = (list.id.clone(), n.to_string(), model.clone(), list.version);
             let (index, front): (u32, bool) = (random.random_range(0..5), random.random());
             let (at, new) = (index as usize, (item.clone(), String::new()));
-            // `None`: there is no such place.
+            // `None` means that the position does not exist.
             let (want, told) = match random.random_range(0..6) {
                 0 => {
                     model.insert(if front { 0 } else { model.len() }, new);

@@ -1,4 +1,4 @@
-//! What the world sees of `mq`.
+//! The endpoints, errors and API types of the `mq` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,40 +10,41 @@ endpoints! { mq:
     reads Stream Subscribe(SubscribeRequest) -> SubscribeResponse;
 }
 
-/// Longest message, in bytes of JSON.
+/// The largest message, in bytes of JSON.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 10;
 
 pub const TOPIC_BLANK: Reason = Reason::bad_request("topic_blank");
 pub const MESSAGE_TOO_LARGE: Reason = Reason::too_large("message_too_large");
 
-/// The doors enforce these, and the docs show them.
+/// The limits of the request fields. A node enforces them, and the API description shows them.
 const TOPIC: Bound = Bound::bytes(1, 128).missing(TOPIC_BLANK, "topic is blank");
 const MESSAGE: Bound =
     Bound::bytes(0, MESSAGE_BYTES_MAX).refused(MESSAGE_TOO_LARGE, "message over 262144 bytes of JSON");
 
-/// Tell everybody who subscribes to a topic just now.
+/// Publishes a message to the current subscribers of a topic.
 ///
-/// Nothing is stored: with nobody there the message is dropped, and that is no error. What must not be lost is an `event`.
+/// Nothing is stored. If there is no subscriber, the message is dropped and the call succeeds. Use `event` for messages
+/// that must not be lost.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PublishRequest {
-    /// topic to publish to
+    /// The topic to publish to.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// message, any JSON object
+    /// The message, which can be any JSON object.
     #[schemars(transform = MESSAGE.on())]
     pub message: JsonObject,
 }
 
-/// Whoever subscribes was told. It is the one reply that does not mean "on disk".
+/// The message was passed to the subscribers. Unlike other replies, this one does not mean that anything is on disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PublishResponse {}
 
-/// Get what is published to a topic from now on, as long as you read.
+/// Streams the messages that are published to a topic while the stream is open.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SubscribeRequest {
-    /// topic to follow
+    /// The topic to subscribe to.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
 }
@@ -51,8 +52,8 @@ pub struct SubscribeRequest {
 /// A message.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SubscribeResponse {
-    /// the topic
+    /// The topic.
     pub topic: String,
-    /// message, any JSON object
+    /// The message, which can be any JSON object.
     pub message: JsonObject,
 }

@@ -1,7 +1,7 @@
-//! Messages to whoever listens just now: fast, in memory, at most once.
+//! The `mq` service: publish and subscribe in memory. A message reaches the current subscribers at most once.
 //!
-//! Not yet: topics by pattern (`orders.*`), subscribers that share a queue, headers on messages, and the account-wide limit of
-//! 10,000 topics (it comes with *Accounts*).
+//! There are no topic patterns (`orders.*`), shared queues or message headers, and no limit on an account's number of
+//! topics.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -6,7 +6,7 @@ use sdk::{Bus, SLOW_READER};
 
 static MESSAGES: Bus<SubscribeResponse> = Bus::new("mq");
 
-/// What `commons services` lists as `mq`.
+/// Returns the `mq` service.
 pub fn service() -> Service {
     let orders = || "orders".to_string();
     Service::new("mq", "Topics to publish to and subscribe from")
@@ -21,7 +21,7 @@ pub fn service() -> Service {
             PublishRequest { topic: orders(), message: JsonObject([("id".into(), 1.into())].into_iter().collect()) },
             PublishResponse {},
         )
-        .stream_example("Subscribe where nobody publishes", SubscribeRequest { topic: orders() }, vec![])
+        .stream_example("Subscribe to a topic that has no messages yet", SubscribeRequest { topic: orders() }, vec![])
 }
 
 async fn publish(cx: Cx, req: PublishRequest) -> Result<PublishResponse> {
@@ -31,9 +31,9 @@ async fn publish(cx: Cx, req: PublishRequest) -> Result<PublishResponse> {
 }
 
 async fn subscribe(cx: Cx, req: SubscribeRequest, mut out: Sink<SubscribeResponse>) -> Result<()> {
-    let mut heard = cx.listen(&MESSAGES, &req.topic).await?;
+    let mut subscription = cx.listen(&MESSAGES, &req.topic).await?;
     out.live();
-    while let Ok(message) = out.unless_closed(heard.next()).await {
+    while let Ok(message) = out.unless_closed(subscription.next()).await {
         if out.send(message?).await.is_err() {
             break;
         }

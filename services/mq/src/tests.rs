@@ -7,9 +7,9 @@ fn publish(mq: &Sandbox, topic: &str, n: usize) {
 }
 
 fn subscribe(mq: &Sandbox, topic: &str) -> Result<Vec<usize>> {
-    let heard = mq.items(SubscribeRequest { topic: topic.into() })?;
-    assert!(heard.iter().all(|message| message.topic == topic));
-    Ok(heard.iter().map(|message| message.message.0["n"].as_u64().unwrap() as usize).collect())
+    let subscription = mq.items(SubscribeRequest { topic: topic.into() })?;
+    assert!(subscription.iter().all(|message| message.topic == topic));
+    Ok(subscription.iter().map(|message| message.message.0["n"].as_u64().unwrap() as usize).collect())
 }
 
 #[test]
@@ -18,7 +18,7 @@ fn the_examples() {
 }
 
 #[test]
-fn a_subscriber_hears_its_topic_from_now_on_and_nobody_elses() {
+fn a_subscriber_receives_only_new_messages_of_its_topic() {
     let mq = Sandbox::new(service());
     publish(&mq, "a", 0);
     let (other, twice) = (mq.account("other"), |mq: &Sandbox| (1..3).for_each(|n| publish(mq, "a", n)));
@@ -33,7 +33,7 @@ fn a_subscriber_hears_its_topic_from_now_on_and_nobody_elses() {
 }
 
 #[test]
-fn who_is_too_slow_gets_what_waited_and_hears_why_there_is_no_more() {
+fn a_slow_subscriber_gets_its_buffered_messages_and_then_an_error() {
     let mq = Sandbox::new(service());
     mq.meanwhile(|mq| (0..20_000).for_each(|n| publish(mq, "a", n)));
     let error = subscribe(&mq, "a").unwrap_err();

@@ -1,4 +1,4 @@
-//! What the world sees of `notes`.
+//! The endpoints, errors and API types of the `notes` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -24,7 +24,7 @@ endpoints! { notes:
     internal sensitive Query Serve(ServeRequest) -> Served, key id;
 }
 
-/// Neither title nor text, or no note at all.
+/// The request has no note, or the note has neither a title nor a text.
 pub const EMPTY: Reason = Reason::bad_request("empty_note");
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 pub const NOT_FOUND: Reason = Reason::not_found("note_not_found");
@@ -34,190 +34,192 @@ const ID: Bound = Bound::bytes(1, 64).missing(MISSING_ID, "Missing Note ID");
 const TITLE: Bound = Bound::chars(0, 256).refused(TOO_LARGE, "title: at most 256 characters");
 const TEXT: Bound = Bound::bytes(0, 256 << 10).refused(TOO_LARGE, "text: at most 256 KiB");
 
-/// A titled text.
+/// A note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Note {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// when it was made
+    /// When the note was created.
     pub created: Rfc3339,
-    /// when it last changed
+    /// When the note last changed.
     pub updated: Rfc3339,
-    /// its title
+    /// The title.
     #[schemars(transform = TITLE.on())]
     pub title: String,
-    /// its text
+    /// The text.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// words to list it by
+    /// The tags, by which `List` can filter.
     #[schemars(transform = TAGS.on())]
     pub tags: Vec<String>,
-    /// marked as important
+    /// Whether the note is marked as important.
     pub pinned: bool,
-    /// listed only when asked for
+    /// Whether the note is archived. `List` returns archived notes only when asked to.
     pub archived: bool,
-    /// 1 at first, one more with each update
+    /// The version, which starts at 1 and rises by one with each update.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// The note as it is now.
+/// The current state of a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NoteResponse {
-    /// the note
+    /// The note.
     pub note: Note,
 }
 
-/// Make a note with a title, a text or both.
+/// Creates a note with a title, a text or both.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// its title
+    /// The title.
     #[schemars(transform = TITLE.on())]
     pub title: String,
-    /// its text
+    /// The text.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// words to list it by
+    /// The tags, by which `List` can filter.
     #[schemars(transform = TAGS.on())]
     pub tags: Vec<String>,
 }
 
-/// Read a note.
+/// Reads a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Change a note.
+/// Updates a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// its id, and the new values
+    /// The id of the note, and its new values.
     pub note: Note,
-    /// which to set, of `title`, `text`, `tags`, `pinned`, `archived`; empty = title and text
+    /// The fields to set, out of `title`, `text`, `tags`, `pinned` and `archived`. If it is empty, the title and the
+    /// text are set.
     #[schemars(transform = FIELDS.on())]
     pub fields: Vec<String>,
-    /// only if the note still has this version; 0 = whatever it has
+    /// The version that the note must have for the change to happen. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Delete a note with its history and its link. No error if there is none.
+/// Deletes a note with its history and its share link. Deleting one that does not exist succeeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// the note as it was, if there was one
+    /// The deleted note, if it existed.
     pub note: Option<Note>,
 }
 
-/// List or search notes, oldest first.
+/// Lists or searches notes, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// most notes on a page; 0 = 100
+    /// The most notes to return. 0 means 100.
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
-    /// only notes with all of these words in title or text; capitals do not count
+    /// Words that must all occur in the title or the text. Case and accents are ignored.
     #[schemars(transform = Bound::bytes(0, 256).on())]
     pub query: String,
-    /// only notes with this tag
+    /// If set, only notes with this tag are listed.
     #[schemars(transform = ANY_TAG.on())]
     pub tag: String,
-    /// only pinned notes
+    /// Whether to list only pinned notes.
     pub pinned: bool,
-    /// the archived notes instead of the others
+    /// Whether to list the archived notes instead of the others.
     pub archived: bool,
 }
 
 /// A page of notes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the notes; a search may find none on a page that is not the last
+    /// The notes. In a search, a page can be empty although more pages follow.
     pub notes: Vec<Note>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Follow notes as they are created, updated and deleted.
+/// Streams the changes to notes as they are created, updated and deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EventsRequest {
-    /// only this note; empty = all
+    /// The id of the one note to follow. If it is empty, all notes are followed.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// go on behind this position, up to 10 minutes later; empty = from now on
+    /// To resume a broken stream within 10 minutes, pass the last `position` here. If it is empty, the stream starts
+    /// now.
     #[schemars(transform = POSITION.on())]
     pub after: String,
 }
 
-/// A change of a note.
+/// A change to a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventsResponse {
-    /// `create`, `update` or `delete`
+    /// What happened: `create`, `update` or `delete`.
     pub event: String,
-    /// the note after the change; a deleted one as it was
+    /// The note after the change, or just before its deletion.
     pub note: Note,
-    /// send it as `after` to go on from here
+    /// The position of this change. Pass it as `after` to resume from here.
     pub position: String,
 }
 
-/// Read the ten versions of a note before the present one.
+/// Reads up to ten earlier versions of a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HistoryRequest {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// What the note was.
+/// The earlier versions of a note.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HistoryResponse {
-    /// newest first
+    /// The versions, newest first.
     pub revisions: Vec<Note>,
 }
 
-/// Make a link under which anybody can read a note. The link before it stops working.
+/// Creates a link at which anyone can read a note. The previous link stops working.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ShareRequest {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// make no new one
+    /// Whether to revoke the current link without creating a new one.
     pub revoke: bool,
 }
 
-/// The link; it is shown this once.
+/// The share link. It cannot be read again later.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShareResponse {
-    /// answers with title and text as they are then; empty if revoked
+    /// The URL that serves the current title and text. It is empty after a revocation.
     pub url: String,
 }
 
-/// Answer a browser that follows a note's link.
+/// Serves a note to a browser that opens its share link.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeRequest {
-    /// note id
+    /// The id of the note.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// the link's secret
+    /// The secret token of the link.
     #[schemars(transform = ANY_ID.on())]
     pub token: String,
 }

@@ -1,4 +1,4 @@
-//! A note, its earlier versions and its link.
+//! The endpoints of `notes`. One entity holds a note, its earlier versions and its share link.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -13,7 +13,7 @@ const REVISIONS_KEPT: i64 = 10;
 pub static NOTE: Row<Dated<Note>> = Row::new("note").large().index(&BY_CREATED);
 static BY_CREATED: Index<Dated<Note>, i64> = Index::new("by_created", |row: &Dated<Note>| Some(row.created.0));
 pub static REVISIONS: Table<i64, Note> = Table::new("revisions").large();
-/// The digest of the link's token.
+/// The SHA-256 digest of the share link's token.
 pub static LINK: Row<[u8; 32]> = Row::new("link");
 pub static SHARED: Route = Route::owned("notes");
 

@@ -1,6 +1,6 @@
-//! Titled texts with tags, earlier versions, links to share, and a live feed of their changes.
+//! The `notes` service: notes with a title, tags, earlier versions, a link for sharing and a live change feed.
 //!
-//! Not yet: rendering Markdown; an index for searches, which read the notes page by page.
+//! It does not render Markdown. Searches have no index and scan the notes page by page.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands;
 use sdk::Service;
 
-/// What `commons services` lists as `notes`.
+/// Returns the `notes` service.
 pub fn service() -> Service {
     let service = Service::new("notes", "Notes with tags, history and a live feed of changes")
         .category("storage")
@@ -20,8 +20,8 @@ pub fn service() -> Service {
         .query(commands::history)
         .command(commands::share)
         .query(commands::serve)
-        .route(&commands::SHARED, |visit| {
-            Ok(ServeRequest { id: visit.path.clone(), token: visit.param("token").into() })
+        .route(&commands::SHARED, |request| {
+            Ok(ServeRequest { id: request.path.clone(), token: request.param("token").into() })
         })
         .refuses::<CreateRequest>(&[TOO_LARGE, EMPTY])
         .refuses::<ReadRequest>(&[MISSING_ID, NOT_FOUND])
@@ -39,13 +39,13 @@ fn examples(service: Service) -> Service {
     let second = || Note { pinned: true, version: 2, ..first() };
     service
         .example(
-            "Make a note",
+            "Create a note",
             CreateRequest { title: first().title, text: first().text, tags: vec![] },
             NoteResponse { note: first() },
         )
-        .example("Read it", ReadRequest { id: id() }, NoteResponse { note: first() })
+        .example("Read a note", ReadRequest { id: id() }, NoteResponse { note: first() })
         .example(
-            "Pin it, unless somebody changed it meanwhile",
+            "Pin a note if it still has version 1",
             UpdateRequest {
                 note: Note { id: id(), pinned: true, ..Note::default() },
                 fields: vec!["pinned".into()],
@@ -54,16 +54,16 @@ fn examples(service: Service) -> Service {
             NoteResponse { note: second() },
         )
         .example(
-            "Search",
+            "Search for a word",
             ListRequest { query: "basil".into(), ..Default::default() },
             ListResponse { notes: vec![second()], cursor: String::new() },
         )
         .stream_example(
-            "Follow all notes from a known position on",
+            "Resume the change feed after a position",
             EventsRequest { after: "1".into(), ..Default::default() },
             vec![EventsResponse { event: "update".into(), note: second(), position: "2".into() }],
         )
-        .example("See what it was", HistoryRequest { id: id() }, HistoryResponse { revisions: vec![first()] })
-        .example("Take its link back", ShareRequest { id: id(), revoke: true }, ShareResponse::default())
-        .example("Delete it", DeleteRequest { id: id() }, DeleteResponse { note: Some(second()) })
+        .example("Read the earlier versions", HistoryRequest { id: id() }, HistoryResponse { revisions: vec![first()] })
+        .example("Revoke the share link", ShareRequest { id: id(), revoke: true }, ShareResponse::default())
+        .example("Delete a note", DeleteRequest { id: id() }, DeleteResponse { note: Some(second()) })
 }

@@ -1,4 +1,4 @@
-//! The change feed, which other services share, is tested here.
+//! Tests of `notes`, and of the change feed that it shares with other services.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
@@ -94,10 +94,10 @@ fn only_the_newest_link_shows_a_note() {
     let id = create(&on, "a", "b").unwrap().id;
     let share = |revoke| on.call(ShareRequest { id: id.clone(), revoke }).unwrap().url;
     let (old, new) = (share(false), share(false));
-    assert_eq!(on.visit(&new).unwrap().content.0, b"a\n\nb\n");
-    refused(on.visit(&old), NOT_FOUND);
+    assert_eq!(on.public_get(&new).unwrap().content.0, b"a\n\nb\n");
+    refused(on.public_get(&old), NOT_FOUND);
     share(true);
-    refused(on.visit(&new), NOT_FOUND);
+    refused(on.public_get(&new), NOT_FOUND);
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! What the world sees of `stream`.
+//! The endpoints, errors and API types of the `stream` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -23,20 +23,20 @@ endpoints! { stream:
     internal shared Command KeepCard(KeepCardRequest) -> PreviewResponse, key url;
 }
 
-/// Longest text, in characters; what is longer is cut.
+/// The longest text, in characters. A longer one is truncated.
 pub const TEXT_MAX: usize = 512;
-/// Most messages of a channel: behind that the oldest goes with each new one.
+/// The most messages in a channel. Past that, each new message deletes the oldest.
 pub const MESSAGES_MAX: u64 = 1000;
-/// Most messages a channel takes in a second.
+/// The most messages that a channel accepts in one second.
 pub const PER_SECOND_MAX: u32 = 50;
 
 pub const NAME_BLANK: Reason = Reason::bad_request("name_blank");
 pub const CHANNEL_BLANK: Reason = Reason::bad_request("channel_blank");
 pub const MESSAGE_BLANK: Reason = Reason::bad_request("message_blank");
-/// The channel took [`PER_SECOND_MAX`] messages in this second.
+/// The channel has already accepted [`PER_SECOND_MAX`] messages in this second.
 pub const TOO_FAST: Reason = Reason::too_many("too_fast");
 
-/// The doors enforce these, and the docs show them.
+/// The limits of the request fields. A node enforces them, and the API description shows them.
 const NAME: Bound = Bound::bytes(1, 128).missing(NAME_BLANK, "name is blank");
 const CHANNEL: Bound = Bound::bytes(1, 128).missing(CHANNEL_BLANK, "channel is blank");
 const TEXT: Bound = Bound::bytes(1, 64 << 10).missing(MESSAGE_BLANK, "message is blank");
@@ -49,46 +49,46 @@ const VALUE: Bound = Bound::bytes(0, 1024);
 const TAG: Bound = Bound::chars(1, 64);
 const METADATA: Bound = Bound::entries(0, 16).names(&TAG).each(&VALUE);
 
-/// Open a channel, or describe it anew. It ends 24 hours after the last message.
+/// Creates a channel or changes its description. A channel expires 24 hours after its last message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateChannelRequest {
-    /// the stream's name
+    /// The name of the channel.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// the stream's description
+    /// The description of the channel.
     #[schemars(transform = DESCRIPTION.on())]
     pub description: String,
 }
 
-/// It is open.
+/// The channel exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateChannelResponse {}
 
-/// Post a message; the channel is opened if there is none. It is kept for 24 hours.
+/// Posts a message, which is kept for 24 hours. The channel is created if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendMessageRequest {
-    /// channel to post to
+    /// The channel to post to.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// message text; behind 512 characters it is cut
+    /// The text of the message. It is truncated to 512 characters.
     #[schemars(transform = TEXT.on())]
     pub text: String,
 }
 
-/// It is kept.
+/// The message is stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SendMessageResponse {}
 
-/// Read the newest messages of a channel.
+/// Reads the most recent messages of a channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListMessagesRequest {
-    /// channel to read
+    /// The channel to read.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// how many to return; 25 by default
+    /// The most messages to return. The default is 25.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
 }
@@ -96,65 +96,65 @@ pub struct ListMessagesRequest {
 /// A message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Message {
-    /// message id
+    /// The id of the message.
     pub id: String,
-    /// the message's text
+    /// The text of the message.
     pub text: String,
-    /// when it was posted, later than all before it in the channel
+    /// When the message was posted. It is later than every earlier message of the channel.
     pub timestamp: Rfc3339,
-    /// the message's channel
+    /// The channel of the message.
     pub channel: String,
-    /// metadata, key to value: what the first link in the text leads to, and whether the text was cut
+    /// The preview of the first link in the text, and `truncated` if the text was cut.
     pub metadata: BTreeMap<String, String>,
 }
 
-/// The newest messages, the oldest of them first.
+/// The most recent messages, oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListMessagesResponse {
-    /// the channel
+    /// The name of the channel.
     pub channel: String,
-    /// the messages
+    /// The messages.
     pub messages: Vec<Message>,
 }
 
-/// List the channels, the last active one first.
+/// Lists channels, most recently active first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListChannelsRequest {
-    /// how many; 1,000 by default
+    /// The most channels to return. The default is 1,000.
     pub limit: i64,
-    /// where the last page ended
+    /// The cursor of the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
 /// A channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Channel {
-    /// the channel's name
+    /// The name of the channel.
     pub name: String,
-    /// the channel's description
+    /// The description of the channel.
     pub description: String,
-    /// when the last message was posted, or the channel opened
+    /// When the last message was posted, or else when the channel was created.
     pub last_active: Rfc3339,
 }
 
-/// Some channels.
+/// A page of channels.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListChannelsResponse {
-    /// the channels
+    /// The channels.
     pub channels: Vec<Channel>,
-    /// for the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Follow a channel: what is posted from now on, or behind a message.
+/// Streams the messages of a channel, starting now or after a given message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SubscribeRequest {
-    /// channel to follow
+    /// The channel to subscribe to.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// the last message that was seen: how to go on after a broken connection
+    /// To resume a broken stream, pass the id of the last message received.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
@@ -162,139 +162,139 @@ pub struct SubscribeRequest {
 /// A message that was posted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SubscribeResponse {
-    /// it, with the metadata it has so far
+    /// The message. Its link preview may not be ready yet.
     pub message: Message,
 }
 
-/// Delete a message.
+/// Deletes a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteMessageRequest {
-    /// the message's channel
+    /// The channel of the message.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// message id; it need not exist
+    /// The id of the message. It does not have to exist.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteMessageResponse {}
 
-/// Delete a channel and its messages.
+/// Deletes a channel and its messages.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteChannelRequest {
-    /// the channel; it need not exist
+    /// The name of the channel. It does not have to exist.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
 
-/// It is gone.
+/// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteChannelResponse {}
 
-/// Where a message stands.
+/// Finds the position at which a subscription starts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PlaceRequest {
-    /// the channel
+    /// The name of the channel.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// the message's id; empty = behind the last one
+    /// The id of the message to start after. If it is empty, the position is after the last message.
     #[schemars(transform = ID.on())]
     pub after: String,
 }
 
-/// Its number.
+/// A position in a channel.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PlaceResponse {
-    /// of the message in front of the place
+    /// The sequence number of the last message before the position.
     pub after: u64,
 }
 
-/// Messages behind a place.
+/// Reads the messages after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AfterRequest {
-    /// the channel
+    /// The name of the channel.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// number of the message in front of them
+    /// The sequence number of the last message before the position.
     #[schemars(transform = SEQ.on())]
     pub after: u64,
 }
 
-/// Some messages.
+/// The messages after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AfterResponse {
-    /// in order
+    /// The messages, oldest first.
     pub messages: Vec<Message>,
-    /// number of the last one
+    /// The sequence number of the last message.
     pub last: u64,
 }
 
-/// Look where a link leads.
+/// Adds the preview of a link to a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PreviewRequest {
-    /// the message's channel
+    /// The channel of the message.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// its number
+    /// The sequence number of the message.
     #[schemars(transform = SEQ.on())]
     pub seq: u64,
-    /// the link in it
+    /// The link in the message.
     #[schemars(transform = URL.on())]
     pub url: String,
 }
 
-/// Done.
+/// The empty reply of an internal command.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PreviewResponse {}
 
-/// What a message's link leads to.
+/// Stores a link preview in a message.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DescribeRequest {
-    /// the message's channel
+    /// The channel of the message.
     #[schemars(transform = CHANNEL.on())]
     pub channel: String,
-    /// its number
+    /// The sequence number of the message.
     #[schemars(transform = SEQ.on())]
     pub seq: u64,
-    /// for its metadata
+    /// The entries to add to the message's metadata.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
 }
 
-/// What a page said of itself within the last hour.
+/// Reads the cached preview of a page. A preview is cached for an hour.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CardRequest {
-    /// the page
+    /// The URL of the page.
     #[schemars(transform = URL.on())]
     pub url: String,
 }
 
-/// That, if anybody looked.
+/// The cached preview of a page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CardResponse {
-    /// somebody looked
+    /// Whether the page is in the cache.
     pub known: bool,
-    /// what it said; empty = nothing of use
+    /// The preview. It is empty if the page has none.
     pub metadata: BTreeMap<String, String>,
 }
 
-/// Keep what a page said of itself.
+/// Caches the preview of a page.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KeepCardRequest {
-    /// the page
+    /// The URL of the page.
     #[schemars(transform = URL.on())]
     pub url: String,
-    /// what it said
+    /// The preview.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
 }

@@ -1,7 +1,7 @@
-//! Channels of short messages that are gone after a day, with a preview of what they link to.
+//! The `stream` service: channels of short messages that expire after a day, with previews of their links.
 //!
-//! Not yet: the most channels of an account (1,000; it comes with *Accounts*), a channel's own time to live, reading before or
-//! behind a message without following.
+//! There is no limit on an account's number of channels, and a channel cannot have its own time to live. Only
+//! `Subscribe` can start at a given message.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,4 +1,4 @@
-//! What a link leads to, as the page itself says: OpenGraph (https://ogp.me) or Twitter's cards.
+//! Link previews, made from a page's Open Graph (<https://ogp.me>) or Twitter card metadata.
 
 use super::api::*;
 use super::html::{decode, meta_elements};
@@ -7,18 +7,18 @@ use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// What a page said is taken for true so long; it is asked once meanwhile, whoever links to it.
+/// How long a preview is cached. The page is not fetched again in that time, whoever links to it.
 const HOUR: Duration = Duration::from_secs(3600);
 /// A fetch returns a whole body or nothing, so a larger page gets no preview.
 const PAGE_BYTES_MAX: usize = 8 << 20;
 const VALUE_BYTES_MAX: usize = 1024;
-/// A page's address is the name of its entity.
+/// The URL of a page is the key of its entity, which limits its length.
 const LINK_BYTES_MAX: usize = 1024;
 
-/// An entity of its own for each page, shared by all accounts: it holds nothing but what anybody can fetch there.
+/// The cached preview of a page. All accounts share it, because it holds only what anyone can fetch from that page.
 pub static CARD: Row<BTreeMap<String, String>> = Row::new("card").expiring();
 
-/// Ours, and what pages call it, the first that is there.
+/// Each metadata key, with the `meta` names that can supply it in order of preference.
 const TAGS: &[(&str, &[&str])] = &[
     ("site", &["og:site_name", "twitter:site"]),
     ("title", &["og:title", "twitter:title"]),
@@ -28,14 +28,14 @@ const TAGS: &[(&str, &[&str])] = &[
     ("image", &["twitter:image:src", "og:image", "twitter:image"]),
 ];
 
-/// The first word that is a link.
+/// Returns the first word that is a link.
 pub fn link(text: &str) -> Option<String> {
     let is_link = |word: &&str| word.starts_with("http://") || word.starts_with("https://");
     text.split_whitespace().find(is_link).filter(|url| url.len() <= LINK_BYTES_MAX).map(str::to_string)
 }
 
 pub async fn preview(job: Job, req: PreviewRequest) -> Result<()> {
-    // The message is whole without: a job that failed would wait for somebody to look after it.
+    // The message is complete without a preview, and a failed job would wait for an operator.
     let _ = describe(&job, req).await;
     Ok(())
 }
@@ -52,15 +52,15 @@ async fn describe(job: &Job, req: PreviewRequest) -> Result<()> {
 
 async fn fetch_metadata(job: &Job, url: String) -> Result<BTreeMap<String, String>> {
     let fetch = Fetch { timeout: Duration::from_secs(5), max_body: PAGE_BYTES_MAX, ..Fetch::get(url.clone()) };
-    // A page that cannot be read has nothing to say: the message is fine without.
+    // A page that cannot be fetched gets an empty preview.
     let page = job.fetch(fetch).await.ok().filter(|page| page.status == 200);
     let mut metadata = match page {
         Some(page) => job.compute(move || tags(&page.body, page.header("content-type").unwrap_or_default())).await?,
         None => BTreeMap::new(),
     };
-    let whole = ["type", "image", "title", "url"].iter().all(|tag| metadata.contains_key(*tag));
-    match whole {
-        true => drop(metadata.insert("created".into(), job.here().now().to_string())),
+    let is_complete = ["type", "image", "title", "url"].iter().all(|tag| metadata.contains_key(*tag));
+    match is_complete {
+        true => drop(metadata.insert("created".into(), job.node_context().now().to_string())),
         false => metadata.clear(),
     }
     job.call(KeepCardRequest { url, metadata: metadata.clone() }).await?;

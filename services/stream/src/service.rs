@@ -6,10 +6,10 @@ use super::preview::CARD;
 use super::{commands, preview};
 use sdk::{Service, Time};
 
-/// What `commons services` lists as `stream`.
+/// Returns the `stream` service.
 pub fn service() -> Service {
     let general = || "general".to_string();
-    let said = || Message {
+    let message = || Message {
         id: "ce67cf65-2df5-45e7-9589-dfb40af1b4c7".into(),
         text: "Hey checkout this tweet".into(),
         timestamp: Time(1),
@@ -41,7 +41,7 @@ pub fn service() -> Service {
         .refuses::<DeleteMessageRequest>(&[CHANNEL_BLANK])
         .refuses::<DeleteChannelRequest>(&[NAME_BLANK])
         .example(
-            "Open a channel",
+            "Create a channel",
             CreateChannelRequest { name: general(), description: "The channel for all things".into() },
             CreateChannelResponse {},
         )
@@ -51,9 +51,9 @@ pub fn service() -> Service {
             SendMessageResponse {},
         )
         .example(
-            "Read it",
+            "Read the messages of a channel",
             ListMessagesRequest { channel: general(), limit: 0 },
-            ListMessagesResponse { channel: general(), messages: vec![said()] },
+            ListMessagesResponse { channel: general(), messages: vec![message()] },
         )
         .example(
             "List the channels",
@@ -68,13 +68,13 @@ pub fn service() -> Service {
             },
         )
         .stream_example(
-            "Follow a channel behind a message that is gone",
+            "Resume a subscription after a message that has expired",
             SubscribeRequest { channel: general(), after: "gone".into() },
-            vec![SubscribeResponse { message: said() }],
+            vec![SubscribeResponse { message: message() }],
         )
         .example(
             "Delete a message",
-            DeleteMessageRequest { channel: general(), id: said().id },
+            DeleteMessageRequest { channel: general(), id: message().id },
             DeleteMessageResponse {},
         )
         .example("Delete the channel", DeleteChannelRequest { name: general() }, DeleteChannelResponse {})

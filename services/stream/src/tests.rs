@@ -46,7 +46,7 @@ fn the_newest_messages_are_read_in_their_order() {
 }
 
 #[test]
-fn channels_are_listed_by_their_last_message_and_end_a_day_behind_it() {
+fn channels_are_listed_by_their_last_message_and_expire_a_day_after_it() {
     let stream = channels();
     for name in ["a", "b", "c"] {
         stream.call(CreateChannelRequest { name: name.into(), description: "d".into() }).unwrap();
@@ -89,7 +89,7 @@ fn a_long_text_is_cut_between_characters() {
 }
 
 #[test]
-fn a_subscriber_hears_what_is_posted_and_goes_on_behind_any_message() {
+fn a_subscriber_receives_new_messages_and_can_resume_after_any() {
     let stream = channels();
     send(&stream, "a", "0").unwrap();
     stream.meanwhile(|stream| (1..4).for_each(|n| drop(send(stream, "a", &n.to_string()))));
@@ -124,7 +124,7 @@ fn a_link_is_looked_at_once_an_hour_and_described_behind_its_message() {
 }
 
 #[test]
-fn a_page_with_nothing_to_say_leaves_the_message_as_it_is() {
+fn a_page_without_metadata_leaves_the_message_unchanged() {
     let stream = channels();
     send(&stream, "a", "http://nobody.example").unwrap();
     assert!(read(&stream, "a", 0)[0].metadata.is_empty());

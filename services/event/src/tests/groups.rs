@@ -1,4 +1,4 @@
-//! Groups: at least once, in order a key, whatever becomes of the consumers.
+//! Tests of consumer groups: delivery is at least once and in order for each key, whatever happens to the consumers.
 
 use super::super::groups::{GIVEN_MAX, LEASE};
 use super::*;
@@ -23,7 +23,7 @@ fn a_group_goes_on_where_it_was() {
     (0..40).for_each(|n| drop(publish(&events, &format!("{n} "))));
     let first = events.first_items(ConsumeRequest { topic: topic(), ..of_group() }, 5).unwrap();
     assert_eq!(values(&first), "0 1 2 3 4 ");
-    // The last one was not taken: nobody asked for another behind it.
+    // The last event was not taken, because the client did not ask for another after it.
     let rest = consume(&events, of_group()).unwrap();
     assert_eq!((rest.len(), value(&rest[0])), (36, "4 ".into()));
     assert_eq!(group_of(&events), Group { name: group(), ..Default::default() });
@@ -60,7 +60,7 @@ fn next(events: &Sandbox, member: &str, done: &[u64], held: &[u64], want: u32) -
     events.call(NextRequest { topic, group, member, done, held, want, ack_wait: 0 }).unwrap()
 }
 
-/// What a test knows of the group.
+/// The test's model of the group.
 #[derive(Default)]
 struct Model {
     /// Value and key of every event, by number.
@@ -105,7 +105,7 @@ fn each_event_is_dealt_with_in_the_order_of_its_key_whoever_is_lost() {
                     published += 1;
                 }
                 4 => {
-                    // It leaves, and says what it has done.
+                    // The consumer leaves and reports what it has taken.
                     let done: Vec<u64> = held.drain(..random.random_range(0..=held.len())).collect();
                     held.clear();
                     let (topic, group, member) = (topic(), group(), member.to_string());
@@ -113,16 +113,16 @@ fn each_event_is_dealt_with_in_the_order_of_its_key_whoever_is_lost() {
                     model.done.extend(done);
                 }
                 5 => {
-                    // All fall silent.
+                    // Every lease expires.
                     model.held.clear();
                     events.advance(LEASE);
                 }
                 6 => {
-                    // The answer is lost on its way.
+                    // The reply is lost.
                     next(&events, member, &[], held, random.random_range(0..4));
                 }
                 7 if random.random_range(0..4) == 0 => {
-                    // From the start again, whoever has what.
+                    // The group is reset to the start, whatever its consumers hold.
                     model.done.clear();
                     model.held.clear();
                     let (topic, group, member, offset) = (topic(), group(), member.to_string(), Time(1));
@@ -159,7 +159,7 @@ fn each_event_is_dealt_with_in_the_order_of_its_key_whoever_is_lost() {
 }
 
 #[test]
-fn a_consumer_that_waits_hears_of_what_others_gave_back() {
+fn a_waiting_consumer_receives_what_others_released() {
     let events = events();
     publish_as(&events, "0", "x");
     publish_as(&events, "1", "x");
@@ -167,7 +167,7 @@ fn a_consumer_that_waits_hears_of_what_others_gave_back() {
         .call(JoinRequest { topic: topic(), group: group(), offset: Time(1), member: "a".into(), ..Default::default() })
         .unwrap();
     let given = next(&events, "a", &[], &[], 1);
-    // All it has left is held back behind that one.
+    // All its remaining events are waiting for that one's key.
     events.meanwhile(move |events| drop(next(events, "a", &given.seqs, &[], 0)));
     assert_eq!(values(&consume(&events, of_group()).unwrap()), "1");
 }

@@ -1,8 +1,9 @@
-//! The change feed of a service: what happened to an account's records in the last ten minutes, in one order.
+//! The change feed of a service: one ordered log of the changes to an account's records in the last ten minutes.
 //!
-//! A command sends its change to the account's feed in its own commit, so none is lost, doubled or forged, and those of one
-//! record stay in order. The feed numbers them; a reader's position is such a number. The command does not wait for the feed: a
-//! stream that begins "now" may still get a change that was answered a moment ago.
+//! A command sends its change to the feed in its own commit, so no change is lost, duplicated or forged, and the
+//! changes of one record stay in order. The feed numbers the changes, and a reader's *position* is such a number. The
+//! command does not wait for the feed, so a stream that starts now may still receive a change that was acknowledged a
+//! moment ago.
 
 use sdk::prelude::*;
 use sdk::{Key, Request, Stored};
@@ -11,17 +12,18 @@ use std::time::Duration;
 use wire::endpoint::{decode, encode, kind};
 use wire::limits::Bound;
 
-/// `after` is no position that this feed gave out.
+/// `after` is not a position that this feed has returned.
 pub const BAD_POSITION: Reason = Reason::bad_request("bad_position");
-/// Changes behind this position are over ten minutes old and gone: list the records, and follow from now.
+/// The changes after this position have expired. The caller must list the records and start a new stream.
 pub const POSITION_EXPIRED: Reason = Reason { code: 410, word: "position_expired" };
 pub const POSITION: Bound = Bound::bytes(0, 20);
 
 const KEPT: Duration = Duration::from_secs(600);
-/// The feed's entity. A caller can name it as a record's id, so no record is deleted by `delete_all` unless it was found.
+/// The key of the feed's entity. A caller can pass it as a record's id, so a service must find a record before it calls
+/// `delete_all`.
 const FEED: &str = "~changes";
-const ANSWER_BYTES: usize = 1 << 20;
-const ANSWER_CHANGES: usize = 100;
+const REPLY_BYTES: usize = 1 << 20;
+const REPLY_CHANGES: usize = 100;
 
 /// The number of the newest change.
 static HEAD: Row<u64> = Row::new("changes_head");
@@ -49,7 +51,7 @@ pub enum Event {
 struct Change {
     event: String,
     id: String,
-    /// In binary: as JSON, a text may be six times as long.
+    /// The record in binary, because JSON can make a text six times as long.
     record: Bytes,
 }
 
@@ -70,7 +72,7 @@ struct Appended {}
 #[schemars(bound = "", rename = "NewsRequest")]
 struct NewsRequest<F: Followed> {
     id: String,
-    /// `None`: behind the newest.
+    /// The position to read after. `None` means the newest change.
     after: Option<u64>,
     #[serde(skip)]
     of: PhantomData<F>,
@@ -79,7 +81,7 @@ struct NewsRequest<F: Followed> {
 #[derive(Serialize, Deserialize, JsonSchema)]
 struct News {
     changes: Vec<(u64, Change)>,
-    /// How far the feed was read, past the changes of other records too.
+    /// The last position that was read, including the changes of other records.
     read_to: u64,
 }
 
@@ -115,7 +117,7 @@ pub fn add<F: Followed>(service: Service) -> Service {
         .query(|view, req: NewsRequest<F>| news(view, &req.id, req.after))
 }
 
-/// In the command that changes `record`.
+/// Adds a change to the feed. Call it in the command that changes `record`.
 pub fn publish<F: Followed>(tx: &mut Tx, event: Event, record: &F) -> Result<()> {
     let event = match event {
         Event::Create => "create",
@@ -127,11 +129,12 @@ pub fn publish<F: Followed>(tx: &mut Tx, event: Event, record: &F) -> Result<()>
     Ok(())
 }
 
-/// Streams the changes of record `id` (empty: of all) behind the position `after` (empty: from now on).
+/// Streams the changes of record `id` after the position `after`. An empty `id` means all records, and an empty `after`
+/// means from now.
 pub async fn follow<F: Followed>(cx: Cx, id: String, after: String, mut out: Sink<F::Frame>) -> Result<()> {
-    let behind = |after| NewsRequest::<F> { id: id.clone(), after, of: PhantomData };
+    let request_after = |after| NewsRequest::<F> { id: id.clone(), after, of: PhantomData };
     let after = (!after.is_empty()).then(|| after.parse().map_err(|_| bad_position())).transpose()?;
-    let mut news = cx.call(behind(after)).await.map_err(crate::inner::as_own)?;
+    let mut news = cx.call(request_after(after)).await.map_err(crate::inner::as_own)?;
     out.live();
     loop {
         for (position, Change { event, record, .. }) in std::mem::take(&mut news.changes) {
@@ -140,7 +143,9 @@ pub async fn follow<F: Followed>(cx: Cx, id: String, after: String, mut out: Sin
                 return Ok(());
             }
         }
-        let Ok(next) = out.unless_closed(cx.follow(behind(Some(news.read_to)), &news)).await else { return Ok(()) };
+        let Ok(next) = out.unless_closed(cx.follow(request_after(Some(news.read_to)), &news)).await else {
+            return Ok(());
+        };
         news = next.map_err(crate::inner::as_own)?;
     }
 }
@@ -161,7 +166,7 @@ fn news(view: &View, id: &str, after: Option<u64>) -> Result<News> {
     if after < head && view.due_at(&CHANGES, &(after + 1))?.is_none() {
         return Err(POSITION_EXPIRED.because("after: changes behind it are gone, they are kept for 10 minutes"));
     }
-    let mut changes = view.scan(&CHANGES).after(&after).within(ANSWER_BYTES).take(ANSWER_CHANGES)?;
+    let mut changes = view.scan(&CHANGES).after(&after).within(REPLY_BYTES).take(REPLY_CHANGES)?;
     let read_to = changes.last().map_or(after, |(number, _)| *number);
     changes.retain(|(_, change)| id.is_empty() || change.id == id);
     Ok(News { changes, read_to })

@@ -1,4 +1,4 @@
-//! Days of the calendar as numbers, written `YYYY-MM-DD`.
+//! Calendar days, held as numbers and written as `YYYY-MM-DD`.
 
 use jiff::SignedDuration;
 use jiff::civil::{Date, date};
@@ -8,9 +8,9 @@ use wire::limits::Bound;
 
 /// A date is not `YYYY-MM-DD`, or there is no such day.
 pub const INVALID_DATE: Reason = Reason::bad_request("invalid_date");
-/// The limit of a field that holds one.
+/// The limit of a field that holds a date.
 pub const DATE: Bound = Bound::bytes(0, 32);
-/// Of every day: Unix time has no leap seconds.
+/// The length of every day. Unix time has no leap seconds.
 pub const NANOSECONDS: i64 = 86_400_000_000_000;
 
 const EPOCH: Date = date(1970, 1, 1);
@@ -20,7 +20,7 @@ const EPOCH: Date = date(1970, 1, 1);
 pub struct Day(pub i64);
 
 impl Day {
-    /// In UTC.
+    /// Returns the day of `time` in UTC.
     pub fn at(time: Time) -> Day {
         Day(time.0.div_euclid(NANOSECONDS))
     }
@@ -29,7 +29,7 @@ impl Day {
         Day(date.duration_since(EPOCH).as_hours() / 24)
     }
 
-    /// The refusal names `field`.
+    /// Parses `YYYY-MM-DD`. The error names `field`.
     pub fn parse(field: &str, text: &str) -> Result<Day> {
         let date = text.parse::<Date>().ok().filter(|date| date.year() >= 0 && date.to_string() == text);
         date.map(Day::of)

@@ -1,6 +1,6 @@
-//! Types that hold a secret do not show it where things are printed for developers: logs, panics, failed assertions.
+//! A `Debug` implementation for types that hold a secret, which keeps it out of logs, panics and failed assertions.
 
-/// `Debug` with no field shown.
+/// Implements `Debug` without showing any field.
 #[macro_export]
 macro_rules! hidden {
     ($($type:ident),*) => {$(

@@ -1,8 +1,8 @@
-//! Calls that a handler makes on the way to its own answer.
+//! Calls that a handler makes to other endpoints.
 
 use sdk::{Cx, Error, Request, Result};
 
-/// As [`Cx::call`]; an error bears the handler's name, not that of an endpoint its caller never heard of.
+/// Works like [`Cx::call`], but an error carries the handler's name instead of that of the inner endpoint.
 pub async fn call<R: Request>(cx: &Cx, request: R) -> Result<R::Response> {
     cx.call(request).await.map_err(as_own)
 }

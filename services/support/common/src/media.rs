@@ -1,8 +1,8 @@
-//! What content is. Its first bytes decide; a name or a caller's word only chooses among the kinds of text.
+//! Media type detection. The first bytes decide. A file name or a declared type only chooses among text types.
 
-/// How many of the first bytes are looked at.
-const LOOKED_AT: usize = 8192;
-/// Extension, media type.
+/// How many bytes at the start are examined.
+const SNIFFED_BYTES: usize = 8192;
+/// The text types, by file extension.
 const TEXTS: &[(&str, &str)] = &[
     ("css", "text/css"),
     ("csv", "text/csv"),
@@ -19,9 +19,9 @@ const TEXTS: &[(&str, &str)] = &[
     ("xml", "application/xml"),
 ];
 
-/// The media type of what begins with `content`. `claimed`: what its sender says it is, if anything.
+/// Returns the media type of a file that starts with `content`. `claimed` is the type that its sender declared, if any.
 pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
-    let head = &content[..content.len().min(LOOKED_AT)];
+    let head = &content[..content.len().min(SNIFFED_BYTES)];
     // Text comes first: some signatures are as short as "BM".
     if !is_text(head) || head.starts_with(b"%PDF-") {
         let known = infer::get(head).filter(|kind| kind.matcher_type() != infer::MatcherType::Text);
@@ -34,7 +34,7 @@ pub fn sniff(content: &[u8], name: &str, claimed: &str) -> &'static str {
     by_claim.or(by_name).map_or("text/plain", |(_, known)| known)
 }
 
-/// UTF-8, perhaps cut within its last letter, without the control characters that no text has.
+/// Returns whether `head` is UTF-8 without unusual control characters. Its last character may be cut off.
 fn is_text(head: &[u8]) -> bool {
     let is_utf8 = std::str::from_utf8(head).err().is_none_or(|error| error.error_len().is_none());
     is_utf8 && head.iter().all(|byte| *byte >= b' ' || b"\t\n\x0c\r\x1b".contains(byte))

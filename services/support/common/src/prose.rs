@@ -1,28 +1,28 @@
-//! Text as people read it: without markup, word by word.
+//! Plain text from HTML, and the words of a text.
 
 use html5gum::{DefaultEmitter, Token, Tokenizer};
 
-/// Elements that may stand inside of a word; any other parts two words.
+/// The elements that can occur inside a word. Any other element separates two words.
 const INLINE: &[&[u8]] = &[b"a", b"b", b"em", b"font", b"i", b"span", b"strong", b"u"];
 
-/// Runs of letters and digits, in lower case.
+/// Returns the runs of letters and digits, in lower case.
 pub fn words(text: &str) -> impl Iterator<Item = String> {
-    text.split(|sign: char| !sign.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
+    text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(str::to_lowercase)
 }
 
-/// Whether something is asked for, and each word asked for begins one of `known`.
+/// Returns whether `asked` is not empty and each of its words is a prefix of a word in `known`.
 pub fn finds(asked: &[String], known: &[String]) -> bool {
     !asked.is_empty() && asked.iter().all(|asked| known.iter().any(|word| word.starts_with(asked)))
 }
 
-/// Tags and the text between them.
+/// Returns the tags of a page and the text between them.
 pub fn html_tokens(html: &str) -> impl Iterator<Item = Token> {
     let mut emitter = DefaultEmitter::default();
     emitter.naively_switch_states(true);
     Tokenizer::new_with_emitter(html, emitter).flatten()
 }
 
-/// Without tags, comments, scripts and styles; entities are decoded.
+/// Returns the text of a page without tags, comments, scripts and styles. Entities are decoded.
 pub fn of_html(html: &str) -> String {
     let (mut text, mut is_code) = (String::new(), false);
     for token in html_tokens(html) {

@@ -1,9 +1,10 @@
-//! What notes, lists, comments and contacts have in common: one row each, listed by age, changed under a version.
+//! What notes, lists, comments and contacts have in common: each is one row, is listed by age, and has a version for
+//! optimistic locking.
 
 use sdk::prelude::*;
 use wire::limits::Bound;
 
-/// The record has another version than the call was for: read it again.
+/// The record's version differs from the one in the request. The caller must read it again.
 pub const STALE_VERSION: Reason = Reason::conflict("stale_version");
 /// `fields` names something that an update cannot set.
 pub const UNKNOWN_FIELD: Reason = Reason::bad_request("unknown_field");
@@ -14,20 +15,22 @@ pub const ANY_TAG: Bound = Bound::bytes(0, 64);
 pub const TAGS: Bound = Bound::items(0, 32).each(&Bound::bytes(1, 64));
 pub const FIELDS: Bound = Bound::items(0, 16).each(&Bound::bytes(0, 32));
 
-/// A record's row. `T` is also what callers see, so a change of it needs a new version of the row: a test of each service insists.
+/// The row of a record. `T` is also an API type, so changing it needs a new row version. A test in each service checks
+/// this.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Dated<T> {
-    /// To the nanosecond, unlike the time shown: records of one second are listed in the order they were made.
+    /// The creation time in nanoseconds. The API shows less precision, but records of the same second must be listed in
+    /// order.
     pub created: Time,
     pub record: T,
 }
 
-/// Now, in whole seconds.
+/// Returns the current time, rounded down to a second.
 pub fn this_second(rows: &impl Read) -> Time {
     Time(rows.now().0 / 1_000_000_000 * 1_000_000_000)
 }
 
-/// The version behind `held`, if that is the one the caller `wanted`; 0 wants any.
+/// Returns the version after `held`, if `held` is the one that the caller `wanted`. 0 accepts any version.
 pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
     if wanted != 0 && wanted != held {
         return Err(STALE_VERSION.because(format!("{what} changed meanwhile: its version is {held}, not {wanted}")));
@@ -35,7 +38,7 @@ pub fn next_version(what: &str, held: i64, wanted: i64) -> Result<i64> {
     Ok(held + 1)
 }
 
-/// The refusal of a name in `fields`.
+/// Returns the error for an unknown name in `fields`.
 pub fn unknown_field(field: &str, known: &[&str]) -> Error {
     UNKNOWN_FIELD.because(format!("fields: {field:?} is none of {}", known.join(", ")))
 }
@@ -44,7 +47,7 @@ pub fn unknown_field(field: &str, known: &[&str]) -> Error {
 pub mod testing {
     use sdk::{Reason, Result};
 
-    /// The detail of a refusal that has to be this one.
+    /// Asserts that `answer` is an error with this reason, and returns its detail.
     #[track_caller]
     pub fn refused<T: std::fmt::Debug>(answer: Result<T>, reason: Reason) -> String {
         let error = answer.unwrap_err();
@@ -52,7 +55,7 @@ pub mod testing {
         error.detail
     }
 
-    /// Rows hold a `T` field by field, in this order.
+    /// Asserts that `T` has these fields in this order, which is how stored rows encode it.
     #[track_caller]
     pub fn stored_as<T: Default + serde::Serialize>(fields: &str) {
         let json = serde_json::to_value(T::default()).unwrap();

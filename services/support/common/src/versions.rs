@@ -1,15 +1,16 @@
-//! Versions of a key that grow with every change, over its end too, so that one of them can stand for a lock.
+//! Key versions that rise with every change, even across deletion and expiry, so that a version can serve as a fencing
+//! token.
 
 use sdk::{Read, Reason, Result, Row, Tx};
 
-/// `if_absent` and a version at once: no key can be both.
+/// The request sets both `if_absent` and a version, which no key can satisfy.
 pub const CONTRADICTION: Reason = Reason::bad_request("contradiction");
 /// The key has a value, and the call was to set it only if it had none.
 pub const NOT_ABSENT: Reason = Reason::conflict("not_absent");
-/// The key's version is another one than the call was for, or the key is gone.
+/// The key has a different version than the request names, or does not exist.
 pub const OTHER_VERSION: Reason = Reason::conflict("other_version");
 
-/// Whether a key may be set that has the version `held`, as the caller wants it; `if_version` 0: whatever that is.
+/// Checks the conditions of a write against the key's version `held`. An `if_version` of 0 accepts any version.
 pub fn check(held: Option<i64>, if_absent: bool, if_version: i64) -> Result<()> {
     match (held, if_absent, if_version) {
         (_, true, 1..) => Err(CONTRADICTION.because("if_absent and if_version cannot both be met")),
@@ -22,8 +23,10 @@ pub fn check(held: Option<i64>, if_absent: bool, if_version: i64) -> Result<()> 
     }
 }
 
-/// Greater than every version the key ever had; `held`: the one that it has. The clock is what remembers a key that is gone: it
-/// is behind a version only by the changes of one moment, and then the `floor` helps.
+/// Returns a version above every version that the key has had. `held` is its current one.
+///
+/// For a deleted key the clock provides this. Several changes at one instant can put a version ahead of the clock, and
+/// `floor` covers that case.
 pub fn next(tx: &Tx, floor: &Row<i64>, held: Option<i64>) -> Result<i64> {
     let before = match held {
         Some(version) => version,
@@ -32,7 +35,7 @@ pub fn next(tx: &Tx, floor: &Row<i64>, held: Option<i64>) -> Result<i64> {
     Ok(tx.now().0.max(before.saturating_add(1)))
 }
 
-/// The key, whose last version is this, is gone at `end_ns`: until the clock has passed the version the floor has it.
+/// Records that a key with this last version ends at `end_ns`. `floor` keeps the version until the clock has passed it.
 pub fn ends(tx: &mut Tx, floor: &Row<i64>, version: i64, end_ns: i64) -> Result<()> {
     match version >= end_ns {
         true => tx.put_until(floor, &version, wire::Rfc3339(version.saturating_add(1))),
