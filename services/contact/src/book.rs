@@ -189,7 +189,8 @@ impl Book {
         self.warnings.entry(key).or_insert((line, 0)).1 += 1;
     }
 
-    /// Rewrites the birthdays as ISO 8601 dates. This comes last, because one date can show the order of all the others.
+    /// Rewrites the birthdays as ISO 8601 dates. This comes last, because one date can show the order of all the
+    /// others.
     pub fn read_birthdays(&mut self, order: DateOrder) {
         let mut contacts = std::mem::take(&mut self.contacts);
         let order = match order {

@@ -1,8 +1,8 @@
 //! What the columns of a CSV file mean, judged by their headings.
 //!
-//! A heading is folded and split into words. Numbers and qualifiers such as `home` are set aside, and the remaining words
-//! are joined and looked up in [`HEADINGS`]. `Home Phone 2`, `home_phone` and `PHONE (home)` therefore all mean a phone
-//! number with the label `home`.
+//! A heading is folded and split into words. Numbers and qualifiers such as `home` are set aside, and the remaining
+//! words are joined and looked up in [`HEADINGS`]. `Home Phone 2`, `home_phone` and `PHONE (home)` therefore all mean a
+//! phone number with the label `home`.
 
 use crate::book::NamePart;
 use crate::commands::FIELDS;
@@ -90,8 +90,8 @@ const HEADINGS: &[(Meaning, &str)] = &[
 ];
 
 /// Words that say which of several phones or addresses a column holds.
-const QUALIFIERS: &str = "home work business office other personal private primary secondary alternate billing shipping \
-    privat geschaftlich domicile bureau casa trabajo";
+const QUALIFIERS: &str = "home work business office other personal private primary secondary alternate billing \
+    shipping privat geschaftlich domicile bureau casa trabajo";
 /// Words of a heading that belong in the label, besides the qualifiers.
 const KINDS: &str = "mobile cell cellphone cellular fax pager callback isdn telex whatsapp car radio assistant company \
     main mobil mobiltelefon handy portable movil celular cellulare mobiel photo skype twitter instagram facebook \

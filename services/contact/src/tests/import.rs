@@ -94,9 +94,11 @@ fn the_headings_of_other_programs_are_understood() {
             "Al Bo | addresses Work=1 High St\nLeeds | addresses=York",
         ),
         (
-            "First Name,Last Name,Company,Home City,Home Street,Business Fax,Mobile Phone,Birthday,Gender,E-mail Type\r\n\
+            "First Name,Last Name,Company,Home City,Home Street,Business Fax,Mobile Phone,Birthday,Gender,E-mail \
+            Type\r\n\
             Greta,Sand,Tern,Leeds,1 High St,1,2,0/0/00,Unspecified,SMTP\r\n",
-            "Greta Sand | phones business fax=1 | phones mobile=2 | addresses home=1 High St, Leeds | note=Company: Tern",
+            "Greta Sand | phones business fax=1 | phones mobile=2 | addresses home=1 High St, Leeds | note=Company: \
+            Tern",
         ),
         ("Display Name,Primary Email,Birth Year,Birth Month,Birth Day\nA,,1990,2,3", "A | birthday=1990-02-03"),
         ("Your name (required),First name\nJohnson,John", "John Johnson"),

@@ -182,7 +182,10 @@ proptest! {
 
     #[test]
     fn what_is_exported_is_imported_unchanged(
-        entries in proptest::collection::vec((1..9_usize, "[n,;:\"'^\\\\\n =]{0,6}", "[n€,;:\"'^\\\\\n\t =]{1,60}"), 0..8),
+        entries in proptest::collection::vec(
+            (1..9_usize, "[n,;:\"'^\\\\\n =]{0,6}", "[n€,;:\"'^\\\\\n\t =]{1,60}"),
+            0..8,
+        ),
     ) {
         let mut request = named("a");
         for (field, label, value) in entries {
