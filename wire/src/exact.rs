@@ -1,25 +1,27 @@
 //! Integers beyond 64 bits in free-form JSON, kept exactly.
 //!
 //! A [`Value`] holds a larger integer only as a rounded double. serde_json's feature `arbitrary_precision` would change
-//! that for every crate in a user's program, so it stays off. Instead, a *big integer* travels and is stored as an
+//! that for every crate in a user's program, so it stays off. Instead, a `Value` holds a *big integer* as an
 //! object with one reserved key:
 //!
 //! ```text
 //! {"$commons:integer": "25000000000000000001"}
 //! ```
 //!
-//! [`parse`] makes that object from bare digits where JSON text enters a node, and [`print()`] turns it back into bare
-//! digits where JSON text leaves. Rust callers see the object in [`Json`](crate::Json) values; they make one with
-//! [`integer`] and read it with [`digits`]. Numbers with a fraction or an exponent remain doubles.
+//! [`parse`] makes that object from bare digits wherever JSON text is read, and [`print()`] turns it back into bare
+//! digits wherever JSON text is sent or stored. Rust callers see the object in [`Json`](crate::Json) values; they
+//! make one with [`integer`] and read it with [`digits`].
+//! Numbers with a fraction or an exponent remain doubles.
 
 use crate::Format;
 use crate::coerce::Coercer;
 use crate::coerce::shape::Shape;
+use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 use std::borrow::Cow;
 use std::ops::Range;
 
-/// The only key of the object that stands for a big integer. It is stored, so it never changes.
+/// The only key of the object that stands for a big integer. Index keys can contain it, so it never changes.
 const KEY: &str = "$commons:integer";
 
 /// Returns the big integer that `text` spells. Returns `None` if `text` is not a JSON integer, fits in 64 bits, or is
@@ -41,9 +43,23 @@ pub fn as_f64(value: &Value) -> Option<f64> {
 
 /// Parses JSON text and keeps its big integers. Positions in errors refer to `text`.
 pub fn parse(text: &str) -> serde_json::Result<Value> {
+    parse_as(text)
+}
+
+/// Works like [`parse`], for text that must be an object.
+pub fn parse_object(text: &str) -> serde_json::Result<Map<String, Value>> {
+    // A big integer on its own must not pass for an object.
+    if text.trim_start().starts_with('{') { parse_as(text) } else { serde_json::from_str(text) }
+}
+
+fn parse_as<T: DeserializeOwned>(text: &str) -> serde_json::Result<T> {
+    // A big integer has at least 19 digits, so it fills one of these chunks. Most texts need no closer look.
+    if !text.as_bytes().chunks(10).any(|chunk| chunk.len() == 10 && chunk.iter().all(u8::is_ascii_digit)) {
+        return serde_json::from_str(text);
+    }
     let wrapped = replace(text, big_integers(text).map(|at| (at.clone(), format!(r#"{{"{KEY}":"{}"}}"#, &text[at]))));
     match (serde_json::from_str(&wrapped), &wrapped) {
-        (Err(error), Cow::Owned(_)) => serde_json::from_str::<Value>(text).and(Err(error)),
+        (Err(error), Cow::Owned(_)) => serde_json::from_str::<T>(text).and(Err(error)),
         (parsed, _) => parsed,
     }
 }
@@ -82,7 +98,8 @@ pub fn round(value: &mut Value) {
     }
 }
 
-fn round_typed(value: &mut Value, schema: &Coercer, shape: &Shape) {
+/// Rounds the big integers within `value` that are not in free-form parts of `shape`.
+pub(crate) fn round_typed(value: &mut Value, schema: &Coercer, shape: &Shape) {
     let is_big = digits(value).is_some();
     match (schema.bare(shape), value) {
         (Shape::Any, _) => {}
@@ -180,6 +197,28 @@ mod tests {
             let shown = |parsed: serde_json::Result<Value>| parsed.map_err(|error| error.to_string());
             assert_eq!(shown(parse(text)), shown(serde_json::from_str(text)));
         }
+    }
+
+    #[test]
+    fn big_integers_are_found_at_every_offset() {
+        for spaces in 0..20 {
+            let text = format!("{}-9223372036854775809", " ".repeat(spaces));
+            assert_eq!(digits(&parse(&text).unwrap()), Some(text.trim()));
+            assert!(parse_object(&text).is_err());
+        }
+    }
+
+    #[test]
+    fn json_within_flags_and_forms_keeps_big_integers() {
+        let properties = json!({
+            "any": {},
+            "free": {"type": "object", "additionalProperties": true},
+            "typed": {"type": "array", "items": {"type": "number"}},
+        });
+        let schema = Coercer::of(&json!({"type": "object", "properties": properties}));
+        let flags = json!({"any": BIG, "free": format!(r#"{{"n":{BIG}}}"#), "typed": format!("[{BIG}]")});
+        let coerced = schema.coerce(flags, crate::coerce::Origin::Text).unwrap();
+        assert_eq!(coerced, json!({"any": integer(BIG), "free": {"n": integer(BIG)}, "typed": [2.5e19]}));
     }
 
     #[test]

@@ -1,5 +1,6 @@
 //! Field types that are written differently in JSON and in the binary encoding.
 
+use crate::exact;
 use base64::{Engine as _, engine::general_purpose::STANDARD};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
@@ -8,13 +9,14 @@ use std::fmt;
 use std::time::Duration;
 use time::{OffsetDateTime, format_description::well_known};
 
-/// Any JSON value. The binary encoding stores its text, because bincode is not self-describing.
+/// Any JSON value. The binary encoding stores its text, because bincode is not self-describing. In that text a
+/// [big integer](exact) is bare digits, so earlier releases read it as a number.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Json(pub serde_json::Value);
 
 impl Serialize for Json {
     fn serialize<S: Serializer>(&self, s: S) -> Result<S::Ok, S::Error> {
-        if s.is_human_readable() { self.0.serialize(s) } else { s.serialize_str(&self.0.to_string()) }
+        if s.is_human_readable() { self.0.serialize(s) } else { s.serialize_str(&exact::print(self.0.to_string())) }
     }
 }
 
@@ -24,7 +26,7 @@ impl<'de> Deserialize<'de> for Json {
             return serde_json::Value::deserialize(d).map(Json);
         }
         let text = String::deserialize(d)?;
-        serde_json::from_str(&text).map(Json).map_err(de::Error::custom)
+        exact::parse(&text).map(Json).map_err(de::Error::custom)
     }
 }
 
@@ -56,7 +58,7 @@ impl Serialize for JsonObject {
         if s.is_human_readable() {
             return self.0.serialize(s);
         }
-        s.serialize_str(&serde_json::to_string(&self.0).map_err(serde::ser::Error::custom)?)
+        s.serialize_str(&exact::print(serde_json::to_string(&self.0).map_err(serde::ser::Error::custom)?))
     }
 }
 
@@ -66,7 +68,7 @@ impl<'de> Deserialize<'de> for JsonObject {
             return serde_json::Map::deserialize(d).map(JsonObject);
         }
         let text = String::deserialize(d)?;
-        serde_json::from_str(&text).map(JsonObject).map_err(de::Error::custom)
+        exact::parse_object(&text).map(JsonObject).map_err(de::Error::custom)
     }
 }
 
@@ -218,6 +220,15 @@ mod tests {
         check(Rfc3339(1_234_567_890_123_456_789), r#""2009-02-13T23:31:30.123456789Z""#);
         check(Rfc3339(-1), r#""1969-12-31T23:59:59.999999999Z""#);
         check(UnixSecs(-5), "-5");
+    }
+
+    #[test]
+    fn big_integers_are_encoded_as_bare_digits() {
+        let text = r#"{"n":[25000000000000000001]}"#;
+        let (json, object) = (Json(exact::parse(text).unwrap()), JsonObject(exact::parse_object(text).unwrap()));
+        let bytes = codec::encode(text).unwrap();
+        assert_eq!((&codec::encode(&json).unwrap(), &codec::encode(&object).unwrap()), (&bytes, &bytes));
+        assert_eq!((codec::decode(&bytes).ok(), codec::decode(&bytes).ok()), (Some(json), Some(object)));
     }
 
     #[test]

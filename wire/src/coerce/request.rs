@@ -3,6 +3,7 @@
 use super::reply::zero;
 use super::shape::{Int, Message, Shape};
 use super::{Coercer, CoercionError, Origin};
+use crate::exact;
 use base64::alphabet;
 use base64::engine::{DecodePaddingMode, Engine, GeneralPurpose, GeneralPurposeConfig, general_purpose::STANDARD};
 use serde_json::{Map, Value};
@@ -103,12 +104,17 @@ fn fields(coercer: &Coercer, message: &Message, given: Map<String, Value>, how: 
 /// Parses the forms that only text has: comma-separated lists, embedded JSON, and an empty value for a field that is
 /// not given. Returns `None` if the text should be read as a JSON string.
 fn text_as(coercer: &Coercer, shape: &Shape, text: &str, how: How) -> Option<Coerced> {
-    let json = |opening: char| text.trim_start().starts_with(opening).then(|| serde_json::from_str::<Value>(text));
+    let parse = || {
+        let mut value = exact::parse(text)?;
+        exact::round_typed(&mut value, coercer, shape);
+        Ok::<_, serde_json::Error>(value)
+    };
+    let json = |opening: char| text.trim_start().starts_with(opening).then(parse);
     match shape {
         Shape::Bool | Shape::Int(_) | Shape::Float { .. } if text.is_empty() => Some(Ok(zero(coercer, shape))),
         Shape::Bool if text == "1" => Some(Ok(true.into())),
         Shape::Bool if text == "0" => Some(Ok(false.into())),
-        Shape::Any => Some(Ok(serde_json::from_str(text).unwrap_or_else(|_| text.into()))),
+        Shape::Any => Some(Ok(parse().unwrap_or_else(|_| text.into()))),
         Shape::Maybe(_) if text.is_empty() => Some(Ok(Value::Null)),
         Shape::List(_) if text.is_empty() => Some(Ok(Value::Array(vec![]))),
         Shape::List(item) => Some(match json('[') {

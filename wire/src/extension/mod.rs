@@ -19,7 +19,7 @@ pub use check::check;
 use crate::coerce::{Coercer, Origin};
 use crate::error::reasons;
 use crate::unknown::{self, Strictness};
-use crate::{Endpoint, Error, Format};
+use crate::{Endpoint, Error, Format, Kind, exact};
 use serde_json::Value;
 
 /// A released endpoint and its extensions, if it has any: everything that JSON callers reach under one name.
@@ -76,19 +76,36 @@ impl Versions {
     ///
     /// A request that needs an extension whose format is not active yet is refused with 503 `upgrade_pending`.
     pub fn select(&self, request: Value, active: Format) -> Result<(&Endpoint, Vec<u8>), Error> {
-        let (endpoint, body) = self.oldest_fitting(request, active).map_err(|error| error.at(&self.released().id()))?;
+        self.select_for(request, active, false)
+    }
+
+    /// Works like [`Versions::select`], for a caller that may accept a stale read. A handler cannot serve one, so with
+    /// `stale_ok` a query gives way to a handler only if it cannot carry the request.
+    pub fn select_for(
+        &self,
+        mut request: Value,
+        active: Format,
+        stale_ok: bool,
+    ) -> Result<(&Endpoint, Vec<u8>), Error> {
+        if active < Format::V4 {
+            // Coercion may have found big integers in the text of a form or a query string.
+            exact::round(&mut request);
+        }
+        let (endpoint, body) =
+            self.oldest_fitting(request, active, stale_ok).map_err(|error| error.at(&self.released().id()))?;
         endpoint.check_format(active)?;
         Ok((endpoint, body))
     }
 
-    fn oldest_fitting(&self, request: Value, active: Format) -> Result<(&Endpoint, Vec<u8>), Error> {
+    fn oldest_fitting(&self, request: Value, active: Format, stale_ok: bool) -> Result<(&Endpoint, Vec<u8>), Error> {
         if let [only] = &self.versions[..] {
             return Ok((&only.endpoint, only.encode(request)?));
         }
         let mut refusal = None;
         for (version, next) in self.versions.iter().zip(&self.versions[1..]) {
             let is_superseded = active >= next.endpoint.since && (next.endpoint.reads || next.endpoint.replaces);
-            if is_superseded || self.would_drop_a_field(version, &request) {
+            let needs_query = stale_ok && version.endpoint.kind == Kind::Query && next.endpoint.kind != Kind::Query;
+            if (is_superseded && !needs_query) || self.would_drop_a_field(version, &request) {
                 continue;
             }
             match version.accept(request.clone()) {
