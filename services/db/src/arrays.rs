@@ -5,6 +5,10 @@
 //! separately. An index that was made earlier gets its list from a background scan, which the first write to the part,
 //! or the first query that needs it, starts. Until the list is complete, queries test every record filed under
 //! "missing".
+//!
+//! These *extra* records are read by a second series of steps, so the plan for the index's values keeps its order and
+//! its cost. They do not count towards the table's `scan_rows`, so they never cause a query to be refused. In format 3
+//! they are not read, because an older node could not continue those steps.
 
 use super::api::inner::BuildRequest;
 use super::document::Document;
@@ -36,6 +40,7 @@ pub fn extra(view: &View, index: &FieldIndex) -> Result<Extra> {
     }
     let (extra, prefix) = match view.get_at(&SCANNED, &index.number)? {
         Some(COMPLETE) => (Extra::Listed, index.through_arrays()),
+        None if !view.is_active(Format::V4) => return Ok(Extra::Nothing),
         _ => (Extra::Missing, index.by_value().then(&SortKey::of(None))),
     };
     let Span { from, to } = Span::under(prefix);

@@ -2,7 +2,7 @@
 
 use super::api::{inner::*, *};
 use super::arrays::Extra;
-use super::plan::extra_of;
+use super::plan::split_id;
 use super::step::add;
 use sdk::prelude::*;
 use service_support_common::inner::as_own;
@@ -20,6 +20,8 @@ pub struct Merged {
     pub beyond: Option<Bytes>,
     pub totals: AggregateResponse,
     pub plan: ExplainResponse,
+    /// The examined rows that count towards the table's `scan_rows`.
+    charged: i64,
     bytes: usize,
 }
 
@@ -33,7 +35,7 @@ pub async fn run(cx: &Cx, first: StepRequest, params: &JsonObject, limit: i32) -
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
     let (mut merged, budget) = (Merged { plan, ..Default::default() }, head.scan_rows);
     waiting.extend(merged.take(first, head, limit));
-    while i64::from(merged.plan.examined) <= budget {
+    while merged.charged <= budget {
         if waiting.is_empty() {
             return Ok(merged);
         }
@@ -68,7 +70,7 @@ async fn steps(cx: &Cx, requests: &[StepRequest], params: &JsonObject) -> Result
             };
             answer = next.map_err(as_own)?;
         }
-        if request.way == 0 && extra_of(answer.way) == Extra::Missing && cx.is_active(sdk::Format::V4) {
+        if request.way == 0 && split_id(answer.way).1 == Extra::Missing {
             // This starts the index's scan for arrays. The answer is right without it, and the next query tries again.
             let _ = cx.call(BuildRequest { part: request.part.clone() }).await;
         }
@@ -78,15 +80,21 @@ async fn steps(cx: &Cx, requests: &[StepRequest], params: &JsonObject) -> Result
 }
 
 impl Merged {
-    /// Returns the part's next step, if that could still add something.
-    fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Option<StepRequest> {
+    /// Returns the part's next step, if that could still add something, and the first step through its
+    /// [extra records](super::arrays), if it has any.
+    fn take(&mut self, asked: StepRequest, step: Stepped, limit: i32) -> Vec<StepRequest> {
         add(&mut self.totals, &step.totals);
         self.plan.examined += step.plan.examined;
+        if split_id(asked.way).1 == Extra::Nothing {
+            self.charged += i64::from(step.plan.examined);
+        }
         let last = step.hits.last().map(|hit| hit.key.clone());
         step.hits.into_iter().for_each(|hit| self.insert(hit, limit as usize));
         let is_past_page = !step.plan.sorts && last.is_some_and(|last| self.is_beyond(&last));
         let goes_on = !step.resume.0.is_empty() && !is_past_page;
-        goes_on.then_some(StepRequest { way: step.way, resume: step.resume, ..asked })
+        let (way, extra) = if asked.way == 0 { split_id(step.way) } else { (step.way, Extra::Nothing) };
+        let through_extra = (extra != Extra::Nothing).then(|| StepRequest { way: step.way, ..asked.clone() });
+        goes_on.then_some(StepRequest { way, resume: step.resume, ..asked }).into_iter().chain(through_extra).collect()
     }
 
     fn is_beyond(&self, key: &Bytes) -> bool {

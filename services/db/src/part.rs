@@ -7,6 +7,7 @@ use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
 use wire::error::reasons::STORAGE;
+use wire::exact;
 
 pub static PART: Row<Part> = Row::new("part");
 /// By [`place`].
@@ -40,7 +41,7 @@ impl Record {
 
 /// Parses the JSON of a stored record.
 pub fn object(json: &str) -> Result<Map<String, Value>> {
-    serde_json::from_str(json).map_err(|why| STORAGE.refuse(format!("a record does not decode: {why}")))
+    exact::parse_object(json).map_err(|why| STORAGE.refuse(format!("a record does not decode: {why}")))
 }
 
 /// The key of a record. Records are stored in the order of their creation.
@@ -73,7 +74,8 @@ impl Part {
         data.retain(|name, _| !patch.unset.contains(name));
         data.extend(patch.set.0);
         let created = old.as_ref().map_or(patch.version, |old| old.created);
-        let new = Record { id: patch.id, created, version: patch.version, json: Value::Object(data).to_string() };
+        let json = exact::print(Value::Object(data).to_string());
+        let new = Record { id: patch.id, created, version: patch.version, json };
         index::update(tx, &self.indexes, created, old.as_ref(), Some(&new))?;
         tx.put_at(&RECORDS, &place(created), &new)?;
         match old {

@@ -16,7 +16,7 @@ use std::collections::BTreeSet;
 /// If several indexes could serve, up to this many entries of each are counted. That avoids keeping statistics.
 const PROBE_ROWS: usize = 256;
 
-/// The bits of a plan's id from this one up hold its [`Extra`], so that all steps of a query read the same spans.
+/// A plan that reads an index's extra records has the id of the index's own plan, with the [`Extra`] from this bit up.
 const EXTRA_SHIFT: u32 = 48;
 
 /// The rows to read in order to find all matches.
@@ -29,6 +29,8 @@ pub struct Plan {
     pub spans: Vec<Span>,
     /// Rows come in the order that was asked for: their keys are this, then their place in that order.
     pub ordered: Option<SortKey>,
+    /// The records that a second plan must read. It is set only in the first step of a query.
+    pub extra: Extra,
     reach: Reach,
 }
 
@@ -53,15 +55,12 @@ pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, resumed: 
     let mut plans = vec![];
     for index in ready {
         let values = values(query, &index.field);
-        let extra = match values {
-            None => Extra::Nothing,
-            Some(_) if resumed != 0 => extra_of(resumed),
-            Some(_) => arrays::extra(view, index)?,
-        };
+        let extra = if values.is_some() && resumed == 0 { arrays::extra(view, index)? } else { Extra::Nothing };
         plans.extend(by_index(index, values, extra, order_by));
+        plans.extend(for_extra(index, split_id(resumed).1, order_by));
     }
     let (all, ordered) = (Span { from: place(0), to: place(i64::MAX) }, order_by.is_empty().then(SortKey::default));
-    plans.push(Plan { id: 1, index: None, spans: vec![all], ordered, reach: Reach::All });
+    plans.push(Plan { id: 1, index: None, spans: vec![all], ordered, extra: Extra::Nothing, reach: Reach::All });
     if resumed != 0 {
         let begun = plans.into_iter().find(|plan| plan.id == resumed);
         return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: ask again"));
@@ -77,12 +76,27 @@ pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, resumed: 
     Ok(plans.swap_remove(best.1))
 }
 
-/// The extra records that the plan with this id reads.
-pub fn extra_of(id: i64) -> Extra {
-    [Extra::Listed, Extra::Missing]
-        .into_iter()
-        .find(|extra| id >> EXTRA_SHIFT == *extra as i64)
-        .unwrap_or(Extra::Nothing)
+/// Combines the id of an index's plan with the extra records to read.
+pub fn join_id(id: i64, extra: Extra) -> i64 {
+    id + ((extra as i64) << EXTRA_SHIFT)
+}
+
+/// Reverses [`join_id`].
+pub fn split_id(id: i64) -> (i64, Extra) {
+    let extra = [Extra::Listed, Extra::Missing].into_iter().find(|extra| id >> EXTRA_SHIFT == *extra as i64);
+    (id % (1 << EXTRA_SHIFT), extra.unwrap_or(Extra::Nothing))
+}
+
+/// The plan that reads the `extra` records of an index. No comparison selects the missing value under which they are
+/// filed, so the index's own plan reads none of them.
+fn for_extra(index: &FieldIndex, extra: Extra, order_by: &str) -> Option<Plan> {
+    let (prefix, ordered) = match extra {
+        Extra::Nothing => return None,
+        Extra::Listed => (index.through_arrays(), order_by.is_empty().then(|| index.through_arrays())),
+        Extra::Missing => (index.by_value().then(&SortKey::of(None)), None),
+    };
+    let (id, spans) = (join_id(index.number + 2, extra), vec![Span::under(prefix)]);
+    Some(Plan { id, index: Some(index.field.clone()), spans, ordered, extra: Extra::Nothing, reach: Reach::Ranges })
 }
 
 fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
@@ -94,10 +108,10 @@ fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
 
 /// `None`: the index helps neither to find nor to sort.
 fn by_index(index: &FieldIndex, values: Option<Values>, extra: Extra, order_by: &str) -> Option<Plan> {
-    let id = index.number + 2 + ((extra as i64) << EXTRA_SHIFT);
-    let plan = |spans, ordered, reach| Plan { id, index: Some(index.field.clone()), spans, ordered, reach };
-    let ordered = (order_by == index.field && extra != Extra::Listed).then(|| index.by_value());
-    let keeps_creation_order = order_by.is_empty() && !index.unique && extra == Extra::Nothing;
+    let id = index.number + 2;
+    let plan = |spans, ordered, reach| Plan { id, index: Some(index.field.clone()), spans, ordered, extra, reach };
+    let ordered = (order_by == index.field).then(|| index.by_value());
+    let keeps_creation_order = order_by.is_empty() && !index.unique;
     let (spans, reach) = match values {
         Some(Values::Points(points)) if points.len() == 1 && keeps_creation_order => {
             let prefix = index.by_creation().then(points.first()?);
@@ -108,14 +122,7 @@ fn by_index(index: &FieldIndex, values: Option<Values>, extra: Extra, order_by: 
         None if ordered.is_some() => (vec![Span::values()], Reach::All),
         None => return None,
     };
-    let mut spans: Vec<Span> = spans.iter().map(|span| span.within(&index.by_value())).collect();
-    // No comparison selects the missing value, so both of these come after the other spans.
-    match extra {
-        Extra::Nothing => {}
-        Extra::Listed => spans.push(Span::under(index.through_arrays())),
-        Extra::Missing => spans.push(Span::under(index.by_value().then(&SortKey::of(None)))),
-    }
-    Some(plan(spans, ordered, reach))
+    Some(plan(spans.iter().map(|span| span.within(&index.by_value())).collect(), ordered, reach))
 }
 
 /// The values that `field` can have in a match, unless its path passes through an array. `None` means any value.

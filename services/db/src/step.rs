@@ -47,7 +47,8 @@ fn run(view: &View, req: StepRequest, params: &Params) -> Result<Stepped> {
     let (query, direction) = (query::parse(&req.id, &req.query, params)?, Direction::named(&req.order)?);
     let plan = plan::choose(view, &state.own, &query, &req.order_by, req.way)?;
     let others = if req.way == 0 && state.is_spread() { others(view, &state, &query)? } else { vec![] };
-    let out = Stepped { way: plan.id, others, scan_rows: state.head.scan_rows, ..Default::default() };
+    let way = plan::join_id(plan.id, plan.extra);
+    let out = Stepped { way, others, scan_rows: state.head.scan_rows, ..Default::default() };
     let mut step = Step { req: &req, query: &query, plan: &plan, direction, first: BTreeMap::new(), bytes: 0, out };
     for span in step.spans() {
         if step.walk(view, span)?.is_break() {

@@ -81,7 +81,8 @@ fn an_index_of_format_3_finds_arrays_and_then_skips_records_without_the_field() 
     assert!(quoted.unwrap_err().is(&UPGRADE_PENDING));
     let query = json!({"query": "o.p == 1"});
     let examined = || s.ask::<ExplainRequest>(query.clone()).unwrap().examined;
-    assert_eq!((&*ids(&s, query.clone()), examined()), ("ab", 22));
+    // Until format 4 is active, the index answers as it does on an older node.
+    assert_eq!((&*ids(&s, query.clone()), examined()), ("b", 1));
     s.set_format(Format::V4);
     for _ in 0..10 {
         assert_eq!(ids(&s, query.clone()), "ab");
@@ -158,4 +159,106 @@ fn parameters_are_values_and_never_syntax() {
     }
     s.refuses::<ReadV2Request>(json!({"query": "v == $p"}), BAD_QUERY, "position 6: expected a value for $p");
     s.refuses::<ReadV2Request>(json!({"query": "v == $p", "params": {"p": {}}}), BAD_QUERY, "params.p to be a string");
+}
+
+#[test]
+fn arrays_never_make_an_indexed_query_need_an_index() {
+    for split_rows in [0, 9] {
+        let s = Sandbox::new(service());
+        s.set_format(Format::V3);
+        s.call(ConfigureTableRequest { split_rows, ..Default::default() }).unwrap();
+        s.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
+        let kinds = |n| [json!({"n": n}), json!({"o": [{"p": 0}]}), json!({"o": {"p": 1}})];
+        let rare = [json!({"id": "a", "o": {"p": 2}}), json!({"id": "b", "o": [{"p": 2}]})];
+        let count = if split_rows == 0 { 30 } else { 8 };
+        for record in (0..count).flat_map(kinds).chain(rare) {
+            s.ask::<CreateRequest>(json!({"record": record})).unwrap();
+        }
+        s.call(ConfigureTableRequest { split_rows, scan_rows: 15, ..Default::default() }).unwrap();
+        s.refuses::<ReadRequest>(json!({"query": "n == -1"}), NEEDS_INDEX, "15 rows");
+        let check = |rare: &str| {
+            assert_eq!(ids(&s, json!({"query": "o.p == 2"})), rare);
+            assert_eq!(s.call_json("Count", json!({"query": "o.p > 1"})).unwrap()["count"], rare.len());
+            for (query, by) in [("o.p == 1", ""), ("o.p >= 1", "o.p")] {
+                let page = s.ask::<ReadRequest>(json!({"query": query, "orderBy": by, "limit": 1})).unwrap();
+                assert_eq!(page.records[0].0["o"], json!({"p": 1}));
+            }
+        };
+        check("a");
+        s.set_format(Format::V4);
+        check("ab");
+        finish_builds(&s);
+        check("ab");
+    }
+}
+
+#[test]
+fn an_index_equals_a_scan_while_arrays_are_listed_and_records_change() {
+    let shape = |n: usize| match n % 5 {
+        0 => json!({"p": n % 3}),
+        1 => json!([{"p": n % 3}, {"p": 2}]),
+        2 => json!([[{"p": n % 3}], null]),
+        3 => json!({"p": [n % 3]}),
+        _ => json!(null),
+    };
+    let write = |s: &Sandbox, id: usize, n: usize| {
+        s.ask::<UpdateRequest>(json!({"id": format!("{id} "), "record": {"o": shape(n)}, "upsert": true})).unwrap();
+    };
+    let both = [holding(20, json!([])), holding(20, json!([]))];
+    let [indexed, scanned] = &both;
+    both.iter().for_each(|s| s.set_format(Format::V3));
+    indexed.ask::<CreateIndexRequest>(json!({"field": "o.p"})).unwrap();
+    for s in &both {
+        (0..35).for_each(|n| write(s, n, n));
+        s.set_format(Format::V4);
+    }
+    for round in 0..7 {
+        for query in ["o.p == 1", "o.p in [0, 2]", "o.p > 0 and o.p < 2", "exists(o.p)"] {
+            for (by, order) in [("", "asc"), ("", "desc"), ("o.p", "asc"), ("o.p", "desc")] {
+                let request = json!({"query": query, "orderBy": by, "order": order, "limit": 6});
+                assert_eq!(ids(indexed, request.clone()), ids(scanned, request.clone()), "{round}: {request}");
+            }
+            let count = |s: &Sandbox| s.call_json("Count", json!({"query": query})).unwrap();
+            assert_eq!(count(indexed), count(scanned), "{round}: {query}");
+        }
+        for s in &both {
+            write(s, round * 4, round + 1);
+            s.ask::<DeleteRequest>(json!({"id": format!("{} ", 34 - round)})).unwrap();
+            s.advance(index::BUILD_PAUSE);
+        }
+    }
+}
+
+#[test]
+fn json_calls_find_and_return_what_was_stored() {
+    for (hit, other, query) in [
+        (r#"{"größe":44}"#, r#"{"größe":38}"#, "größe > 40"),
+        (r#"{"名前":"花"}"#, r#"{"名前":"山"}"#, "名前 == '花'"),
+        (r#"{"prix à l'unité":2}"#, r#"{"prix":2}"#, "`prix à l'unité` == 2"),
+        (r#"{"lines":[{"sku":"tea"},{"sku":"jam"}]}"#, r#"{"lines":[{"sku":"oil"}]}"#, "lines.sku contains 'jam'"),
+        (r#"{"a":[{"b":[{"c":1},{"c":9}]}]}"#, r#"{"a":[{"b":[{"c":1}]}]}"#, "a.b.c > 5"),
+        (r#"{"a":[{"tags":["x","y"]}]}"#, r#"{"a":[{"tags":["x"]}]}"#, "a.tags contains 'y'"),
+        (r#"{"amount":25000000000000000001}"#, r#"{"amount":1}"#, "amount > 1"),
+        (r#"{"n":-9223372036854775809}"#, r#"{"n":-9223372036854775808}"#, "n < -9223372036854775808"),
+        (r#"{"l":[18446744073709551617]}"#, r#"{"l":[18446744073709551616]}"#, "l contains 18446744073709551617"),
+    ] {
+        let s = Sandbox::new(service());
+        for (id, record) in [("a", hit), ("b", other)] {
+            s.call_json("Create", json!({"table": "t", "id": id, "record": exact::parse(record).unwrap()})).unwrap();
+        }
+        s.call_json("Update", json!({"table": "t", "id": "a", "record": {"z": 0}})).unwrap();
+        for request in [json!({"table": "t", "query": query}), json!({"table": "t", "id": "a"})] {
+            let records = s.call_json("Read", request).unwrap()["records"].take();
+            assert_eq!((records.as_array().unwrap().len(), &records[0]["id"]), (1, &json!("a")), "{query}");
+            assert!(exact::print(records.to_string()).contains(&hit[1..hit.len() - 1]), "{records}");
+        }
+    }
+}
+
+#[test]
+fn big_integers_are_rounded_in_format_3() {
+    let s = Sandbox::new(service());
+    s.set_format(Format::V3);
+    s.call_json("Create", json!({"id": "a", "record": {"n": exact::integer("25000000000000000001")}})).unwrap();
+    assert_eq!(read(&s, json!({}))[0]["n"], 2.5e19);
 }
