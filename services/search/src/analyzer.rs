@@ -139,6 +139,15 @@ mod tests {
         #![proptest_config(ProptestConfig { cases: 64, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
+        fn stemmers_take_any_word(word in r"[\p{Alphabetic}\pM']{1,6}|[a-zäöüßşğıİIYUé]{1,4}|[\u0621-\u0652]{1,5}") {
+            for (language, ..) in LANGUAGES {
+                for token in Analyzer::standard(language).analyze(&word) {
+                    prop_assert!(token.stem.is_none_or(|stem| !stem.is_empty() && !stem.contains('\0')));
+                }
+            }
+        }
+
+        #[test]
         fn any_text_gives_tokens_in_order_in_every_language(text in TEXT) {
             for (language, ..) in LANGUAGES {
                 let tokens = Analyzer::standard(language).analyze(&text);

@@ -1,6 +1,6 @@
 //! The rows of an index, and the commands that write records together with their postings.
 
-use super::analyzer::language_name;
+use super::analyzer::{Analyzer, language_name};
 use super::api::*;
 use super::reindex;
 use super::terms::{FieldId, Terms, flatten};
@@ -122,15 +122,21 @@ pub fn index(tx: &mut Tx, IndexRequest { index, data, id, replace }: IndexReques
 pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyResponse> {
     check_name(&req.index)?;
     let analyzer = reindex::prepare(tx)?;
+    let mut analyzed = analyze(&req.records, analyzer);
+    // The standard analyzer can make more terms than the legacy one. A call that fits only with the latter is indexed
+    // by it, and re-indexed in the background.
+    if matches!(analyzer, Analyzer::Standard(None)) && count_terms(&analyzed) > TERMS_MAX {
+        analyzed = analyze(&req.records, Analyzer::Legacy);
+        reindex::note_legacy_terms(tx)?;
+    }
     let (mut head, mut ids, mut term_count) = (tx.get_or_default(&HEAD)?, vec![], 0);
-    for Record { id, data } in req.records {
+    for (Record { id, data }, terms) in req.records.into_iter().zip(analyzed) {
         if data.0.is_empty() {
             return Err(MISSING.because("Missing data"));
         }
         let values = flatten(&data)?;
         head.check_types(&values)?;
-        let terms = Terms::of(&values, analyzer);
-        term_count += terms.all.len() - terms.variants;
+        term_count += terms.all.len();
         if term_count > TERMS_MAX {
             return Err(
                 TOO_MANY_TERMS.because(format!("data: more than {TERMS_MAX} different words and values in one call"))
@@ -146,6 +152,24 @@ pub fn index_many(tx: &mut Tx, req: IndexManyRequest) -> Result<IndexManyRespons
         ids.push(id);
     }
     tx.put(&HEAD, &head).map(|()| IndexManyResponse { ids })
+}
+
+/// Returns the terms of each record, up to the one that exceeds the limit of a call. Invalid data has no terms.
+fn analyze(records: &[Record], analyzer: Analyzer) -> Vec<Terms> {
+    let (mut all, mut count) = (vec![], 0);
+    for record in records {
+        let terms = flatten(&record.data).map(|values| Terms::of(&values, analyzer)).unwrap_or_default();
+        count += terms.all.len();
+        all.push(terms);
+        if count > TERMS_MAX {
+            break;
+        }
+    }
+    all
+}
+
+fn count_terms(analyzed: &[Terms]) -> usize {
+    analyzed.iter().map(|terms| terms.all.len()).sum()
 }
 
 pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {

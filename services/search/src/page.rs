@@ -26,7 +26,8 @@ pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
     run(view, SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() })
 }
 
-/// This is a handler so that a search can start the re-indexing of an index that nobody writes to.
+/// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON
+/// call that accepts a stale read goes to [`search`] instead, unless it needs the new fields.
 pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
     let index = req.index.clone();
     let found = call(&cx, FindRequest { search: req }).await?;

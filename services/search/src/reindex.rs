@@ -82,6 +82,12 @@ pub fn set_language(tx: &mut Tx, language: &str) -> Result<bool> {
     Ok(has_records)
 }
 
+/// Starts the pass again, because a write is adding records with the terms of the legacy analyzer.
+pub fn note_legacy_terms(tx: &mut Tx) -> Result<()> {
+    let language = tx.get_or_default(&ANALYSIS)?.language;
+    save(tx, &Analysis { language, has_legacy_terms: true, pass: Some(Pass::default()) })
+}
+
 fn save(tx: &mut Tx, analysis: &Analysis) -> Result<()> {
     if analysis.pass.is_some() {
         tx.set_timer(TIMER, tx.now().plus(PAUSE), ReindexRequest { index: tx.key().into() })?;
@@ -116,6 +122,10 @@ pub fn reindex(tx: &mut Tx, _: ReindexRequest) -> Result<ReindexResponse> {
     for (id, data) in records {
         let terms = Terms::of(&flatten(&data)?, analyzer);
         let receipt = tx.get_at(&RECEIPTS, &id)?.unwrap_or_default();
+        if receipt.terms.iter().eq(terms.all.keys()) {
+            pass.last = id;
+            continue;
+        }
         let cost = change_bytes(&receipt, &terms, POSTING_OVERHEAD_BYTES + tx.key().len() + id.len());
         if spent > 0 && spent + cost.unwrap_or(BATCH_BYTES) > BATCH_BYTES {
             break;

@@ -117,8 +117,6 @@ pub struct Terms {
     pub all: BTreeMap<SortKey, (FieldId, Vec<u32>)>,
     /// How many words each field has.
     pub lengths: BTreeMap<u64, u32>,
-    /// How many of the terms were added as variants of a word. They do not count towards the limit of a call.
-    pub variants: usize,
 }
 
 impl Terms {
@@ -139,11 +137,9 @@ impl Terms {
                 if let Some(stem) = &analyzed.stem {
                     terms.add(field, field.word(Kind::Stem, stem)).push(position);
                 }
-                let before = terms.all.len();
                 for (_, variant) in &analyzed.variants {
                     terms.add(field, field.word(Kind::Word, variant)).push(position);
                 }
-                terms.variants += terms.all.len() - before;
                 *terms.lengths.entry(field.0).or_default() += 1;
                 end = position + 1;
             }

@@ -21,6 +21,9 @@ fn finish_reindexing(sandbox: &Sandbox) {
 fn a_word_is_found_in_one_text_and_not_in_a_similar_one() {
     for (word, hit, other) in [
         ("creme", "Crème brûlée for two", "Apple pie"),
+        ("nandu", "El ñandú", "El nando"),
+        ("file", "ﬁle", "fle"),
+        ("amore", "dell’amore", "dell’amaro"),
         ("Łódź", "LODZ", "Lods"),
         ("strasse", "Straße 5", "Strase"),
         ("März", "Rechnung fu\u{308}r Ma\u{308}rz", "Rechnung Juni"),
@@ -39,6 +42,7 @@ fn a_word_is_found_in_one_text_and_not_in_a_similar_one() {
         ("上海", "在上海", "早上，海边"),
         ("猫", "我的猫很小", "我的狗"),
         ("キーボード", "ワイヤレスキーボード", "ワイヤレスマウス"),
+        ("テレビ", "スマートテレビスタンド", "スマートフォン"),
         ("カメラ", "デジタルカメラケース", "カラメル"),
         ("서울", "서울에서", "울산에서"),
         ("ไทย", "ภาษาไทย", "ไปทาย"),
@@ -151,4 +155,52 @@ fn a_record_too_large_to_reindex_is_still_found() {
     sandbox.ask::<IndexRequest>(json!({"index": "i", "id": "b", "data": {"f0": "W7"}})).unwrap();
     finish_reindexing(&sandbox);
     assert_eq!(hits(&sandbox, json!({"query": "f0 == 'w7'"})), "ab");
+}
+
+#[test]
+fn a_call_that_format_3_accepts_is_not_too_many_terms() {
+    // Each name is one legacy term, and four standard terms.
+    let text: String = (0..500).map(|n| format!("a{n}_b{n}_c{n} ")).collect();
+    let records: Value = (0..11).map(|n| json!({"id": format!("{n:x}"), "data": {"t": text}})).collect();
+    let sandbox = Sandbox::new(service());
+    sandbox.call_json("IndexMany", json!({"index": "i", "records": records})).unwrap();
+    assert_eq!(hits(&sandbox, json!({"query": "t == 'a7_b7_c7'", "limit": 20})), "0123456789a");
+    finish_reindexing(&sandbox);
+    assert_eq!(hits(&sandbox, json!({"query": "t == 'b7'", "limit": 20})), "0123456789a");
+}
+
+#[test]
+fn writes_and_a_new_language_during_reindexing_lose_nothing() {
+    let sandbox = Sandbox::new(service());
+    let put = |id: char, text: &str| {
+        let request = json!({"index": "i", "id": id, "data": {"t": text}, "replace": true});
+        sandbox.call_json("Index", request).unwrap();
+    };
+    sandbox.set_format(Format::V3);
+    ('b'..='i').for_each(|id| put(id, "dogs running"));
+    sandbox.set_format(Format::V4);
+    assert_eq!(hits(&sandbox, json!({"text": "dogs"})), "bcdefghi");
+    sandbox.advance(reindex::PAUSE);
+    put('a', "dogs");
+    put('h', "cats");
+    for id in ["b", "i"] {
+        sandbox.call_json("Delete", json!({"index": "i", "id": id})).unwrap();
+    }
+    sandbox.call_json("ConfigureIndex", json!({"index": "i", "language": "en"})).unwrap();
+    for _ in 0..6 {
+        assert_eq!(hits(&sandbox, json!({"query": "t == 'dogs'"})), "acdefg");
+        assert_eq!(hits(&sandbox, json!({"query": "t != 'dogs'"})), "h");
+        sandbox.advance(reindex::PAUSE);
+    }
+    finish_reindexing(&sandbox);
+    assert_eq!(hits(&sandbox, json!({"text": "dog run"})), "cdefg");
+}
+
+#[test]
+fn a_search_that_accepts_a_stale_read_stays_a_query() {
+    let versions = service().versions("Search").unwrap();
+    let chosen = |request: Value, stale_ok| versions.select_for(request, Format::V4, stale_ok).unwrap().0.name;
+    assert_eq!(chosen(json!({"index": "i", "query": "t == 'a'"}), true), "Search");
+    assert_eq!(chosen(json!({"index": "i", "query": "t == 'a'"}), false), "SearchV2");
+    assert_eq!(chosen(json!({"index": "i", "text": "a"}), true), "SearchV2");
 }
