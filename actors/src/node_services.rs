@@ -10,7 +10,7 @@ use futures::future::BoxFuture;
 use rand::rngs::StdRng;
 use rand::{Rng, RngCore};
 use sdk::fetch::{Fetch, Fetched, Url};
-use sdk::runtime::{Machine, Outbound, Stamps};
+use sdk::runtime::{NodeServices, Outbound, Stamps};
 use sdk::{Format, Result, Stamp, Time};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
@@ -104,7 +104,7 @@ impl LocalNodeServices {
     }
 }
 
-impl Machine for LocalNodeServices {
+impl NodeServices for LocalNodeServices {
     fn now(&self) -> Time {
         self.clock.now()
     }

@@ -12,9 +12,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 use tokio::time::{Instant, sleep_until, timeout_at};
+use wire::coerce::{Coercer, Origin};
 use wire::endpoint::kind::EndpointKind;
 use wire::error::reasons;
-use wire::fit::{Fit, Origin};
 use wire::frame::{Frame, Kind, Trace};
 use wire::rpc::{self, Body, Call, RequestId};
 use wire::{Endpoint, Key, Outcome, Request, Source, codec};
@@ -393,8 +393,8 @@ fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
         Body::Binary { bytes, .. } => codec::decode(&bytes.0).map_err(|why| unreadable(why.to_string())),
         Body::Json(text) => {
             let value = serde_json::from_slice(&text.0).map_err(|why| unreadable(why.to_string()))?;
-            let fit = Fit::of(&(Endpoint::of::<R>().response)());
-            let strict = fit.take(value, Origin::Json).map_err(|why| unreadable(why.to_string()))?;
+            let fit = Coercer::of(&(Endpoint::of::<R>().response)());
+            let strict = fit.coerce(value, Origin::Json).map_err(|why| unreadable(why.to_string()))?;
             serde_json::from_value(strict).map_err(|why| unreadable(why.to_string()))
         }
     }

@@ -7,11 +7,11 @@ use libfuzzer_sys::fuzz_target;
 use serde_json::Value;
 use std::sync::LazyLock;
 use wire::Endpoint;
-use wire::fit::{Fit, Origin};
+use wire::coerce::{Coercer, Origin};
 
-static ENDPOINTS: LazyLock<Vec<(Endpoint, Fit)>> = LazyLock::new(|| {
+static ENDPOINTS: LazyLock<Vec<(Endpoint, Coercer)>> = LazyLock::new(|| {
     let all = services::tables().into_iter().flat_map(|(_, table)| table);
-    all.map(|endpoint| (endpoint.clone(), Fit::of(&(endpoint.request)()))).collect()
+    all.map(|endpoint| (endpoint.clone(), Coercer::of(&(endpoint.request)()))).collect()
 });
 
 fuzz_target!(|bytes: &[u8]| {
@@ -19,9 +19,9 @@ fuzz_target!(|bytes: &[u8]| {
     let Ok(value) = serde_json::from_slice::<Value>(text) else { return };
     let (endpoint, fit) = &ENDPOINTS[*which as usize % ENDPOINTS.len()];
     let origin = if from % 2 == 0 { Origin::Json } else { Origin::Text };
-    let Ok(strict) = fit.take(value, origin) else { return };
+    let Ok(strict) = fit.coerce(value, origin) else { return };
     let bytes = (endpoint.request_from_json)(strict.clone()).expect("what fits is what the type takes");
-    let again = fit.take(fit.show(strict), Origin::Json).expect("what is shown fits");
+    let again = fit.coerce(fit.render(strict), Origin::Json).expect("what is shown fits");
     assert_eq!((endpoint.request_from_json)(again).expect("again"), bytes);
     if let Err(error) = endpoint.check(&bytes) {
         assert!((400..500).contains(&error.code), "{error}");

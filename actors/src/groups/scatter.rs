@@ -16,7 +16,7 @@ use bytes::Bytes;
 use futures::future::{BoxFuture, join, join_all};
 use futures::{StreamExt, stream};
 use sdk::Error;
-use sdk::runtime::{Gathered, Order, fit};
+use sdk::runtime::{Gathered, Order, trim_to_page};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -256,7 +256,7 @@ pub(crate) fn trim_lines(attempts: &mut [(GroupId, Attempt)], limit: usize, orde
         let is_on_page = |line: &Gathered| order.compare(&line.place, last).is_le();
         attempts.iter_mut().filter_map(part).for_each(|part| part.lines.retain(is_on_page));
     }
-    fit(attempts.iter_mut().filter_map(part), order);
+    trim_to_page(attempts.iter_mut().filter_map(part), order);
 }
 
 #[cfg(test)]

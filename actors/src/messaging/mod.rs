@@ -93,7 +93,7 @@ pub struct IncomingBatch {
 #[derive(Clone)]
 pub struct Launch {
     pub account: std::sync::Arc<str>,
-    pub letter: sdk::runtime::Letter,
+    pub letter: sdk::runtime::Envelope,
 }
 
 /// Connects a shard to the rest of the cluster.

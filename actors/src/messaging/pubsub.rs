@@ -12,7 +12,7 @@ use crate::protocol::{self, PeerRequest, Publication, Topic};
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use sdk::Error;
-use sdk::runtime::{Hear, Heard, Line, Lines};
+use sdk::runtime::{BusChannels, BusReceiver, BusSender, Subscription};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -42,8 +42,8 @@ pub(crate) struct PubSub {
 
 #[derive(Default)]
 struct LocalState {
-    subscribers: BTreeMap<Topic, Vec<Hear>>,
-    queues: Lines,
+    subscribers: BTreeMap<Topic, Vec<BusSender>>,
+    queues: BusChannels,
     /// The nodes to which this node reported no subscriber, and when.
     muted_by: BTreeMap<Topic, BTreeMap<NodeId, Instant>>,
     pruned_at: Option<Instant>,
@@ -75,7 +75,7 @@ impl LocalState {
     fn deliver(&mut self, publication: &Publication) -> bool {
         let Some(subscribers) = self.subscribers.get_mut(&publication.topic) else { return false };
         let body = Bytes::from(publication.body.0.clone());
-        subscribers.retain(|subscriber| subscriber.tell(body.clone()));
+        subscribers.retain(|subscriber| subscriber.send(body.clone()));
         if subscribers.is_empty() {
             self.subscribers.remove(&publication.topic);
             return false;
@@ -131,10 +131,10 @@ impl PubSub {
     }
 
     /// Returns once the subscription is live, so that it misses no later publication.
-    pub(crate) async fn subscribe(self: &Arc<PubSub>, topic: Topic) -> Result<Box<dyn Heard>, Error> {
+    pub(crate) async fn subscribe(self: &Arc<PubSub>, topic: Topic) -> Result<Box<dyn Subscription>, Error> {
         let (muted_by, queue) = {
             let mut local = self.local();
-            let (subscriber, queue) = local.queues.line();
+            let (subscriber, queue) = local.queues.channel();
             local.subscribers.entry(topic.clone()).or_default().push(subscriber);
             // The entries stay, because another new subscriber has to wait for the same nodes.
             (local.muted_by.get(&topic).cloned().unwrap_or_default(), queue)
@@ -288,10 +288,10 @@ async fn send_frames(pubsub: Weak<PubSub>, node: NodeId, mut queue: mpsc::Receiv
 struct Subscription {
     pubsub: Arc<PubSub>,
     topic: Topic,
-    queue: Line,
+    queue: BusReceiver,
 }
 
-impl Heard for Subscription {
+impl Subscription for Subscription {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes, Error>> {
         self.queue.next()
     }

@@ -9,8 +9,8 @@ use sdk::runtime::{Gathered, ItemJson, Run};
 use sdk::{Endpoint, Error};
 use serde_json::Value;
 use wire::Outcome;
+use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
-use wire::fit::{Fit, Origin};
 use wire::rpc::Body;
 
 /// The encoding of a body.
@@ -100,12 +100,12 @@ impl ServiceEntry {
 /// This is the JSON form that ingress uses. It tolerates differences in fields, because missing ones get their
 /// defaults.
 fn to_json(schema: fn() -> Value, strict: Value) -> Body {
-    Body::Json(wire::Bytes(Fit::of(&schema()).show(strict).to_string().into_bytes()))
+    Body::Json(wire::Bytes(wire::exact::print(Coercer::of(&schema()).render(strict).to_string()).into_bytes()))
 }
 
 fn coerce(schema: fn() -> Value, text: &[u8]) -> Result<Value, Error> {
     let json = serde_json::from_slice(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-    Fit::of(&schema()).take(json, Origin::Json).map_err(Error::from)
+    Coercer::of(&schema()).coerce(json, Origin::Json).map_err(Error::from)
 }
 
 /// Marks an error as coming after the call ran: only its reply cannot be converted.

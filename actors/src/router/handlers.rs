@@ -12,8 +12,8 @@ use bytes::Bytes;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use sdk::public::{Links, Site};
-use sdk::runtime::{Caller, Heard, RawItems, RawSink, Run, Work, pipe};
-use sdk::{Cx, Endpoint, Error, Here};
+use sdk::runtime::{Caller, RawItems, RawSink, Run, Subscription, Work, pipe};
+use sdk::{Cx, Endpoint, Error, NodeContext};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -36,7 +36,7 @@ type RunStream = Arc<dyn Fn(Cx, Bytes, RawSink) -> BoxFuture<'static, Result<(),
 
 /// What this node provides to such endpoints.
 pub(super) struct Handlers {
-    pub(super) context: Here,
+    pub(super) context: NodeContext,
     pub(super) site: Site,
     /// Without a pool, as in simulations, `cx.compute` runs its work inline.
     pub(super) pool: Option<Pool>,
@@ -230,7 +230,7 @@ impl Caller for HandlerCaller {
         Box::pin(async move { pubsub.publish(topic, message).await })
     }
 
-    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Heard>, Error>> {
+    fn listen(&self, bus: &'static str, topic: String) -> BoxFuture<'static, Result<Box<dyn Subscription>, Error>> {
         let (pubsub, topic) = (self.router.parts.pubsub.clone(), self.topic(bus, topic));
         Box::pin(async move { pubsub.subscribe(topic).await })
     }

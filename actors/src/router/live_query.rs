@@ -94,7 +94,7 @@ impl LiveQueries {
         let Follow { run, seen, timeout, trusted } = follow;
         let (entry, watches) = (self.cluster.group(group)?, self.watches.get(&group).ok_or_else(no_leader)?);
         let space = Scope::space(&call.endpoint, &call.account);
-        let watch = watches.watch(&entry.rows, keys::place(&space, call.endpoint.service, entity));
+        let watch = watches.watch(&entry.rows, keys::watch_key(&space, call.endpoint.service, entity));
         let until = monotonic_now() + *timeout;
         loop {
             // Subscribe before reading, so that no change after the read is missed.
@@ -120,7 +120,7 @@ impl LiveQueries {
     }
 }
 
-/// The watched entities of one group, keyed by [`keys::place`].
+/// The watched entities of one group, keyed by [`keys::watch_key`].
 #[derive(Default)]
 struct Watches(Mutex<BTreeMap<Vec<u8>, Watchers>>);
 
@@ -173,7 +173,7 @@ impl ChangeListener for Watches {
     fn changed(&self, keys: &[Bytes]) {
         let entities = self.lock();
         let mut previous = Vec::new();
-        for entity_key in keys.iter().filter_map(|key| keys::place_of(key)) {
+        for entity_key in keys.iter().filter_map(|key| keys::watch_key_of(key)) {
             // The rows of one command are adjacent, so this skips most repeated lookups.
             if entity_key != previous {
                 if let Some(watchers) = entities.get(&entity_key) {

@@ -71,7 +71,7 @@ async fn run_launched(router: Router, permits: Arc<Semaphore>, Launch { account,
     let Ok(Ok(_permit)) = tokio::time::timeout(LAUNCH_WAIT, permits.acquire()).await else {
         return tracing::debug!(endpoint = id, "dropped a launch because too many handlers are running");
     };
-    let body = match sdk::runtime::Letter::request(&letter.endpoint, &letter.body) {
+    let body = match sdk::runtime::Envelope::request(&letter.endpoint, &letter.body) {
         Ok(body) => body.into(),
         Err(error) => return tracing::error!(endpoint = id, %error, "cannot decode the request of a launched handler"),
     };

@@ -27,7 +27,7 @@ use crate::trace::Tracer;
 use cluster::meta::Meta;
 use ractor::{Actor, ActorRef};
 use sdk::public::Site;
-use sdk::{Here, Service};
+use sdk::{NodeContext, Service};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -129,7 +129,11 @@ impl Router {
         let parts = Arc::new(Parts {
             admission: Arc::default(),
             entities: EntityRouter::new(cluster.clone(), local.clone(), hot.clone()),
-            handlers: Handlers { context: Here::new(node_services.clone()), site, pool: env.cores().map(Pool::new) },
+            handlers: Handlers {
+                context: NodeContext::new(node_services.clone()),
+                site,
+                pool: env.cores().map(Pool::new),
+            },
             forwarder: Forwarder::new(cluster.clone()),
             hosted_streams: Arc::default(),
             delivery: Arc::new(Delivery { cluster: cluster.clone(), services: services.clone() }),

@@ -2,7 +2,7 @@
 
 use super::Replies;
 use crate::messaging::Launch;
-use sdk::runtime::{Letter, Op};
+use sdk::runtime::{Envelope, Op};
 use std::sync::Arc;
 
 /// A batch is closed at this many bytes, which is large enough to be efficient and small enough to replicate quickly.
@@ -33,7 +33,7 @@ impl Batch {
     }
 
     /// Adds handlers to launch once the batch is committed.
-    pub(super) fn launch(&mut self, account: &Arc<str>, letters: Vec<Letter>) {
+    pub(super) fn launch(&mut self, account: &Arc<str>, letters: Vec<Envelope>) {
         self.launches.extend(letters.into_iter().map(|letter| Launch { account: account.clone(), letter }));
     }
 

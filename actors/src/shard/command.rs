@@ -308,7 +308,7 @@ impl Execution<'_> {
 pub(super) struct CommandOutput {
     pub(super) ops: Vec<Op>,
     pub(super) outgoing: Vec<Outgoing>,
-    pub(super) launches: Vec<sdk::runtime::Letter>,
+    pub(super) launches: Vec<sdk::runtime::Envelope>,
     pub(super) result: CommandResult,
     /// When the idempotency record expires, if the command set a time.
     until: Option<Time>,
@@ -321,7 +321,7 @@ impl Default for CommandOutput {
 }
 
 fn sent_bytes(out: &Outgoing) -> usize {
-    let of = |letter: &sdk::runtime::Letter| letter.body.len() + letter.entity.len() + 256;
+    let of = |letter: &sdk::runtime::Envelope| letter.body.len() + letter.entity.len() + 256;
     of(&out.letter) + out.undo.as_ref().map_or(0, of)
 }
 

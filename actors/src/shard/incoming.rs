@@ -150,7 +150,7 @@ impl Shard {
             return Err(full.clone());
         }
         let (account, entity): (Arc<str>, Arc<str>) = (message.account.as_str().into(), letter.entity.as_str().into());
-        let body = match sdk::runtime::Letter::request(endpoint, &letter.body.0) {
+        let body = match sdk::runtime::Envelope::request(endpoint, &letter.body.0) {
             Ok(body) => body,
             Err(error) => return Ok(Err(error.at(&endpoint.id()))),
         };

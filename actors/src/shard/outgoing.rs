@@ -65,7 +65,7 @@ impl ShardId {
 }
 
 /// Converts a command to the form in which it is stored and sent.
-pub(super) fn invocation(from: &runtime::Letter) -> Invocation {
+pub(super) fn invocation(from: &runtime::Envelope) -> Invocation {
     let (endpoint, entity, body) = (from.endpoint.name.into(), from.entity.clone(), wire::Bytes(from.body.clone()));
     Invocation { endpoint, entity, body }
 }

@@ -224,13 +224,13 @@ pub(crate) fn unpark(id: &ParkedId, action: Unpark, service: Arc<Service>) -> Ru
 }
 
 /// Rebuilds the parked command. Fails if this binary lacks its endpoint.
-fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Letter, Error> {
+fn message_to_resend(parked: &Parked, service: &Service) -> Result<runtime::Envelope, Error> {
     let (letter, _) = parked.invocation().ok_or_else(|| reasons::STORAGE.refuse("a report was parked"))?;
     let Some((endpoint, Run::Command(_))) = service.run(&letter.endpoint) else {
         let id = format!("{}.{}", service.name(), letter.endpoint);
         return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
     };
-    Ok(runtime::Letter { endpoint: endpoint.clone(), entity: letter.entity.clone(), body: letter.body.0.clone() })
+    Ok(runtime::Envelope { endpoint: endpoint.clone(), entity: letter.entity.clone(), body: letter.body.0.clone() })
 }
 
 #[cfg(test)]

@@ -7,7 +7,7 @@ use super::outgoing::IdGenerator;
 use super::parked::{park, parked};
 use super::{Mutant, Now, Shard, SpeculativeState, Step};
 use crate::messaging::{Invocation, Message, MessageKind};
-use sdk::runtime::{self, Due, Layered, Op, Order, Rows, Run, Timer, gone, keys};
+use sdk::runtime::{self, Due, Layered, Op, Order, Rows, Run, Timer, keys, timer_removal};
 use sdk::{Error, Time};
 use std::sync::Arc;
 use wire::error::reasons;
@@ -172,7 +172,7 @@ impl Shard {
             return Ok(false);
         }
         let (account, entity): (Arc<str>, Arc<str>) = (due.account.as_str().into(), due.entity.as_str().into());
-        let body = runtime::Letter::request(endpoint, &due.timer.body.0);
+        let body = runtime::Envelope::request(endpoint, &due.timer.body.0);
         let result = match body.and_then(|body| endpoint.check(&body).map(|()| body)) {
             Err(error) => Err(error),
             Ok(body) => {
@@ -203,13 +203,13 @@ impl Shard {
                     ops.push(Op::Delete { key: holder.into_bytes() });
                 }
                 if self.mutants.has(Mutant::RingAgain) {
-                    ops.retain(|op| !gone(service.name(), &due).contains(op));
+                    ops.retain(|op| !timer_removal(service.name(), &due).contains(op));
                 }
                 ops
             }
-            Err(error) if error.is_refusal() => gone(service.name(), &due).to_vec(),
+            Err(error) if error.is_refusal() => timer_removal(service.name(), &due).to_vec(),
             Err(error) => {
-                let mut ops = gone(service.name(), &due).to_vec();
+                let mut ops = timer_removal(service.name(), &due).to_vec();
                 ops.push(self.park_timer(&due, &error.at(&endpoint.id()), now, id_generator.next())?);
                 ops
             }

@@ -19,9 +19,9 @@ use serde_json::Value;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::Json;
+use wire::coerce::Coercer;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
-use wire::fit::Fit;
 use wire::ids::GroupId;
 
 /// How long to wait for another node to say whether it has the call in flight.
@@ -113,7 +113,7 @@ fn describe(system: &System, (service, endpoint, entity, result): RecordedCall) 
     let (reply, error) = match (result, known) {
         (Ok(bytes), Some(known)) if !(known.internal && known.sensitive) => {
             let strict = (known.response_to_json)(&bytes)?;
-            (Fit::of(&(known.response)()).show(strict), Value::Null)
+            (Coercer::of(&(known.response)()).render(strict), Value::Null)
         }
         // Either this binary lacks the endpoint, or the reply is a secret meant only for a handler, such as a password
         // hash.

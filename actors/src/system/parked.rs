@@ -17,9 +17,9 @@ use sdk::runtime::Rows;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
+use wire::coerce::Coercer;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
-use wire::fit::Fit;
 use wire::ids::GroupId;
 use wire::limits::Bound;
 use wire::{Endpoint, Json, Rfc3339};
@@ -267,7 +267,7 @@ fn describe(system: &System, ParkedRow { id, row }: ParkedRow) -> Result<ParkedM
 /// The request in the JSON form that ingress uses, unless the endpoint is sensitive.
 fn request_json(endpoint: &Endpoint, body: &[u8]) -> Option<serde_json::Value> {
     let strict = serde_json::from_slice(body).ok().filter(|_| !endpoint.sensitive)?;
-    Some(Fit::of(&(endpoint.request)()).show(strict))
+    Some(Coercer::of(&(endpoint.request)()).render(strict))
 }
 
 fn parse_cursor(cursor: &str) -> Result<Option<ParkedId>, Error> {

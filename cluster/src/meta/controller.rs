@@ -31,7 +31,7 @@ pub fn join(meta: &mut Meta, formats: Formats) -> Result<NodeId, String> {
 /// Checks that a node supports the cluster's active format.
 fn check_formats(meta: &Meta, formats: Formats) -> Result<(), String> {
     let active = meta.active;
-    match formats.amiss(active) {
+    match formats.mismatch_advice(active) {
         Some(why) => Err(format!("this cluster works in {active}, and the program here knows {formats}: {why}")),
         None => Ok(()),
     }

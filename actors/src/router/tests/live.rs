@@ -7,7 +7,7 @@ use crate::router::Router;
 use crate::router::live_query::TrustedReplicas;
 use crate::test_service::{self, CountRequest, Counted};
 use bytes::Bytes;
-use sdk::runtime::Heard;
+use sdk::runtime::Subscription;
 use std::time::{Duration, Instant};
 use wire::ids::GroupId;
 use wire::rpc::RequestId;
@@ -77,7 +77,7 @@ async fn publish(cluster: &Cluster, node: u64, to: &str, n: u32) {
     cluster.routers[&node].parts.pubsub.publish(topic(to), n.to_be_bytes().to_vec().into()).await.unwrap();
 }
 
-async fn next(subscription: &mut Box<dyn Heard>) -> u32 {
+async fn next(subscription: &mut Box<dyn Subscription>) -> u32 {
     let message: Bytes = tokio::time::timeout(LONG, subscription.next()).await.expect("a message is missing").unwrap();
     u32::from_be_bytes(message[..].try_into().unwrap())
 }

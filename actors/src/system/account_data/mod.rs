@@ -22,7 +22,7 @@ use futures::{StreamExt, TryStreamExt, stream};
 use rand::Rng;
 use sdk::runtime::account_key::AccountKey;
 use sdk::runtime::cursor;
-use sdk::runtime::portable::Holding;
+use sdk::runtime::portable::AccountData;
 use sdk::{Bytes, Error};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -148,7 +148,7 @@ impl<'a> AccountTasks<'a> {
             rows_by_group.extend(cluster.data_groups().map(|group| (group, vec![])));
         }
         for row in std::mem::take(&mut request.rows) {
-            holding.place(&row)?;
+            holding.prepare(&row)?;
             if row.shared || !request.dry_run {
                 let space = if row.shared { "" } else { &request.account };
                 rows_by_group.entry(cluster.group_of(space, &request.service, &row.entity)).or_default().push(row);
@@ -283,8 +283,8 @@ fn portable_service<'a>(system: &'a System, name: &str) -> Result<&'a ServiceEnt
     system.services.matching(name)?.pop().ok_or_else(no_leader)
 }
 
-fn holding(system: &System, service: &ServiceEntry, call: &Call) -> Holding {
-    Holding::new(service.definition.clone(), &call.account, &system.local.key)
+fn holding(system: &System, service: &ServiceEntry, call: &Call) -> AccountData {
+    AccountData::new(service.definition.clone(), &call.account, &system.local.key)
 }
 
 /// Like [`shard_call`], for the account's own rows in `service`.

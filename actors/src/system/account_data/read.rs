@@ -10,7 +10,7 @@ use sdk::Error;
 use sdk::runtime::Rows;
 use sdk::runtime::account_key::{AccountKey, KEY};
 use sdk::runtime::keys::{self, RowKey};
-use sdk::runtime::portable::Holding;
+use sdk::runtime::portable::AccountData;
 use std::time::Instant;
 use wire::ids::GroupId;
 
@@ -61,7 +61,7 @@ pub(super) async fn export(
     let read_step = |rows: &dyn Rows, now: sdk::Time| {
         let key = AccountKey::read(rows, &system.local.key, &call.account, name)?;
         let mut step = AccountStep { key: wire::Bytes(wire::endpoint::encode(&key)?), now, ..AccountStep::default() };
-        let tables = Holding::shared(&service.definition).chain([RowKey::service(&call.account, name)]);
+        let tables = AccountData::shared(&service.definition).chain([RowKey::service(&call.account, name)]);
         step.next = walk(rows, tables.map(|table| table.as_bytes().to_vec()).collect(), from, &mut |key, value| {
             let Some(row) = holding.export(&key, value, now.0)? else { return Ok(0) };
             let json_bytes = row.key_json.len() + row.value_json.len();

@@ -10,7 +10,7 @@ use crate::system::System;
 use bytes::Bytes;
 use sdk::Error;
 use sdk::runtime::account_key::AccountKey;
-use sdk::runtime::portable::{Holding, due_place};
+use sdk::runtime::portable::{AccountData, due_key};
 use sdk::runtime::{Op, Rows, keys};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -66,7 +66,7 @@ fn find_deletions(
     let mut holdings = BTreeMap::new();
     for service in system.services.iter() {
         prefixes.extend(account_rows::prefixes(&call.account, service.name()));
-        for table in Holding::shared(&service.definition) {
+        for table in AccountData::shared(&service.definition) {
             prefixes.push(table.as_bytes().to_vec());
             holdings.insert(service.name(), holding(system, service, call));
         }
@@ -79,7 +79,7 @@ fn find_deletions(
             Some(holding) if !holding.owns(&key, value.clone())? => return Ok(0),
             Some(_) => deletions.entry(service.clone()).or_default().shared.push(key.clone()),
             None => {
-                let keys = due_place(&service, &key, &value).into_iter().chain([key.clone()]);
+                let keys = due_key(&service, &key, &value).into_iter().chain([key.clone()]);
                 deletions.entry(service.clone()).or_default().own.extend(keys);
             }
         }
@@ -99,7 +99,7 @@ pub(super) async fn import(
     let service = portable_service(system, &request.service)?;
     let (holding, dry_run) = (holding(system, service, call), request.dry_run);
     let key = (!request.key.0.is_empty() && !dry_run).then(|| decode::<AccountKey>(&request.key.0)).transpose()?;
-    let rows = request.rows.iter().map(|row| Ok((row.entity.clone(), holding.place(row)?)));
+    let rows = request.rows.iter().map(|row| Ok((row.entity.clone(), holding.prepare(row)?)));
     let rows = rows.collect::<Result<Vec<_>, Error>>()?;
     let run: RunCommand = Arc::new(move |tx, _| {
         key.iter().try_for_each(|key| key.install(tx))?;

@@ -3,7 +3,7 @@
 use super::{ChannelInfo, JobInfo, TimerInfo};
 use crate::shard::pending_channels;
 use sdk::runtime::keys::{self, RowKey};
-use sdk::runtime::{Gathered, JOBS, JobSummary, Order, Part, Rows, TIMERS, Timer, Wanted};
+use sdk::runtime::{Gathered, JOBS, JobSummary, Order, PageRequest, Part, Rows, TIMERS, Timer};
 use sdk::{Error, JobState};
 use serde::{Deserialize, Serialize};
 use wire::error::reasons;
@@ -32,8 +32,8 @@ pub(super) struct Select {
 }
 
 impl Select {
-    pub(super) fn wanted(&self) -> Wanted {
-        Wanted { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
+    pub(super) fn wanted(&self) -> PageRequest {
+        PageRequest { limit: self.limit, skip: 0, cursor: self.cursor.clone() }
     }
 
     /// The first lines after the cursor. `services` are those that the filter selects.
