@@ -12,7 +12,7 @@ use crate::protocol::{self, PeerRequest, Publication, Topic};
 use bytes::Bytes;
 use futures::future::{BoxFuture, join_all};
 use sdk::Error;
-use sdk::runtime::{BusChannels, BusReceiver, BusSender, Subscription};
+use sdk::runtime::{BusChannels, BusReceiver, BusSender};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -131,7 +131,7 @@ impl PubSub {
     }
 
     /// Returns once the subscription is live, so that it misses no later publication.
-    pub(crate) async fn subscribe(self: &Arc<PubSub>, topic: Topic) -> Result<Box<dyn Subscription>, Error> {
+    pub(crate) async fn subscribe(self: &Arc<PubSub>, topic: Topic) -> Result<Box<dyn sdk::runtime::Subscription>, Error> {
         let (muted_by, queue) = {
             let mut local = self.local();
             let (subscriber, queue) = local.queues.channel();
@@ -291,7 +291,7 @@ struct Subscription {
     queue: BusReceiver,
 }
 
-impl Subscription for Subscription {
+impl sdk::runtime::Subscription for Subscription {
     fn next(&mut self) -> BoxFuture<'_, Result<Bytes, Error>> {
         self.queue.next()
     }

@@ -104,8 +104,11 @@ fn to_json(schema: fn() -> Value, strict: Value) -> Body {
 }
 
 fn coerce(schema: fn() -> Value, text: &[u8]) -> Result<Value, Error> {
-    let json = serde_json::from_slice(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
-    Coercer::of(&schema()).coerce(json, Origin::Json).map_err(Error::from)
+    let text = std::str::from_utf8(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
+    let mut json = wire::exact::parse(text).map_err(|e| reasons::BAD_BODY.refuse(e.to_string()))?;
+    let coercer = Coercer::of(&schema());
+    wire::exact::restrict(&mut json, &coercer, wire::Formats::KNOWN.newest);
+    coercer.coerce(json, Origin::Json).map_err(Error::from)
 }
 
 /// Marks an error as coming after the call ran: only its reply cannot be converted.
