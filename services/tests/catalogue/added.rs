@@ -1,4 +1,4 @@
-//! What we have added to the original interface, each on purpose.
+//! The fields, types and endpoints that Commons adds to the interface of Micro Services.
 
 /// Endpoint, side, field, type: the additions that the catalogue's pages ask for.
 pub const ADDED: &[(&str, &str, &str, &str)] = &[
@@ -85,7 +85,7 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("image.upload", "request", "variants", "bool"),
     ("image.upload", "request", "ttl", "int64"),
     ("image.resize", "request", "quality", "int32"),
-    ("image.resize", "request", "fit", "Fit"),
+    ("image.resize", "request", "fit", "Coercer"),
     ("image.resize", "request", "rotate", "int32"),
     ("image.resize", "request", "flip", "Flip"),
     ("image.resize", "request", "blur", "int32"),
@@ -315,7 +315,7 @@ pub const ADDED_MESSAGES: &[(&str, &str)] = &[
     ("file", "Encoding"),
     ("helloworld", "Language"),
     ("avatar", "Style"),
-    ("image", "Fit"),
+    ("image", "Coercer"),
     ("image", "Flip"),
     ("location", "Bounds"),
     ("qr", "Format"),

@@ -1,4 +1,4 @@
-//! What is no request is refused before any service's code runs: 400, "did not run", naming the field where there is one.
+//! A malformed request is refused with 400 and outcome `not_run` before any service code runs.
 
 use super::endpoints;
 use super::schema::properties;

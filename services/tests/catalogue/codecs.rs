@@ -1,4 +1,5 @@
-//! Types survive JSON and binary: empty, as in the examples, and with something in every field.
+//! Every request and response type survives a round trip through JSON and binary: empty, as in the examples, and with
+//! every field set.
 
 use super::schema::{sample, zero};
 use super::{catalogue, endpoints};

@@ -1,5 +1,5 @@
-//! What is derived from the catalogue and checked in, so that a change of the API shows as a change of these files.
-//! `cargo xtask openapi` writes them anew.
+//! Checks the files that are generated from the catalogue and checked in, so that an API change shows in a diff.
+//! `cargo xtask openapi` regenerates them.
 
 use sdk::describe::{Described, describe, openapi::openapi};
 use serde_json::Value;

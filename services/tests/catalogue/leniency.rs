@@ -1,4 +1,5 @@
-//! Whatever JSON or text comes to whatever endpoint: the door fits it or says what is wrong, and what it shows fits again.
+//! Property tests of JSON coercion. Any JSON or text sent to any endpoint is either coerced or refused with a reason, and
+//! a rendered value coerces to itself.
 
 use super::endpoints;
 use proptest::collection::vec;
@@ -7,7 +8,7 @@ use serde_json::{Map, Number, Value};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use wire::Endpoint;
-use wire::fit::{Fit, Origin, merge};
+use wire::coerce::{Coercer, Origin, merge};
 
 /// Nothing is kept on disk: a failure prints what it found.
 fn config() -> ProptestConfig {
@@ -16,14 +17,14 @@ fn config() -> ProptestConfig {
 
 struct Case {
     endpoint: Endpoint,
-    request: Fit,
-    response: Fit,
+    request: Coercer,
+    response: Coercer,
 }
 
 static CASES: LazyLock<Vec<Case>> = LazyLock::new(|| {
     let case = |endpoint: Endpoint| Case {
-        request: Fit::of(&(endpoint.request)()),
-        response: Fit::of(&(endpoint.response)()),
+        request: Coercer::of(&(endpoint.request)()),
+        response: Coercer::of(&(endpoint.response)()),
         endpoint,
     };
     endpoints().into_iter().map(case).collect()
@@ -140,11 +141,11 @@ proptest! {
     fn a_request_is_fitted_or_told_what_is_wrong((at, given) in given(), is_text: bool) {
         let Case { endpoint, request, .. } = &CASES[at];
         let origin = if is_text { Origin::Text } else { Origin::Json };
-        let Ok(strict) = request.take(given, origin) else { return Ok(()) };
+        let Ok(strict) = request.coerce(given, origin) else { return Ok(()) };
         // What fits is what the type takes: another verdict there would be an error in words that no caller knows.
         let bytes = (endpoint.request_from_json)(strict.clone()).map_err(|error| TestCaseError::fail(error.to_string()))?;
-        prop_assert_eq!(request.take(strict.clone(), Origin::Json).unwrap(), strict.clone(), "fitted twice");
-        let again = request.take(request.show(strict), Origin::Json).map_err(|misfit| TestCaseError::fail(misfit.to_string()))?;
+        prop_assert_eq!(request.coerce(strict.clone(), Origin::Json).unwrap(), strict.clone(), "fitted twice");
+        let again = request.coerce(request.render(strict), Origin::Json).map_err(|misfit| TestCaseError::fail(misfit.to_string()))?;
         prop_assert_eq!((endpoint.request_from_json)(again).unwrap(), bytes.clone(), "shown and fitted again");
         // Limits look at any value there is, and their own error is one of the caller's.
         if let Err(error) = endpoint.check(&bytes) {
@@ -155,20 +156,20 @@ proptest! {
     #[test]
     fn parts_of_a_request_merge_to_one_that_fits((at, under) in given(), over in value()) {
         let request = &CASES[at].request;
-        let parts = (request.take_part(under, Origin::Text), request.take_part(over, Origin::Json));
+        let parts = (request.coerce_partial(under, Origin::Text), request.coerce_partial(over, Origin::Json));
         if let (Ok(under), Ok(over)) = parts {
-            prop_assert!(request.take(merge(under, over), Origin::Json).is_ok());
+            prop_assert!(request.coerce(merge(under, over), Origin::Json).is_ok());
         }
     }
 
     #[test]
     fn whatever_a_reply_is_it_can_be_shown(at in 0..CASES.len(), reply in value()) {
         let Case { endpoint, response, .. } = &CASES[at];
-        let shown = response.show(reply.clone());
-        prop_assert_eq!(response.show(shown.clone()), shown, "shown twice");
-        let Ok(strict) = response.take(reply, Origin::Json) else { return Ok(()) };
+        let shown = response.render(reply.clone());
+        prop_assert_eq!(response.render(shown.clone()), shown, "shown twice");
+        let Ok(strict) = response.coerce(reply, Origin::Json) else { return Ok(()) };
         let bytes = (endpoint.response_from_json)(strict.clone()).map_err(|error| TestCaseError::fail(error.to_string()))?;
-        let again = response.take(response.show(strict), Origin::Json).unwrap();
+        let again = response.coerce(response.render(strict), Origin::Json).unwrap();
         prop_assert_eq!((endpoint.response_from_json)(again).unwrap(), bytes);
     }
 

@@ -1,10 +1,10 @@
-//! House rules of every service and endpoint: a loop over the catalogue that names whoever breaks one.
+//! Rules that every service and endpoint must follow. Each test loops over the catalogue and names any offender.
 
 mod added;
 mod bad_input;
 mod codecs;
+mod coercion;
 mod derived;
-mod door;
 mod leniency;
 mod limits;
 mod original;

@@ -1,4 +1,5 @@
-//! Names and types of fields are the original's; what we added is listed here, so that nothing is added by accident.
+//! Field names and types match the interface of Micro Services. Additions must be listed in `added.rs`, so that none is
+//! made by accident.
 
 use super::added::{ADDED, ADDED_ENDPOINTS, ADDED_INSIDE, ADDED_MESSAGES};
 use super::catalogue;
@@ -133,7 +134,8 @@ fn endpoints_and_fields_are_the_originals() {
         let theirs = of["endpoints"].as_array().unwrap();
         let own = table
             .iter()
-            .filter(|endpoint| !endpoint.internal && !theirs.iter().any(|their| their["name"] == endpoint.name));
+            .filter(|endpoint| !endpoint.internal && endpoint.extends.is_none())
+            .filter(|endpoint| !theirs.iter().any(|their| their["name"] == endpoint.name));
         let own: Vec<String> = own.map(Endpoint::id).collect();
         let added = ADDED_ENDPOINTS.iter().filter(|id| id.split('.').next() == Some(service.name()));
         assert!(added.eq(own.iter()), "{} has endpoints of its own: {own:?}", service.name());

@@ -1,5 +1,5 @@
-//! What no Sandbox shows of commands with secrets: when the reply kept under a request id goes, and that a failure costs an
-//! entry in the log whether or not there was something to find.
+//! Properties of commands with secrets that the sandbox does not show: when the stored reply expires, and that a failed
+//! check writes a log entry whether or not the secret exists.
 
 use bytes::Bytes;
 use sdk::runtime::{Delta, Layered, Order, Rows, Run, Scope};

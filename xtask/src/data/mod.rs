@@ -1,5 +1,5 @@
-//! `cargo xtask data [SET…]`: makes the data we check in from what registries serve. Run when a newer version of a source is
-//! wanted; the same versions make the same bytes. The `NOTICE` beside the files says whose they are.
+//! `cargo xtask data [SET…]`: rebuilds the checked-in data sets from their sources in package registries. Run it to update
+//! a source; the same versions give the same bytes. The `NOTICE` beside the files credits their authors.
 
 use crate::{cargo, paths, process};
 use anyhow::{Context, Result, bail};

@@ -1,4 +1,4 @@
-//! A schema as a table: name, type, meaning and limits of each field, and of the fields inside.
+//! Renders a schema as a table with the name, type, meaning and limits of each field, including nested ones.
 
 use super::pages::{entries, escape, items, prose, text};
 use serde_json::Value;

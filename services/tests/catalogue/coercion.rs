@@ -1,21 +1,21 @@
-//! Every type through the doors' leniency: what a caller sees may be sent back, and a misfit names its field.
+//! JSON coercion for every endpoint: a rendered value can be sent back, and a coercion error names its field.
 
 use super::endpoints;
 use super::schema::{properties, sample};
 use serde_json::{Value, json};
-use wire::fit::{Fit, Origin};
+use wire::coerce::{Coercer, Origin};
 
 #[test]
 fn what_is_shown_fits_again() {
     for endpoint in endpoints() {
         for schema in [(endpoint.request)(), (endpoint.response)()] {
-            let (fit, strict) = (Fit::of(&schema), sample(&schema, &schema));
-            let shown = fit.show(strict.clone());
+            let (fit, strict) = (Coercer::of(&schema), sample(&schema, &schema));
+            let shown = fit.render(strict.clone());
             for (name, part) in properties(&schema).into_iter().filter(|(_, part)| part["format"] == "int64") {
                 assert_eq!(shown[&name], i64::MIN.to_string(), "{}: {part} is a string", endpoint.id());
             }
-            assert_eq!(fit.take(shown, Origin::Json).unwrap(), strict, "{}", endpoint.id());
-            assert_eq!(fit.take(strict.clone(), Origin::Json).unwrap(), strict, "{}", endpoint.id());
+            assert_eq!(fit.coerce(shown, Origin::Json).unwrap(), strict, "{}", endpoint.id());
+            assert_eq!(fit.coerce(strict.clone(), Origin::Json).unwrap(), strict, "{}", endpoint.id());
         }
     }
 }
@@ -23,8 +23,8 @@ fn what_is_shown_fits_again() {
 #[test]
 fn an_empty_body_is_the_default_request() {
     for endpoint in endpoints() {
-        let fit = Fit::of(&(endpoint.request)());
-        let empty = (endpoint.request_from_json)(fit.take(json!({}), Origin::Json).unwrap()).unwrap();
+        let fit = Coercer::of(&(endpoint.request)());
+        let empty = (endpoint.request_from_json)(fit.coerce(json!({}), Origin::Json).unwrap()).unwrap();
         assert_eq!(empty, (endpoint.request_from_json)(json!({})).unwrap(), "{}", endpoint.id());
     }
 }
@@ -54,7 +54,7 @@ fn a_misfit_names_its_field() {
             };
             for value in wrong {
                 let body = json!({&name: value});
-                let misfit = Fit::of(&schema).take(body.clone(), Origin::Json).unwrap_err();
+                let misfit = Coercer::of(&schema).coerce(body.clone(), Origin::Json).unwrap_err();
                 assert!(misfit.field == name && !misfit.rule.is_empty(), "{}: {body}: {misfit}", endpoint.id());
             }
         }
