@@ -1,35 +1,44 @@
-//! When something is to happen again and again: cron's five fields in a time zone, or a fixed period.
+//! Recurring schedules: a cron expression in a time zone, or a fixed period.
 //!
-//! Ours, and not a crate's: of those there are, `croner` runs what a clock change skips right behind it and repeats what it
-//! doubles, `cronexpr` takes `*/2` for "any day", `cron` and `jiff-cron` want seconds and know no either-or of days; and all
-//! bring a second time crate. Zones are those of the binary, so that all nodes agree.
+//! The parser is our own because the cron crates differ from the rules that stored schedules rely on. `croner` repeats
+//! a daily time that the clocks show twice, `cronexpr` takes `*/2` for "any day", and `cron` and `jiff-cron` require
+//! seconds and cannot match either of the two day fields. Time zones come from the database in the binary, so all nodes
+//! agree.
 
+mod days;
 mod parse;
 #[cfg(test)]
 mod tests;
 
 use crate::Time;
-use jiff::Timestamp;
-use jiff::civil::Date;
+use days::Days;
+use jiff::civil::DateTime;
 use jiff::tz::{AmbiguousOffset, TimeZone};
+use jiff::{SignedDuration, Timestamp};
 
-/// How far ahead a firing is looked for: from one 29 February to the next it can be eight years.
-const YEARS_AHEAD: i16 = 9;
+/// How far ahead to search for a firing. February can go 40 years without a fifth Monday.
+const YEARS_AHEAD: i16 = 41;
+const SECOND: SignedDuration = SignedDuration::from_secs(1);
 
-/// More firings than this are not counted: see [`Missed`].
+/// The most firings that [`Missed`] counts.
 pub const MISSED_MAX: u32 = 1_000;
 
-/// A schedule that was read from text; what it says is the text's alone, so keep the text.
+/// A parsed schedule. It cannot be serialized, so store its text.
 ///
-/// | text | fires |
+/// | Text | Meaning |
 /// |---|---|
-/// | `30 9 * * MON-FRI` | minute, hour, day of month, month, day of week; each `*` or `?`, `5`, `1,2`, `1-5`, `*/15`, `5-30/5`, `3/10` |
-/// | `@yearly` `@monthly` `@weekly` `@daily` `@hourly` | at the first minute of each; `@annually`, `@midnight` too |
-/// | `@every 1h30m` | so long after it was scheduled, and again and again; 10 s at least |
-/// | `CRON_TZ=Europe/London 0 9 * * *` | by the clocks there, not UTC's; `TZ=` too |
+/// | `30 9 * * MON-FRI` | Minute, hour, day of month, month and day of week. Each is `*`, `?`, `5`, `1,2`, `1-5`, `*/15`, `5-30/5` or `3/10` |
+/// | `15 30 9 * * *` | With six fields, the first is the second. At most six seconds of a minute may match |
+/// | `L`, `L-2`, `15W`, `LW` as day of month | The last day, two days before it, the working day nearest the 15th, the last working day |
+/// | `FRIL`, `FRI#2` as day of week | The last Friday and the second Friday of the month |
+/// | `@yearly` `@monthly` `@weekly` `@daily` `@hourly` | The start of each period. `@annually` and `@midnight` work too |
+/// | `@every 1h30m` | A fixed period of at least 10 seconds, counted from the time of scheduling |
+/// | `CRON_TZ=Europe/London 0 9 * * *` | Local time in that zone instead of UTC. `TZ=` works too |
 ///
-/// Where day of month and day of week are both restricted, either one is enough; `*/2` restricts. A time that clocks skip does
-/// not fire that day; one they show twice fires the first time only, also in a schedule of every minute.
+/// If both day fields are restricted, a day needs to match only one of them. `*/2` counts as a restriction.
+///
+/// When the clocks go forward, the times that they skip fire once, at the end of the gap. When they go back, a schedule
+/// that matches every hour or several minutes of an hour fires in both passes. Any other fires only in the first.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Schedule(When);
 
@@ -37,61 +46,68 @@ pub struct Schedule(When);
 enum When {
     /// A fixed period, in nanoseconds.
     Every(i64),
-    Clock(Box<Clock>),
+    Cron(Box<Cron>),
 }
 
-/// The minutes that clocks of a zone are to show.
+/// The local times that a cron expression matches.
 #[derive(Clone, Debug, PartialEq)]
-struct Clock {
+struct Cron {
     zone: TimeZone,
+    /// `None` in an expression of five fields, which fires at second 0.
+    seconds: Option<Set>,
     minutes: Set,
     hours: Set,
-    days: Set,
+    days: Days,
     months: Set,
-    weekdays: Set,
 }
 
-/// The numbers of one field.
-#[derive(Clone, Copy, Debug, PartialEq)]
+/// The numbers that one field matches.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Set {
     bits: u64,
-    /// All there are, by a `*` or `?` without a step: such a day field leaves the day to the other one.
+    /// The field is `*` or `?` without a step. Such a day field leaves the choice of day to the other one.
     any: bool,
 }
 
-/// Why a text is no schedule: the field and its rule, in words for whoever wrote it.
+/// The error for a text that is not a schedule. It names the field and the rule that the text breaks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NoSchedule(String);
 
-/// What a schedule did while nobody looked.
+/// The firings of a schedule within a past period.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Missed {
-    /// How many firings; [`MISSED_MAX`] stands for that many or more.
+    /// The number of firings. [`MISSED_MAX`] stands for that many or more.
     pub count: u32,
-    /// The last of them.
+    /// The last firing in the period.
     pub latest: Option<Time>,
-    /// The first that is still to come.
+    /// The first firing after the period.
     pub next: Option<Time>,
 }
 
 impl Schedule {
-    /// Reads a schedule. A day that no year has, such as 30 February, is refused.
+    /// Parses a schedule. It refuses a day that no year has, such as 30 February.
     pub fn parse(text: &str) -> Result<Schedule, NoSchedule> {
         parse::schedule(text)
     }
 
-    /// The first firing strictly later than `after`; none when there is none within nine years.
+    /// Returns whether the schedule has six fields, `L`, `W` or `#`. Nodes that predate format 4 cannot parse these,
+    /// so store such a schedule only when that format is active.
+    pub fn needs_format_4(&self) -> bool {
+        matches!(&self.0, When::Cron(cron) if cron.seconds.is_some() || cron.days.has_relative_days())
+    }
+
+    /// Returns the first firing strictly later than `after`, or `None` if [`Time`] cannot represent it.
     ///
-    /// A fixed period counts from `after`: give it the time of scheduling, then each time that was due. Whoever comes late
-    /// finds the way back to the same beat by [`Schedule::missed`].
+    /// A fixed period counts from `after`, so pass the time of scheduling first and then each time that was due. A caller
+    /// that is late keeps the same phase by using [`Schedule::missed`].
     pub fn next(&self, after: Time) -> Option<Time> {
         match &self.0 {
             When::Every(period) => after.0.checked_add(*period).map(Time),
-            When::Clock(clock) => clock.next(after),
+            When::Cron(cron) => cron.next(after),
         }
     }
 
-    /// The firings in (due, now], and what comes then. `due`: when it fired last or was scheduled; not counted itself.
+    /// Returns the firings in `(due, now]` and the one after them. `due` is the last firing or the time of scheduling.
     pub fn missed(&self, due: Time, now: Time) -> Missed {
         match &self.0 {
             When::Every(period) => {
@@ -104,53 +120,70 @@ impl Schedule {
                     next: beat(beats + 1),
                 }
             }
-            When::Clock(clock) => clock.missed(due, now),
+            When::Cron(cron) => cron.missed(due, now),
         }
     }
 }
 
-impl Clock {
+impl Cron {
+    /// Searches one period of constant UTC offset after another. Within such a period, local time only moves forward.
     fn next(&self, after: Time) -> Option<Time> {
-        let start = self.zone.to_datetime(moment(after)?);
-        let (mut day, mut from) = (start.date(), (start.hour(), start.minute()));
-        let last = day.year() + YEARS_AHEAD;
-        while day.year() <= last {
-            if !self.months.has(day.month()) {
-                day = day.last_of_month().tomorrow().ok()?;
+        let mut start = Timestamp::from_second(after.0.div_euclid(1_000_000_000)).ok()?;
+        let mut from = self.zone.to_datetime(start).checked_add(SECOND).ok()?;
+        let firing = loop {
+            let local = self.first_match(from)?;
+            let instant = self.zone.to_offset(start).to_timestamp(local).ok()?;
+            if let Some(change) = self.zone.following(start).next().filter(|change| change.timestamp() <= instant) {
+                start = change.timestamp();
+                from = change.offset().to_datetime(start);
+                if local < from {
+                    // The clocks skip the matching time.
+                    break start;
+                }
+            } else if self.is_second_pass(local, instant) && !self.is_frequent() {
+                from = local.checked_add(SECOND).ok()?;
             } else {
-                if self.is_day(day)
-                    && let Some(found) = self.next_of_day(day, from, after)
-                {
-                    return Some(found);
-                }
-                day = day.tomorrow().ok()?;
+                break instant;
             }
-            from = (0, 0);
+        };
+        i64::try_from(firing.as_nanosecond()).ok().map(Time)
+    }
+
+    /// Whether the clocks have already shown `local` once before `instant`.
+    fn is_second_pass(&self, local: DateTime, instant: Timestamp) -> bool {
+        let offsets = self.zone.to_ambiguous_timestamp(local).offset();
+        matches!(offsets, AmbiguousOffset::Fold { after, .. } if after == self.zone.to_offset(instant))
+    }
+
+    /// Whether the expression describes a frequency rather than a time of day.
+    fn is_frequent(&self) -> bool {
+        self.hours.len() == 24 || self.minutes.len() > 1
+    }
+
+    /// The first matching local time at or after `from`, without regard to the time zone.
+    fn first_match(&self, from: DateTime) -> Option<DateTime> {
+        let (mut day, mut earliest) = (from.date(), (from.hour(), from.minute(), from.second()));
+        while day.year() <= from.year() + YEARS_AHEAD {
+            if !self.months.has(day.month()) {
+                day = day.last_of_month();
+            } else if self.days.has(day)
+                && let Some((hour, minute, second)) = self.first_time_of_day(earliest)
+            {
+                return Some(day.at(hour, minute, second, 0));
+            }
+            (day, earliest) = (day.tomorrow().ok()?, (0, 0, 0));
         }
         None
     }
 
-    /// In the order of the clocks, which is that of time, for of a time that is shown twice only the first counts.
-    fn next_of_day(&self, day: Date, (hour, minute): (i8, i8), after: Time) -> Option<Time> {
-        for h in self.hours.from(hour) {
-            for m in self.minutes.from(if h == hour { minute } else { 0 }) {
-                let shown = self.zone.to_ambiguous_timestamp(day.at(h, m, 0, 0));
-                if matches!(shown.offset(), AmbiguousOffset::Gap { .. }) {
-                    continue;
-                }
-                let nanos = i64::try_from(shown.earlier().ok()?.as_nanosecond()).ok()?;
-                if nanos > after.0 {
-                    return Some(Time(nanos));
-                }
-            }
-        }
-        None
-    }
-
-    fn is_day(&self, day: Date) -> bool {
-        let of_month = self.days.has(day.day());
-        let of_week = self.weekdays.has(day.weekday().to_sunday_zero_offset());
-        if self.days.any || self.weekdays.any { of_month && of_week } else { of_month || of_week }
+    fn first_time_of_day(&self, earliest: (i8, i8, i8)) -> Option<(i8, i8, i8)> {
+        let seconds = self.seconds.unwrap_or(Set { bits: 1, any: false });
+        let minutes = |hour| self.minutes.from(if hour == earliest.0 { earliest.1 } else { 0 });
+        self.hours
+            .from(earliest.0)
+            .flat_map(|hour| minutes(hour).map(move |minute| (hour, minute)))
+            .flat_map(|(hour, minute)| seconds.from(0).map(move |second| (hour, minute, second)))
+            .find(|time| *time >= earliest)
     }
 
     fn missed(&self, due: Time, now: Time) -> Missed {
@@ -159,7 +192,7 @@ impl Clock {
             && next <= now
         {
             if missed.count == MISSED_MAX {
-                // Enough counted: from here straight to the end.
+                // Stop counting and skip to the last firing.
                 let latest = self.latest(next, now);
                 return Missed { latest: Some(latest), next: self.next(latest), ..missed };
             }
@@ -168,7 +201,7 @@ impl Clock {
         missed
     }
 
-    /// The last firing until `now`; `early` is one. By halves: between two moments either more fire or none.
+    /// Finds the last firing up to `now` by binary search. `early` is a firing that is not after `now`.
     fn latest(&self, early: Time, now: Time) -> Time {
         let (mut latest, mut end) = (early, now);
         while latest < end {
@@ -189,13 +222,13 @@ impl Set {
         self.bits >> number & 1 == 1
     }
 
+    fn len(self) -> u32 {
+        self.bits.count_ones()
+    }
+
     fn from(self, first: i8) -> impl Iterator<Item = i8> {
         (first..64).filter(move |number| self.has(*number))
     }
-}
-
-fn moment(at: Time) -> Option<Timestamp> {
-    Timestamp::from_nanosecond(at.0.into()).ok()
 }
 
 impl std::fmt::Display for NoSchedule {
