@@ -5,11 +5,12 @@
 //! half and both failing.
 
 use super::api::{internal::*, *};
-use super::{keys, passwords, sessions, tokens};
+use super::{email, keys, passwords, sessions, tokens};
 use sdk::names::{self, Claimed, Names};
 use sdk::prelude::*;
 use service_support_common::changes::{self, Event, Followed};
 use service_support_common::inner;
+use service_support_text::fold;
 use std::collections::BTreeMap;
 
 pub static ACCOUNT: Row<Account> = Row::new("account").large().index(&BY_ID);
@@ -35,8 +36,7 @@ impl Pending {
         match self {
             Pending::SignUp { account, .. } => names_of(account).into(),
             Pending::Change(Change { email, username, .. }) => {
-                let (email, username) =
-                    (email.as_deref().map(keys::of_email), username.as_deref().map(keys::of_username));
+                let (email, username) = (email.as_deref().map(email::key), username.as_deref().map(keys::of_username));
                 email.into_iter().chain(username).collect()
             }
         }
@@ -52,7 +52,7 @@ impl Names for UserNames {
     const TAKEN: Reason = USERNAME_TAKEN;
 
     fn taken(name: &str) -> Error {
-        match name.starts_with(keys::EMAIL_PREFIX) {
+        match name.starts_with(email::KEY_PREFIX) {
             true => EMAIL_TAKEN.because("email already exists"),
             false => USERNAME_TAKEN.because("username already exists"),
         }
@@ -100,11 +100,11 @@ pub fn save(tx: &mut Tx, account: Account) -> Result<()> {
 }
 
 fn names_of(account: &Account) -> [String; 2] {
-    [keys::of_email(&account.email), keys::of_username(&account.username)]
+    [email::key(&account.email), keys::of_username(&account.username)]
 }
 
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<AccountResponse> {
-    let (username, email) = (keys::username(&req.username)?, keys::email(&req.email)?);
+    let (username, email) = (keys::username(&req.username)?, email::parse_new(&req.email)?);
     passwords::check_first(&req.password, &req.password_hash)?;
     let Drawn { id, salt } = inner::call(&cx, DrawRequest {}).await?;
     let id = if req.id.trim().is_empty() { id } else { req.id.trim().into() };
@@ -120,7 +120,7 @@ pub fn insert(tx: &mut Tx, req: InsertRequest) -> Result<AccountResponse> {
         return Err(ID_TAKEN.because("user id already exists"));
     }
     let InsertRequest { id, username, email, profile, hash } = req;
-    let created = now_secs(tx);
+    let (email, created) = (email::for_storage(tx, email), now_secs(tx));
     let account = Account { id, username, email, created, updated: created, profile, ..Account::default() };
     begin(tx, Pending::SignUp { account: account.clone(), hash })?;
     Ok(AccountResponse { account })
@@ -128,10 +128,13 @@ pub fn insert(tx: &mut Tx, req: InsertRequest) -> Result<AccountResponse> {
 
 pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Done> {
     let username = (!req.username.is_empty()).then(|| keys::username(&req.username)).transpose()?;
-    let email = (!req.email.is_empty()).then(|| keys::email(&req.email)).transpose()?;
+    let email = (!req.email.is_empty()).then(|| email::parse_existing(&req.email)).transpose()?;
     let account = need(tx)?;
+    // The stricter rules apply only to an address that changes.
+    let email = email.filter(|email| email::key(email) != email::key(&account.email));
+    let email = email.as_deref().map(email::parse_new).transpose()?;
     let change = Change {
-        email: email.filter(|email| *email != account.email),
+        email: email.map(|email| email::for_storage(tx, email)),
         username: username.filter(|username| *username != account.username),
         profile: req.profile,
     };
@@ -171,7 +174,7 @@ fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
 fn apply(tx: &mut Tx, change: Change) -> Result<()> {
     let mut account = need(tx)?;
     if let Some(email) = change.email {
-        names::give_up::<UserNames>(tx, &keys::of_email(&account.email))?;
+        names::give_up::<UserNames>(tx, &email::key(&account.email))?;
         // What was mailed to the old address proves nothing about the new one.
         tokens::void_all(tx)?;
         (account.email, account.verified, account.verification_date) = (email, false, 0);
@@ -234,9 +237,16 @@ pub fn show(view: &View, req: ShowRequest) -> Result<AccountResponse> {
 pub fn list() -> Listing<ListRequest, Account> {
     let item = |_: &str, account: Account, req: &ListRequest| {
         let has_key = req.profile_key.is_empty() || account.profile.contains_key(&req.profile_key);
-        (has_key && account.email.starts_with(&keys::normal(&req.email_prefix))).then_some(account)
+        (has_key && has_email_prefix(&account, &req.email_prefix)).then_some(account)
     };
     Listing::of(&ACCOUNT, item).by(&BY_ID)
+}
+
+/// Compares folded text, and accepts either spelling of an international domain.
+fn has_email_prefix(account: &Account, prefix: &str) -> bool {
+    let prefix = fold(prefix.trim());
+    let matches = |address: &str| fold(address).starts_with(&prefix);
+    matches(&account.email) || matches(&email::ascii(&account.email)) || matches(&email::unicode(&account.email))
 }
 
 pub async fn events(cx: Cx, req: EventsRequest, out: Sink<EventsResponse>) -> Result<()> {

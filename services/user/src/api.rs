@@ -60,6 +60,7 @@ endpoints! { user:
     internal sensitive Command Posted(PostedRequest)       -> Done,            key key;
     internal sensitive Command Keep(KeepRequest)           -> Done,            key(|_| OUTBOX.into(), "the outbox");
     internal sensitive Command Click(ClickRequest)         -> Served,          key(|r: &ClickRequest| of_token(&r.token), "the token's user");
+    internal since(sdk::Format::V4) Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
 }
 
 const OUTBOX: &str = "outbox";

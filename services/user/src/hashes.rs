@@ -1,9 +1,15 @@
-//! Password hashes. Making or checking one takes tens of milliseconds: only ever in the CPU pool.
+//! Password hashes. Making or checking one takes tens of milliseconds, so callers do it in the CPU pool.
+//!
+//! Keyboards and operating systems encode the same accented password in different Unicode forms. New passwords are
+//! hashed in form NFKC. Older and imported hashes may be of any form, so a check tries each form of the password.
 
 use super::api::BAD_HASH;
 use argon2::password_hash::{PasswordHash, PasswordHasher, PasswordVerifier, SaltString};
 use argon2::{Algorithm, Argon2, Params, Version};
+use base64::Engine;
 use sdk::Result;
+use std::collections::BTreeSet;
+use unicode_normalization::UnicodeNormalization;
 
 /// OWASP's choice: 19 MiB, two passes, one lane.
 const MEMORY_KIB: u32 = 19 * 1024;
@@ -12,6 +18,8 @@ const PASSES: u32 = 2;
 const MEMORY_KIB_MAX: u32 = 100 * 1024;
 const WORK_MAX: u64 = 256 * 1024;
 const BCRYPT_COST_MAX: u32 = 13;
+/// bcrypt ignores everything after this many bytes of a password.
+const BCRYPT_BYTES_MAX: usize = 72;
 
 /// Argon2id, as a PHC string. `salt`: 8 to 48 bytes that a command drew.
 pub fn make(password: &str, salt: &str) -> String {
@@ -21,8 +29,34 @@ pub fn make(password: &str, salt: &str) -> String {
     argon2.hash_password(password.as_bytes(), &salt).expect("passwords are bounded").to_string()
 }
 
-/// Without a hash the work is done all the same: the time does not tell who is a user.
-pub fn fits(password: &str, hash: &str) -> bool {
+/// Returns the password in form NFKC.
+pub fn normalize(password: &str) -> String {
+    password.nfkc().collect()
+}
+
+/// Returns the Unicode form of `password` that matches `hash`. It always tries every form, so that the time it takes
+/// does not reveal whether one matched.
+pub fn matching_form(password: &str, hash: &str) -> Option<String> {
+    let forms: BTreeSet<String> = [
+        password.into(),
+        password.nfc().collect(),
+        password.nfd().collect(),
+        normalize(password),
+        password.nfkd().collect(),
+    ]
+    .into();
+    let mut matching: Vec<String> = forms.into_iter().filter(|form| verify(form, hash)).collect();
+    matching.pop()
+}
+
+/// Whether a match with `hash` proves that `password` is right in every byte. bcrypt ignores the end of a long password,
+/// and cannot tell a password from the same one repeated after a NUL byte.
+pub fn covers_whole(password: &str, hash: &str) -> bool {
+    !is_bcrypt(hash) || (password.len() < BCRYPT_BYTES_MAX && !password.contains('\0'))
+}
+
+/// Does the same work when there is no hash, so that the time does not reveal whether a user exists.
+fn verify(password: &str, hash: &str) -> bool {
     if is_bcrypt(hash) {
         return bcrypt::verify(password, hash).unwrap_or(false);
     }
@@ -41,7 +75,7 @@ pub fn is_outdated(hash: &str) -> bool {
 /// Refuses a hash from elsewhere that could not be checked, or only at too high a cost.
 pub fn check_import(hash: &str) -> Result<()> {
     let is_fine = match is_bcrypt(hash) {
-        true => hash.is_ascii() && bcrypt_cost(hash).is_some_and(|cost| (4..=BCRYPT_COST_MAX).contains(&cost)),
+        true => bcrypt_cost(hash).is_some_and(|cost| (4..=BCRYPT_COST_MAX).contains(&cost)),
         false => argon2_params(hash).is_some_and(|params| {
             params.m_cost() <= MEMORY_KIB_MAX && u64::from(params.m_cost()) * u64::from(params.t_cost()) <= WORK_MAX
         }),
@@ -55,13 +89,17 @@ fn is_bcrypt(hash: &str) -> bool {
     hash.starts_with("$2")
 }
 
+/// Returns `None` for a malformed hash. The parser of `bcrypt` checks only the lengths of the salt and the digest.
 fn bcrypt_cost(hash: &str) -> Option<u32> {
+    let (salt, digest) = hash.rsplit('$').next()?.split_at_checked(22)?;
+    bcrypt::BASE_64.decode(salt).and(bcrypt::BASE_64.decode(digest)).ok()?;
     hash.parse::<bcrypt::HashParts>().ok().map(|parts| parts.get_cost())
 }
 
 fn argon2_params(hash: &str) -> Option<Params> {
     let hash = PasswordHash::new(hash).ok().filter(|hash| hash.hash.is_some())?;
-    // Without a version it is of the first, and would be checked as one of the last.
+    hash.salt?.decode_b64(&mut [0; 64]).ok().filter(|salt| salt.len() >= argon2::MIN_SALT_LEN)?;
+    // A hash without a version is of the first version, but the library would check it as the latest.
     Version::try_from(hash.version?).ok()?;
     Algorithm::try_from(hash.algorithm).ok()?;
     Params::try_from(&hash).ok()

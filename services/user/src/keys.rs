@@ -1,13 +1,12 @@
 //! Which entity an id, a name or a token belongs to, and what names may look like.
 
-use super::api::{BAD_EMAIL, BAD_USERNAME, MISSING_FIELD};
+use super::api::{BAD_USERNAME, MISSING_FIELD};
 use sdk::Result;
 #[cfg(feature = "implementation")]
 use sdk::{Read, Tx};
 use sha2::{Digest, Sha256};
 
 pub const ALPHANUMERIC: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
-pub const EMAIL_PREFIX: &str = "email:";
 /// 128 bits in base 62.
 const KEY_CHARS: usize = 22;
 
@@ -23,19 +22,16 @@ pub fn of_token(token: &str) -> String {
     token.chars().take(KEY_CHARS).collect()
 }
 
-pub fn of_email(email: &str) -> String {
-    format!("{EMAIL_PREFIX}{}", normal(email))
-}
-
 pub fn of_username(username: &str) -> String {
-    format!("username:{}", normal(username))
+    format!("username:{}", normalize(username))
 }
 
 /// Of the username if there is one, else of the email.
+#[cfg(feature = "implementation")]
 pub fn of_either(username: &str, email: &str) -> Option<String> {
     match (username.trim(), email.trim()) {
         ("", "") => None,
-        ("", email) => Some(of_email(email)),
+        ("", email) => Some(super::email::key(email)),
         (username, _) => Some(of_username(username)),
     }
 }
@@ -53,21 +49,8 @@ pub fn digest(token: &str) -> String {
 }
 
 /// ASCII only: in Unicode's lower case the Kelvin sign is a `k`, and one address would stand for another.
-pub fn normal(name: &str) -> String {
+pub fn normalize(name: &str) -> String {
     name.trim().to_ascii_lowercase()
-}
-
-/// The address as it is stored.
-pub fn email(given: &str) -> Result<String> {
-    let email = not_blank(given, "missing email")?;
-    let (local, domain) = email.split_once('@').unwrap_or_default();
-    let (labels, top) = domain.rsplit_once('.').unwrap_or_default();
-    let is_address = email.len() <= 254
-        && is_word(local, "_-.+")
-        && labels.split('.').all(|label| is_word(label, "_-"))
-        && (2..=63).contains(&top.len())
-        && top.bytes().all(|sign| sign.is_ascii_alphabetic());
-    if is_address { Ok(email) } else { Err(BAD_EMAIL.because("email has wrong format: must be like joe@example.com")) }
 }
 
 /// The username as it is stored.
@@ -80,9 +63,10 @@ pub fn username(given: &str) -> Result<String> {
 }
 
 fn not_blank(given: &str, detail: &str) -> Result<String> {
-    Some(normal(given)).filter(|name| !name.is_empty()).ok_or_else(|| MISSING_FIELD.because(detail))
+    Some(normalize(given)).filter(|name| !name.is_empty()).ok_or_else(|| MISSING_FIELD.because(detail))
 }
 
-fn is_word(text: &str, others: &str) -> bool {
+/// Whether `text` is not empty and consists of ASCII letters, digits and the characters of `others`.
+pub fn is_word(text: &str, others: &str) -> bool {
     !text.is_empty() && text.chars().all(|sign| sign.is_ascii_alphanumeric() || others.contains(sign))
 }

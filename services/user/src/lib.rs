@@ -13,6 +13,8 @@
 mod accounts;
 mod api;
 #[cfg(feature = "implementation")]
+mod email;
+#[cfg(feature = "implementation")]
 mod examples;
 #[cfg(feature = "implementation")]
 mod hashes;

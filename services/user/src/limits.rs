@@ -30,6 +30,16 @@ impl Rate {
         tx.put_until(&self.row, &ends, end)
     }
 
+    /// Takes back the most recent count.
+    pub fn refund(&self, tx: &mut Tx) -> Result<()> {
+        let mut ends = self.ends(tx)?;
+        ends.pop();
+        match ends.last() {
+            Some(last) => tx.put_until(&self.row, &ends, *last),
+            None => tx.delete(&self.row),
+        }
+    }
+
     fn ends(&self, rows: &impl Read) -> Result<Vec<Time>> {
         Ok(rows.get_or_default(&self.row)?.into_iter().filter(|end| *end > rows.now()).collect())
     }

@@ -6,13 +6,14 @@
 use super::api::{internal::*, *};
 use super::limits::Rate;
 use super::provider::MailProvider;
-use super::{keys, tokens};
+use super::{email, tokens};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::fetch::Url;
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
 use std::time::Duration;
+use wire::Outcome;
 
 const LINK: &str = "$micro_verification_link";
 /// A link may be 7 KiB long.
@@ -68,7 +69,7 @@ fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {
 }
 
 fn draft(email: &str, from_name: String, subject: String, text: String) -> Result<Mail> {
-    let to = keys::email(email)?;
+    let to = email::parse_existing(email)?;
     for (field, header) in [("from_name", &from_name), ("subject", &subject)] {
         if header.contains(char::is_control) {
             return Err(BAD_MAIL.because(format!("{field}: must be one line without control characters")));
@@ -90,18 +91,28 @@ type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
 
 async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
     provider.check()?;
-    let name = keys::of_email(&mail.to);
+    let name = email::key(&mail.to);
     let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
-    let Issued { token, mail_id } = inner::call(cx, IssueRequest { key: key.clone(), name, ..issue }).await?;
+    let Issued { token, mail_id } =
+        inner::call(cx, IssueRequest { key: key.clone(), name: name.clone(), ..issue }).await?;
     match inner::call(cx, DeliveryRequest { key: key.clone(), mail_id: mail_id.clone() }).await?.sent {
         Some(true) => return Ok(Done {}),
         Some(false) => return Err(MAIL_NOT_SENT.because("mail not sent: try again under a new request id")),
         None => {}
     }
-    let sent = match provider.send(cx, Mail { text: fill(&mail.text, &token), ..mail }).await {
+    let sent = match provider.send(cx, Mail { text: fill(&mail.text, &token), ..mail }, &token).await {
         Err(error) if !error.is(&MAIL_NOT_SENT) => return Err(error),
         sent => sent,
     };
+    if sent.is_err() && cx.is_active(sdk::Format::V4) {
+        // The refund has the same position among the calls of every retry, so it happens at most once. If it fails, the
+        // mail still counts, and the caller is better served by the provider's error.
+        let _ = inner::call(cx, RefundMailRequest { name }).await;
+    }
+    if sent.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown) {
+        // The mail may arrive, so its token stays valid. Nothing is recorded, so a retry sends the same mail again.
+        return sent.map(|()| Done {});
+    }
     let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;
     match sent {
         // It is out, noted or not: an error would have it sent again.
@@ -115,6 +126,11 @@ pub fn allow(tx: &mut Tx, _: AllowRequest) -> Result<Found> {
     MAILS.check(tx)?;
     MAILS.count(tx)?;
     Ok(Found { key })
+}
+
+pub fn refund(tx: &mut Tx, _: RefundMailRequest) -> Result<Done> {
+    MAILS.refund(tx)?;
+    Ok(Done {})
 }
 
 pub fn delivery(view: &View, req: DeliveryRequest) -> Result<Delivery> {

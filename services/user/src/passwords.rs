@@ -5,7 +5,7 @@
 
 use super::api::{internal::*, *};
 use super::limits::Rate;
-use super::{accounts, hashes, keys, second_factor, sessions, tokens};
+use super::{accounts, email, hashes, keys, second_factor, sessions, tokens};
 use sdk::prelude::*;
 use service_otp::draw;
 use service_support_common::inner;
@@ -35,10 +35,15 @@ pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
     let Found { key } = inner::call(&cx, FindRequest { name: name.clone() }).await?;
     let asked = ChallengeRequest { key: key.clone(), name, password: password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
+    let prepare = prepare_for_hashing(&cx);
     let check = move || {
-        // Right or wrong: of a guess that the limit refuses, the time must not tell which it was.
-        let rehash = if hashes::is_outdated(&hash) { hashes::make(&password, &salt) } else { String::new() };
-        hashes::fits(&password, &hash).then_some((stamp, rehash))
+        let matched = hashes::matching_form(&password, &hash);
+        // The new hash is made for a wrong password too. Otherwise the time would reveal whether a guess was right even
+        // when the rate limit refuses it.
+        let form = matched.as_deref().unwrap_or(&password);
+        let rehash = hashes::is_outdated(&hash).then(|| hashes::make(&prepare(form), &salt));
+        let rehash = rehash.filter(|_| hashes::covers_whole(form, &hash)).unwrap_or_default();
+        matched.map(|_| (stamp, rehash))
     };
     let (stamp, rehash) = cx.compute(check).await?.unwrap_or_default();
     match inner::call(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await? {
@@ -54,8 +59,10 @@ pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done>
     let key = keys::of_id(&user_id);
     let asked = ChallengeRequest { key: key.clone(), name: String::new(), password: old_password.clone() };
     let Challenge { hash, stamp, salt } = inner::call(&cx, asked).await?;
-    // Both hashes either way, as in `login`.
-    let check = move || (hashes::fits(&old_password, &hash).then_some(stamp), hashes::make(&new_password, &salt));
+    let new_password = prepare_for_hashing(&cx)(&new_password);
+    // The new hash is made whether or not the old password is right, as in `login`.
+    let check =
+        move || (hashes::matching_form(&old_password, &hash).map(|_| stamp), hashes::make(&new_password, &salt));
     let (stamp, hash) = cx.compute(check).await?;
     let Verdict { accepted } = inner::call(&cx, RekeyRequest { key, stamp: stamp.unwrap_or_default(), hash }).await?;
     if accepted { Ok(Done {}) } else { Err(wrong_credentials()) }
@@ -63,7 +70,7 @@ pub async fn update_password(cx: Cx, req: UpdatePasswordRequest) -> Result<Done>
 
 pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
     check_new(&req.new_password, &req.confirm_password)?;
-    let Found { key } = inner::call(&cx, FindRequest { name: keys::of_email(&req.email) }).await?;
+    let Found { key } = inner::call(&cx, FindRequest { name: email::key(&req.email) }).await?;
     let Drawn { salt, .. } = inner::call(&cx, DrawRequest {}).await?;
     let hash = hash(&cx, req.new_password, salt).await?;
     let Verdict { accepted } = inner::call(&cx, ResetRequest { key, code: req.code, hash }).await?;
@@ -71,7 +78,14 @@ pub async fn reset_password(cx: Cx, req: ResetPasswordRequest) -> Result<Done> {
 }
 
 pub async fn hash(cx: &Cx, password: String, salt: String) -> Result<String> {
+    let password = prepare_for_hashing(cx)(&password);
     cx.compute(move || hashes::make(&password, &salt)).await
+}
+
+/// Returns the function that gives the text to hash for a password. Nodes that predate format 4 check a password only
+/// as it was typed, so it is normalized only once that format is active.
+fn prepare_for_hashing(cx: &Cx) -> fn(&str) -> String {
+    if cx.is_active(sdk::Format::V4) { hashes::normalize } else { str::to_owned }
 }
 
 /// A new user has a password, or the hash of one.
@@ -84,7 +98,7 @@ pub fn check_first(password: &str, hash: &str) -> Result<()> {
 }
 
 fn check_new(password: &str, again: &str) -> Result<()> {
-    if password != again {
+    if hashes::normalize(password) != hashes::normalize(again) {
         return Err(PASSWORDS_DIFFER.because("confirm_password does not match new_password"));
     }
     check_length("new_password", password)

@@ -1,15 +1,19 @@
 //! How mail leaves the cluster: the operator's choice, `commons start --mail`.
 
 use super::api::{internal::KeepRequest, *};
-use super::keys;
-use sdk::Fetch;
+use super::email;
+use sdk::fetch::{Fetch, Fetched, Url};
 use sdk::prelude::*;
 use serde_json::json;
 use service_support_common::hidden;
 use service_support_common::inner;
 use std::time::Duration;
+use wire::Outcome;
 use wire::endpoint::{decode, encode};
 
+/// A second less than a call's default deadline, which leaves time to handle a provider that does not answer.
+const TIMEOUT: Duration = Duration::from_secs(9);
+const LOGGED_BYTES_MAX: usize = 1024;
 const OUTBOX_MAILS: u64 = 100;
 const OUTBOX_KEEPS: Duration = Duration::from_secs(86_400);
 
@@ -35,32 +39,71 @@ impl MailProvider {
         if matches!(self, MailProvider::None) { Err(MAIL_NOT_CONFIGURED.because(how)) } else { Ok(()) }
     }
 
-    /// [`MAIL_NOT_SENT`] tells the provider's status and never its words, which are the operator's.
-    pub(super) async fn send(&self, cx: &Cx, mail: Mail) -> Result<()> {
-        let fetch = match self {
+    /// Hands a mail that contains `token` to the provider.
+    ///
+    /// The error [`MAIL_NOT_SENT`] has the outcome `unknown` if the provider may have accepted the mail. It names only
+    /// the provider's status. The provider's own text is for the operator and goes to the log.
+    pub(super) async fn send(&self, cx: &Cx, mail: Mail, token: &str) -> Result<()> {
+        let (fetch, url, key) = match self {
             MailProvider::None => return self.check(),
             MailProvider::Outbox => return inner::call(cx, KeepRequest { mail }).await.map(drop),
-            MailProvider::SendGrid { url, key, from } => to_sendgrid(url, key, from, &mail),
+            MailProvider::SendGrid { url, key, from } => (to_sendgrid(url, key, from, &mail), url, key),
         };
-        let why = match cx.fetch(fetch).await {
-            Ok(answer) if (200..300).contains(&answer.status) => return Ok(()),
-            Ok(answer) => format!("answered {}", answer.status),
-            Err(error) => format!("was not reached ({})", error.reason),
+        let (why, text, is_unknown) = match cx.fetch(fetch).await {
+            Ok(answer) => {
+                let Some(why) = refusal(url, &answer) else { return Ok(()) };
+                // A gateway that timed out may have passed the mail on.
+                (why, String::from_utf8_lossy(&answer.body).into_owned(), answer.status == 504)
+            }
+            Err(error) if error.outcome == Outcome::NotRun => {
+                (format!("was not reached ({})", error.reason), error.detail, false)
+            }
+            Err(error) => (format!("did not answer ({})", error.reason), error.detail, true),
         };
-        Err(MAIL_NOT_SENT.because(format!("mail not sent: the provider {why}")))
+        tracing::warn!(provider_text = ?loggable(text, [key, token]), "mail failed: the provider {why}");
+        Err(match is_unknown {
+            true => MAIL_NOT_SENT
+                .because(format!("mail may have been sent: the provider {why}"))
+                .with_outcome(Outcome::Unknown),
+            false => MAIL_NOT_SENT.because(format!("mail not sent: the provider {why}")),
+        })
     }
+}
+
+/// Returns what the provider did instead of accepting the mail, or `None` if it accepted it.
+///
+/// SendGrid accepts with 202, and compatible servers may use another 2xx status. Such a status does not count if it
+/// comes with a web page or after a redirect, which usually turns the POST into a GET without the mail.
+fn refusal(url: &str, answer: &Fetched) -> Option<String> {
+    let is_redirected = Url::parse(&answer.url).is_ok_and(|last| Url::parse(url).is_ok_and(|first| first != last));
+    let is_page = answer.header("content-type").is_some_and(|kind| kind.starts_with("text/html"));
+    match answer.status {
+        202 => None,
+        status if is_redirected => Some(format!("redirected to an address that answered {status}")),
+        status @ 200..300 => (is_page && !answer.body.is_empty()).then(|| format!("answered {status} with a web page")),
+        status => Some(format!("answered {status}")),
+    }
+}
+
+/// Shortens the provider's text for the log, and removes the secrets that it may quote from the request.
+pub(super) fn loggable(mut text: String, secrets: [&str; 2]) -> String {
+    for secret in secrets.into_iter().filter(|secret| !secret.is_empty()) {
+        text = text.replace(secret, "[redacted]");
+    }
+    text.truncate(text.floor_char_boundary(LOGGED_BYTES_MAX));
+    text
 }
 
 fn to_sendgrid(url: &str, key: &str, from: &str, mail: &Mail) -> Fetch {
     let body = json!({
-        "personalizations": [{"to": [{"email": mail.to}]}],
+        "personalizations": [{"to": [{"email": email::ascii(&mail.to)}]}],
         "from": {"email": from, "name": mail.from_name},
         "subject": mail.subject,
         "content": [{"type": "text/plain", "value": mail.text}],
         // It would lead links with their tokens through the provider's servers.
         "tracking_settings": {"click_tracking": {"enable": false, "enable_text": false}},
     });
-    Fetch::post(url, body.to_string())
+    Fetch { timeout: TIMEOUT, ..Fetch::post(url, body.to_string()) }
         .header("authorization", format!("Bearer {key}"))
         .header("content-type", "application/json")
 }
@@ -80,7 +123,7 @@ pub fn outbox(tx: &mut Tx, req: OutboxRequest) -> Result<OutboxResponse> {
     let kept = tx.scan(&OUTBOX).backwards().take(OUTBOX_MAILS as usize)?;
     let mut mails: Vec<Mail> =
         kept.iter().map(|(_, sealed)| decode(&tx.open("mail", sealed)?)).collect::<Result<_>>()?;
-    let to = keys::normal(&req.to);
-    mails.retain(|mail| to.is_empty() || mail.to == to);
+    let to = email::ascii(&req.to);
+    mails.retain(|mail| to.is_empty() || email::ascii(&mail.to) == to);
     Ok(OutboxResponse { mails })
 }

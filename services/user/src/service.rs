@@ -86,6 +86,7 @@ fn internal(service: Service) -> Service {
         .command(mails::posted)
         .command(provider::keep)
         .command(tokens::click)
+        .command(mails::refund)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
 }
 

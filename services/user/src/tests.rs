@@ -1,7 +1,9 @@
 mod accounts;
 mod logins;
 mod mails;
+mod provider;
 mod races;
+mod spellings;
 
 use super::*;
 use sdk::{Read, Result, Sandbox, Service};

@@ -112,17 +112,22 @@ pub fn verify_email(tx: &mut Tx, req: VerifyEmailRequest) -> Result<Done> {
     let link = tx.get_at(&VERIFICATIONS, &digest)?.filter(|link| link.works(tx.now()));
     let used = Verification { works_until: None, ..link.ok_or_else(|| BAD_TOKEN.because(NOT_VALID))? };
     tx.put_at_until(&VERIFICATIONS, &digest, &used, tx.now().plus(LINK_KNOWN))?;
-    let account = Account { verified: true, verification_date: accounts::now_secs(tx), ..accounts::need(tx)? };
-    accounts::save(tx, account)?;
+    mark_verified(tx)?;
     Ok(Done {})
 }
 
-/// A browser goes only where the token's row says, whatever its link says: anything else is an open redirect.
+fn mark_verified(tx: &mut Tx) -> Result<()> {
+    let account = Account { verified: true, verification_date: accounts::now_secs(tx), ..accounts::need(tx)? };
+    accounts::save(tx, account)
+}
+
+/// Answers a visit to a verification link. The visit does not use up the token, because mail scanners fetch links before
+/// the recipient does. The redirect comes from the token's row and never from the link, which would be an open redirect.
 pub fn click(tx: &mut Tx, req: ClickRequest) -> Result<Served> {
     match tx.get_at(&VERIFICATIONS, &keys::digest(&req.token))? {
         Some(link) if link.works(tx.now()) => {
-            if !req.is_head {
-                verify_email(tx, VerifyEmailRequest { token: req.token })?;
+            if !req.is_head && !accounts::need(tx)?.verified {
+                mark_verified(tx)?;
             }
             Ok(match link.redirect_url.is_empty() {
                 true => Served::content("text/plain; charset=utf-8", b"Your email address is verified.\n".to_vec()),

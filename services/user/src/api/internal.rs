@@ -277,6 +277,15 @@ pub struct ClickRequest {
     pub is_head: bool,
 }
 
+wire::api_types! {
+    /// Stop counting a mail that the provider did not accept.
+    pub struct RefundMailRequest {
+        /// The key of the address's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+    }
+}
+
 hidden!(
     Drawn,
     InsertRequest,

@@ -28,10 +28,10 @@ fn a_sign_up_is_refused_in_this_order_and_leaves_nothing() {
 
 #[test]
 fn what_an_email_looks_like() {
-    assert_eq!(keys::email(" A.b+c_d-e@mail.x-y.Museum ").unwrap(), "a.b+c_d-e@mail.x-y.museum");
+    assert_eq!(email::parse_new(" A.b+c_d-e@mail.x-y.Museum ").unwrap(), "a.b+c_d-e@mail.x-y.museum");
     let long = format!("{}@x.org", "a".repeat(249));
     for bad in ["@x.org", "a@org", "a@x.o", "a@x..org", "a@x.o1", "a@b@x.org", "a\n@x.org", "\u{212a}@x.org", &long] {
-        refused(keys::email(bad), BAD_EMAIL);
+        refused(email::parse_new(bad), BAD_EMAIL);
     }
 }
 

@@ -28,7 +28,7 @@ fn verify(on: &Sandbox, link: &str) -> Result<Done> {
     on.call(VerifyEmailRequest { token: token_of(link) })
 }
 
-fn reset_mail(expiration: i64) -> SendPasswordResetEmailRequest {
+pub(super) fn reset_mail(expiration: i64) -> SendPasswordResetEmailRequest {
     let [email, subject, text_content, from_name] = [JOE, "Hi", "$code", ""].map(String::from);
     SendPasswordResetEmailRequest { email, subject, text_content, from_name, expiration }
 }
@@ -38,13 +38,13 @@ fn code(on: &Sandbox, expiration: i64) -> String {
     last_mail(on)
 }
 
-fn reset(on: &Sandbox, email: &str, code: &str) -> Result<Done> {
+pub(super) fn reset(on: &Sandbox, email: &str, code: &str) -> Result<Done> {
     let [email, code, new_password, confirm_password] = [email, code, "Password2", "Password2"].map(String::from);
     on.call(ResetPasswordRequest { email, code, new_password, confirm_password })
 }
 
 #[test]
-fn a_link_verifies_once_and_leads_only_where_its_sender_said() {
+fn a_link_survives_a_mail_scanner_and_leads_only_where_its_sender_said() {
     let on = with_joe(service());
     let link = link(&on).replace("example", "evil");
     assert_eq!(token_of(&link).len(), 256);
@@ -54,9 +54,22 @@ fn a_link_verifies_once_and_leads_only_where_its_sender_said() {
     assert!(!read(&on, "1", "", "").unwrap().verified);
     assert_eq!(on.visit(&link).unwrap().location, "https://example.com/yes");
     assert!(matches!(read(&on, "1", "", ""), Ok(Account { verified: true, verification_date: 9, .. })));
+    on.advance(secs(60));
+    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/yes");
+    assert!(matches!(read(&on, "1", "", ""), Ok(Account { verification_date: 9, updated: 9, .. })));
+    verify(&on, &link).unwrap();
     assert_eq!(on.visit(&link).unwrap().location, "https://example.com/no");
     refused(on.visit(&link.replace("token=", "token=x")), BAD_TOKEN);
     refused(verify(&on, &link), BAD_TOKEN);
+}
+
+#[test]
+fn a_visited_link_stops_working_after_a_day() {
+    let on = with_joe(service());
+    let link = link(&on);
+    on.visit(&link).unwrap();
+    on.advance(secs(86_400));
+    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/no");
 }
 
 #[test]
