@@ -2,7 +2,7 @@
 
 use super::api::*;
 use super::locate::{Spot, locate};
-use super::zone::{Ambiguity, Zone, rfc3339};
+use super::zone::{Ambiguity, Zone};
 use jiff::Timestamp;
 use jiff::civil::{DateTime, Weekday};
 use jiff::tz::Disambiguation;
@@ -16,17 +16,17 @@ const LAST: Timestamp = Timestamp::constant(253_402_128_000, 0);
 pub fn now(here: &Here, req: NowRequest) -> Result<NowResponse> {
     let at = moment(here, &req.at)?;
     let (location, zone) = if req.location.trim().is_empty() {
-        ("Prime Meridian", Zone::utc())
+        ("Prime Meridian".to_string(), Zone::utc())
     } else {
         let zone = locate(&req.location)?.zone;
-        (zone.name, zone)
+        (zone.name.to_string(), zone)
     };
-    let offset = zone.offset(at);
+    let Moment { timestamp, abbreviation, .. } = zone.moment(at);
     Ok(NowResponse {
         localtime: zone.local(at).strftime("%H:%M:%S").to_string(),
-        timestamp: rfc3339(at, offset.offset()),
-        location: location.into(),
-        timezone: offset.abbreviation().into(),
+        timestamp,
+        location,
+        timezone: abbreviation,
         unix: unix(at),
     })
 }
@@ -91,20 +91,20 @@ pub fn batch(here: &Here, req: BatchRequest) -> Result<BatchResponse> {
 }
 
 fn zone_of(spot: Spot, at: Timestamp) -> ZoneResponse {
-    let (offset, local, next) = (spot.zone.offset(at), spot.zone.local(at), spot.zone.next_change(at));
-    let seconds = offset.offset().seconds();
+    let (local, next) = (spot.zone.local(at), spot.zone.next_change(at));
+    let Moment { timezone, abbreviation, dst, offset_seconds, .. } = spot.zone.moment(at);
     ZoneResponse {
         location: spot.name.clone(),
         region: spot.region.into(),
         country: spot.country.into(),
         latitude: spot.latitude,
         longitude: spot.longitude,
-        timezone: spot.zone.name.into(),
-        abbreviation: offset.abbreviation().into(),
+        timezone,
+        abbreviation,
         localtime: local.strftime("%Y-%m-%d %H:%M").to_string(),
-        dst: offset.dst().is_dst(),
-        offset: seconds / 3600,
-        offset_seconds: seconds,
+        dst,
+        offset: offset_seconds / 3600,
+        offset_seconds,
         is_weekend: matches!(local.weekday(), Weekday::Saturday | Weekday::Sunday),
         next_change: next.as_ref().map_or(String::new(), |next| next.at.strftime("%Y-%m-%dT%H:%M:%SZ").to_string()),
         next_offset_seconds: next.as_ref().map_or(0, |next| next.offset_seconds),

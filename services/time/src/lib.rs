@@ -7,6 +7,10 @@
 //! Not yet: postcodes and IP addresses (404 that says so; they come with the services `postcode` and `ip`), holidays beside
 //! `is_weekend` (with `holidays`). Airports only by the codes that GeoNames gives to cities: LAX is found, LHR is not.
 
+#[cfg(feature = "implementation")]
+mod abbreviations;
+#[cfg(feature = "implementation")]
+mod aliases;
 mod api;
 #[cfg(feature = "implementation")]
 mod commands;

@@ -1,5 +1,6 @@
 //! From what people type to a place and its zone: coordinates, then zones by name, then cities.
 
+use super::aliases;
 use super::api::{INVALID_LOCATION, LOCATION_NOT_FOUND, NO_ZONE};
 use super::zone::Zone;
 use core::net::IpAddr;
@@ -29,6 +30,10 @@ pub fn locate(text: &str) -> Result<Spot> {
     }
     if let Some(zone) = Zone::named(text) {
         return Ok(of_zone(zone));
+    }
+    // Abbreviations come before places, because many of them are also airport codes.
+    if let Some(zone) = aliases::find(text)? {
+        return Ok(if zone.is_fixed() { without_place(zone) } else { of_zone(zone) });
     }
     match places::find(text) {
         Some(place) => at_place(place),
@@ -82,16 +87,20 @@ fn of_zone(zone: Zone) -> Spot {
     let city = zone.name.rsplit('/').next().unwrap_or_default();
     // All places are looked through for it (1 ms), so not for `Etc/GMT+5` and `EST`.
     let is_country = !zone.name.contains('/') && zone.name.contains(|c: char| c.is_ascii_lowercase());
-    let in_country = || places::all().find(|place| place.country.eq_ignore_ascii_case(zone.name));
+    let in_country = || places::all().find(|place| place.country.eq_ignore_ascii_case(&zone.name));
     let place = places::named(city)
         .find(|place| place.timezone == zone.name)
         .or_else(|| places::named(city).find(|place| zone.is_alias_of(place.timezone)))
-        .or_else(|| places::largest_in(zone.name))
+        .or_else(|| places::largest_in(&zone.name))
         .or_else(|| if is_country { in_country() } else { None });
     match place {
         Some(place) => spot(place, zone),
-        None => Spot { name: zone.name.into(), region: "", country: "", latitude: 0.0, longitude: 0.0, zone },
+        None => without_place(zone),
     }
+}
+
+fn without_place(zone: Zone) -> Spot {
+    Spot { name: zone.name.to_string(), region: "", country: "", latitude: 0.0, longitude: 0.0, zone }
 }
 
 fn known(zone: &str) -> Result<Zone> {

@@ -1,5 +1,6 @@
 //! One row a rule: errors in order of precedence here, places, zones and conversions in files of their own.
 
+mod aliases;
 mod convert;
 mod fuzz;
 mod places;
