@@ -1,12 +1,15 @@
 //! RFC 6238 over RFC 4226: six digits from a secret and the time, as authenticator apps make them.
 
 use hmac::{Hmac, Mac};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sha1::Sha1;
 
 pub const PERIOD_SECS: u64 = 30;
 pub const DIGITS: u32 = 6;
 /// RFC 4226 recommends 160 bits.
 pub const SECRET_BYTES: usize = 20;
+/// Everything except the unreserved characters of RFC 3986.
+const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// The code of a step: Unix seconds divided by the period.
 pub fn code(secret: &[u8], step: u64, digits: u32) -> String {
@@ -20,15 +23,7 @@ pub fn code(secret: &[u8], step: u64, digits: u32) -> String {
 
 /// RFC 4648 base 32 without padding, which apps do not want.
 pub fn base32(bytes: &[u8]) -> String {
-    const SIGNS: &[u8; 32] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ234567";
-    let part = |chunk: &[u8]| {
-        let mut five = [0; 8];
-        five[3..3 + chunk.len()].copy_from_slice(chunk);
-        let bits = u64::from_be_bytes(five);
-        let len = (chunk.len() * 8).div_ceil(5);
-        (0..len).map(|n| char::from(SIGNS[(bits >> (35 - 5 * n) & 0x1f) as usize])).collect::<String>()
-    };
-    bytes.chunks(5).map(part).collect()
+    data_encoding::BASE32_NOPAD.encode(bytes)
 }
 
 /// As apps read it from a QR code.
@@ -41,11 +36,6 @@ pub fn uri(issuer: &str, account: &str, secret: &str) -> String {
     format!("otpauth://totp/{label}?secret={secret}{named}&algorithm=SHA1&digits={DIGITS}&period={PERIOD_SECS}")
 }
 
-/// RFC 3986: all but the unreserved signs.
 fn escaped(text: &str) -> String {
-    let sign = |byte: u8| match byte {
-        b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => char::from(byte).to_string(),
-        _ => format!("%{byte:02X}"),
-    };
-    text.bytes().map(sign).collect()
+    utf8_percent_encode(text, RESERVED).to_string()
 }

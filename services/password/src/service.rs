@@ -26,8 +26,8 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "A weak one",
-            StrengthRequest { password: "P@ssw0rd2024".into() },
-            StrengthResponse { score: 0, entropy_bits: 17, reasons: vec!["common".into(), "year".into()] },
+            "Rate a weak password",
+            StrengthRequest { password: "P@ssw0rd".into() },
+            StrengthResponse { score: 0, entropy_bits: 4, reasons: vec!["common".into()] },
         )
 }

@@ -201,3 +201,8 @@ fn nothing_that_is_printed_for_developers_shows_a_password() {
     assert!(!format!("{reply:?} {request:?}").contains(&reply.password));
     assert!(endpoints().iter().all(|endpoint| endpoint.sensitive));
 }
+
+#[test]
+fn the_examples_are_true() {
+    Sandbox::check_examples(service());
+}
