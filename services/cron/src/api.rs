@@ -1,10 +1,14 @@
 //! What the world sees of `cron`.
 
+pub(crate) mod internal;
+
+use internal::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service_support_common::hidden;
+use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Reason, Rfc3339, endpoints};
+use wire::{Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { cron:
     sensitive Command Schedule(ScheduleRequest) -> ScheduleResponse, key id or new;
@@ -14,10 +18,16 @@ endpoints! { cron:
     Command Trigger(TriggerRequest)     -> TriggerResponse, key id;
     Command Pause(PauseRequest)         -> PauseResponse,   key id;
     Command Resume(ResumeRequest)       -> ResumeResponse,  key id;
+    since(wire::Format::V4) sensitive Command Create(CreateRequest) -> ScheduleResponse, key id or new;
+    since(wire::Format::V4) sensitive Command RotateSecret(RotateSecretRequest) -> ScheduleResponse, key id;
     internal Command Fire(FireRequest)           -> Nothing, key id;
     internal Command Delivered(DeliveredRequest) -> Nothing, key id;
     internal Command Failed(FailedRequest)       -> Nothing, key id;
     internal Handler Deliver(DeliverRequest)     -> Nothing;
+    internal since(wire::Format::V4) sensitive Query ReadContent(ReadContentRequest) -> Content, key id;
+    internal since(wire::Format::V4) Command Attempted(AttemptedRequest) -> Nothing, key id;
+    internal since(wire::Format::V4) Command Retry(RetryRequest)         -> Nothing, key id;
+    internal since(wire::Format::V4) Handler Attempt(AttemptRequest)     -> Nothing;
 }
 
 /// Runs that are remembered of each job.
@@ -31,6 +41,10 @@ pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
 pub const BAD_INTERVAL: Reason = Reason::bad_request("bad_interval");
 /// The callback is no URL that could be called.
 pub const BAD_CALLBACK: Reason = Reason::bad_request("bad_callback");
+/// `at` is too far in the past, or was given together with `interval`.
+pub const BAD_TIME: Reason = Reason::bad_request("bad_time");
+/// The method, a header or the body cannot be sent. The detail says which and why.
+pub const BAD_CONTENT: Reason = Reason::bad_request("bad_content");
 /// There is a job of this id.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
 /// There is no job of this id.
@@ -44,6 +58,9 @@ const NAME: Bound = Bound::bytes(1, 256).missing(MISSING_FIELD, "missing name");
 const DESCRIPTION: Bound = Bound::bytes(0, 1024);
 const INTERVAL: Bound = Bound::bytes(1, 256).missing(MISSING_FIELD, "missing interval");
 const CALLBACK: Bound = Bound::bytes(1, 2048).missing(MISSING_FIELD, "missing callback");
+const METHOD: Bound = Bound::bytes(0, 16);
+const HEADERS: Bound = Bound::entries(0, 32).names(&Bound::chars(0, 128)).each(&Bound::bytes(0, 8192));
+const BODY: Bound = Bound::bytes(0, 256 << 10);
 const RUN: Bound = Bound::range(0, i64::MAX);
 const COUNT: Bound = Bound::range(0, i64::MAX);
 const SIGNATURE: Bound = Bound::bytes(0, 64);
@@ -82,6 +99,48 @@ pub struct ScheduleResponse {
 }
 
 hidden!(ScheduleResponse);
+
+api_types! {
+    /// Create a recurring or one-off job that can send a body and headers.
+    pub struct CreateRequest {
+        /// The id for the job. If it is empty, a new id is generated.
+        #[schemars(transform = OPTIONAL_ID.on())]
+        pub id: String,
+        /// The job's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// What the job is for.
+        #[schemars(transform = DESCRIPTION.on())]
+        pub description: String,
+        /// The schedule of a recurring job, written as for Schedule. Give either this or `at`.
+        #[schemars(transform = Bound::bytes(0, 256).on())]
+        pub interval: String,
+        /// The time at which a one-off job runs. If it is up to an hour in the past, the job runs at once.
+        pub at: Option<Rfc3339>,
+        /// The public http or https URL that each run calls.
+        #[schemars(transform = CALLBACK.on())]
+        pub callback: String,
+        /// GET, POST, PUT, PATCH or DELETE. The default is POST if there is a body, and GET otherwise.
+        #[schemars(transform = METHOD.on())]
+        pub method: String,
+        /// Headers to send, in printable ASCII. They are stored encrypted. Names may not begin with `X-Commons-`.
+        #[schemars(transform = HEADERS.on())]
+        pub headers: BTreeMap<String, String>,
+        /// The text to send. Its default content type is JSON if it begins with `{` or `[`, and plain text otherwise.
+        #[schemars(transform = BODY.on())]
+        pub body: String,
+    }
+
+    /// Replace the secret that signs a job's calls.
+    pub struct RotateSecretRequest {
+        /// The job's id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// For this many seconds, calls also carry a signature by the old secret in X-Commons-Previous-Signature.
+        #[schemars(transform = Bound::range(0, 30 * 86_400).on())]
+        pub overlap_seconds: i64,
+    }
+}
 
 /// A job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]

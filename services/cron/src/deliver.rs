@@ -1,61 +1,86 @@
-//! The call of a run: at least once, and told which run it is for, so that its receiver notices.
+//! The durable jobs that call a callback, and the rules for what its reply means.
+//!
+//! A call is made at least once. Its headers identify the run, so that the receiver can recognise a repeat.
 
+use super::api::internal::{AttemptRequest, AttemptedRequest, Content, ReadContentRequest};
 use super::api::{DeliverRequest, DeliveredRequest};
-use hmac::{Hmac, Mac};
+use super::content;
 use sdk::Job;
-use sdk::fetch::Fetch;
+use sdk::fetch::{ANSWER_TOO_LARGE, Fetched};
 use sdk::prelude::*;
-use sha2::Sha256;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
-/// For one call.
-const TIMEOUT: Duration = Duration::from_secs(30);
-/// Nobody reads the answer.
-const BODY_MAX: usize = 1 << 20;
-
-/// No answer, or one that asks for patience.
+/// The call failed in a way that a retry may fix.
 const NOT_NOW: Reason = Reason::unavailable("not_now");
-/// An answer that another call would not change.
+/// The call failed in a way that a retry would not change.
 const REFUSED: Reason = Reason::conflict("refused");
+const ERROR_BYTES_MAX: usize = 1024;
+const OVERSIZED: &str = "the callback answered with more than 8 MiB, so its status was not read";
 
-/// What X-Commons-Signature says.
-pub fn sign(secret: &[u8], id: &str, fire: Time) -> [u8; 32] {
-    let mut mac = Hmac::<Sha256>::new_from_slice(secret).expect("HMAC takes keys of any length");
-    mac.update(format!("{id}.{fire}").as_bytes());
-    mac.finalize().into_bytes().into()
+/// Makes one attempt and reports its result, whether it succeeded or not.
+pub async fn attempt(job: Job, req: AttemptRequest) -> Result<()> {
+    let content = job.call(ReadContentRequest { id: req.id.clone() }).await?;
+    // The result is journalled, so that a node that takes over reports it instead of calling again.
+    let result = job.run("answer", async { Ok(call(&job, &req, content).await) }).await?;
+    job.call(result).await.map(drop)
 }
 
+/// Delivers a run that began before format 4. The job runtime retries it, and only a success is reported.
 pub async fn deliver(job: Job, req: DeliverRequest) -> Result<()> {
     let DeliverRequest { id, run, fire, callback, signature } = req;
-    let fetch = Fetch { timeout: TIMEOUT, max_body: BODY_MAX, ..Fetch::get(callback) }
-        .header("x-commons-job", printable(&id))
-        .header("x-commons-fire", fire.to_string())
-        .header("x-commons-attempt", job.attempt().to_string())
-        .header("x-commons-signature", signature);
-    let call = async {
-        let began = job.here().now();
-        let answer = job.fetch(fetch).await?;
-        let (code, latency_ms) = (i64::from(answer.status), (job.here().now().0 - began.0) / 1_000_000);
-        match answer.status {
-            200..300 => Ok((code, latency_ms, i64::from(job.attempt()))),
-            429 | 500.. => Err(NOT_NOW.because(format!("the callback answered {code}"))),
-            _ => Err(REFUSED.because(format!("the callback answered {code}"))),
+    let req = AttemptRequest { id, run, fire, callback, signature, ..AttemptRequest::default() };
+    let answer = async {
+        match call(&job, &req, Content::default()).await {
+            AttemptedRequest { is_done: true, code, latency_ms, attempts, .. } => Ok((code, latency_ms, attempts)),
+            AttemptedRequest { retry_from: Some(_), error, .. } => Err(NOT_NOW.because(error)),
+            AttemptedRequest { error, .. } => Err(REFUSED.because(error)),
         }
     };
-    // Kept, so that a later attempt reports the same: of this one's last words nobody may have heard the answer.
-    let (code, latency_ms, attempts) = job.run("answer", call).await?;
-    job.call(DeliveredRequest { id, run, code, latency_ms, attempts }).await.map(drop)
+    let (code, latency_ms, attempts) = job.run("answer", answer).await?;
+    job.call(DeliveredRequest { id: req.id, run, code, latency_ms, attempts }).await.map(drop)
 }
 
-/// A header holds printable ASCII only: anything else as its percent-encoded UTF-8.
-fn printable(id: &str) -> String {
-    let mut text = String::with_capacity(id.len());
-    for byte in id.bytes() {
-        match byte {
-            b'%' => text.push_str("%25"),
-            b'!'..=b'~' => text.push(byte.into()),
-            byte => text.push_str(&format!("%{byte:02X}")),
+async fn call(job: &Job, req: &AttemptRequest, content: Content) -> AttemptedRequest {
+    let (attempts, began) = (req.attempts_before + i64::from(job.attempt()), job.here().now());
+    let answer = job.fetch(content::request(req, attempts, content)).await;
+    let now = job.here().now();
+    let latency_ms = began.until(now).as_millis() as i64;
+    let result = AttemptedRequest {
+        id: req.id.clone(),
+        run: req.run,
+        fire: req.fire,
+        attempts,
+        latency_ms,
+        ..Default::default()
+    };
+    match answer {
+        Ok(answer) if answer.is_success() => AttemptedRequest { is_done: true, code: answer.status.into(), ..result },
+        Ok(answer) => AttemptedRequest {
+            code: answer.status.into(),
+            error: format!("the callback answered {}", answer.status),
+            retry_from: is_temporary(answer.status).then(|| retry_after(&answer, now).unwrap_or(now)),
+            ..result
+        },
+        // The client does not report the status of an oversized reply. Error pages are not that large.
+        Err(error) if error.is(&ANSWER_TOO_LARGE) => {
+            AttemptedRequest { is_done: true, error: OVERSIZED.into(), ..result }
+        }
+        Err(Error { code, mut detail, .. }) => {
+            detail.truncate(detail.floor_char_boundary(ERROR_BYTES_MAX));
+            AttemptedRequest { error: detail, retry_from: is_temporary(code).then_some(now), ..result }
         }
     }
-    text
+}
+
+fn is_temporary(status: u16) -> bool {
+    matches!(status, 408 | 429 | 500..)
+}
+
+/// Reads `Retry-After`, which holds a number of seconds or a date (RFC 9110, section 10.2.3).
+fn retry_after(answer: &Fetched, now: Time) -> Option<Time> {
+    let value = answer.header("retry-after")?.trim();
+    match value.parse::<u64>() {
+        Ok(seconds) => Some(now.plus(Duration::from_secs(seconds))),
+        Err(_) => Some(Time(0).plus(httpdate::parse_http_date(value).ok()?.duration_since(UNIX_EPOCH).ok()?)),
+    }
 }

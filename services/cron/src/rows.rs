@@ -3,12 +3,37 @@
 use super::api::{Job, Run};
 use sdk::prelude::*;
 
-pub static JOB: Row<Kept> = Row::new("job");
+pub static JOB: Row<StoredJob> = Row::new("job");
 /// By number, the newest last.
-pub static RUNS: Table<i64, KeptRun> = Table::new("runs");
+pub static RUNS: Table<i64, StoredRun> = Table::new("runs");
+/// The time of a one-off job, until it has fired.
+pub static ONE_OFF: Row<Time> = Row::new("one_off");
+/// The job's method, headers and body. They are encrypted, because headers often carry credentials.
+pub static CONTENT: Row<Bytes> = Row::new("content").large();
+pub static SALTS: Row<Salts> = Row::new("salts");
+pub static ACTIVE_RUN: Row<ActiveRun> = Row::new("active_run");
+
+/// What the job's signing secrets are derived from. A job without this row has the empty salt.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Salts {
+    pub current: String,
+    /// The salt before the last rotation, and the time until which it also signs.
+    pub previous: Option<(String, Time)>,
+}
+
+/// The run that is calling its callback or waiting for a retry.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ActiveRun {
+    pub run: i64,
+    pub fire: Time,
+    /// The calls made so far, including those that were repeated because a node failed.
+    pub attempts: i64,
+    /// The retries scheduled so far.
+    pub retries: u32,
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Kept {
+pub struct StoredJob {
     pub name: String,
     pub description: String,
     pub interval: String,
@@ -25,7 +50,7 @@ pub struct Kept {
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct KeptRun {
+pub struct StoredRun {
     pub fire_ns: i64,
     pub status: Status,
     pub code: i64,
@@ -45,17 +70,17 @@ pub enum Status {
     Missed,
 }
 
-impl Kept {
-    pub fn shown(self, id: &str) -> Job {
-        let Kept { name, description, interval, callback, next_ns, paused, .. } = self;
+impl StoredJob {
+    pub fn into_api(self, id: &str) -> Job {
+        let StoredJob { name, description, interval, callback, next_ns, paused, .. } = self;
         let next = next_ns.map(|next| wire::Rfc3339(next).to_string()).unwrap_or_default();
         Job { id: id.into(), name, description, interval, callback, next, paused }
     }
 }
 
-impl KeptRun {
-    pub fn shown(self) -> Run {
-        let KeptRun { fire_ns, status, code, latency_ms, attempts, error, missed } = self;
+impl StoredRun {
+    pub fn into_api(self) -> Run {
+        let StoredRun { fire_ns, status, code, latency_ms, attempts, error, missed } = self;
         let status = match status {
             Status::Running => "running",
             Status::Done => "done",

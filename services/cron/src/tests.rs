@@ -1,5 +1,8 @@
 //! Schedules that fire, calls that fail, and what is remembered of them.
 
+mod create;
+mod replies;
+
 use super::*;
 use sdk::fetch::{Fetch, Fetched, UNREACHABLE};
 use sdk::{Result, Sandbox};
@@ -42,6 +45,10 @@ impl World {
         runs.into_iter().map(|run| (run.status, run.fire.0 / 1_000_000_000, run.attempts)).collect()
     }
 
+    fn last_run(&self, id: &str) -> Run {
+        self.on.call(RunsRequest { id: id.into() }).unwrap().runs.remove(0)
+    }
+
     fn job(&self, id: &str) -> Job {
         let jobs = self.on.call(JobsRequest::default()).unwrap().jobs;
         jobs.into_iter().find(|job| job.id == id).unwrap()
@@ -50,6 +57,11 @@ impl World {
 
 fn run(status: &str, fire_s: i64, attempts: i64) -> (String, i64, i64) {
     (status.into(), fire_s, attempts)
+}
+
+fn signature(secret: &str, id: &str, fire_s: i64) -> String {
+    let secret = data_encoding::HEXLOWER.decode(secret.as_bytes()).unwrap();
+    sdk::hex(&signing::sign(&secret, id, Rfc3339(fire_s * 1_000_000_000)))
 }
 
 fn header(fetch: &Fetch, name: &str) -> String {
@@ -71,8 +83,7 @@ fn it_calls_when_it_is_due_and_says_what_for() {
     let said = |name| header(&fetches[0], name);
     assert_eq!((said("x-commons-job"), said("x-commons-fire")), ("a".into(), "1970-01-01T00:05:00Z".into()));
     assert_eq!(said("x-commons-attempt"), "1");
-    let bytes: Vec<u8> = (0..32).map(|n| u8::from_str_radix(&secret[2 * n..2 * n + 2], 16).unwrap()).collect();
-    assert_eq!(said("x-commons-signature"), sdk::hex(&deliver::sign(&bytes, "a", Rfc3339(300_000_000_000))));
+    assert_eq!(said("x-commons-signature"), signature(&secret, "a", 300));
     assert_ne!(header(&fetches[1], "x-commons-signature"), said("x-commons-signature"));
 }
 
@@ -103,7 +114,7 @@ fn what_is_no_schedule_or_no_callback_is_refused_by_name_and_never_stored() {
 fn a_call_that_fails_is_repeated_while_that_makes_sense() {
     let world = World::new();
     world.schedule("a", "@hourly").unwrap();
-    for (status, calls) in [(0, 5), (500, 5), (429, 5), (404, 1), (301, 1)] {
+    for (status, calls) in [(0, 5), (500, 5), (429, 5), (408, 5), (404, 1), (301, 1)] {
         world.answer(status);
         let before = world.on.fetches().len();
         world.on.advance(HOUR);
@@ -140,7 +151,7 @@ fn it_is_tried_again_and_answered_well() {
     world.schedule("a", "@hourly").unwrap();
     world.answer(500);
     world.on.advance(HOUR);
-    assert_eq!(world.runs("a"), [run("running", 3600, 0)]);
+    assert_eq!(world.runs("a"), [run("running", 3600, 1)]);
     world.answer(204);
     world.on.advance(Duration::from_secs(5));
     assert_eq!(world.runs("a"), [run("done", 3600, 2)]);
@@ -150,7 +161,7 @@ fn it_is_tried_again_and_answered_well() {
 
 #[test]
 fn a_node_that_dies_with_a_call_has_it_made_by_another() {
-    for calls in 0..6 {
+    for calls in 0..7 {
         let world = World::new();
         world.schedule("a", "@hourly").unwrap();
         world.on.lose_node_after(calls);
@@ -194,7 +205,7 @@ fn held_it_does_not_run_and_with_too_many_failures_it_is_held() {
     world.on.advance(5 * HOUR);
     assert!(world.on.fetches().is_empty());
     let job = world.on.call(ResumeRequest { id: "a".into() }).unwrap().job;
-    assert_eq!(job.next, "1970-01-01T06:00:00Z", "the beat begins anew");
+    assert_eq!(job.next, "1970-01-01T06:00:00Z", "the period starts again");
     world.answer(404);
     for n in 0..FAILURES_MAX {
         assert!(!world.job("a").paused, "{n}");

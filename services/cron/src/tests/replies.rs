@@ -1,0 +1,93 @@
+//! What a callback's reply does to a run and to its history.
+
+use super::*;
+use sdk::Format;
+use sdk::fetch::{ANSWER_TOO_LARGE, FORBIDDEN_ADDRESS};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+fn hourly_job_answered_by(answer: Result<Fetched>) -> World {
+    let world = World::new();
+    world.schedule("a", "@hourly").unwrap();
+    world.on.answer_fetches(move |fetch| match &answer {
+        Ok(answer) if answer.body.len() > fetch.max_body => Err(ANSWER_TOO_LARGE.refuse("too large")),
+        answer => answer.clone(),
+    });
+    world.on.advance(HOUR);
+    world
+}
+
+fn with_retry_after(status: u16, value: &str) -> World {
+    hourly_job_answered_by(Ok(Fetched {
+        status,
+        headers: vec![("retry-after".into(), value.into())],
+        ..Fetched::default()
+    }))
+}
+
+#[test]
+fn a_large_reply_is_not_a_reason_to_call_again() {
+    for (status, bytes, code) in [(200, 2 << 20, 200), (206, 8 << 20, 206), (200, 9 << 20, 0)] {
+        let world = hourly_job_answered_by(Ok(Fetched { status, body: vec![0; bytes], ..Fetched::default() }));
+        world.on.advance(MINUTE);
+        let run = world.last_run("a");
+        assert_eq!((run.status.as_str(), run.code, world.on.fetches().len()), ("done", code, 1));
+    }
+}
+
+#[test]
+fn the_history_shows_the_last_attempt() {
+    let world = hourly_job_answered_by(Ok(Fetched { status: 503, ..Fetched::default() }));
+    let shown = |world: &World| {
+        let run = world.last_run("a");
+        format!("{} {} {} {}", run.status, run.code, run.attempts, run.error)
+    };
+    assert_eq!(shown(&world), "running 503 1 the callback answered 503");
+    assert!(world.on.call(TriggerRequest { id: "a".into() }).unwrap_err().is(&STILL_RUNNING));
+    world.on.answer_fetches(|_| Err(UNREACHABLE.refuse("no connection")));
+    world.on.advance(5 * SECOND);
+    assert_eq!(shown(&world), "running 0 2 no connection");
+    world.on.answer_fetches(|_| Ok(Fetched { status: 404, ..Fetched::default() }));
+    world.on.advance(30 * SECOND);
+    assert_eq!(shown(&world), "failed 404 3 the callback answered 404");
+    assert_eq!(shown(&hourly_job_answered_by(Err(FORBIDDEN_ADDRESS.refuse("forbidden")))), "failed 0 1 forbidden");
+}
+
+#[test]
+fn a_retry_waits_as_long_as_the_callback_asks() {
+    for (status, value, seconds) in [
+        (429, "90", 90),
+        (503, "Thu, 01 Jan 1970 01:20:00 GMT", 1200),
+        (408, "Thu Jan  1 01:00:45 1970", 45),
+        (503, "0", 5),
+        (503, "soon", 5),
+    ] {
+        let world = with_retry_after(status, value);
+        world.on.advance((seconds - 1) * SECOND);
+        assert_eq!(world.on.fetches().len(), 1, "{value}");
+        world.on.advance(SECOND);
+        assert_eq!(world.on.fetches().len(), 2, "{value}");
+    }
+    for value in ["3600", "18446744073709551615", "Fri, 31 Dec 9999 23:59:59 GMT"] {
+        assert_eq!(with_retry_after(429, value).runs("a"), [run("failed", 3600, 1)], "the next run comes first");
+    }
+}
+
+#[test]
+fn during_an_upgrade_only_what_old_nodes_understand_is_written() {
+    let world = World::new();
+    world.on.set_format(Format::V3);
+    for interval in ["0 0 L * *", "0 0 * * MON#2", "0 0 0 * * *"] {
+        assert_eq!(world.schedule("b", interval).unwrap_err().reason, "upgrade_pending");
+    }
+    world.schedule("a", "@hourly").unwrap();
+    world.answer(408);
+    world.on.advance(HOUR);
+    assert!(world.on.view("a", |view| sdk::Read::get(view, &rows::ACTIVE_RUN).unwrap().is_none()));
+    // The run that began in format 3 ends in format 4.
+    world.on.set_format(Format::V4);
+    world.answer(200);
+    world.on.advance(5 * SECOND);
+    assert_eq!(world.runs("a"), [run("done", 3600, 2)]);
+    assert_eq!(world.schedule("b", "0 0 L * *").unwrap().job.next, "1970-01-31T00:00:00Z");
+}
