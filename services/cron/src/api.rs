@@ -1,4 +1,4 @@
-//! What the world sees of `cron`.
+//! The public API of the `cron` service: its endpoints, error reasons, requests and responses.
 
 pub(crate) mod internal;
 
@@ -30,24 +30,24 @@ endpoints! { cron:
     internal since(wire::Format::V4) Handler Attempt(AttemptRequest)     -> Nothing;
 }
 
-/// Runs that are remembered of each job.
+/// The number of runs that a job's history keeps.
 pub const RUNS_KEPT: i64 = 20;
-/// A job whose runs fail so often in a row is paused.
+/// A job is paused after this many failed runs in a row.
 pub const FAILURES_MAX: u32 = 100;
 
 /// A required field is empty.
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
-/// The interval is no schedule; the detail says which field and why.
+/// The interval is not a valid schedule. The detail names the field and the rule.
 pub const BAD_INTERVAL: Reason = Reason::bad_request("bad_interval");
-/// The callback is no URL that could be called.
+/// The callback is not a URL that can be called.
 pub const BAD_CALLBACK: Reason = Reason::bad_request("bad_callback");
 /// `at` is too far in the past, or was given together with `interval`.
 pub const BAD_TIME: Reason = Reason::bad_request("bad_time");
 /// The method, a header or the body cannot be sent. The detail says which and why.
 pub const BAD_CONTENT: Reason = Reason::bad_request("bad_content");
-/// There is a job of this id.
+/// A job with this id already exists.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// There is no job of this id.
+/// No job has this id.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// The last run has not ended.
 pub const STILL_RUNNING: Reason = Reason::conflict("still_running");
@@ -66,35 +66,36 @@ const COUNT: Bound = Bound::range(0, i64::MAX);
 const SIGNATURE: Bound = Bound::bytes(0, 64);
 const WHY: Bound = Bound::bytes(0, 8192);
 
-/// Have a URL called on a schedule.
+/// Call a URL with GET on a schedule. To send a body or headers, or to run once, use Create.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ScheduleRequest {
-    /// wished-for job id; empty = a new one
+    /// The id for the job. If it is empty, a new id is generated.
     #[schemars(transform = OPTIONAL_ID.on())]
     pub id: String,
-    /// the job's name
+    /// The job's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// what it is for
+    /// What the job is for.
     #[schemars(transform = DESCRIPTION.on())]
     pub description: String,
-    /// five fields, such as `*/15 9-17 * * MON-FRI`, in UTC or behind `CRON_TZ=Europe/London `; or @hourly, @daily, @weekly,
-    /// @monthly, @yearly, `@every 90s`
+    /// A cron expression such as `*/15 9-17 * * MON-FRI`. It may use `L`, `W` and `#`, and a sixth field in front for
+    /// seconds. It is in UTC unless it has a prefix like `CRON_TZ=Europe/London `. `@hourly`, `@daily`, `@weekly`,
+    /// `@monthly`, `@yearly` and `@every 90s` work too.
     #[schemars(transform = INTERVAL.on())]
     pub interval: String,
-    /// http or https address, called with GET on each run; a public one
+    /// The public http or https URL that each run calls with GET.
     #[schemars(transform = CALLBACK.on())]
     pub callback: String,
 }
 
-/// The job, and what its calls are signed with.
+/// A job and the secret that signs its calls.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ScheduleResponse {
-    /// the job
+    /// The job.
     pub job: Job,
-    /// in hex: the key of the HMAC-SHA256 over `ID.FIRE` (headers X-Commons-Job and X-Commons-Fire) that each call carries in
-    /// X-Commons-Signature, in hex
+    /// The signing key, in hex. X-Commons-Signature holds the hex HMAC-SHA256 of `ID.FIRE`, which are the values of
+    /// X-Commons-Job and X-Commons-Fire.
     pub secret: String,
 }
 
@@ -145,114 +146,114 @@ api_types! {
 /// A job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Job {
-    /// job id
+    /// The job's id.
     pub id: String,
-    /// the job's name
+    /// The job's name.
     pub name: String,
-    /// what it is for
+    /// What the job is for.
     pub description: String,
-    /// its schedule, as it was given
+    /// The schedule as it was given. For a one-off job it is `@at` and the time.
     pub interval: String,
-    /// the address that is called
+    /// The URL that each run calls.
     pub callback: String,
-    /// when it runs next, in RFC 3339; empty while it is paused, or when its schedule is over
+    /// The time of the next run in RFC 3339. It is empty if the job is paused or has no further run.
     #[serde(default)]
     pub next: String,
-    /// it does not run until Resume
+    /// Whether the job is paused.
     #[serde(default)]
     pub paused: bool,
 }
 
-/// Stop a job and remove it, its runs too; one that is not there is no error.
+/// Delete a job and its runs. It is not an error if the job does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// job to stop
+    /// The job's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Done.
+/// The job is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// List the jobs, by id.
+/// List the jobs in the order of their ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct JobsRequest {
-    /// most jobs on the page, up to 1000; 0 or less = 100
+    /// The page size, up to 1000. The default is 100.
     pub limit: i64,
-    /// from the page before; empty = the first
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
 /// A page of jobs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct JobsResponse {
-    /// the jobs
+    /// The jobs.
     pub jobs: Vec<Job>,
-    /// for the next page; empty = this is the last
+    /// The cursor for the next page. It is empty on the last page.
     #[serde(default)]
     pub cursor: String,
 }
 
-/// The last runs of a job, the newest first.
+/// List the latest runs of a job, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RunsRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// At most 20 runs.
+/// The latest runs, at most 20.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RunsResponse {
-    /// the runs
+    /// The runs.
     pub runs: Vec<Run>,
 }
 
 /// One run of a job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Run {
-    /// when it was scheduled for
+    /// The time for which the run was due.
     pub fire: Rfc3339,
-    /// running, done, failed, skipped (the run before had not ended) or missed (nothing ran here at that time, and over an
-    /// hour later it is too late)
+    /// The state of the run: `running`, `done`, `failed`, `skipped` (the previous run had not ended) or `missed` (the
+    /// cluster could not start it within an hour).
     pub status: String,
-    /// HTTP status of the last answer; 0 = there was none
+    /// The HTTP status of the last attempt, or 0 if there was none.
     pub code: i64,
-    /// milliseconds the last answer took
+    /// How long the last attempt took, in milliseconds.
     pub latency_ms: i64,
-    /// calls that were made
+    /// The number of calls made so far.
     pub attempts: i64,
-    /// why it failed
+    /// What went wrong in the last attempt, or empty.
     pub error: String,
-    /// runs before this one that fell into a time in which nothing ran here
+    /// The number of runs before this one that were due while the cluster was not running.
     pub missed: i64,
 }
 
-/// Run a job now, whatever its schedule; that goes on unchanged.
+/// Run a job now. Its schedule does not change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TriggerRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It runs.
+/// The run has started.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TriggerResponse {
-    /// what X-Commons-Fire says in its call
+    /// The value of X-Commons-Fire in the run's call.
     pub fire: Rfc3339,
 }
 
-/// Keep a job from running, until Resume.
+/// Pause a job until Resume is called.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PauseRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
@@ -260,15 +261,15 @@ pub struct PauseRequest {
 /// The job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PauseResponse {
-    /// the job
+    /// The job.
     pub job: Job,
 }
 
-/// Let a job run again, from its next time on.
+/// Resume a paused job, starting with its next scheduled time.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ResumeRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
@@ -276,75 +277,75 @@ pub struct ResumeRequest {
 /// The job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ResumeResponse {
-    /// the job
+    /// The job.
     pub job: Job,
 }
 
-/// It is time for a run.
+/// Start the run that is due.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FireRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// One run's call, as the durable job that makes it.
+/// Call the callback for a run that began before format 4, as a durable job.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeliverRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which run of it
+    /// The number of the run.
     #[schemars(transform = RUN.on())]
     pub run: i64,
-    /// when that was scheduled for
+    /// The time for which the run was due.
     pub fire: Rfc3339,
-    /// the address to call
+    /// The URL to call.
     #[schemars(transform = CALLBACK.on())]
     pub callback: String,
-    /// what the call is signed with
+    /// The signature of the call.
     #[schemars(transform = SIGNATURE.on())]
     pub signature: String,
 }
 
-/// A run was answered well.
+/// Record that a run succeeded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeliveredRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which run of it
+    /// The number of the run.
     #[schemars(transform = RUN.on())]
     pub run: i64,
-    /// HTTP status
+    /// The HTTP status.
     #[schemars(transform = COUNT.on())]
     pub code: i64,
-    /// milliseconds the answer took
+    /// How long the call took, in milliseconds.
     #[schemars(transform = COUNT.on())]
     pub latency_ms: i64,
-    /// calls that were made
+    /// The number of calls made so far.
     #[schemars(transform = COUNT.on())]
     pub attempts: i64,
 }
 
-/// A run has failed for good.
+/// Record that a run has failed for good.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FailedRequest {
-    /// the job
+    /// The job.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which run of it
+    /// The number of the run.
     #[schemars(transform = RUN.on())]
     pub run: i64,
-    /// the last error
+    /// The last error.
     #[schemars(transform = WHY.on())]
     pub why: String,
 }
 
-/// Nothing.
+/// An empty reply.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Nothing {}

@@ -1,10 +1,10 @@
-//! Calls a URL on a schedule: each run is called for, at least once, and recorded.
+//! The `cron` service calls a URL on a schedule, or once at a given time. Each run calls at least once and is recorded.
 //!
-//! A job's timer lies in its own group, and what it does is one commit: a node that dies neither loses nor doubles a run. The
-//! call is a durable job: it outlives the node that makes it, and is repeated until it is answered well, says so for good, or
-//! the next run is due.
+//! A job's timer is stored in the job's own group, and a firing is one commit, so the failure of a node neither loses
+//! nor duplicates a run. The call is a durable job, which survives the node that makes it. It is retried until it
+//! succeeds, fails for good, or the next run is due.
 //!
-//! Not yet: the limit of 1,000 jobs an account (it comes with *Accounts*), other methods than GET, and `cron.paused` events.
+//! A limit on the number of jobs in an account and `cron.paused` events are not implemented.
 
 mod api;
 #[cfg(feature = "implementation")]

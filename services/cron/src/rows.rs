@@ -1,10 +1,10 @@
-//! What is kept of a job.
+//! The rows that are stored for a job.
 
 use super::api::{Job, Run};
 use sdk::prelude::*;
 
 pub static JOB: Row<StoredJob> = Row::new("job");
-/// By number, the newest last.
+/// The latest runs, by number.
 pub static RUNS: Table<i64, StoredRun> = Table::new("runs");
 /// The time of a one-off job, until it has fired.
 pub static ONE_OFF: Row<Time> = Row::new("one_off");
@@ -38,14 +38,14 @@ pub struct StoredJob {
     pub description: String,
     pub interval: String,
     pub callback: String,
-    /// When it was due last, or scheduled: the next time is counted from there.
+    /// The time of the last firing, or of scheduling. The next time is counted from here.
     pub since_ns: i64,
-    /// When it is due next.
+    /// The time of the next run.
     pub next_ns: Option<i64>,
     pub paused: bool,
-    /// Runs that failed since one went well.
+    /// The number of failed runs since the last successful one.
     pub failures: u32,
-    /// Runs so far, of whatever end.
+    /// The number of runs so far, whatever their result.
     pub runs: i64,
 }
 

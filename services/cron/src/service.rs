@@ -5,7 +5,7 @@ use super::{commands, content, deliver, rows, runs};
 use sdk::Service;
 use wire::Rfc3339;
 
-/// What `commons services` lists as `cron`.
+/// Returns the `cron` service.
 pub fn service() -> Service {
     let report = || "report".to_string();
     let job = |next: &str, paused| Job {

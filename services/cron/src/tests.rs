@@ -1,4 +1,4 @@
-//! Schedules that fire, calls that fail, and what is remembered of them.
+//! Tests of schedules, failing calls and the history of runs.
 
 mod create;
 mod replies;

@@ -1,4 +1,4 @@
-//! What the world sees of `id`.
+//! The public API of the `id` service: its endpoints, error reasons, requests and responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,25 +12,25 @@ endpoints! { id:
     Command Sequence(SequenceRequest) -> SequenceResponse, key name;
 }
 
-/// There is no such type; `Types` lists those there are.
+/// There is no such type. `Types` lists the supported ones.
 pub const UNSUPPORTED_TYPE: Reason = Reason::bad_request("unsupported_type");
-/// Fewer than no ids, or more than 1,000.
+/// The count is negative or over 1,000.
 pub const BAD_COUNT: Reason = Reason::bad_request("bad_count");
-/// The prefix is too long, or has other signs than letters, digits and `_`.
+/// The prefix is too long, or has characters other than letters, digits and `_`.
 pub const BAD_PREFIX: Reason = Reason::bad_request("bad_prefix");
-/// Shorter than 2 or longer than 256, or given with another type than nanoid.
+/// The length is not from 2 to 256, or was given for a type other than nanoid.
 pub const BAD_LENGTH: Reason = Reason::bad_request("bad_length");
-/// Fewer than 2 signs, one twice or one that does not print, or given with another type than nanoid.
+/// The alphabet is not at least 2 different printable characters, or was given for a type other than nanoid.
 pub const BAD_ALPHABET: Reason = Reason::bad_request("bad_alphabet");
 /// The node's clock shows a time that this type cannot write.
 pub const CLOCK_OUT_OF_RANGE: Reason = Reason::unavailable("clock_out_of_range");
-/// Nothing to parse.
+/// The id is empty.
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
-/// The text is no id of the type asked for, or of any.
+/// The text is not an id of the given type, or of any type if none was given.
 pub const NOT_AN_ID: Reason = Reason::bad_request("not_an_id");
 /// The sequence has no name.
 pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
-/// The sequence has counted to the end of an int64.
+/// The sequence has reached the largest int64.
 pub const SEQUENCE_ENDED: Reason = Reason::conflict("sequence_ended");
 
 const TYPE: Bound = Bound::bytes(0, 16).refused(UNSUPPORTED_TYPE, UNSUPPORTED_TYPE_DETAIL);
@@ -44,23 +44,24 @@ pub(super) const UNSUPPORTED_TYPE_DETAIL: &str = "unsupported id type";
 pub(super) const BAD_PREFIX_DETAIL: &str = "prefix must be 1-32 letters, digits or _";
 pub(super) const BAD_ALPHABET_DETAIL: &str = "alphabet must be 2-94 different printable ASCII signs";
 
-/// Make new unique ids.
+/// Generate unique ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GenerateRequest {
-    /// which kind of id; Types lists them; empty = uuid
+    /// The type of id, as listed by Types. The default is `uuid`.
     #[schemars(transform = TYPE.on())]
     pub r#type: String,
-    /// how many, 1 to 1,000; 0 = one
+    /// The number of ids, from 1 to 1,000. The default is one.
     #[schemars(transform = COUNT.on())]
     pub count: i64,
-    /// in front of each id, with one `_` between: `usr` and `usr_` both make `usr_…`; up to 32 letters, digits and `_`
+    /// A prefix of up to 32 letters, digits and `_`. It is joined with one `_`, so `usr` and `usr_` both give `usr_…`.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// nanoid only: how many signs, 2 to 256; 0 = 21
+    /// The length of a nanoid, from 2 to 256. The default is 21.
     #[schemars(transform = LENGTH.on())]
     pub length: i64,
-    /// nanoid only: 2 to 94 different printable ASCII signs to draw from; empty = A-Z, a-z, 0-9, _ and -
+    /// The alphabet of a nanoid: 2 to 94 different printable ASCII characters. The default is A-Z, a-z, 0-9, `_` and
+    /// `-`.
     #[schemars(transform = ALPHABET.on())]
     pub alphabet: String,
 }
@@ -68,15 +69,15 @@ pub struct GenerateRequest {
 /// The new ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GenerateResponse {
-    /// the first id
+    /// The first id.
     pub id: String,
-    /// the type
+    /// The type.
     pub r#type: String,
-    /// all of them, when a count was given
+    /// All the ids, if a count was given.
     pub ids: Vec<String>,
 }
 
-/// List the types of ids there are.
+/// List the supported types of id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TypesRequest {}
@@ -84,42 +85,42 @@ pub struct TypesRequest {}
 /// Every type that Generate makes and Parse reads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TypesResponse {
-    /// the types
+    /// The types.
     pub types: Vec<String>,
 }
 
-/// Read what an id tells: its type, when it was made and by whom.
+/// Parse an id into its type, creation time and worker.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ParseRequest {
-    /// the id, with or without a prefix
+    /// The id, with or without a prefix.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// its type; empty = found by its looks (not for sqid)
+    /// The id's type. If it is empty, the type is detected, which does not work for a sqid.
     #[schemars(transform = TYPE.on())]
     pub r#type: String,
 }
 
-/// What the id tells.
+/// The parts of the id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ParseResponse {
-    /// the type
+    /// The type.
     pub r#type: String,
-    /// what stands in front of the id, without the `_`
+    /// The prefix, without its `_`.
     pub prefix: String,
-    /// when it was made, in RFC 3339; empty = the type does not tell
+    /// The creation time in RFC 3339. It is empty if the type has none.
     pub time: String,
-    /// who made it: worker, machine and process, or node, as a number; 0 when the type does not tell
+    /// The number of the worker, process or node that made the id. It is 0 if the type has none.
     pub worker: i64,
-    /// the how-manieth of its moment, or the counter; 0 when the type does not tell
+    /// The id's counter. It is 0 if the type has none.
     pub sequence: i64,
 }
 
-/// Count on: the next number of a sequence that has no gaps and loses none.
+/// Get the next number of a sequence that has no gaps.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SequenceRequest {
-    /// which sequence, 1 to 256 bytes; it begins when first asked for
+    /// The name of the sequence, 1 to 256 bytes. A sequence starts when it is first used.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
@@ -127,6 +128,6 @@ pub struct SequenceRequest {
 /// The next number.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SequenceResponse {
-    /// 1, then 2, 3 …
+    /// The number. A sequence starts at 1.
     pub value: i64,
 }

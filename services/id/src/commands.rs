@@ -1,9 +1,9 @@
-//! The rules beyond the limits of fields. In order: the type, the prefix, then what nanoids are drawn from.
+//! The endpoints Generate, Types and Sequence. Generate checks the type, then the prefix, then the nanoid options.
 
 use super::api::*;
 use super::formats::text;
 use super::kind::{KINDS, Kind};
-use super::mint::{Drawing, mint};
+use super::mint::{NanoidOptions, mint};
 use sdk::prelude::*;
 
 /// The last number of a sequence.
@@ -16,7 +16,7 @@ pub fn generate(here: &Here, req: GenerateRequest) -> Result<GenerateResponse> {
         name => Kind::named(name).ok_or_else(|| UNSUPPORTED_TYPE.because(UNSUPPORTED_TYPE_DETAIL))?,
     };
     let prefix = prefix(&req.prefix)?;
-    let nanoid = drawing(kind, &req)?;
+    let nanoid = nanoid_options(kind, &req)?;
     let new = |_| Ok(format!("{prefix}{}", mint(here, kind, &nanoid)?));
     let mut ids = (0..req.count.max(1)).map(new).collect::<Result<Vec<String>>>()?;
     let id = ids[0].clone();
@@ -37,7 +37,7 @@ pub fn sequence(tx: &mut Tx, _: SequenceRequest) -> Result<SequenceResponse> {
     Ok(SequenceResponse { value })
 }
 
-/// With one `_` behind it, so that `Parse` finds the id again.
+/// Validates a prefix and ends it with one `_`, so that `Parse` can find the id.
 fn prefix(given: &str) -> Result<String> {
     let word = given.strip_suffix('_').unwrap_or(given);
     let fits = word.len() <= 32 && word.bytes().all(|sign| sign.is_ascii_alphanumeric() || sign == b'_');
@@ -48,7 +48,7 @@ fn prefix(given: &str) -> Result<String> {
     }
 }
 
-fn drawing(kind: Kind, req: &GenerateRequest) -> Result<Drawing<'_>> {
+fn nanoid_options(kind: Kind, req: &GenerateRequest) -> Result<NanoidOptions<'_>> {
     let nanoid = kind == Kind::Nanoid;
     if !nanoid && req.length != 0 {
         return Err(BAD_LENGTH.because("length is for nanoid"));
@@ -58,10 +58,10 @@ fn drawing(kind: Kind, req: &GenerateRequest) -> Result<Drawing<'_>> {
     }
     let len = if req.length == 0 { text::NANOID_LEN } else { req.length as usize };
     let alphabet = if req.alphabet.is_empty() { text::NANOID } else { req.alphabet.as_bytes() };
-    // A sign that is there twice would be drawn twice as often.
+    // A character that occurs twice would be twice as likely.
     let fair = |alphabet: &[u8]| (1..alphabet.len()).all(|at| !alphabet[..at].contains(&alphabet[at]));
     if alphabet.len() < 2 || !alphabet.iter().all(u8::is_ascii_graphic) || !fair(alphabet) {
         return Err(BAD_ALPHABET.because(BAD_ALPHABET_DETAIL));
     }
-    Ok(Drawing { alphabet, len })
+    Ok(NanoidOptions { alphabet, len })
 }

@@ -1,6 +1,6 @@
 //! The types of ids, by name.
 
-/// One line of the table in the service's page.
+/// A type of id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
     Uuid,
@@ -18,7 +18,7 @@ pub enum Kind {
     Sqid,
 }
 
-/// In the order in which `Types` lists them: the original's eight, then ours.
+/// The types in the order in which `Types` lists them: M3O's eight, then ours.
 pub const KINDS: [Kind; 13] = [
     Kind::Uuid,
     Kind::Ulid,

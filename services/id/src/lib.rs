@@ -1,13 +1,14 @@
-//! Unique ids of thirteen kinds, what they tell, and numbers without gaps.
+//! The `id` service generates and parses unique ids of thirteen types, and counts gapless sequences.
 //!
-//! Two ids of one node never meet: time and count come from its clock, which does not go back. Two nodes never meet where
-//! the type has a worker: the number is leased from the meta group, to one running node at a time. The others (uuid, ulid,
-//! ksuid, nanoid, cuid2, uuidv7) have 62 to 128 bits of chance; bigflake has 48 bits of the node's own id.
+//! Time-based ids from one node never collide, because the time and the counter come from a clock that does not go
+//! back. Ids from different nodes never collide if the type has a worker number, which the meta group leases to one
+//! running node at a time. The other types (uuid, ulid, ksuid, nanoid, cuid2, uuidv7) have 62 to 128 random bits, and
+//! bigflake has 48 bits of the node's id.
 //!
-//! **shortid has room for a worker of 0 to 31.** Nodes whose leased numbers are equal modulo 32, so more than 32 nodes, can
-//! make the same shortid: in the same millisecond, once in 512 times.
+//! **A shortid has room only for worker numbers 0 to 31.** With more than 32 nodes, two nodes have equal numbers modulo
+//! 32. If they make a shortid in the same millisecond, it collides once in 512 times.
 //!
-//! A snowflake lasts until 2081, a shortid until 2050, a ksuid until 2150, xid and objectid until 2106.
+//! A snowflake lasts until 2081, a shortid until 2050, a ksuid until 2150, and an xid or objectid until 2106.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,7 +1,7 @@
-//! New ids: what the node lends, put into each format.
+//! The generation of new ids from the node's clock, counters and random numbers ([`Here`]).
 //!
-//! Chance and count are the node's ([`Here`]), so two calls of one node never meet. What keeps nodes apart is the leased
-//! worker number, or enough chance. A type whose maker is wider than that number also carries bits of the node's id.
+//! The counters keep the ids of one node apart. The leased worker number, or enough random bits, keeps nodes apart. A
+//! type with a wider worker field also carries bits of the node's id.
 
 use super::api::CLOCK_OUT_OF_RANGE;
 use super::formats::{flake, ksuid, objectid, shortid, sqid, text, ulid, uuid, xid};
@@ -15,14 +15,14 @@ const SECOND: Duration = Duration::from_secs(1);
 /// Counters of 24 bits begin anywhere and go round once.
 const COUNTS: u64 = 1 << 24;
 
-/// Of a nanoid.
-pub struct Drawing<'a> {
+/// The options of a nanoid.
+pub struct NanoidOptions<'a> {
     pub alphabet: &'a [u8],
     pub len: usize,
 }
 
 /// A new id; 503 when the clock, or the lease of the worker number, does not give one.
-pub fn mint(here: &Here, kind: Kind, nanoid: &Drawing) -> Result<String> {
+pub fn mint(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
     let failed = || format!("failed to mint {} id", kind.name());
     match make(here, kind, nanoid) {
         Ok(Some(id)) => Ok(id),
@@ -32,7 +32,7 @@ pub fn mint(here: &Here, kind: Kind, nanoid: &Drawing) -> Result<String> {
 }
 
 /// `None`: the format cannot write this moment.
-fn make(here: &Here, kind: Kind, nanoid: &Drawing) -> Result<Option<String>> {
+fn make(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<Option<String>> {
     let below = |bound| here.below(bound);
     Ok(match kind {
         Kind::Uuid => Some(uuid::v4(here.random())),
@@ -50,7 +50,8 @@ fn make(here: &Here, kind: Kind, nanoid: &Drawing) -> Result<Option<String>> {
         Kind::UuidV1 => {
             let worker = here.worker()?;
             let stamp = here.stamp("id.uuidv1", TICK, 1)?;
-            // The clock sequence is there for clocks set back, by a restart for one: each life of a node has its own lease.
+            // The clock sequence guards against a clock that is set back, as after a restart. Each start of a node gets
+            // a new lease.
             uuid::v1(stamp.at, worker, here.node())
         }
         Kind::Xid => {

@@ -1,4 +1,4 @@
-//! What an id tells, of a type that is named or found by its looks.
+//! The endpoint Parse, which reads an id of a given type or detects the type from the text.
 
 use super::api::*;
 use super::formats::{Parts, flake, ksuid, objectid, shortid, sqid, text, ulid, uuid, xid};
@@ -24,7 +24,8 @@ pub fn parse(_: &Here, req: ParseRequest) -> Result<ParseResponse> {
     })
 }
 
-/// Prefix, type and parts. The whole text first, then what stands behind each `_`: ids may have that sign themselves.
+/// Returns the prefix, the type and the parts. It tries the whole text and then the text after each `_`, because an id
+/// may itself contain that character.
 fn find(id: &str, named: Option<Kind>) -> Option<(&str, Kind, Parts)> {
     let whole = std::iter::once(("", id));
     let splits = id.match_indices('_').map(|(at, _)| (&id[..at], &id[at + 1..]));
@@ -32,14 +33,13 @@ fn find(id: &str, named: Option<Kind>) -> Option<(&str, Kind, Parts)> {
         let read = |kind| read(kind, text, named.is_some()).map(|parts| (prefix, kind, parts));
         match named {
             Some(kind) => read(kind),
-            None => by_looks().find_map(read),
+            None => detection_order().find_map(read),
         }
     })
 }
 
-/// The order in which a text is tried: a text that several types could have written is most likely of the first. A sqid
-/// looks like any word.
-fn by_looks() -> impl Iterator<Item = Kind> {
+/// The order in which types are tried, most distinctive first. A sqid looks like any word, so it is never detected.
+fn detection_order() -> impl Iterator<Item = Kind> {
     let vague = [Kind::Cuid2, Kind::Nanoid, Kind::Snowflake, Kind::Bigflake, Kind::Shortid];
     let firm = KINDS.into_iter().filter(move |kind| !vague.contains(kind) && *kind != Kind::Sqid);
     firm.chain(vague)
@@ -48,7 +48,7 @@ fn by_looks() -> impl Iterator<Item = Kind> {
 /// `named`: the caller says that it is of this type, so that only impossible ones are refused.
 fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
     let of_version = |version| uuid::decode(text).filter(|(found, _)| *found == version).map(|(_, parts)| parts);
-    let chance = |is: bool| is.then(Parts::default);
+    let without_parts = |is: bool| is.then(Parts::default);
     match kind {
         Kind::Uuid => of_version(4),
         Kind::UuidV7 => of_version(7),
@@ -62,8 +62,8 @@ fn read(kind: Kind, text: &str, named: bool) -> Option<Parts> {
         Kind::Snowflake => flake::decimal(text).filter(|_| named || text.len() > 14).and_then(flake::of_snowflake),
         Kind::Bigflake => flake::decimal(text).filter(|_| named || text.len() > 20).map(flake::of_bigflake),
         Kind::Sqid => sqid::decode(text).and_then(flake::of_snowflake),
-        Kind::Cuid2 => chance(text::is_cuid2(text)),
-        Kind::Nanoid => chance(text::is_nanoid(text) || named && text::is_custom_nanoid(text)),
+        Kind::Cuid2 => without_parts(text::is_cuid2(text)),
+        Kind::Nanoid => without_parts(text::is_nanoid(text) || named && text::is_custom_nanoid(text)),
     }
 }
 

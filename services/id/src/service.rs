@@ -5,7 +5,7 @@ use super::commands::{LAST, generate, sequence, types};
 use super::parse::parse;
 use sdk::Service;
 
-/// What `commons services` lists as `id`.
+/// Returns the `id` service.
 pub fn service() -> Service {
     let names = "uuid ulid ksuid xid nanoid shortid snowflake bigflake uuidv7 uuidv1 cuid2 objectid sqid";
     let invoices = || SequenceRequest { name: "invoices".into() };
@@ -23,7 +23,7 @@ pub fn service() -> Service {
             GenerateResponse { id: "R14_5iwXB66L26fdoEe8r".into(), r#type: "nanoid".into(), ids: vec![] },
         )
         .example(
-            "Make two UUIDs of users",
+            "Make two UUIDs with a prefix",
             GenerateRequest { r#type: "uuid".into(), count: 2, prefix: "usr".into(), ..Default::default() },
             GenerateResponse {
                 id: "usr_0c60a448-cbf9-4116-90b0-a742f1e4d238".into(),
@@ -40,7 +40,7 @@ pub fn service() -> Service {
             TypesResponse { types: names.split(' ').map(str::to_string).collect() },
         )
         .example(
-            "Read a snowflake",
+            "Parse a snowflake",
             ParseRequest { id: "1971933570662428683".into(), ..Default::default() },
             ParseResponse {
                 r#type: "snowflake".into(),
@@ -50,6 +50,6 @@ pub fn service() -> Service {
                 sequence: 11,
             },
         )
-        .example("Count the first invoice", invoices(), SequenceResponse { value: 1 })
-        .example("And the next", invoices(), SequenceResponse { value: 2 })
+        .example("Get the first invoice number", invoices(), SequenceResponse { value: 1 })
+        .example("Get the next invoice number", invoices(), SequenceResponse { value: 2 })
 }

@@ -1,4 +1,4 @@
-//! The rules in a table, then what no table can say: published vectors, uniqueness, order, and reading it all back.
+//! Tests of the rules, published vectors, uniqueness, order and parsing.
 
 mod parse;
 mod rules;

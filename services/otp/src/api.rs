@@ -1,4 +1,4 @@
-//! What the world sees of `otp`.
+//! The public API of the `otp` service: its endpoints, error reasons, requests and responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,22 +18,22 @@ fn trimmed(id: &str) -> String {
     id.trim().to_string()
 }
 
-/// Wrong codes that a right one survives, and one more: with the fifth it is void.
+/// The number of wrong attempts that cancels a code.
 pub const ATTEMPTS: u8 = 5;
-/// Codes that one id may have made within a minute.
+/// The most codes that can be generated for one id within a minute.
 pub const PER_MINUTE: usize = 10;
 
-/// There is no id, or nothing but spaces.
+/// The id is empty or blank.
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
-/// There is no code, or nothing but spaces.
+/// The code is empty or blank.
 pub const MISSING_CODE: Reason = Reason::bad_request("missing_code");
-/// Fewer than 4 or more than 10 signs.
+/// The size is not from 4 to 10.
 pub const BAD_SIZE: Reason = Reason::bad_request("bad_size");
-/// Less than 10 seconds or more than a day.
+/// The expiry is less than 10 seconds or more than a day.
 pub const BAD_EXPIRY: Reason = Reason::bad_request("bad_expiry");
 /// There is no such alphabet.
 pub const BAD_ALPHABET: Reason = Reason::bad_request("bad_alphabet");
-/// [`PER_MINUTE`] codes were made within a minute; the error says when the next may be.
+/// [`PER_MINUTE`] codes were generated within a minute. The error says when to try again.
 pub const TOO_MANY: Reason = Reason::too_many("too_many_codes");
 
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING_ID, "missing id");
@@ -46,23 +46,23 @@ const LABEL: Bound = Bound::bytes(0, 64);
 pub(super) const BAD_SIZE_DETAIL: &str = "size must be 4-10";
 pub(super) const BAD_EXPIRY_DETAIL: &str = "expiry must be 10-86400 seconds";
 
-/// Make a one-time code for an id, for you to deliver; the one before is void.
+/// Generate a one-time code for you to deliver. It replaces the id's previous code.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GenerateRequest {
-    /// what the code is for: an id, e-mail or user; spaces around it do not count, capitals do
+    /// The id, email address or user that the code is for. Surrounding spaces are ignored, but case matters.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// number of signs, 4 to 10; 0 or less = 6
+    /// The number of characters, from 4 to 10. The default is 6.
     #[schemars(transform = SIZE.on())]
     pub size: i64,
-    /// lifetime in seconds, 10 to 86,400; 0 or less = 60
+    /// The lifetime in seconds, from 10 to 86,400. The default is 60.
     #[schemars(transform = EXPIRY.on())]
     pub expiry: i64,
-    /// which flow of yours it is for, such as login; an id may hold one code for each
+    /// The flow that the code is for, such as `login`. An id can have one code for each purpose.
     #[schemars(transform = PURPOSE.on())]
     pub purpose: String,
-    /// digits, letters (A-Z) or base32 (digits and letters without I, L, O, U); empty = digits
+    /// The alphabet: `digits` (the default), `letters` (A-Z) or `base32` (digits and letters without I, L, O and U).
     #[schemars(transform = ALPHABET.on())]
     pub alphabet: String,
 }
@@ -70,99 +70,99 @@ pub struct GenerateRequest {
 /// The code.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GenerateResponse {
-    /// the code, leading zeros and all
+    /// The code, including any leading zeros.
     pub code: String,
-    /// from this moment on it is void
+    /// The time at which the code expires.
     pub expires_at: Rfc3339,
-    /// wrong codes after which it is void
+    /// The number of wrong attempts that cancels the code.
     pub attempts_left: i32,
 }
 
-/// Check a code. It is good for one success.
+/// Check a code. A code works only once.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ValidateRequest {
-    /// what the code was made for
+    /// The id that the code was generated for.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// code to check; spaces around it and capitals do not count
+    /// The code to check. Surrounding spaces and case are ignored.
     #[schemars(transform = CODE.on())]
     pub code: String,
-    /// the flow it was made for
+    /// The purpose that the code was generated for.
     #[schemars(transform = PURPOSE.on())]
     pub purpose: String,
 }
 
-/// Whether it fits. Nothing else is told, so that nobody finds out which ids have codes.
+/// The result of the check. It gives no reason, so that callers cannot learn which ids have codes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ValidateResponse {
-    /// true when the code fits the id and is still alive
+    /// Whether the code is right and still valid.
     pub success: bool,
 }
 
-/// Prepare an authenticator app for an id.
+/// Set up an authenticator app for an id.
 ///
-/// It counts once Verify has seen a code of it; until then the one before does.
+/// The app takes effect once Verify has accepted one of its codes. Until then, the previous app stays in effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EnrollRequest {
-    /// whose authenticator it will be; spaces around it do not count, capitals do
+    /// The id that will own the app. Surrounding spaces are ignored, but case matters.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the name of your product, for the app to show
+    /// The name of your product, for the app to show.
     #[schemars(transform = LABEL.on())]
     pub issuer: String,
-    /// the name of the account, for the app to show; empty = the id
+    /// The account name for the app to show. The default is the id.
     #[schemars(transform = LABEL.on())]
     pub account: String,
 }
 
-/// What the app needs, and what the owner keeps on paper. It is shown this once.
+/// The secret for the app, and recovery codes for its owner. They are shown only once.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EnrollResponse {
-    /// the shared secret, in base32, to type in
+    /// The shared secret in base32, for typing into the app.
     pub secret: String,
-    /// the same as an otpauth URI, to show as a QR code: time-based, SHA-1, 6 digits, 30 seconds
+    /// The secret as an otpauth URI, for showing as a QR code. It specifies TOTP with SHA-1, 6 digits and 30 seconds.
     pub uri: String,
-    /// ten codes that Verify takes instead, each once
+    /// Ten codes that Verify accepts instead of the app's, once each.
     pub recovery_codes: Vec<String>,
-    /// Verify has to see a code before this moment
+    /// The time by which Verify must accept a first code.
     pub expires_at: Rfc3339,
 }
 
-/// Check a code of the authenticator app, or a recovery code. Each is good for one success.
+/// Check a code from the authenticator app, or a recovery code. Each works only once.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VerifyRequest {
-    /// whose authenticator it is
+    /// The id that owns the app.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// code to check; spaces, hyphens and capitals do not count
+    /// The code to check. Spaces, hyphens and case are ignored.
     #[schemars(transform = CODE.on())]
     pub code: String,
 }
 
-/// Whether it fits.
+/// The result of the check.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VerifyResponse {
-    /// true when the code fits, was not used before, and wrong ones were not too many
+    /// Whether the code is right and unused, and the app is not locked by too many wrong codes.
     pub success: bool,
-    /// it was a recovery code
+    /// Whether the code was a recovery code.
     pub recovery: bool,
-    /// recovery codes left, after a success
+    /// The number of recovery codes left, after a success.
     pub recovery_left: i32,
 }
 
-/// Forget the authenticator app of an id, and its recovery codes.
+/// Remove an id's authenticator app and recovery codes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UnenrollRequest {
-    /// whose authenticator it is; there need not be one
+    /// The id that owns the app. It is not an error if it has none.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is forgotten.
+/// The app is removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnenrollResponse {}
 

@@ -1,4 +1,4 @@
-//! Authenticator apps. No row holds a secret: it is derived, when needed, from the cluster's key and a random salt.
+//! Authenticator apps. An app's secret is never stored. It is derived from the cluster's key and a random salt.
 
 use super::api::*;
 use super::codes::{need_code, need_id};
@@ -10,14 +10,14 @@ use subtle::{Choice, ConstantTimeEq};
 /// How long Enroll waits for the first code.
 const PENDING: Duration = Duration::from_secs(3600);
 const RECOVERY_CODES: usize = 10;
-/// 50 bits each: they need no limit of tries.
-const RECOVERY_SIGNS: usize = 10;
-/// Wrong codes in a row before the app's codes are not looked at for a while: 30 seconds, then twice as long each time.
+/// A recovery code has 50 bits, so attempts at it need no limit.
+const RECOVERY_CHARS: usize = 10;
+/// This many wrong codes in a row lock the app for 30 seconds. Each further one doubles the time.
 const WRONG_MAX: u32 = 5;
 const LOCK: Duration = Duration::from_secs(30);
 const LOCK_MAX: Duration = Duration::from_secs(3600);
 /// Wrong codes are forgotten after a day without another.
-const FORGOTTEN: Duration = Duration::from_secs(86_400);
+const WRONG_CODES_KEPT: Duration = Duration::from_secs(86_400);
 
 /// The app in use.
 pub static APP: Row<App> = Row::new("app");
@@ -36,7 +36,7 @@ pub struct App {
     pub recovery: Vec<[u8; 32]>,
 }
 
-/// How many, and until when no code of an app is looked at.
+/// The number of wrong codes in a row, and the end of the lock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wrong {
     pub codes: u32,
@@ -47,7 +47,7 @@ pub fn enroll(tx: &mut Tx, req: EnrollRequest) -> Result<EnrollResponse> {
     need_id(tx)?;
     let mut salt = [0; 16];
     tx.fill(&mut salt);
-    let codes: Vec<String> = (0..RECOVERY_CODES).map(|_| draw::code(tx, draw::BASE32, RECOVERY_SIGNS)).collect();
+    let codes: Vec<String> = (0..RECOVERY_CODES).map(|_| draw::code(tx, draw::BASE32, RECOVERY_CHARS)).collect();
     let recovery = codes.iter().map(|code| recovery_digest(tx, &salt, code)).collect();
     let due = tx.now().plus(PENDING);
     tx.put_until(&NEXT, &App { salt, used: 0, recovery }, due)?;
@@ -101,7 +101,7 @@ pub fn unenroll(tx: &mut Tx, _: UnenrollRequest) -> Result<UnenrollResponse> {
     Ok(UnenrollResponse {})
 }
 
-/// The app is in use, its step used, and wrong codes are forgotten. How many recovery codes are left.
+/// Makes the app current, marks its step as used and clears the wrong codes. Returns the number of recovery codes left.
 fn use_step(tx: &mut Tx, mut app: App, step: Option<u64>) -> Result<i32> {
     app.used = step.unwrap_or(app.used);
     tx.put(&APP, &app)?;
@@ -109,7 +109,7 @@ fn use_step(tx: &mut Tx, mut app: App, step: Option<u64>) -> Result<i32> {
     Ok(app.recovery.len() as i32)
 }
 
-/// Where there is no app, a delete of nothing: one entry in the log as well.
+/// Counts a wrong code. Without an app it deletes a row that does not exist, which also writes one log entry.
 fn fail(tx: &mut Tx, known: bool, mut wrong: Wrong, locked: bool) -> Result<()> {
     if !known || locked {
         let due = tx.due(&WRONG)?;
@@ -119,12 +119,12 @@ fn fail(tx: &mut Tx, known: bool, mut wrong: Wrong, locked: bool) -> Result<()> 
     if let Some(over) = wrong.codes.checked_sub(WRONG_MAX) {
         wrong.locked_until = tx.now().plus((LOCK * (1 << over.min(10))).min(LOCK_MAX));
     }
-    let due = tx.now().plus(FORGOTTEN);
+    let due = tx.now().plus(WRONG_CODES_KEPT);
     tx.put_until(&WRONG, &wrong, due)
 }
 
-/// The step that the code is of: this one, the one before or behind, but none that was used. The work is the same whether
-/// there is an app, and whichever fits.
+/// Returns the unused time step that the code belongs to: the current one, the previous one or the next. The work is
+/// the same whether or not there is an app, and whichever step matches.
 fn step_of(tx: &Tx, app: Option<&App>, code: &str) -> Option<u64> {
     let secret = secret(tx, &app.map_or([0; 16], |app| app.salt));
     let now = tx.now().0.max(0) as u64 / 1_000_000_000 / totp::PERIOD_SECS;

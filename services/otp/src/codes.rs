@@ -1,7 +1,7 @@
-//! Codes for one use. Rows hold a digest under the cluster's key, never a code.
+//! One-time codes. Rows hold a digest under the cluster's key, never the code.
 //!
-//! An attacker who calls Validate must not learn which ids have a code: every failure answers the same, does the same work,
-//! and costs an entry in the log, so that its time does not tell either.
+//! A caller of Validate must not learn which ids have a code. Every failure therefore gets the same reply, does the
+//! same work and writes a log entry, so that its duration reveals nothing either.
 
 use super::api::*;
 use super::draw;
@@ -13,12 +13,12 @@ const SIZE_DEFAULT: usize = 6;
 const EXPIRY_DEFAULT: u64 = 60;
 const MINUTE: Duration = Duration::from_secs(60);
 
-/// The code that is alive, for each purpose.
+/// The current code for each purpose.
 pub static CODES: Table<String, Code> = Table::new("codes").expiring();
 /// When codes were made, within the last minute.
 pub static MADE: Row<Made> = Row::new("made").expiring();
 
-/// A code that is alive.
+/// A code that is still valid.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Code {
     pub digest: [u8; 32],
@@ -56,7 +56,7 @@ pub fn validate(tx: &mut Tx, req: ValidateRequest) -> Result<ValidateResponse> {
     let digest = digest(tx, &req.purpose, &code);
     let held = tx.get_at(&CODES, &req.purpose)?;
     let due = tx.due_at(&CODES, &req.purpose)?;
-    // Without a code there is nothing that it equals: the comparison is made all the same.
+    // The comparison is made even if there is no code, so that it takes the same time.
     let fits = held.as_ref().map_or([0; 32], |held| held.digest).ct_eq(&digest);
     let success = held.is_some() & bool::from(fits);
     match held {
@@ -69,7 +69,7 @@ pub fn validate(tx: &mut Tx, req: ValidateRequest) -> Result<ValidateResponse> {
     Ok(ValidateResponse { success })
 }
 
-/// One more code within a minute, to the nanosecond.
+/// Counts a new code, or fails if the last minute already has too many.
 fn count(tx: &mut Tx) -> Result<()> {
     let now = tx.now();
     let mut made = tx.get_or_default(&MADE)?;

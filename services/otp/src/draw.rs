@@ -1,11 +1,11 @@
-//! Codes by chance: every code of a size and alphabet is equally likely.
+//! Random codes. Every code of a given size and alphabet is equally likely.
 
 use sdk::Tx;
 
 /// Decimal.
 pub const DIGITS: &[u8] = b"0123456789";
 pub const LETTERS: &[u8] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZ";
-/// Crockford's: nothing in it looks like anything else in it.
+/// Crockford's alphabet, which has no characters that look alike.
 pub const BASE32: &[u8] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 
 pub fn alphabet(name: &str) -> Option<&'static [u8]> {
@@ -21,8 +21,8 @@ pub fn code(tx: &mut Tx, alphabet: &[u8], size: usize) -> String {
     signs(alphabet, size, |bytes| tx.fill(bytes))
 }
 
-/// `alphabet` has up to 256 signs. Bytes beyond its largest multiple are drawn again, as their remainders would favour its
-/// first signs.
+/// `alphabet` has up to 256 characters. A byte beyond the largest multiple of its size is rejected, because its
+/// remainder would favour the first characters.
 pub fn signs(alphabet: &[u8], size: usize, mut fill: impl FnMut(&mut [u8])) -> String {
     let fair = 256 / alphabet.len() * alphabet.len();
     let mut drawn = String::with_capacity(size);

@@ -1,10 +1,10 @@
-//! Short one-time codes for an id, and authenticator apps.
+//! The `otp` service issues and checks one-time codes, and the codes of authenticator apps.
 //!
-//! A code is alive until exactly its expiry, is good for one success, and void after five wrong tries. Rows hold digests
-//! under a key of the cluster's own, so neither a disk nor a backup gives a code away. Every failure looks the same from
-//! outside: an id with a code cannot be told from one without.
+//! A code is valid until its expiry, works once, and is cancelled by five wrong attempts. Rows hold only keyed digests,
+//! so neither a disk nor a backup reveals a code. All failures look the same, so a caller cannot tell whether an id has
+//! a code.
 //!
-//! Not yet: sending the code (`send_to`, `template`) comes with the services email and sms.
+//! The service does not send codes: `send_to` and `template` are not implemented.
 
 mod api;
 #[cfg(feature = "implementation")]

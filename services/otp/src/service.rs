@@ -5,7 +5,7 @@ use super::apps::{APP, NEXT, WRONG, enroll, unenroll, verify};
 use super::codes::{CODES, MADE, generate, validate};
 use sdk::Service;
 
-/// What `commons services` lists as `otp`.
+/// Returns the `otp` service.
 pub fn service() -> Service {
     let id = || "asim@example.com".to_string();
     let recovery = "HB5YS-SKY1K WF4B4-22YCF XBQXX-6238J N7Y8A-Z1PSZ KNVCH-CV2FE P22QT-0NKSD 6QFFP-CRDYY N0B7W-1B5BS \
@@ -29,17 +29,17 @@ pub fn service() -> Service {
             GenerateResponse { code: "838534".into(), expires_at: wire::Rfc3339(120_000_000_000), attempts_left: 5 },
         )
         .example(
-            "Check it",
+            "Check the code",
             ValidateRequest { id: id(), code: "838534".into(), ..Default::default() },
             ValidateResponse { success: true },
         )
         .example(
-            "Check it again",
+            "Check the same code again",
             ValidateRequest { id: id(), code: "838534".into(), ..Default::default() },
             ValidateResponse { success: false },
         )
         .example(
-            "Prepare an authenticator app",
+            "Set up an authenticator app",
             EnrollRequest { id: id(), issuer: "Example".into(), ..Default::default() },
             EnrollResponse {
                 secret: "PPVMWEB6AEPE4YDJ5POINC7JJFEG62KF".into(),
@@ -51,9 +51,9 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "Check a code of the app",
+            "Check a code from the app",
             VerifyRequest { id: id(), code: "392928".into() },
             VerifyResponse { success: true, recovery: false, recovery_left: 10 },
         )
-        .example("Forget the app", UnenrollRequest { id: id() }, UnenrollResponse {})
+        .example("Remove the app", UnenrollRequest { id: id() }, UnenrollResponse {})
 }

@@ -1,5 +1,4 @@
-//! The rules in a table, then what no table can say: expiry, races, isolation, what rows hold, and random calls against a
-//! model.
+//! Tests of the rules, expiry, races, isolation and stored rows, and random calls against a model.
 
 mod apps;
 mod codes;

@@ -1,4 +1,4 @@
-//! RFC 6238 over RFC 4226: six digits from a secret and the time, as authenticator apps make them.
+//! Time-based one-time passwords (RFC 6238 and RFC 4226), as authenticator apps compute them.
 
 use hmac::{Hmac, Mac};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -26,7 +26,7 @@ pub fn base32(bytes: &[u8]) -> String {
     data_encoding::BASE32_NOPAD.encode(bytes)
 }
 
-/// As apps read it from a QR code.
+/// Returns the otpauth URI that apps read from a QR code.
 pub fn uri(issuer: &str, account: &str, secret: &str) -> String {
     let (issuer, account) = (escaped(issuer), escaped(account));
     let (label, named) = match issuer.as_str() {

@@ -1,4 +1,4 @@
-//! What the world sees of `password`.
+//! The public API of the `password` service: its endpoints, error reasons, requests and responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,19 +13,19 @@ endpoints! { password:
 
 /// The length is over 256.
 pub const TOO_LONG: Reason = Reason::bad_request("too_long");
-/// The length has no room for one character of each class that was asked for.
+/// The length is too small for one character of each requested class.
 pub const TOO_SHORT: Reason = Reason::bad_request("too_short");
-/// Fewer than no passwords, or more than 1,000.
+/// The count is negative or over 1,000.
 pub const BAD_COUNT: Reason = Reason::bad_request("bad_count");
-/// The symbols are not different ASCII signs beside letters, digits and space.
+/// The symbols repeat a character or are not all ASCII punctuation.
 pub const BAD_SYMBOLS: Reason = Reason::bad_request("bad_symbols");
-/// What is excluded leaves nothing of a class, or a single character in all.
+/// The exclusions leave a class empty, or leave only one character in all.
 pub const NOTHING_LEFT: Reason = Reason::bad_request("nothing_left");
-/// Fewer than no words, or more than 64.
+/// The number of words is negative or over 64.
 pub const BAD_WORDS: Reason = Reason::bad_request("bad_words");
-/// A passphrase was asked for together with what only passwords of characters have, or the other way round.
+/// The request mixes options for passphrases with options for passwords.
 pub const MIXED: Reason = Reason::bad_request("mixed");
-/// No password to look at.
+/// The password is empty.
 pub const MISSING_PASSWORD: Reason = Reason::bad_request("missing_password");
 
 const LENGTH: Bound = Bound::up_to(256).refused(TOO_LONG, "max length 256");
@@ -38,36 +38,36 @@ const EXCLUDE: Bound = Bound::bytes(0, 1024);
 const SEPARATOR: Bound = Bound::bytes(0, 16);
 const PASSWORD: Bound = Bound::bytes(1, 1024).missing(MISSING_PASSWORD, "missing password");
 
-/// Make a strong random password.
+/// Generate a strong random password.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GenerateRequest {
-    /// how many characters, 8 by default, up to 256
+    /// The number of characters, up to 256. The default is 8.
     #[schemars(transform = LENGTH.on())]
     pub length: i32,
-    /// allow a-z, and have at least one; when none of the four is given, all are
+    /// Include at least one of a-z. If none of the four classes is chosen, all are used.
     pub lowercase: bool,
-    /// allow A-Z, and have at least one
+    /// Include at least one of A-Z.
     pub uppercase: bool,
-    /// allow digits, and have at least one
+    /// Include at least one digit.
     pub numbers: bool,
-    /// allow !@#$%&*, and have at least one
+    /// Include at least one of !@#$%&*.
     pub special: bool,
-    /// leave out what is easily confused: 0 O o 1 l I
+    /// Leave out the characters that are easily confused: 0, O, o, 1, l and I.
     pub exclude_ambiguous: bool,
-    /// characters to leave out
+    /// The characters to leave out.
     #[schemars(transform = EXCLUDE.on())]
     pub exclude: String,
-    /// special characters of your own instead of !@#$%&*; allows them as `special` does
+    /// Your own special characters to use instead of !@#$%&*. Setting this implies `special`.
     #[schemars(transform = SYMBOLS.on())]
     pub symbols: String,
-    /// make a passphrase of so many English words instead, up to 64; six are strong
+    /// Generate a passphrase of this many English words instead, up to 64. Six words are strong.
     #[schemars(transform = WORDS.on())]
     pub words: i32,
-    /// between the words of a passphrase; empty = a hyphen
+    /// The text between the words of a passphrase. The default is a hyphen.
     #[schemars(transform = SEPARATOR.on())]
     pub separator: String,
-    /// how many passwords, up to 1,000; 0 = one
+    /// The number of passwords, up to 1,000. The default is one.
     #[schemars(transform = COUNT.on())]
     pub count: i32,
 }
@@ -75,31 +75,32 @@ pub struct GenerateRequest {
 /// The password.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GenerateResponse {
-    /// the password, the first of several
+    /// The password, or the first one if there are several.
     pub password: String,
-    /// all of them, when a count was given
+    /// All the passwords, if a count was given.
     pub passwords: Vec<String>,
-    /// log2 of how many passwords could have been drawn, all equally likely; rounded down
+    /// The base-2 logarithm of the number of equally likely passwords, rounded down.
     pub entropy_bits: i32,
 }
 
-/// See how well a password would stand up to guessing.
+/// Estimate how well a password withstands guessing.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StrengthRequest {
-    /// the password to look at; it is not kept
+    /// The password to rate. It is not stored.
     #[schemars(transform = PASSWORD.on())]
     pub password: String,
 }
 
-/// An estimate: what a guesser who knows common passwords, words and patterns would need.
+/// An estimate by zxcvbn, which assumes an attacker who knows common passwords, words and patterns.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StrengthResponse {
-    /// 0 guessed at once, 1 weak, 2 fair (stands up to guesses over a network), 3 good, 4 strong (of a stolen hash, too)
+    /// The score: 0 is guessed at once, 1 is weak, 2 withstands online guessing, 3 is good, and 4 withstands an attack
+    /// on a stolen slow hash.
     pub score: i32,
-    /// log2 of the guesses; rounded down
+    /// The base-2 logarithm of the number of guesses, rounded down. It is at most 63.
     pub entropy_bits: i32,
-    /// what makes it weak: common, word, repeat, sequence, keyboard, year, short; empty when nothing does
+    /// The weaknesses found: `common`, `word`, `repeat`, `sequence`, `keyboard`, `year` or `short`.
     pub reasons: Vec<String>,
 }
 

@@ -1,4 +1,4 @@
-//! The rules: what may be drawn, and that all of it is equally likely.
+//! The endpoints, and the rules for which characters a password may contain.
 
 use super::api::*;
 use super::draw::{Classes, WORDS, passphrase};
@@ -35,7 +35,7 @@ pub fn strength(_: &Here, req: StrengthRequest) -> Result<StrengthResponse> {
     Ok(guesses::of(&req.password))
 }
 
-/// Silence about a field that does nothing would be taken for its effect.
+/// Refuses options that a passphrase would ignore, because the caller would assume that they had an effect.
 fn only_words(req: &GenerateRequest) -> Result<()> {
     let GenerateRequest { words, separator, count, .. } = req.clone();
     if *req != (GenerateRequest { words, separator, count, ..Default::default() }) {
@@ -44,7 +44,7 @@ fn only_words(req: &GenerateRequest) -> Result<()> {
     Ok(())
 }
 
-/// What to draw from, and how many characters.
+/// Returns the character classes and the length.
 fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
     if !req.separator.is_empty() {
         return Err(MIXED.because("a separator goes with words"));
@@ -70,7 +70,7 @@ fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
         return Err(NOTHING_LEFT.because("a single character is left"));
     }
     let length = usize::try_from(req.length).ok().filter(|length| *length > 0).unwrap_or(LENGTH_DEFAULT);
-    // Nobody asked for a class by name: a length under four just has fewer of them.
+    // If no class was requested explicitly, a password shorter than four characters has fewer classes.
     let each = !all || length >= classes.len();
     if each && length < classes.len() {
         return Err(TOO_SHORT.because("too short for the requested classes"));
@@ -78,7 +78,7 @@ fn classes(req: &GenerateRequest) -> Result<(Classes, usize)> {
     Ok((Classes::new(classes, each), length))
 }
 
-/// Each of them once, and none of another class: it would be drawn twice as often.
+/// Symbols must not repeat or belong to another class, because such a character would be twice as likely.
 fn are_symbols(symbols: &str) -> bool {
     let signs = symbols.as_bytes();
     signs.iter().all(u8::is_ascii_punctuation) && (1..signs.len()).all(|at| !signs[..at].contains(&signs[at]))

@@ -1,18 +1,19 @@
-//! Drawing without bias. `below(n)` gives a number below n, all equally likely.
+//! Unbiased random generation. The argument `below(n)` returns a uniformly distributed number below `n`.
 
 use std::sync::LazyLock;
 
 /// The EFF's long list: 7,776 words, none of them the beginning of another. CC BY 3.0, see `NOTICE`.
 pub static WORDS: LazyLock<Vec<&str>> = LazyLock::new(|| include_str!("../data/words.txt").lines().collect());
 
-/// Rounds until one class after the other is forced in; what [`Classes::draw`] needs is far below.
+/// After this many failed rounds, [`Classes::draw`] places one character of each class directly. It normally needs far
+/// fewer.
 const ROUNDS_MAX: usize = 1000;
 
-/// Sets of characters without one in common.
+/// Disjoint sets of characters.
 pub struct Classes {
     classes: Vec<Vec<char>>,
     union: Vec<char>,
-    /// Every password has one of each.
+    /// Whether every password must have a character of each class.
     each: bool,
 }
 
@@ -21,8 +22,8 @@ impl Classes {
         Classes { union: classes.concat(), classes, each }
     }
 
-    /// All characters from the union, the whole again until each class is there: so every password that has them all is
-    /// equally likely, which placing one of each would not give.
+    /// Picks all characters from the union, and starts again until each class is present. That makes all valid
+    /// passwords equally likely, which placing one character of each class would not.
     pub fn draw(&self, length: usize, mut below: impl FnMut(u64) -> u64) -> String {
         for _ in 0..ROUNDS_MAX {
             let drawn: Vec<char> = (0..length).map(|_| pick(&self.union, &mut below)).collect();
@@ -43,7 +44,8 @@ impl Classes {
         drawn.into_iter().collect()
     }
 
-    /// log2 of how many passwords there are: those of the union, less those that miss a class (inclusion and exclusion).
+    /// log2 of how many passwords there are: those of the union, less those that miss a class (inclusion and
+    /// exclusion).
     pub fn entropy_bits(&self, length: usize) -> f64 {
         let all = self.union.len() as f64;
         let mut share = 0.0;

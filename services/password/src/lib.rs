@@ -1,7 +1,7 @@
-//! Strong random passwords and passphrases, and an estimate of how strong a given one is.
+//! The `password` service generates random passwords and passphrases, and estimates the strength of a password.
 //!
-//! Every password that fits the request is equally likely: characters are drawn by rejection, never by remainder, and the
-//! whole is drawn anew until each class asked for is in it. What is drawn is neither kept nor logged.
+//! Every password that fits the request is equally likely. Characters are chosen by rejection sampling, and the whole
+//! password is generated again until it has each requested class. Passwords are neither stored nor logged.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{generate, strength};
 use sdk::Service;
 
-/// What `commons services` lists as `password`.
+/// Returns the `password` service.
 pub fn service() -> Service {
     Service::new("password", "Strong random passwords")
         .category("auth")
@@ -12,12 +12,12 @@ pub fn service() -> Service {
         .local(generate)
         .local(strength)
         .example(
-            "Sixteen characters, none of them special",
+            "Generate 16 letters and digits",
             GenerateRequest { length: 16, lowercase: true, uppercase: true, numbers: true, ..Default::default() },
             GenerateResponse { password: "B30KnCuNdegvIuVd".into(), passwords: vec![], entropy_bits: 95 },
         )
         .example(
-            "A passphrase of six words",
+            "Generate a passphrase of six words",
             GenerateRequest { words: 6, ..Default::default() },
             GenerateResponse {
                 password: "canning-displace-conical-ideally-dioxide-oppressor".into(),

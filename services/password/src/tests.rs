@@ -1,4 +1,4 @@
-//! The rules in a table, then what no table can say: that nothing is likelier than anything else, and how guesses are told.
+//! Tests of the request rules. The distribution and the strength estimate have their own files.
 
 mod even;
 mod guesses;

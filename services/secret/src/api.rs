@@ -1,4 +1,4 @@
-//! What the world sees of `secret`.
+//! The public API of the `secret` service: its endpoints, error reasons, requests and responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,20 +16,20 @@ endpoints! { secret:
     sensitive Gather  List(ListRequest) -> ListResponse, page(keys: String, 100..1000);
 }
 
-/// Longest key, in bytes of UTF-8.
+/// The longest key, in bytes of UTF-8.
 pub const KEY_BYTES_MAX: usize = 256;
-/// Longest value, in bytes of UTF-8, with all that is inside of it.
+/// The longest whole value, in bytes of UTF-8.
 pub const VALUE_BYTES_MAX: usize = 64 << 10;
-/// Deepest place inside of a value that a path can name.
+/// The most segments in a path.
 pub const NAMES_MAX: usize = 64;
 
 /// The key is empty.
 pub const MISSING_KEY: Reason = Reason::bad_request("missing_key");
 /// A part of the key between slashes is `.` or `..`.
 pub const BAD_KEY: Reason = Reason::bad_request("bad_key");
-/// The path is none, or names a place that cannot be made.
+/// The path is malformed, or names a position that cannot be created.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
-/// A path leads into a value that is no JSON object.
+/// The path leads into a value that is not a JSON object.
 pub const NOT_AN_OBJECT: Reason = Reason::bad_request("not_an_object");
 /// There is no such key, or nothing at the path.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
@@ -45,15 +45,15 @@ const VALUE: Bound = Bound::bytes(0, VALUE_BYTES_MAX).refused(VALUE_TOO_BIG, TOO
 const TTL: Bound = Bound::up_to(SECS_MAX);
 const VERSION: Bound = Bound::range(0, i64::MAX);
 
-/// Read a secret, or one place inside of it.
+/// Read a secret, or one part of a JSON secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetRequest {
-    /// the key wanted
+    /// The key to read.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// the place wanted inside of a value that is JSON: names and positions, with `/` or `.` between them, such as `bar/baz`; a
-    /// JSON Pointer when it begins with `/`; empty = the whole value
+    /// The part of a JSON value to read, as names and positions separated by `/` or `.`, such as `bar/baz`. A path that
+    /// begins with `/` is a JSON Pointer. Leave it empty for the whole value.
     #[schemars(transform = PATH.on())]
     pub path: String,
 }
@@ -61,63 +61,65 @@ pub struct GetRequest {
 /// A secret.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the path, as asked
+    /// The path, as it was given.
     pub path: String,
-    /// the value; of a place inside of it, a string as it is and anything else as JSON
+    /// The value. With a path, a string is returned without quotes and anything else as JSON.
     pub value: String,
-    /// when the key was set first
+    /// The time at which the key was first set.
     pub created: Rfc3339,
-    /// when it was changed last
+    /// The time of the last change.
     pub updated: Rfc3339,
-    /// grows with every change of the key, over deletion and expiry too
+    /// A number that grows with every change to the key, even across deletion and expiry.
     pub version: i64,
-    /// seconds left to live, a part of one counted whole; 0 = it does not expire
+    /// The remaining lifetime in seconds, rounded up. It is 0 if the secret does not expire.
     pub ttl: i64,
 }
 
-/// Keep a secret, or change one place inside of it.
+/// Store a secret, or change one part of a JSON secret.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetRequest {
-    /// where to keep it: 1 to 256 bytes; `/` may be in it, but no part between slashes is `.` or `..`
+    /// The key, 1 to 256 bytes. It may contain `/`, but no part between slashes may be `.` or `..`.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// the place to change inside of a value that is a JSON object, as for Get; objects on the way are made, and a position right
-    /// behind the end of an array (or `-`) adds to it; empty = the whole value
+    /// The part of a JSON object to change, written as for Get. Missing objects are created, and `-` or the position
+    /// just past the end appends to an array. Leave it empty for the whole value.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// string to keep; with a path it is kept as a JSON string, whatever it looks like
+    /// The text to store. With a path, it is always stored as a JSON string.
     #[schemars(transform = VALUE.on())]
     pub value: String,
-    /// lifetime in seconds, up to ten years; 0 or less keeps it for good, but 0 with a path leaves the lifetime as it is
+    /// The lifetime in seconds, up to ten years. With 0 or less the secret does not expire, except that 0 with a path
+    /// keeps the current lifetime.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
-    /// only if the key has this version, as Get told it; 0 = whatever it has
+    /// Store only if the key has this version, as returned by Get. With 0 the version is not checked.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
-    /// only if there is no such key
+    /// Store only if the key does not exist.
     pub if_absent: bool,
 }
 
-/// It is kept.
+/// The secret is stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SetResponse {}
 
-/// Forget a secret, or one place inside of it.
+/// Delete a secret, or one part of a JSON secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the key; it need not exist
+    /// The key. It need not exist.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// the place to forget inside of a value that is a JSON object, as for Get; it need not exist; empty = the whole secret
+    /// The part of a JSON object to delete, written as for Get. It need not exist. Leave it empty to delete the whole
+    /// secret.
     #[schemars(transform = PATH.on())]
     pub path: String,
 }
 
-/// It is gone.
+/// The secret, or its part, is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
@@ -125,21 +127,21 @@ pub struct DeleteResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only keys that begin with it; empty = all
+    /// List only keys that begin with this text.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// how many at once; 0 = 100
+    /// The page size. The default is 100.
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// Keys in the order of their bytes.
+/// A page of keys in byte order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the keys
+    /// The keys.
     pub keys: Vec<String>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 

@@ -1,5 +1,5 @@
-//! One row a key, its value sealed. A path is followed, and the value changed there, in the one command: of two that change
-//! other places at the same time neither is lost.
+//! The endpoints. Each key is one row with an encrypted value. A change at a path happens within one command, so
+//! concurrent changes to different paths are all kept.
 
 use super::api::*;
 use super::{json, path};
@@ -10,13 +10,13 @@ use wire::error::reasons::CANNOT_DECRYPT;
 
 /// What is kept under a key.
 pub static SECRET: Row<Secret> = Row::new("secret").expiring();
-/// The version of a key that changed in the very moment in which it went: see [`versions`].
+/// The last version of a key that was removed in the same instant in which it changed. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
-/// A value as it lies in its row; when it is due stands beside it.
+/// A stored secret. Its expiry is that of the row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Secret {
-    /// Under its version as label.
+    /// The value, encrypted with its version as the label.
     pub sealed: Bytes,
     pub created: Time,
     pub updated: Time,
@@ -55,7 +55,7 @@ pub fn set(tx: &mut Tx, req: SetRequest) -> Result<SetResponse> {
         0 if !names.is_empty() => tx.due(&SECRET)?,
         ttl => due(tx, ttl),
     };
-    keep(tx, held, &plain, due)?;
+    store(tx, held, &plain, due)?;
     Ok(SetResponse {})
 }
 
@@ -68,7 +68,7 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
         tx.delete(&SECRET)?;
     } else if let Some(plain) = json::delete(&open_object(tx, &held)?, &names) {
         let due = tx.due(&SECRET)?;
-        keep(tx, Some(held), &plain, due)?;
+        store(tx, Some(held), &plain, due)?;
     }
     Ok(DeleteResponse {})
 }
@@ -78,7 +78,7 @@ pub fn list() -> Listing<ListRequest, Secret> {
     Listing::of(&SECRET, |key, _, _| Some(key.to_string())).prefix(|req| &req.prefix)
 }
 
-fn keep(tx: &mut Tx, held: Option<Secret>, plain: &str, due: Option<Time>) -> Result<()> {
+fn store(tx: &mut Tx, held: Option<Secret>, plain: &str, due: Option<Time>) -> Result<()> {
     if plain.len() > VALUE_BYTES_MAX {
         return Err(VALUE_TOO_BIG.because(TOO_BIG));
     }
@@ -103,7 +103,7 @@ fn open_object(tx: &Tx, secret: &Secret) -> Result<String> {
     if json::is_object(&plain) { Ok(plain) } else { Err(NOT_AN_OBJECT.because("value is not a JSON object")) }
 }
 
-/// Keys look like paths of files, and somebody will use them as such.
+/// Refuses `.` and `..` as parts of a key, because callers may use keys as file paths.
 fn check_key(key: &str) -> Result<()> {
     match key.split('/').find(|part| matches!(*part, "." | "..")) {
         Some(part) => Err(BAD_KEY.because(format!("key: no part between slashes may be {part}"))),

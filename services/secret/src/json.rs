@@ -1,5 +1,5 @@
-//! One place inside of a JSON text. It is changed in the text itself: what is not at the place keeps every digit, whatever would
-//! become of it in a number's type.
+//! Reading and changing the value at a path in a JSON text. The text is edited in place, so the rest of it, including
+//! every digit of its numbers, stays as it was.
 
 use super::api::{BAD_PATH, NOT_AN_OBJECT};
 use sdk::Result;
@@ -11,14 +11,15 @@ pub fn is_object(text: &str) -> bool {
     is_json(text) && text.trim_start().starts_with('{')
 }
 
-/// What is at the place: a string without its quotes, anything else as it stands there. `None`: nothing, or the text is no JSON.
+/// Returns the value at the path: a string without its quotes, or anything else as written. Returns `None` if there is
+/// no such value or the text is not JSON.
 pub fn get(text: &str, names: &[String]) -> Option<String> {
     if !is_json(text) {
         return None;
     }
     let mut at = skip_space(text, 0);
     for name in names {
-        at = Inside::of(text, at)?.find(name)?.value.start;
+        at = Container::of(text, at)?.find(name)?.value.start;
     }
     let found = &text[at..value_end(text, at)];
     // Half of a surrogate pair is fine in JSON, and no text.
@@ -31,7 +32,7 @@ pub fn set(text: &str, names: &[String], value: &str) -> Result<String> {
     let mut at = skip_space(text, 0);
     for (n, name) in names.iter().enumerate() {
         let rest = &names[n + 1..];
-        let Some(inside) = Inside::of(text, at) else {
+        let Some(inside) = Container::of(text, at) else {
             return Err(NOT_AN_OBJECT.because(format!("path: what is at {} is not an object", names[..n].join("/"))));
         };
         let Some(part) = inside.find(name) else {
@@ -51,18 +52,18 @@ pub fn delete(text: &str, names: &[String]) -> Option<String> {
     let (last, way) = names.split_last()?;
     let mut at = skip_space(text, 0);
     for name in way {
-        at = Inside::of(text, at)?.find(name)?.value.start;
+        at = Container::of(text, at)?.find(name)?.value.start;
     }
-    let inside = Inside::of(text, at)?;
+    let inside = Container::of(text, at)?;
     let gone = inside.find(last)?;
-    // A name may be there twice; the one before would come to light.
+    // A name may occur twice, and deleting only the last would expose the earlier one.
     let stays = |part: &&Part| if inside.is_object { !part.is_named(last) } else { part.value != gone.value };
     let stay: Vec<&str> = inside.parts.iter().filter(stays).map(|part| &text[part.whole()]).collect();
     Some(splice(text, inside.from + 1..inside.to, &stay.join(",")))
 }
 
 /// An object or an array in a text that is JSON.
-struct Inside {
+struct Container {
     is_object: bool,
     /// Of its opening and its closing bracket.
     from: usize,
@@ -86,9 +87,9 @@ impl Part {
     }
 }
 
-impl Inside {
+impl Container {
     /// `None`: what begins there is neither.
-    fn of(text: &str, from: usize) -> Option<Inside> {
+    fn of(text: &str, from: usize) -> Option<Container> {
         let is_object = match text.as_bytes().get(from)? {
             b'{' => true,
             b'[' => false,
@@ -110,7 +111,7 @@ impl Inside {
                 at = skip_space(text, at + 1);
             }
         }
-        Some(Inside { is_object, from, to: at, parts })
+        Some(Container { is_object, from, to: at, parts })
     }
 
     /// Of several members of one name the last counts, as for most readers of JSON.
@@ -163,7 +164,7 @@ fn skip_space(text: &str, at: usize) -> usize {
     at + rest.iter().take_while(|byte| matches!(byte, b' ' | b'\t' | b'\n' | b'\r')).count()
 }
 
-/// Behind the value that begins at `at`.
+/// Returns the position just after the value that begins at `at`.
 fn value_end(text: &str, at: usize) -> usize {
     let (mut depth, mut in_string, mut escaped) = (0_usize, false, false);
     for (n, byte) in text.bytes().enumerate().skip(at) {

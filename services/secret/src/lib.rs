@@ -1,10 +1,10 @@
-//! Encrypted key-value store for tokens, passwords and configuration.
+//! The `secret` service is an encrypted key-value store for tokens, passwords and configuration.
 //!
-//! Values lie in rows and in the log only as ciphertext (`tx.seal`), each bound to its account, key and version. The key to
-//! them is of the account's own, derived from the cluster's, which every cluster has: there is none that would have to be
-//! configured first. What is told here is told to who asks, and nowhere logged.
+//! Rows and the log hold values only as ciphertext (`tx.seal`), each bound to its account, key and version. The
+//! encryption key belongs to the account and is derived from the cluster's key, so nothing has to be configured. Values
+//! are returned only to the caller and are never logged.
 //!
-//! Not yet: older versions, a list of who read what, references to secrets from other services.
+//! Older versions, a record of reads and references to secrets from other services are not implemented.
 
 mod api;
 #[cfg(feature = "implementation")]

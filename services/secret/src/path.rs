@@ -1,10 +1,10 @@
-//! The names and positions that a path consists of.
+//! The parser for paths, which consist of member names and array positions.
 
 use super::api::{BAD_PATH, NAMES_MAX};
 use sdk::Result;
 
-/// None of an empty path. One that begins with `/` is a JSON Pointer (RFC 6901), so that a name may have any signs in it; in any
-/// other `/` and `.` both separate.
+/// Splits a path into names. A path that begins with `/` is a JSON Pointer (RFC 6901), whose names may contain any
+/// character. In any other path, both `/` and `.` are separators.
 pub fn names(path: &str) -> Result<Vec<String>> {
     let names: Vec<String> = match path.strip_prefix('/') {
         _ if path.is_empty() => vec![],

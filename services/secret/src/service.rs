@@ -5,7 +5,7 @@ use super::commands::{FLOOR, SECRET, delete, get, list, set};
 use sdk::Service;
 use wire::Rfc3339;
 
-/// What `commons services` lists as `secret`.
+/// Returns the `secret` service.
 pub fn service() -> Service {
     let (key, path) = (|| "smtp".to_string(), || "login/password".to_string());
     let (started, login) = (Rfc3339(0), r#"{"host":"mx.example.com","login":{"user":"ada","password":"s3cret"}}"#);
@@ -31,17 +31,17 @@ pub fn service() -> Service {
         ])
         .refuses::<DeleteRequest>(&[MISSING_KEY, BAD_KEY, BAD_PATH, NOT_AN_OBJECT])
         .example(
-            "Keep a token",
+            "Store a token",
             SetRequest { key: "github/token".into(), value: "ghp_16C7e42F292c".into(), ..Default::default() },
             SetResponse {},
         )
         .example(
-            "Keep JSON, for a day",
+            "Store JSON for a day",
             SetRequest { key: key(), value: login.into(), ttl: 86_400, ..Default::default() },
             SetResponse {},
         )
         .example(
-            "Get one place inside of it",
+            "Read one part of a JSON secret",
             GetRequest { key: key(), path: path() },
             GetResponse {
                 key: key(),
@@ -54,12 +54,12 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "Change that place, if nobody else has changed the secret",
+            "Change one part if the version still matches",
             SetRequest { key: key(), path: path(), value: "n3w".into(), if_version: 1, ..Default::default() },
             SetResponse {},
         )
         .example(
-            "Get all of it",
+            "Read a whole secret",
             GetRequest { key: key(), ..Default::default() },
             GetResponse {
                 key: key(),
@@ -71,7 +71,7 @@ pub fn service() -> Service {
                 ..Default::default()
             },
         )
-        .example("Forget one place", DeleteRequest { key: key(), path: path() }, DeleteResponse {})
+        .example("Delete one part of a JSON secret", DeleteRequest { key: key(), path: path() }, DeleteResponse {})
         .example(
             "List the keys",
             ListRequest::default(),

@@ -1,4 +1,4 @@
-//! The rules in a table, then what no table can say: expiry, isolation, what rows show, and random calls against a model.
+//! Tests of the rules, expiry, isolation and stored rows, and random calls against a model.
 
 mod json;
 mod model;

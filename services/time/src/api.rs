@@ -1,4 +1,4 @@
-//! What the world sees of `time`.
+//! The public API of the `time` service: its endpoints, error reasons, requests and responses.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,22 +13,22 @@ endpoints! { time:
     Local Batch(BatchRequest)     -> BatchResponse;
 }
 
-/// No location, a blank one, or coordinates beyond the poles or the date line.
+/// The location is blank, an ambiguous abbreviation, or coordinates or an offset out of range.
 pub const INVALID_LOCATION: Reason = Reason::bad_request("invalid_location");
-/// The text is no moment, or one before 1900 or after 9999-12-30.
+/// The text is not a time, or the time is before 1900 or after 9999-12-30.
 pub const INVALID_TIME: Reason = Reason::bad_request("invalid_time");
-/// `pick` is none of its words.
+/// `pick` is not `earlier`, `later` or `reject`.
 pub const INVALID_PICK: Reason = Reason::bad_request("invalid_pick");
-/// Clocks skip this local time; only with `pick` = reject.
+/// The clocks skip this local time, and `pick` is `reject`.
 pub const NO_SUCH_TIME: Reason = Reason::bad_request("no_such_time");
-/// Clocks show this local time twice; only with `pick` = reject.
+/// The clocks show this local time twice, and `pick` is `reject`.
 pub const AMBIGUOUS_TIME: Reason = Reason::bad_request("ambiguous_time");
-/// No place of this name; the detail says what is not looked up yet.
+/// No place has this name. The detail says if the text looks like a postcode or an IP address.
 pub const LOCATION_NOT_FOUND: Reason = Reason::not_found("location_not_found");
-/// A place in a zone without rules: the data of two sources do not fit, which a test rules out.
+/// A place lies in a zone that the IANA database lacks. A test checks that the built-in data has no such place.
 pub const NO_ZONE: Reason = Reason::internal("no_zone");
 
-/// Most places of a [`BatchRequest`].
+/// The most locations in a [`BatchRequest`].
 pub const LOCATIONS_MAX: usize = 100;
 
 const PLACE: Bound = Bound::bytes(0, 256);
@@ -37,41 +37,44 @@ const PLACES: Bound = Bound::items(1, LOCATIONS_MAX).each(&PLACE);
 const MOMENT: Bound = Bound::bytes(0, 64);
 const WORD: Bound = Bound::bytes(0, 64);
 
-/// Ask for the time at a place, now or at another moment.
+/// Get the time at a place, now or at another instant.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NowRequest {
-    /// city (`London`, `Paris, Texas`), zone (`Europe/London`) or `lat,lng`; empty = UTC
+    /// A city, a zone or `lat,lng`, written as for Zone. The default is UTC.
     #[schemars(transform = PLACE.on())]
     pub location: String,
-    /// another moment than now, RFC 3339: `2026-07-01T12:00:00Z`; 1900 to 9999
+    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+    /// 9999.
     #[schemars(transform = MOMENT.on())]
     pub at: String,
 }
 
-/// The time there.
+/// The time at the place.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NowResponse {
-    /// HH:MM:SS there
+    /// The local time, as HH:MM:SS.
     pub localtime: String,
-    /// the moment in local time with its offset from UTC, RFC 3339 with nanoseconds
+    /// The local time with its offset from UTC, in RFC 3339 with nanoseconds.
     pub timestamp: String,
-    /// the zone's IANA name; Prime Meridian when no location was given
+    /// The zone's IANA name, or a fixed offset such as `UTC+02:00`. It is `Prime Meridian` if no location was given.
     pub location: String,
-    /// the zone's letters in force, such as BST
+    /// The abbreviation in effect, such as BST.
     pub timezone: String,
-    /// seconds since 1970
+    /// The instant in Unix seconds.
     pub unix: i64,
 }
 
-/// Ask for a place's time zone: offset, daylight saving, and when its clocks change next.
+/// Get a place's time zone, with its offset, daylight saving time and next clock change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ZoneRequest {
-    /// city (`London`, `Paris, Texas`), zone (`Europe/London`) or `lat,lng`
+    /// A city (`Paris, Texas`), `lat,lng`, or a zone given as an IANA name (`Europe/London`), an abbreviation (`JST`),
+    /// an offset (`UTC+2`) or a Windows name (`Tokyo Standard Time`).
     #[schemars(transform = SOME_PLACE.on())]
     pub location: String,
-    /// another moment than now, RFC 3339: `2026-07-01T12:00:00Z`; 1900 to 9999
+    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+    /// 9999.
     #[schemars(transform = MOMENT.on())]
     pub at: String,
 }
@@ -79,97 +82,98 @@ pub struct ZoneRequest {
 /// The place found and its time zone.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ZoneResponse {
-    /// the place; for coordinates the nearest within 50 km, empty without one
+    /// The name of the place. For coordinates it is the nearest city within 50 km, or empty if there is none.
     pub location: String,
-    /// its first-level division, such as England or Texas
+    /// The first-level division, such as England or Texas.
     pub region: String,
-    /// its country, in English
+    /// The name of the country in English.
     pub country: String,
-    /// in degrees; as given, for coordinates
+    /// The coordinate in degrees. If the request gave coordinates, it is the given one.
     pub latitude: f64,
-    /// in degrees; as given, for coordinates
+    /// The coordinate in degrees. If the request gave coordinates, it is the given one.
     pub longitude: f64,
-    /// the zone's IANA name, such as Europe/London; Etc/GMT±n at sea
+    /// The zone's IANA name, such as Europe/London, or a fixed offset such as `UTC+02:00`. At sea it is Etc/GMT±n.
     pub timezone: String,
-    /// the zone's letters in force, such as BST; digits such as +0530 where it has none
+    /// The abbreviation in effect, such as BST, or digits such as +0545 if the zone has none.
     pub abbreviation: String,
-    /// YYYY-MM-DD HH:MM there
+    /// The local time, as YYYY-MM-DD HH:MM.
     pub localtime: String,
-    /// whether daylight saving is in force
+    /// Whether daylight saving time is in effect.
     pub dst: bool,
-    /// ahead of UTC in whole hours, cut toward zero: 5 for India's 5:30
+    /// The offset from UTC in whole hours, rounded towards zero. India's 5:30 gives 5.
     pub offset: i32,
-    /// ahead of UTC in seconds, exactly
+    /// The exact offset from UTC, in seconds.
     pub offset_seconds: i32,
-    /// Saturday or Sunday there
+    /// Whether it is Saturday or Sunday at the place.
     pub is_weekend: bool,
-    /// when the clocks change next, RFC 3339 in UTC; empty when no change is known
+    /// The time of the next clock change, in RFC 3339 and UTC. It is empty if no change is known.
     pub next_change: String,
-    /// ahead of UTC in seconds after that
+    /// The offset from UTC after that change, in seconds.
     pub next_offset_seconds: i32,
-    /// the zone's letters after that
+    /// The abbreviation after that change.
     pub next_abbreviation: String,
 }
 
-/// Convert a time from one place's clocks to another's.
+/// Convert a time from one time zone to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConvertRequest {
-    /// local time at `from`, such as `2026-07-01 12:00`, or a moment with its offset, RFC 3339; empty = now
+    /// A local time at `from`, such as `2026-07-01 12:00`, or an RFC 3339 time with an offset. The default is now.
     #[schemars(transform = MOMENT.on())]
     pub time: String,
-    /// place, zone or `lat,lng` whose clocks show the time; empty = UTC
+    /// The location to convert from, written as for Zone. The default is UTC.
     #[schemars(transform = PLACE.on())]
     pub from: String,
-    /// place, zone or `lat,lng` to convert to; empty = UTC
+    /// The location to convert to, written as for Zone. The default is UTC.
     #[schemars(transform = PLACE.on())]
     pub to: String,
-    /// what a local time means that clocks skip or show twice: `earlier`, `later` or `reject`; empty = the first of two, and a
-    /// skipped time as if clocks had not been set forward
+    /// How to read a local time that the clocks skip or repeat: `earlier`, `later` or `reject`. By default a repeated
+    /// time is the first of the two, and a skipped time is read as if the clocks had not gone forward.
     #[schemars(transform = WORD.on())]
     pub pick: String,
 }
 
-/// The same moment on both clocks.
+/// The same instant in both zones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConvertResponse {
-    /// there
+    /// The time in the zone converted from.
     pub from: Moment,
-    /// here
+    /// The time in the zone converted to.
     pub to: Moment,
-    /// seconds since 1970
+    /// The instant in Unix seconds.
     pub unix: i64,
-    /// how far `to` is ahead of `from`, in seconds
+    /// How far `to` is ahead of `from`, in seconds.
     pub difference_seconds: i32,
-    /// `gap`: clocks at `from` skip the time given; `fold`: they show it twice; empty: neither
+    /// It is `gap` if the clocks at `from` skip the given time, `fold` if they repeat it, and otherwise empty.
     pub ambiguity: String,
 }
 
-/// A moment as a zone's clocks show it.
+/// An instant in the local time of a zone.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Moment {
-    /// the zone's IANA name
+    /// The zone's IANA name, or a fixed offset such as `UTC+02:00`.
     pub timezone: String,
-    /// the zone's letters in force
+    /// The abbreviation in effect.
     pub abbreviation: String,
-    /// YYYY-MM-DD HH:MM:SS
+    /// The local time, as YYYY-MM-DD HH:MM:SS.
     pub localtime: String,
-    /// RFC 3339 with nanoseconds and offset
+    /// The local time in RFC 3339, with nanoseconds and the offset.
     pub timestamp: String,
-    /// ahead of UTC in seconds
+    /// The offset from UTC, in seconds.
     pub offset_seconds: i32,
-    /// whether daylight saving is in force
+    /// Whether daylight saving time is in effect.
     pub dst: bool,
 }
 
-/// List the time zones there are.
+/// List the IANA time zones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only those whose names begin so, such as `Europe/`
+    /// List only zones whose names begin with this text, such as `Europe/`.
     #[schemars(transform = WORD.on())]
     pub prefix: String,
-    /// another moment than now, RFC 3339; 1900 to 9999
+    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+    /// 9999.
     #[schemars(transform = MOMENT.on())]
     pub at: String,
 }
@@ -177,47 +181,48 @@ pub struct ListRequest {
 /// Zones in the order of their names.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// each zone with its time
+    /// Each zone with its local time.
     pub zones: Vec<Moment>,
 }
 
-/// Ask for the time zones of many places at once.
+/// Get the time zones of several places at once.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BatchRequest {
-    /// the places, each as for Zone
+    /// The locations, each written as for Zone.
     #[schemars(transform = PLACES.on())]
     pub locations: Vec<String>,
-    /// another moment than now, RFC 3339; 1900 to 9999
+    /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+    /// 9999.
     #[schemars(transform = MOMENT.on())]
     pub at: String,
 }
 
-/// The places found, and those that were not; both in the order asked for.
+/// The locations that were found and those that were not, both in the order of the request.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchResponse {
-    /// what was found
+    /// The locations that were found.
     pub zones: Vec<BatchZone>,
-    /// what was not
+    /// The locations that were not found.
     pub failed: Vec<BatchFailure>,
 }
 
-/// A place of a batch.
+/// A location that was found.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchZone {
-    /// the location as asked for
+    /// The location as it was given.
     pub query: String,
-    /// what Zone answers for it
+    /// The reply that Zone gives for it.
     pub zone: ZoneResponse,
 }
 
 /// A location that Zone would have refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchFailure {
-    /// the location as asked for
+    /// The location as it was given.
     pub query: String,
-    /// why, as a word
+    /// The error's reason, for programs.
     pub reason: String,
-    /// why, for people
+    /// The error's detail, for people.
     pub detail: String,
 }

@@ -1,16 +1,16 @@
-//! The endpoints: pure functions of the request and, where it names no moment, of the node's clock.
+//! The endpoints. Each is a pure function of the request and, if the request names no time, of the node's clock.
 
 use super::api::*;
-use super::locate::{Spot, locate};
+use super::locate::{Location, locate};
 use super::zone::{Ambiguity, Zone};
 use jiff::Timestamp;
 use jiff::civil::{DateTime, Weekday};
 use jiff::tz::Disambiguation;
 use sdk::prelude::*;
 
-/// 1900-01-01T00:00:00Z: zones of before are guesses.
+/// 1900-01-01T00:00:00Z. The data for earlier times is unreliable.
 const FIRST: Timestamp = Timestamp::constant(-2_208_988_800, 0);
-/// 9999-12-30T00:00:00Z: no clock on earth shows the year 10000 then.
+/// 9999-12-30T00:00:00Z. No zone has reached the year 10000 at that instant.
 const LAST: Timestamp = Timestamp::constant(253_402_128_000, 0);
 
 pub fn now(here: &Here, req: NowRequest) -> Result<NowResponse> {
@@ -44,12 +44,12 @@ pub fn convert(here: &Here, req: ConvertRequest) -> Result<ConvertResponse> {
         "reject" => Disambiguation::Reject,
         other => return Err(INVALID_PICK.because(format!("pick must be earlier, later or reject, not {other:?}"))),
     };
-    let time = Given::read(&req.time)?;
+    let time = ParsedTime::read(&req.time)?;
     let (from, to) = (zone_or_utc(&req.from)?, zone_or_utc(&req.to)?);
     let (at, ambiguity) = match time {
-        Given::Nothing => (moment(here, "")?, Ambiguity::None),
-        Given::Moment(at) => (at, Ambiguity::None),
-        Given::Local(local) => from.moment_of(local, pick)?,
+        ParsedTime::Nothing => (moment(here, "")?, Ambiguity::None),
+        ParsedTime::Moment(at) => (at, Ambiguity::None),
+        ParsedTime::Local(local) => from.moment_of(local, pick)?,
     };
     within("time", at)?;
     let (from, to) = (from.moment(at), to.moment(at));
@@ -90,7 +90,7 @@ pub fn batch(here: &Here, req: BatchRequest) -> Result<BatchResponse> {
     Ok(response)
 }
 
-fn zone_of(spot: Spot, at: Timestamp) -> ZoneResponse {
+fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
     let (local, next) = (spot.zone.local(at), spot.zone.next_change(at));
     let Moment { timezone, abbreviation, dst, offset_seconds, .. } = spot.zone.moment(at);
     ZoneResponse {
@@ -118,35 +118,35 @@ fn zone_or_utc(location: &str) -> Result<Zone> {
 
 /// The moment that `at` names, or now.
 fn moment(here: &Here, at: &str) -> Result<Timestamp> {
-    match Given::read(at) {
-        Ok(Given::Moment(at)) => within("at", at),
-        Ok(Given::Nothing) => Timestamp::from_nanosecond(here.now().0.into())
+    match ParsedTime::read(at) {
+        Ok(ParsedTime::Moment(at)) => within("at", at),
+        Ok(ParsedTime::Nothing) => Timestamp::from_nanosecond(here.now().0.into())
             .map_err(|_| INVALID_TIME.because("the node's clock shows no time of this era")),
-        Ok(Given::Local(_)) | Err(_) => {
+        Ok(ParsedTime::Local(_)) | Err(_) => {
             Err(INVALID_TIME.because("at must be RFC 3339 with an offset, such as 2026-07-01T12:00:00Z"))
         }
     }
 }
 
-/// What the text of a time says.
-enum Given {
+/// A parsed time field.
+enum ParsedTime {
     Nothing,
     Moment(Timestamp),
     Local(DateTime),
 }
 
-impl Given {
-    fn read(text: &str) -> Result<Given> {
+impl ParsedTime {
+    fn read(text: &str) -> Result<ParsedTime> {
         let text = text.trim();
         if text.is_empty() {
-            return Ok(Given::Nothing);
+            return Ok(ParsedTime::Nothing);
         }
-        // The parsers take zones in brackets too, and would look at the machine's zones for them.
+        // The parsers also accept a zone in brackets, which they would look up in the machine's database.
         let plain = Some(text).filter(|text| !text.contains('['));
-        // A local time must not have an offset that would go unheard.
+        // The parser for local times would silently ignore an offset.
         let has_offset = |text: &str| text.get(10..).is_some_and(|time| time.contains(['+', '-', 'Z', 'z']));
-        let moment = || plain?.parse().ok().map(Given::Moment);
-        let local = || plain.filter(|text| !has_offset(text))?.parse().ok().map(Given::Local);
+        let moment = || plain?.parse().ok().map(ParsedTime::Moment);
+        let local = || plain.filter(|text| !has_offset(text))?.parse().ok().map(ParsedTime::Local);
         moment().or_else(local).ok_or_else(|| {
             INVALID_TIME
                 .because("time must be like 2026-07-01 12:00, or RFC 3339 with an offset; from 1900 to 9999-12-30")
@@ -161,7 +161,7 @@ fn within(field: &str, at: Timestamp) -> Result<Timestamp> {
     Err(INVALID_TIME.because(format!("{field} must lie from 1900 to 9999-12-30")))
 }
 
-/// Whole seconds, earlier ones down: half a second before 1970 is -1.
+/// Returns Unix seconds, rounded down: half a second before 1970 is -1.
 fn unix(at: Timestamp) -> i64 {
     at.as_nanosecond().div_euclid(1_000_000_000) as i64
 }

@@ -1,11 +1,11 @@
-//! Time and time zones of any place on earth, from data in the binary: nothing is asked over a network.
+//! The `time` service gives the time and the time zone of any place. It uses data in the binary and no network.
 //!
-//! Places are GeoNames' cities, zones by name the IANA database, zones of points the polygons of OpenStreetMap: see
-//! `places/data/NOTICE`. Dublin's summer counts as daylight saving, as everybody but its law says (the database's rearguard
-//! form).
+//! Places are the cities of GeoNames, zones come from the IANA database, and the zone of a point comes from the
+//! polygons of OpenStreetMap. See `places/data/NOTICE`. Dublin's summer time counts as daylight saving time, as in the
+//! database's rearguard form, although Irish law defines it the other way round.
 //!
-//! Not yet: postcodes and IP addresses (404 that says so; they come with the services `postcode` and `ip`), holidays beside
-//! `is_weekend` (with `holidays`). Airports only by the codes that GeoNames gives to cities: LAX is found, LHR is not.
+//! Postcodes and IP addresses are not looked up, and the 404 says so. Holidays are not reported. Airports are found
+//! only by the codes that GeoNames gives to cities: LAX is found, but LHR is not.
 
 #[cfg(feature = "implementation")]
 mod abbreviations;

@@ -1,4 +1,4 @@
-//! From what people type to a place and its zone: coordinates, then zones by name, then cities.
+//! The lookup of a location. It tries coordinates, then IANA names, then other names of zones, then cities.
 
 use super::aliases;
 use super::api::{INVALID_LOCATION, LOCATION_NOT_FOUND, NO_ZONE};
@@ -7,11 +7,11 @@ use core::net::IpAddr;
 use places::Place;
 use sdk::{Error, Result};
 
-/// Farther off, a city says nothing about a point.
+/// A point is not named after a city that is further away than this.
 const NEAR_KM: f64 = 50.0;
 
 /// A place and its zone. Names are empty where there is no city: at sea, or in `Etc/GMT+5`.
-pub struct Spot {
+pub struct Location {
     pub name: String,
     pub region: &'static str,
     pub country: &'static str,
@@ -20,7 +20,7 @@ pub struct Spot {
     pub zone: Zone,
 }
 
-pub fn locate(text: &str) -> Result<Spot> {
+pub fn locate(text: &str) -> Result<Location> {
     let text = text.trim();
     if text.is_empty() {
         return Err(INVALID_LOCATION.because("invalid location"));
@@ -41,7 +41,7 @@ pub fn locate(text: &str) -> Result<Spot> {
     }
 }
 
-/// `51.5,-0.12`: two plain decimals. (`f64` would take `inf`, `nan` and `1e9` too.)
+/// Parses two plain decimals such as `51.5,-0.12`. `f64` alone would also accept `inf`, `nan` and `1e9`.
 fn coordinates(text: &str) -> Option<(f64, f64)> {
     let decimal = |part: &str| {
         let part = part.trim();
@@ -52,12 +52,12 @@ fn coordinates(text: &str) -> Option<(f64, f64)> {
     Some((decimal(latitude)?, decimal(longitude)?))
 }
 
-fn at_point(latitude: f64, longitude: f64) -> Result<Spot> {
+fn at_point(latitude: f64, longitude: f64) -> Result<Location> {
     let Some(zone) = places::zone_at(latitude, longitude) else {
         return Err(INVALID_LOCATION.because("invalid location: latitude must be -90 to 90, longitude -180 to 180"));
     };
     let city = places::nearest(latitude, longitude, NEAR_KM).map(|(city, _)| city);
-    Ok(Spot {
+    Ok(Location {
         name: city.map_or("", |city| city.name).into(),
         region: city.map_or("", |city| city.region),
         country: city.map_or("", |city| city.country),
@@ -67,12 +67,12 @@ fn at_point(latitude: f64, longitude: f64) -> Result<Spot> {
     })
 }
 
-fn at_place(place: Place<'static>) -> Result<Spot> {
+fn at_place(place: Place<'static>) -> Result<Location> {
     Ok(spot(place, known(place.timezone)?))
 }
 
-fn spot(place: Place<'static>, zone: Zone) -> Spot {
-    Spot {
+fn spot(place: Place<'static>, zone: Zone) -> Location {
+    Location {
         name: place.name.into(),
         region: place.region,
         country: place.country,
@@ -82,10 +82,11 @@ fn spot(place: Place<'static>, zone: Zone) -> Spot {
     }
 }
 
-/// The city that a zone is named after, else its largest, else (`Japan`) that of the country it is named after.
-fn of_zone(zone: Zone) -> Spot {
+/// Finds the city that the zone is named after, or else its largest city, or else the largest city of the country that
+/// it is named after (`Japan`).
+fn of_zone(zone: Zone) -> Location {
     let city = zone.name.rsplit('/').next().unwrap_or_default();
-    // All places are looked through for it (1 ms), so not for `Etc/GMT+5` and `EST`.
+    // This scans all places and takes 1 ms, so it is skipped for names like `Etc/GMT+5` and `EST`.
     let is_country = !zone.name.contains('/') && zone.name.contains(|c: char| c.is_ascii_lowercase());
     let in_country = || places::all().find(|place| place.country.eq_ignore_ascii_case(&zone.name));
     let place = places::named(city)
@@ -99,15 +100,15 @@ fn of_zone(zone: Zone) -> Spot {
     }
 }
 
-fn without_place(zone: Zone) -> Spot {
-    Spot { name: zone.name.to_string(), region: "", country: "", latitude: 0.0, longitude: 0.0, zone }
+fn without_place(zone: Zone) -> Location {
+    Location { name: zone.name.to_string(), region: "", country: "", latitude: 0.0, longitude: 0.0, zone }
 }
 
 fn known(zone: &str) -> Result<Zone> {
     Zone::named(zone).ok_or_else(|| NO_ZONE.because(format!("failed to get time zone: {zone} has no rules")))
 }
 
-/// Says what would have been found with the services that are still to come.
+/// Returns the error for an unknown location, with a hint if the text looks like a postcode or an IP address.
 fn not_found(text: &str) -> Error {
     let has_digit = text.bytes().any(|b| b.is_ascii_digit());
     let is_code = text.len() <= 10 && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b' ' | b'-'));

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{batch, convert, list, now, zone};
 use sdk::Service;
 
-/// What `commons services` lists as `time`.
+/// Returns the `time` service.
 pub fn service() -> Service {
     let (london, at) = (|| "London".to_string(), || "2021-09-13T14:35:44.144293723Z".to_string());
     Service::new("time", "The time now, anywhere, and its zone")
@@ -15,7 +15,7 @@ pub fn service() -> Service {
         .local(list)
         .local(batch)
         .example(
-            "The time in London, at a moment of 2021",
+            "Get the time in London at an instant in 2021",
             NowRequest { location: london(), at: at() },
             NowResponse {
                 localtime: "15:35:44".into(),
@@ -25,9 +25,9 @@ pub fn service() -> Service {
                 unix: 1_631_543_744,
             },
         )
-        .example("London's zone", ZoneRequest { location: london(), at: at() }, london_in_2021())
+        .example("Get the zone of London", ZoneRequest { location: london(), at: at() }, london_in_2021())
         .example(
-            "Noon in New York, on clocks in India",
+            "Convert noon in New York to Indian time",
             ConvertRequest {
                 time: "2026-07-01 12:00".into(),
                 from: "New York".into(),
@@ -50,12 +50,12 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "Zones whose names begin with America/New",
+            "List the zones that begin with America/New",
             ListRequest { prefix: "america/new".into(), at: "2026-07-01T16:00:00Z".into() },
             ListResponse { zones: vec![noon_in_new_york()] },
         )
         .example(
-            "Two places at once",
+            "Look up two places at once",
             BatchRequest { locations: vec![london(), "Narnia".into()], at: at() },
             BatchResponse {
                 zones: vec![BatchZone { query: london(), zone: london_in_2021() }],

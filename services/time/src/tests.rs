@@ -1,4 +1,4 @@
-//! One row a rule: errors in order of precedence here, places, zones and conversions in files of their own.
+//! Tests of the errors in their order of precedence. Places, zones and conversions have their own files.
 
 mod aliases;
 mod convert;

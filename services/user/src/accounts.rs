@@ -1,8 +1,8 @@
-//! A user's account, and how it comes by names that nobody else has (P11).
+//! A user's account, and the reservation of its unique email address and username (P11).
 //!
-//! A sign-up or a change of names waits in [`PENDING`], where no reader looks, until its names are granted; then it happens in one
-//! commit. The email is always asked for before the username: of two who want the same pair one wins, instead of each holding
-//! half and both failing.
+//! A sign-up or a change of names waits in [`PENDING`], which no reader sees, until its names are granted. It is then
+//! applied in one commit. The email address is always reserved before the username, so that two calls that want the
+//! same pair cannot each hold one half and both fail.
 
 use super::api::{internal::*, *};
 use super::{email, keys, passwords, sessions, tokens};
@@ -23,7 +23,7 @@ pub enum Pending {
     Change(Change),
 }
 
-/// Only what differs: whatever else happens to the account meanwhile stays.
+/// The fields that change. Other changes that happen to the account in the meantime are kept.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Change {
     email: Option<String>,
@@ -43,7 +43,7 @@ impl Pending {
     }
 }
 
-/// Emails and usernames.
+/// The unique names of this service: email addresses and usernames.
 #[derive(Clone, Default)]
 pub struct UserNames;
 
@@ -88,7 +88,8 @@ pub fn need(rows: &impl Read) -> Result<Account> {
     rows.need(&ACCOUNT, NOT_FOUND, "user not found")
 }
 
-/// The account, if it has this name (empty: any). A name points at its user a little before and after that.
+/// Returns the account if it has this name, or if `name` is empty. The check is needed because a name points to its
+/// user shortly before and after the user has it.
 pub fn named(rows: &impl Read, name: &str) -> Result<Option<Account>> {
     Ok(rows.get(&ACCOUNT)?.filter(|account| name.is_empty() || names_of(account).iter().any(|own| own == name)))
 }
@@ -153,7 +154,7 @@ fn begin(tx: &mut Tx, pending: Pending) -> Result<()> {
     advance(tx, pending)
 }
 
-/// Asks for the next name; with all of them granted, does what was waiting.
+/// Reserves the next name, or applies the pending change once all names are granted.
 fn advance(tx: &mut Tx, pending: Pending) -> Result<()> {
     for name in pending.names() {
         if names::take::<UserNames>(tx, &name)? == Claimed::Asked {
@@ -175,7 +176,7 @@ fn apply(tx: &mut Tx, change: Change) -> Result<()> {
     let mut account = need(tx)?;
     if let Some(email) = change.email {
         names::give_up::<UserNames>(tx, &email::key(&account.email))?;
-        // What was mailed to the old address proves nothing about the new one.
+        // A token that was mailed to the old address proves nothing about the new one.
         tokens::void_all(tx)?;
         (account.email, account.verified, account.verification_date) = (email, false, 0);
     }

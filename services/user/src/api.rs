@@ -1,4 +1,4 @@
-//! What the world sees of `user`.
+//! The public API of the `user` service: its endpoints, error reasons, requests and responses.
 
 mod accounts;
 pub(super) mod internal;
@@ -43,7 +43,7 @@ endpoints! { user:
     sensitive Handler ResetPassword(ResetPasswordRequest) -> Done;
     Handler SendMagicLink(SendMagicLinkRequest) -> Done;
     sensitive Command VerifyToken(VerifyTokenRequest) -> VerifyTokenResponse, key(|r: &VerifyTokenRequest| of_token(&r.token), "the token's user");
-    // No query: its mails hold reset codes, which a token that may only read must not get.
+    // This is a command because the mails hold reset codes, which a read-only token must not get.
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
@@ -65,38 +65,39 @@ endpoints! { user:
 
 const OUTBOX: &str = "outbox";
 
-/// A field that has to be given is empty; the detail names it.
+/// A required field is empty. The detail names it.
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
 pub const BAD_EMAIL: Reason = Reason::bad_request("bad_email");
 pub const BAD_USERNAME: Reason = Reason::bad_request("bad_username");
 pub const SHORT_PASSWORD: Reason = Reason::bad_request("short_password");
 /// `confirm_password` is not `new_password`.
 pub const PASSWORDS_DIFFER: Reason = Reason::bad_request("passwords_differ");
-/// `password_hash` is of no known form, costs too much to check, or came together with a password.
+/// `password_hash` is malformed, costs too much to check, or was given together with a password.
 pub const BAD_HASH: Reason = Reason::bad_request("bad_hash");
 pub const ID_TAKEN: Reason = Reason::bad_request("id_taken");
 pub const EMAIL_TAKEN: Reason = Reason::bad_request("email_taken");
 pub const USERNAME_TAKEN: Reason = Reason::bad_request("username_taken");
-/// Another call is getting this user an email or username just now: try again.
+/// Another call is changing this user's email address or username. Try again.
 pub const IN_FLIGHT: Reason = Reason::conflict("in_flight");
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
-/// The password is wrong, or there is no such user: nobody is told which.
+/// The password is wrong or there is no such user. The error does not say which.
 pub const WRONG_CREDENTIALS: Reason = Reason::unauthorized("wrong_credentials");
 /// The password is right, and the code of the user's authenticator app is missing or wrong.
 pub const SECOND_FACTOR: Reason = Reason::unauthorized("second_factor");
 pub const SUSPENDED: Reason = Reason::forbidden("user_suspended");
-/// Five failures within a minute.
+/// Five logins have failed within a minute.
 pub const TOO_MANY_LOGINS: Reason = Reason::too_many("too_many_logins");
-/// Five mails to this address within an hour.
+/// Five mails have been sent to this address within an hour.
 pub const TOO_MANY_MAILS: Reason = Reason::too_many("too_many_mails");
 pub const UNKNOWN_EMAIL: Reason = Reason::bad_request("unknown_email");
 /// A token or reset code is wrong, used or expired.
 pub const BAD_TOKEN: Reason = Reason::bad_request("bad_token");
-/// A header, the text or a URL of a mail cannot be sent; the detail names the field.
+/// A header, the text or a URL of the mail cannot be sent. The detail names the field.
 pub const BAD_MAIL: Reason = Reason::bad_request("bad_mail");
 /// The node was started without `--mail`.
 pub const MAIL_NOT_CONFIGURED: Reason = Reason::unavailable("mail_not_configured");
-/// The provider did not take the mail; the token in it is void.
+/// The provider did not accept the mail, and its token is cancelled. If the outcome is `unknown`, the provider may have
+/// accepted it, and the token stays valid.
 pub const MAIL_NOT_SENT: Reason = Reason { code: 502, word: "mail_not_sent" };
 
 const fn given(bytes: usize, detail: &'static str) -> Bound {

@@ -1,4 +1,5 @@
-//! One user's life, as the docs show it. Tokens and codes are what the sandbox draws.
+//! The examples for the API documentation, which follow one user. The tokens and codes are those that the sandbox
+//! generates.
 
 use super::api::*;
 use super::keys;
@@ -130,7 +131,11 @@ fn links(service: Service) -> Service {
             },
             Done {},
         )
-        .example("Verify by the token of the link", VerifyEmailRequest { token: VERIFICATION.into() }, Done {})
+        .example(
+            "Verify an address with the token from its link",
+            VerifyEmailRequest { token: VERIFICATION.into() },
+            Done {},
+        )
         .example(
             "Mail a magic link",
             SendMagicLinkRequest {
@@ -144,7 +149,7 @@ fn links(service: Service) -> Service {
             Done {},
         )
         .example(
-            "Log in by the token of the link",
+            "Log in with the token from a magic link",
             VerifyTokenRequest { token: MAGIC_TOKEN.into(), ..Default::default() },
             VerifyTokenResponse { is_valid: true, session: Some(session(MAGIC_SESSION)), message: String::new() },
         )
@@ -160,13 +165,13 @@ fn second_factor(service: Service) -> Service {
         expires_at: Time(3_600_000_000_000),
     };
     service
-        .example("Prepare an app", EnrollTotpRequest { user_id: ID.into(), issuer: "Awesome".into() }, app)
+        .example("Set up an authenticator app", EnrollTotpRequest { user_id: ID.into(), issuer: "Awesome".into() }, app)
         .example(
-            "Turn it on with its first code",
+            "Turn on the second factor with the first code",
             VerifyTotpRequest { user_id: ID.into(), code: TOTP_CODE.into() },
             VerifyResponse { success: true, recovery: false, recovery_left: 10 },
         )
-        .example("Turn it off", DisableTotpRequest { user_id: ID.into() }, Done {})
+        .example("Turn off the second factor", DisableTotpRequest { user_id: ID.into() }, Done {})
 }
 
 fn changes(service: Service) -> Service {
@@ -176,6 +181,6 @@ fn changes(service: Service) -> Service {
             UpdateRequest { id: ID.into(), email: "joe+2@example.com".into(), ..Default::default() },
             Done {},
         )
-        .example("Lock a user out", SuspendRequest { user_id: ID.into(), lift: false }, Done {})
+        .example("Suspend a user", SuspendRequest { user_id: ID.into(), lift: false }, Done {})
         .example("Delete a user", DeleteRequest { id: ID.into() }, Done {})
 }

@@ -11,17 +11,17 @@ use sdk::Result;
 use std::collections::BTreeSet;
 use unicode_normalization::UnicodeNormalization;
 
-/// OWASP's choice: 19 MiB, two passes, one lane.
+/// The parameters that OWASP recommends: 19 MiB, two passes and one lane.
 const MEMORY_KIB: u32 = 19 * 1024;
 const PASSES: u32 = 2;
-/// What an imported hash may cost: the pool is everybody's.
+/// The limits on the cost of an imported hash. All accounts share the CPU pool.
 const MEMORY_KIB_MAX: u32 = 100 * 1024;
 const WORK_MAX: u64 = 256 * 1024;
 const BCRYPT_COST_MAX: u32 = 13;
 /// bcrypt ignores everything after this many bytes of a password.
 const BCRYPT_BYTES_MAX: usize = 72;
 
-/// Argon2id, as a PHC string. `salt`: 8 to 48 bytes that a command drew.
+/// Returns an Argon2id hash as a PHC string. `salt` is 8 to 48 bytes that a command generated.
 pub fn make(password: &str, salt: &str) -> String {
     let params = Params::new(MEMORY_KIB, PASSES, 1, None).expect("the constants are within Argon2's bounds");
     let salt = SaltString::encode_b64(salt.as_bytes()).expect("our salts fit");
@@ -49,8 +49,8 @@ pub fn matching_form(password: &str, hash: &str) -> Option<String> {
     matching.pop()
 }
 
-/// Whether a match with `hash` proves that `password` is right in every byte. bcrypt ignores the end of a long password,
-/// and cannot tell a password from the same one repeated after a NUL byte.
+/// Whether a match with `hash` proves that `password` is right in every byte. bcrypt ignores the end of a long
+/// password, and cannot tell a password from the same one repeated after a NUL byte.
 pub fn covers_whole(password: &str, hash: &str) -> bool {
     !is_bcrypt(hash) || (password.len() < BCRYPT_BYTES_MAX && !password.contains('\0'))
 }
@@ -67,12 +67,13 @@ fn verify(password: &str, hash: &str) -> bool {
     Argon2::default().verify_password(password.as_bytes(), &hash).is_ok()
 }
 
-/// It is not what [`make`] makes today. Nobody's is never: a stranger's login would take two hashes where a user's takes one.
+/// Whether `hash` has other parameters than [`make`] uses. The empty hash of an unknown user is never outdated, because
+/// that login would then take two hashes where a real user's takes one.
 pub fn is_outdated(hash: &str) -> bool {
     !hash.is_empty() && !hash.starts_with(&format!("$argon2id$v=19$m={MEMORY_KIB},t={PASSES},p=1$"))
 }
 
-/// Refuses a hash from elsewhere that could not be checked, or only at too high a cost.
+/// Refuses an imported hash that cannot be checked or that costs too much to check.
 pub fn check_import(hash: &str) -> Result<()> {
     let is_fine = match is_bcrypt(hash) {
         true => bcrypt_cost(hash).is_some_and(|cost| (4..=BCRYPT_COST_MAX).contains(&cost)),

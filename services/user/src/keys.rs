@@ -1,4 +1,4 @@
-//! Which entity an id, a name or a token belongs to, and what names may look like.
+//! The entity keys for ids, usernames and tokens, and the rules for usernames.
 
 use super::api::{BAD_USERNAME, MISSING_FIELD};
 use sdk::Result;
@@ -10,7 +10,7 @@ pub const ALPHANUMERIC: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghij
 /// 128 bits in base 62.
 const KEY_CHARS: usize = 22;
 
-/// A user's entity. Tokens begin with it: they find their user, and do not spell out the id.
+/// Returns the key of a user's entity. Tokens begin with this key, so they lead to their user without revealing the id.
 pub fn of_id(id: &str) -> String {
     let hash = Sha256::digest(id.trim());
     let number = u128::from_be_bytes(std::array::from_fn(|at| hash[at]));
@@ -26,7 +26,7 @@ pub fn of_username(username: &str) -> String {
     format!("username:{}", normalize(username))
 }
 
-/// Of the username if there is one, else of the email.
+/// Returns the key of the username if one is given, and otherwise that of the email address.
 #[cfg(feature = "implementation")]
 pub fn of_either(username: &str, email: &str) -> Option<String> {
     match (username.trim(), email.trim()) {
@@ -36,24 +36,25 @@ pub fn of_either(username: &str, email: &str) -> Option<String> {
     }
 }
 
-/// A new token of this user's.
+/// Generates a token for the current user.
 #[cfg(feature = "implementation")]
 pub fn token(tx: &mut Tx, chars: usize) -> String {
     let secret = service_otp::draw::code(tx, ALPHANUMERIC, chars - KEY_CHARS);
     format!("{}{secret}", tx.key())
 }
 
-/// What a token is stored under. How long a look-up by it takes tells nothing of any token.
+/// Returns the key under which a token is stored. The time of a lookup by digest reveals nothing about any token.
 pub fn digest(token: &str) -> String {
     sdk::hex(&Sha256::digest(token))
 }
 
-/// ASCII only: in Unicode's lower case the Kelvin sign is a `k`, and one address would stand for another.
+/// Trims a name and lower-cases its ASCII letters. Unicode's lower case would turn the Kelvin sign into `k`, so that
+/// one address could stand for another.
 pub fn normalize(name: &str) -> String {
     name.trim().to_ascii_lowercase()
 }
 
-/// The username as it is stored.
+/// Validates a username and returns its stored form.
 pub fn username(given: &str) -> Result<String> {
     let username = not_blank(given, "missing username")?;
     if username.len() > 64 || !is_word(&username, "._-") {

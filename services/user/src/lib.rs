@@ -1,8 +1,10 @@
-//! Accounts for an application's users: sign-up, login, sessions, a second factor, and what is proved by mail.
+//! The `user` service: accounts for an application's users, with sign-up, login, sessions, a second factor, and
+//! verification and password reset by mail.
 //!
-//! A user is one entity, with password, sessions and tokens; each email and username is another, which says whose it is.
+//! A user is one entity, which holds the password, the sessions and the tokens. Each email address and each username is
+//! another entity, which records the user that has it.
 //!
-//! Not yet: passkeys, when a session was last seen, mail by SMTP.
+//! Passkeys, the time of a session's last use and mail by SMTP are not implemented.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "512"]

@@ -1,12 +1,12 @@
-//! How often, and how many: exact, since they are rows of the entity they limit.
+//! Rate limits and size limits. They are exact, because they are stored in the entity that they limit.
 
 use sdk::Stored;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// So many times within a sliding window.
+/// A limit on the number of events within a sliding window.
 pub struct Rate {
-    /// When each time that counts stops counting, soonest first.
+    /// The times at which the counted events leave the window, earliest first.
     pub row: Row<Vec<Time>>,
     pub most: usize,
     pub window: Duration,
@@ -14,7 +14,7 @@ pub struct Rate {
 }
 
 impl Rate {
-    /// Refuses if there is no room for one more, and says when there will be.
+    /// Fails if the limit is reached. The error says when to try again.
     pub fn check(&self, rows: &impl Read) -> Result<()> {
         let ends = self.ends(rows)?;
         if ends.len() < self.most {
@@ -45,7 +45,7 @@ impl Rate {
     }
 }
 
-/// Drops the oldest row of a table that has its `most`; the serial number for the next.
+/// Drops the oldest row if the table has `most` rows, and returns the serial number for the next row.
 pub fn make_room<V: Stored>(tx: &mut Tx, table: &Table<String, V>, most: usize, serial: fn(&V) -> u64) -> Result<u64> {
     let mut rows = tx.scan(table).take(most)?;
     rows.sort_by_key(|(_, row)| serial(row));

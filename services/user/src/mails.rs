@@ -1,7 +1,8 @@
-//! The three mails: a token is issued, filled into the caller's text, and sent.
+//! The three kinds of mail. Each issues a token, inserts it into the caller's text and sends the result.
 //!
-//! A call that is repeated under its request id hears what became of its mail and sends no other. Only when a node dies between
-//! sending and noting that, or the repetition overlaps the first call, the same mail goes out twice.
+//! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The same mail
+//! goes out twice only if no result is recorded: a node failed before recording it, the provider did not answer, or the
+//! repeat overlaps the first call.
 
 use super::api::{internal::*, *};
 use super::limits::Rate;
@@ -18,14 +19,15 @@ use wire::Outcome;
 const LINK: &str = "$micro_verification_link";
 /// A link may be 7 KiB long.
 const LINKS_MAX: usize = 5;
-/// As long as request ids are.
+/// Results are kept for as long as request ids are.
 const DELIVERIES_KEPT: Duration = Duration::from_secs(86_400);
 
-/// Where verification links lead.
+/// The route of verification links.
 pub static VERIFY: Route = Route::owned("verify");
-/// Whether the provider took it, by the mail's id.
+/// Whether the provider accepted each mail, by the mail's id.
 pub static DELIVERIES: Table<String, bool> = Table::new("deliveries").expiring();
-/// On the address's entity, so that signing up anew does not begin a new count.
+/// The count is stored in the address's entity, so that signing up again does not reset it. A mail is counted before it
+/// is sent, and refunded if the provider does not accept it.
 pub static MAILS: Rate = Rate {
     row: Row::new("mails").expiring(),
     most: 5,
@@ -115,7 +117,7 @@ async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest,
     }
     let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;
     match sent {
-        // It is out, noted or not: an error would have it sent again.
+        // The mail is sent even if recording that failed. An error would make the caller send it again.
         Ok(()) => Ok(Done {}),
         Err(error) => posted.and(Err(error)),
     }

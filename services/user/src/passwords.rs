@@ -1,7 +1,8 @@
-//! Logging in, and new passwords.
+//! Logins and password changes.
 //!
-//! A handler checks a password between two commands. The second decides: it refuses right and wrong ones alike once five have
-//! failed, however many were being checked at once, and takes none that was changed in between.
+//! A handler checks a password between two commands, and the second command decides. After five failures it refuses
+//! right and wrong passwords alike, however many were being checked at once. It also refuses a password that was
+//! changed between the two commands.
 
 use super::api::{internal::*, *};
 use super::limits::Rate;
@@ -14,7 +15,7 @@ use std::time::Duration;
 const CHARS_MIN: usize = 8;
 
 pub static PASSWORD: Row<Password> = Row::new("password");
-/// Names that nobody has are limited too, or the limit would tell who is a user.
+/// Unknown names are limited too. Otherwise the limit would reveal which users exist.
 pub static FAILURES: Rate = Rate {
     row: Row::new("failures").expiring(),
     most: 5,
@@ -25,7 +26,7 @@ pub static FAILURES: Rate = Rate {
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub struct Password {
     pub hash: String,
-    /// New with each password; a new hash of the same password keeps it.
+    /// Changes with the password. Rehashing the same password keeps it.
     stamp: String,
 }
 
@@ -88,7 +89,7 @@ fn prepare_for_hashing(cx: &Cx) -> fn(&str) -> String {
     if cx.is_active(sdk::Format::V4) { hashes::normalize } else { str::to_owned }
 }
 
-/// A new user has a password, or the hash of one.
+/// Checks that a new user has either a valid password or a valid hash.
 pub fn check_first(password: &str, hash: &str) -> Result<()> {
     match (password, hash) {
         (password, "") => check_length("password", password),
@@ -129,7 +130,7 @@ pub fn challenge(tx: &mut Tx, req: ChallengeRequest) -> Result<Challenge> {
     Ok(Challenge { hash, stamp, salt: salt(tx) })
 }
 
-/// Whether the password that was shown is the user's now; a failure is counted.
+/// Returns whether the checked password is still the user's, and counts a failure if not.
 fn is_proved(tx: &mut Tx, stamp: &str) -> Result<bool> {
     FAILURES.check(tx)?;
     let fits = tx.get(&PASSWORD)?.is_some_and(|password| password.stamp == stamp);
@@ -162,7 +163,7 @@ pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {
     if tokens::try_code(tx, req.code.trim())? { replace(tx, req.hash) } else { Ok(Verdict { accepted: false }) }
 }
 
-/// Whoever got in before is out, and has no way back.
+/// Sets a new password, ends all sessions and cancels every token that allows a login.
 fn replace(tx: &mut Tx, hash: String) -> Result<Verdict> {
     sessions::end_all(tx);
     tokens::void_logins(tx)?;

@@ -1,4 +1,4 @@
-//! How mail leaves the cluster: the operator's choice, `commons start --mail`.
+//! The mail provider, which the operator chooses with `commons start --mail`.
 
 use super::api::{internal::KeepRequest, *};
 use super::email;
@@ -17,17 +17,17 @@ const LOGGED_BYTES_MAX: usize = 1024;
 const OUTBOX_MAILS: u64 = 100;
 const OUTBOX_KEEPS: Duration = Duration::from_secs(86_400);
 
-/// Sealed, for there are live tokens in them.
+/// The mails are encrypted, because they contain valid tokens.
 pub static OUTBOX: Table<u64, Bytes> = Table::new("outbox").expiring();
 
-/// Who takes the mails.
+/// The destination of the service's mail.
 #[derive(Clone)]
 pub enum MailProvider {
-    /// Nobody: what would send one answers [`MAIL_NOT_CONFIGURED`].
+    /// There is no provider. Endpoints that send mail fail with [`MAIL_NOT_CONFIGURED`].
     None,
-    /// Nothing leaves; [`OutboxRequest`] lists them.
+    /// Mail is stored instead of sent, and [`OutboxRequest`] lists it.
     Outbox,
-    /// SendGrid's `v3/mail/send` at `url`, or a server that speaks it; `from` is the sender's address.
+    /// SendGrid's `v3/mail/send` at `url`, or a compatible server. `from` is the sender's address.
     SendGrid { url: String, key: String, from: String },
 }
 
@@ -100,7 +100,7 @@ fn to_sendgrid(url: &str, key: &str, from: &str, mail: &Mail) -> Fetch {
         "from": {"email": from, "name": mail.from_name},
         "subject": mail.subject,
         "content": [{"type": "text/plain", "value": mail.text}],
-        // It would lead links with their tokens through the provider's servers.
+        // Click tracking would send the links and their tokens through the provider's servers.
         "tracking_settings": {"click_tracking": {"enable": false, "enable_text": false}},
     });
     Fetch { timeout: TIMEOUT, ..Fetch::post(url, body.to_string()) }

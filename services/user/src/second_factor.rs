@@ -1,5 +1,6 @@
-//! Authenticator apps: the rows and rules of `otp`, its limit of wrong codes included, on the user's own entity. So a code is used
-//! up in the commit that opens the session, and the app goes with its user.
+//! Authenticator apps as a second factor. This module runs the rules of the `otp` service, including its limit on wrong
+//! codes, on the user's own entity. A code is therefore used up in the commit that opens the session, and the app is
+//! deleted with its user.
 
 use super::accounts;
 use super::api::*;
@@ -24,12 +25,13 @@ pub fn disable(tx: &mut Tx, req: DisableTotpRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// The user has no app, or this is a good code.
+/// Returns true if the user has no app or if the code is right.
 pub fn passes(tx: &mut Tx, code: String) -> Result<bool> {
     Ok(tx.get(&apps::APP)?.is_none() || check(tx, code)?.success)
 }
 
-/// No code is not a wrong one: a login without it is how an application learns that it needs one.
+/// An empty code does not count as a wrong one, because a login without a code is how an application learns that it
+/// needs one.
 fn check(tx: &mut Tx, code: String) -> Result<VerifyResponse> {
     if code.trim().is_empty() {
         return Ok(VerifyResponse::default());

@@ -8,20 +8,20 @@ use sdk::{Reason, Service};
 use service_otp::apps;
 use service_support_common::changes;
 
-/// What `commons services` lists as `user`; its mails stay in the outbox.
+/// Returns the `user` service, with the outbox as its mail provider.
 pub fn service() -> Service {
-    mailing_by(&MailProvider::Outbox)
+    with_provider(&MailProvider::Outbox)
 }
 
-/// The catalogue as a node runs it: its `user` mails by the operator's provider, which is kept as long as the process lives.
+/// Makes the catalogue's `user` service send mail through `provider`, which then lives as long as the process.
 pub fn with_mail(mut catalogue: Vec<Service>, provider: MailProvider) -> Vec<Service> {
     if let Some(user) = catalogue.iter_mut().find(|service| service.name() == "user") {
-        *user = mailing_by(Box::leak(Box::new(provider)));
+        *user = with_provider(Box::leak(Box::new(provider)));
     }
     catalogue
 }
 
-pub fn mailing_by(provider: &'static MailProvider) -> Service {
+pub fn with_provider(provider: &'static MailProvider) -> Service {
     let service = rows(Service::new("user", "Accounts for your users: sign-up, login, sessions, password reset"))
         .category("auth")
         .handler(accounts::create)

@@ -1,4 +1,4 @@
-//! Sessions, under the digests of their ids.
+//! Login sessions. Each is stored under the digest of its id.
 
 use super::api::*;
 use super::{accounts, keys, limits};

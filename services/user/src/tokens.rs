@@ -1,4 +1,5 @@
-//! Tokens and codes that go out by mail. Each works once, and rows hold only digests of them.
+//! The tokens and codes that are sent by mail. Only their digests are stored. Each can be redeemed once, but a visit to
+//! a verification link does not redeem it.
 
 use super::api::{internal::*, *};
 use super::{accounts, keys, limits, second_factor, sessions};
@@ -10,7 +11,7 @@ use subtle::ConstantTimeEq;
 
 const VERIFICATIONS_MAX: usize = 5;
 const CODE_TRIES: u8 = 5;
-/// A link that works no more still leads to its failure page for so long.
+/// A link that is no longer valid still leads to its failure page for this long.
 const LINK_KNOWN: Duration = Duration::from_secs(30 * 86_400);
 const NOT_VALID: &str = "token is wrong, used or expired";
 
@@ -21,7 +22,7 @@ pub static RESET_CODE: Row<ResetCode> = Row::new("reset_code").expiring();
 #[derive(Clone, Serialize, Deserialize)]
 pub struct Verification {
     serial: u64,
-    /// `None`: it is used.
+    /// `None` once the token has been redeemed.
     works_until: Option<Time>,
     redirect_url: String,
     failure_redirect_url: String,
@@ -35,7 +36,7 @@ impl Verification {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResetCode {
-    /// Keyed: eight characters can be guessed from a plain one.
+    /// The digest is keyed, because eight characters could be recovered from a plain digest.
     digest: [u8; 32],
     tries_left: u8,
 }
@@ -70,7 +71,7 @@ pub fn issue(tx: &mut Tx, req: IssueRequest) -> Result<Issued> {
     Ok(Issued { token, mail_id: tx.new_id() })
 }
 
-/// One token, of whatever purpose.
+/// Cancels one token of any purpose.
 pub fn void(tx: &mut Tx, token: &str) -> Result<()> {
     if tx.get(&RESET_CODE)?.is_some_and(|held| held.digest == code_digest(tx, token)) {
         tx.delete(&RESET_CODE)?;
@@ -79,7 +80,7 @@ pub fn void(tx: &mut Tx, token: &str) -> Result<()> {
     tx.delete_at(&MAGIC_LINKS, &keys::digest(token))
 }
 
-/// All that would let somebody in.
+/// Cancels all tokens that allow a login.
 pub fn void_logins(tx: &mut Tx) -> Result<()> {
     tx.delete_table(&MAGIC_LINKS);
     tx.delete(&RESET_CODE)
@@ -94,7 +95,7 @@ fn code_digest(tx: &Tx, code: &str) -> [u8; 32] {
     tx.keyed_digest(&[b"reset\0", code.as_bytes()].concat())
 }
 
-/// Whether this is the reset code. It uses up the code, or one of its tries.
+/// Returns whether this is the reset code. It uses up either the code or one of its attempts.
 pub fn try_code(tx: &mut Tx, code: &str) -> Result<bool> {
     let Some(held) = tx.get(&RESET_CODE)? else { return Ok(false) };
     let fits = bool::from(held.digest.ct_eq(&code_digest(tx, code)));
@@ -121,8 +122,9 @@ fn mark_verified(tx: &mut Tx) -> Result<()> {
     accounts::save(tx, account)
 }
 
-/// Answers a visit to a verification link. The visit does not use up the token, because mail scanners fetch links before
-/// the recipient does. The redirect comes from the token's row and never from the link, which would be an open redirect.
+/// Answers a visit to a verification link. The visit does not use up the token, because mail scanners fetch links
+/// before the recipient does. The redirect comes from the token's row and never from the link, which would be an open
+/// redirect.
 pub fn click(tx: &mut Tx, req: ClickRequest) -> Result<Served> {
     match tx.get_at(&VERIFICATIONS, &keys::digest(&req.token))? {
         Some(link) if link.works(tx.now()) => {

@@ -1,5 +1,5 @@
-//! What the world sees of `wallet`. Amounts are whole, in the caller's smallest unit; a wallet's currency is a word of the
-//! caller's, nothing is converted.
+//! The public API of the `wallet` service. Amounts are whole numbers in the caller's smallest unit. A wallet's currency
+//! is only a label, and nothing is converted.
 
 mod holds;
 mod statement;
@@ -42,38 +42,38 @@ pub const DEFAULT_ID: &str = "default";
 pub const MISSING_REFERENCE: Reason = Reason::bad_request("missing_reference");
 /// The amount is below 1, the balance would leave the range of an int64, or it is more than the hold.
 pub const INVALID_AMOUNT: Reason = Reason::bad_request("invalid_amount");
-/// The wallet has less to give than the amount asked for.
+/// The wallet's available amount is less than the requested amount.
 pub const INSUFFICIENT_CREDIT: Reason = Reason::bad_request("insufficient_credit");
-/// The metadata has the key `transfer_id`: that is how transfers are told from other transactions.
+/// The metadata has the key `transfer_id`, which is reserved for the transactions of transfers.
 pub const RESERVED_METADATA: Reason = Reason::bad_request("reserved_metadata");
-/// Delete was not told which wallet.
+/// Delete was called without an id.
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
-/// Transfer was not told from where or to where, or to the same wallet.
+/// A transfer lacks `from_id` or `to_id`, or both are the same.
 pub const MISSING_IDS: Reason = Reason::bad_request("missing_ids");
-/// A statement of so many periods: ask for a shorter time or longer periods.
+/// The statement has too many periods. Ask for a shorter time or longer periods.
 pub const TOO_MANY_PERIODS: Reason = Reason::bad_request("too_many_periods");
-/// What went in or out in this time is more than an int64 holds: ask for a shorter time.
+/// The credits or debits in this time exceed an int64. Ask for a shorter time.
 pub const TOTAL_OUT_OF_RANGE: Reason = Reason::bad_request("total_out_of_range");
 /// There is no such wallet.
 pub const INVALID_ACCOUNT: Reason = Reason::not_found("invalid_account");
 /// There is no such hold: captured, voided, expired, or never made.
 pub const INVALID_HOLD: Reason = Reason::not_found("invalid_hold");
-/// There is a wallet of this id.
+/// A wallet with this id already exists.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// The idempotency key came before with another body.
+/// The idempotency key was used before with a different request.
 pub const KEY_REUSED: Reason = Reason::conflict("key_reused");
-/// The wallet has as many open holds as it may.
+/// The wallet has the maximum number of open holds.
 pub const TOO_MANY_HOLDS: Reason = Reason::conflict("too_many_holds");
-/// Something is held for others: capture or void it before the wallet is deleted.
+/// The wallet has open holds. Capture or void them before deleting it.
 pub const HAS_HOLDS: Reason = Reason::conflict("has_holds");
-/// A transfer from this wallet is under way, and may come back: the wallet stays until it has arrived.
+/// A transfer from this wallet is in flight and may be refunded, so the wallet cannot be deleted yet.
 pub const HAS_TRANSFERS: Reason = Reason::conflict("has_transfers");
-/// The first transfer under this idempotency key is under way, and nobody can say yet how it ends: ask again.
+/// The first transfer with this idempotency key is still in flight. Try again.
 pub const IN_FLIGHT: Reason = Reason::conflict("in_flight");
-/// As many transfers from this wallet are under way as may be: ask again.
+/// The wallet has the maximum number of transfers in flight. Try again.
 pub const TOO_MANY_TRANSFERS: Reason = Reason::too_many("too_many_transfers");
 
-/// The doors enforce these, and the docs show them.
+/// The limits of request fields. They are enforced before a command runs, and shown in the documentation.
 const ID: Bound = Bound::bytes(0, 128);
 const ID_GIVEN: Bound = Bound::bytes(1, 128).missing(MISSING_ID, "Missing wallet id");
 const TRANSFER_ID: Bound = Bound::bytes(1, 128).missing(MISSING_IDS, "missing ids");
@@ -91,36 +91,36 @@ const CURSOR: Bound = Bound::bytes(0, 64);
 /// A wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Account {
-    /// account id
+    /// The wallet's id.
     pub id: String,
-    /// the account's name
+    /// The wallet's name.
     pub name: String,
-    /// the account's description
+    /// The wallet's description.
     pub description: String,
-    /// the account's balance; below 0 when it is overdrawn
+    /// The balance. It is negative if the wallet is overdrawn.
     pub balance: i64,
-    /// what it counts, such as EUR; empty = nobody said
+    /// The unit of the amounts, such as EUR. It is empty if none was given.
     pub currency: String,
-    /// how far below 0 the balance may go
+    /// How far below 0 the balance may go.
     pub overdraft_limit: i64,
 }
 
-/// A change of a balance.
+/// A change to a balance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Transaction {
-    /// transaction id
+    /// The transaction's id.
     pub id: String,
-    /// creation time, to the nanosecond
+    /// The time of the transaction, to the nanosecond.
     pub created: Rfc3339,
-    /// the transaction's amount: credits above 0, debits below
+    /// The amount. It is positive for a credit and negative for a debit.
     pub amount: i64,
-    /// the transaction's reference
+    /// The transaction's reference.
     pub reference: String,
-    /// metadata, key to value
+    /// The transaction's metadata.
     pub metadata: BTreeMap<String, String>,
-    /// the balance after it
+    /// The balance after the transaction.
     pub balance: i64,
-    /// it is shown without `include_hidden`
+    /// Whether Transactions lists it without `include_hidden`.
     pub visible: bool,
 }
 
@@ -128,19 +128,19 @@ pub struct Transaction {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// id of the new wallet; empty = a new UUID
+    /// The id of the new wallet. If it is empty, a UUID is generated.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the wallet's name
+    /// The wallet's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// the wallet's description
+    /// The wallet's description.
     #[schemars(transform = DESCRIPTION.on())]
     pub description: String,
-    /// what it counts, such as EUR or points: a note, nothing is converted
+    /// The unit of the amounts, such as EUR or points. It is only a label, and nothing is converted.
     #[schemars(transform = CURRENCY.on())]
     pub currency: String,
-    /// how far below 0 its balance may go
+    /// How far below 0 the balance may go.
     #[schemars(transform = OVERDRAFT.on())]
     pub overdraft_limit: i64,
 }
@@ -148,7 +148,7 @@ pub struct CreateRequest {
 /// The new wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateResponse {
-    /// the account, with balance 0
+    /// The wallet, with a balance of 0.
     pub account: Account,
 }
 
@@ -156,61 +156,61 @@ pub struct CreateResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// The wallet asked for.
+/// The requested wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// the account
+    /// The wallet.
     pub account: Account,
-    /// how much is held for others
+    /// The total amount of open holds.
     pub held: i64,
-    /// how much may be taken now: the balance less what is held, plus the overdraft
+    /// The amount that can be spent: the balance minus the holds, plus the overdraft limit.
     pub available: i64,
 }
 
-/// Ask for a wallet's balance.
+/// Get a wallet's balance.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BalanceRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// The balance; 0 for a wallet that does not exist.
+/// The balance. It is 0 for a wallet that does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct BalanceResponse {
-    /// the balance
+    /// The balance.
     pub balance: i64,
-    /// how much of it is held for others
+    /// The total amount of open holds.
     pub held: i64,
-    /// how much may be taken now: the balance less what is held, plus the overdraft
+    /// The amount that can be spent: the balance minus the holds, plus the overdraft limit.
     pub available: i64,
 }
 
-/// Add to a wallet.
+/// Add an amount to a wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreditRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// how much to add, in whole units
+    /// The amount to add, in whole units.
     #[schemars(transform = AMOUNT.on())]
     pub amount: i64,
-    /// note kept with the transaction
+    /// A note that is stored with the transaction.
     #[schemars(transform = REFERENCE.on())]
     pub reference: String,
-    /// show it in Transactions
+    /// Whether Transactions lists the transaction by default.
     pub visible: bool,
-    /// repeat-safe key of this credit: within 7 days it counts once
+    /// A key that makes the call safe to repeat. Within 7 days, calls with the same key count once.
     #[schemars(transform = IDEMPOTENCY_KEY.on())]
     pub idempotency_key: String,
-    /// kept with the transaction, key to value
+    /// Metadata that is stored with the transaction.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
 }
@@ -218,29 +218,29 @@ pub struct CreditRequest {
 /// The balance after the credit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreditResponse {
-    /// the balance
+    /// The balance.
     pub balance: i64,
 }
 
-/// Take from a wallet; never more than is available.
+/// Take an amount from a wallet, if that much is available.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DebitRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// how much to take, in whole units
+    /// The amount to take, in whole units.
     #[schemars(transform = AMOUNT.on())]
     pub amount: i64,
-    /// note kept with the transaction
+    /// A note that is stored with the transaction.
     #[schemars(transform = REFERENCE.on())]
     pub reference: String,
-    /// show it in Transactions
+    /// Whether Transactions lists the transaction by default.
     pub visible: bool,
-    /// repeat-safe key of this debit: within 7 days it counts once
+    /// A key that makes the call safe to repeat. Within 7 days, calls with the same key count once.
     #[schemars(transform = IDEMPOTENCY_KEY.on())]
     pub idempotency_key: String,
-    /// kept with the transaction, key to value
+    /// Metadata that is stored with the transaction.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
 }
@@ -248,7 +248,7 @@ pub struct DebitRequest {
 /// The balance after the debit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DebitResponse {
-    /// the balance
+    /// The balance.
     pub balance: i64,
 }
 
@@ -256,32 +256,33 @@ pub struct DebitResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TransactionsRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// how many at once; 0 = 100
+    /// The page size. The default is 100.
     #[schemars(range(max = 1000))]
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
-    /// only those made at or after this moment; not given = from the first
+    /// List only transactions made at or after this time.
     pub from: Rfc3339,
-    /// only those made before this moment; not given = to the last
+    /// List only transactions made before this time.
     pub to: Rfc3339,
-    /// only those with exactly this reference
+    /// List only transactions with exactly this reference.
     #[schemars(transform = ANY_REFERENCE.on())]
     pub reference: String,
-    /// those that were not made visible as well
+    /// Also list the transactions that were not made visible.
     pub include_hidden: bool,
 }
 
 /// Transactions in the order in which they were committed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TransactionsResponse {
-    /// the transactions
+    /// The transactions.
     pub transactions: Vec<Transaction>,
-    /// where the next page begins; empty = there is none. With a reference asked for, a page may be short and yet not the last
+    /// The cursor for the next page. It is empty on the last page. With a `reference` filter, a short page may not be
+    /// the last.
     pub cursor: String,
 }
 
@@ -289,30 +290,30 @@ pub struct TransactionsResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// how many at once; 0 = 100
+    /// The page size. The default is 100.
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// Wallets with their balances; `default` is always among them.
+/// A page of wallets with their balances. The wallet `default` is always listed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the accounts
+    /// The wallets.
     pub accounts: Vec<Account>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Delete a wallet with its balance and its transactions; `default` is as new afterwards.
+/// Delete a wallet with its balance and transactions. The wallet `default` is only reset.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which wallet, by id; it need not exist
+    /// The wallet's id. The wallet need not exist.
     #[schemars(transform = ID_GIVEN.on())]
     pub id: String,
 }
 
-/// The wallet is gone.
+/// The wallet is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}

@@ -1,5 +1,5 @@
-//! The rules. In order: the idempotency key, the wallet, the hold, what is available, how many there may be. (The request's own fields come first:
-//! their limits are the doors' to enforce.)
+//! The basic wallet commands. After the limits of the request's fields, a command checks the idempotency key, the
+//! wallet, the hold, the available amount and the limits on counts, in that order.
 
 use super::api::*;
 use super::rows::*;
@@ -35,13 +35,14 @@ pub fn balance(view: &View, _: BalanceRequest) -> Result<BalanceResponse> {
 pub fn credit(tx: &mut Tx, req: CreditRequest) -> Result<CreditResponse> {
     let CreditRequest { amount, reference, visible, idempotency_key, metadata, .. } = req;
     check_metadata(&metadata)?;
-    let asked = Asked { amount, reference: reference.clone(), metadata: metadata.clone(), ..Asked::default() };
+    let asked =
+        Fingerprint { amount, reference: reference.clone(), metadata: metadata.clone(), ..Fingerprint::default() };
     let answer = once(tx, "credit", idempotency_key, asked, |tx| {
         let mut wallet = find(tx)?.ok_or_else(unknown)?;
-        if !wallet.bears(amount) {
+        if !wallet.has_room_for(amount) {
             return Err(invalid_amount());
         }
-        enter(tx, &mut wallet, Change { amount, reference, visible, metadata })
+        record(tx, &mut wallet, Change { amount, reference, visible, metadata })
     })?;
     Ok(CreditResponse { balance: answer.amount })
 }
@@ -49,18 +50,19 @@ pub fn credit(tx: &mut Tx, req: CreditRequest) -> Result<CreditResponse> {
 pub fn debit(tx: &mut Tx, req: DebitRequest) -> Result<DebitResponse> {
     let DebitRequest { amount, reference, visible, idempotency_key, metadata, .. } = req;
     check_metadata(&metadata)?;
-    let asked = Asked { amount, reference: reference.clone(), metadata: metadata.clone(), ..Asked::default() };
+    let asked =
+        Fingerprint { amount, reference: reference.clone(), metadata: metadata.clone(), ..Fingerprint::default() };
     let answer = once(tx, "debit", idempotency_key, asked, |tx| {
         let mut wallet = find(tx)?.ok_or_else(unknown)?;
         if amount > wallet.available(held(tx, &wallet)?) {
             return Err(insufficient());
         }
-        enter(tx, &mut wallet, Change { amount: -amount, reference, visible, metadata })
+        record(tx, &mut wallet, Change { amount: -amount, reference, visible, metadata })
     })?;
     Ok(DebitResponse { balance: answer.amount })
 }
 
-/// Whoever could write what only transfers write could make an audit see, or miss, money under way.
+/// Refuses the key `transfer_id`. A caller who could set it could make an audit miscount the money in flight.
 pub fn check_metadata(metadata: &BTreeMap<String, String>) -> Result<()> {
     match metadata.contains_key("transfer_id") {
         true => Err(RESERVED_METADATA.because("metadata: transfer_id is for transfers alone")),
@@ -73,7 +75,7 @@ pub fn list() -> Listing<ListRequest, Wallet> {
     Listing::of(&WALLET, |id, wallet: Wallet, _| Some(wallet.account(id))).implicit(DEFAULT_ID)
 }
 
-/// Idempotency keys stay: a late repetition must not credit the wallet's successor.
+/// Idempotency keys are kept, so that a late retry cannot credit a new wallet with the same id.
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     if let Some(wallet) = tx.get(&WALLET)? {
         if !open_holds(tx, &wallet)?.is_empty() {
@@ -90,12 +92,12 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-/// Runs it, or answers as it did under the same key before.
+/// Runs the operation, or returns the stored result if its key was used before.
 pub fn once(
     tx: &mut Tx,
     operation: &str,
     key: String,
-    asked: Asked,
+    asked: Fingerprint,
     run: impl FnOnce(&mut Tx) -> Result<Answer>,
 ) -> Result<Answer> {
     let key = (operation.to_string(), key);
@@ -109,8 +111,8 @@ pub fn once(
     Ok(answer)
 }
 
-/// What the same call under the same key was told.
-pub fn answered(tx: &Tx, key: &(String, String), asked: &Asked) -> Result<Option<Answer>> {
+/// Returns the stored result for an idempotency key.
+pub fn answered(tx: &Tx, key: &(String, String), asked: &Fingerprint) -> Result<Option<Answer>> {
     let Some(before) = tx.get_at(&KEYS, key)? else { return Ok(None) };
     if before.asked != *asked {
         return Err(KEY_REUSED.because("key reused"));
@@ -120,23 +122,23 @@ pub fn answered(tx: &Tx, key: &(String, String), asked: &Asked) -> Result<Option
     before.answer.ok_or_else(in_flight).map(Some)
 }
 
-/// For whoever asks again.
-pub fn remember(tx: &mut Tx, key: &(String, String), asked: Asked, answer: Answer) -> Result<()> {
+/// Stores a result under its idempotency key.
+pub fn remember(tx: &mut Tx, key: &(String, String), asked: Fingerprint, answer: Answer) -> Result<()> {
     let due = tx.now().plus(KEY_KEPT);
-    tx.put_at_until(&KEYS, key, &Replied { asked, answer: Some(answer) }, due)
+    tx.put_at_until(&KEYS, key, &KeyRecord { asked, answer: Some(answer) }, due)
 }
 
-/// A transaction to be.
+/// A transaction that is about to be recorded.
 pub struct Change {
-    /// Signed; it was looked at whether the wallet can bear it.
+    /// The signed amount. The caller has checked that the balance stays within its limits.
     pub amount: i64,
     pub reference: String,
     pub visible: bool,
     pub metadata: BTreeMap<String, String>,
 }
 
-/// The balance and its transaction, in one commit.
-pub fn enter(tx: &mut Tx, wallet: &mut Wallet, change: Change) -> Result<Answer> {
+/// Changes the balance and records the transaction in the same commit.
+pub fn record(tx: &mut Tx, wallet: &mut Wallet, change: Change) -> Result<Answer> {
     let Change { amount, reference, visible, metadata } = change;
     wallet.balance += amount;
     wallet.credited += u128::try_from(amount).unwrap_or(0);

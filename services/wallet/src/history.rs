@@ -1,5 +1,7 @@
-//! Looking back. Entries are numbered without a gap in the order of their moments, so a moment is found by halving; and each
-//! knows the sums up to itself, so a period is the difference of two of them, however much happened in it.
+//! Transaction lists and statements.
+//!
+//! Entries are numbered without gaps in time order, so binary search finds a time. Each entry holds the running totals,
+//! so the totals of a period are the difference between two entries.
 
 use super::api::*;
 use super::calendar;
@@ -7,28 +9,28 @@ use super::rows::*;
 use sdk::prelude::*;
 use std::ops::Range;
 
-/// Entries read at once, and at most for one page: with a reference asked for, most may be in vain.
-const PORTION: usize = 256;
-const LOOKED_AT_MAX: usize = 10_000;
+/// The entries read in one scan, and the most examined for one page. A `reference` filter may reject most of them.
+const BATCH: usize = 256;
+const EXAMINED_MAX: usize = 10_000;
 
 pub fn transactions(view: &View, req: TransactionsRequest) -> Result<TransactionsResponse> {
-    let behind = SHOWN.behind(&req.cursor)?;
+    let after = SHOWN.behind(&req.cursor)?;
     let Some(wallet) = find(view)? else { return Ok(TransactionsResponse::default()) };
     let limit = if req.limit <= 0 { 100 } else { req.limit as usize };
     let within = between(view, &wallet, req.from, req.to)?;
-    let mut next = behind.map_or(within.start, |last| within.start.max(last.saturating_add(1)));
+    let mut next = after.map_or(within.start, |last| within.start.max(last.saturating_add(1)));
     let mut page = TransactionsResponse::default();
-    let (mut last, mut looked_at) = (0, 0);
+    let (mut last, mut examined) = (0, 0);
     while next < within.end {
-        let portion = entries(view, next..within.end, req.include_hidden)?;
-        for (number, entry, visible) in portion.iter().cloned() {
-            if looked_at == LOOKED_AT_MAX {
+        let batch = entries(view, next..within.end, req.include_hidden)?;
+        for (number, entry, visible) in batch.iter().cloned() {
+            if examined == EXAMINED_MAX {
                 page.cursor = SHOWN.cursor(&last);
                 return Ok(page);
             }
-            looked_at += 1;
+            examined += 1;
             if req.reference.is_empty() || entry.reference == req.reference {
-                // Only what really is behind the page makes another one.
+                // Return a cursor only if another matching entry exists.
                 if page.transactions.len() == limit {
                     page.cursor = SHOWN.cursor(&last);
                     return Ok(page);
@@ -38,7 +40,7 @@ pub fn transactions(view: &View, req: TransactionsRequest) -> Result<Transaction
             last = number;
             next = number + 1;
         }
-        if portion.len() < PORTION {
+        if batch.len() < BATCH {
             break;
         }
     }
@@ -97,21 +99,21 @@ fn entry(view: &View, number: u64) -> Result<Option<Entry>> {
     }
 }
 
-/// A portion of entries in order, and whether each is visible.
+/// A batch of entries in order, and whether each is visible.
 fn entries(view: &View, within: Range<u64>, include_hidden: bool) -> Result<Vec<(u64, Entry, bool)>> {
-    let shown = view.scan(&SHOWN).from(&within.start).before(&within.end).take(PORTION)?;
+    let shown = view.scan(&SHOWN).from(&within.start).before(&within.end).take(BATCH)?;
     let mut found: Vec<_> = shown.into_iter().map(|(number, entry)| (number, entry, true)).collect();
     if include_hidden {
-        let hidden = view.scan(&HIDDEN).from(&within.start).before(&within.end).take(PORTION)?;
+        let hidden = view.scan(&HIDDEN).from(&within.start).before(&within.end).take(BATCH)?;
         found.extend(hidden.into_iter().map(|(number, entry)| (number, entry, false)));
         found.sort_by_key(|(number, ..)| *number);
-        found.truncate(PORTION);
+        found.truncate(BATCH);
     }
     Ok(found)
 }
 
 fn totals(view: &View, time: Range<Time>, numbers: Range<u64>) -> Result<Totals> {
-    let sums = |behind: u64| match behind.checked_sub(1) {
+    let sums = |end: u64| match end.checked_sub(1) {
         Some(last) => Ok(entry(view, last)?.map_or((0, 0), |entry| (entry.balance, entry.credited))),
         None => Ok::<_, Error>((0, 0)),
     };

@@ -1,8 +1,7 @@
-//! Amounts kept aside. A hold is a row that ends by itself: at its due moment it is gone for every reader, so nothing has to
-//! happen for its amount to come free.
+//! Holds. A hold is an expiring row, so its amount becomes available at its expiry without any command running.
 
 use super::api::*;
-use super::commands::{Change, check_metadata, enter, insufficient, invalid_amount, once, unknown};
+use super::commands::{Change, check_metadata, insufficient, invalid_amount, once, record, unknown};
 use super::rows::*;
 use sdk::prelude::*;
 use std::time::Duration;
@@ -10,7 +9,8 @@ use std::time::Duration;
 pub fn authorize(tx: &mut Tx, req: AuthorizeRequest) -> Result<AuthorizeResponse> {
     let AuthorizeRequest { amount, reference, visible, ttl, idempotency_key, metadata, .. } = req;
     check_metadata(&metadata)?;
-    let asked = Asked { amount, reference: reference.clone(), ttl, metadata: metadata.clone(), ..Asked::default() };
+    let asked =
+        Fingerprint { amount, reference: reference.clone(), ttl, metadata: metadata.clone(), ..Fingerprint::default() };
     let answer = once(tx, "authorize", idempotency_key, asked, |tx| {
         let mut wallet = find(tx)?.ok_or_else(unknown)?;
         let open = open_holds(tx, &wallet)?;
@@ -36,7 +36,7 @@ pub fn authorize(tx: &mut Tx, req: AuthorizeRequest) -> Result<AuthorizeResponse
 
 pub fn capture(tx: &mut Tx, req: CaptureRequest) -> Result<CaptureResponse> {
     let CaptureRequest { hold_id, amount, idempotency_key, .. } = req;
-    let asked = Asked { amount, reference: hold_id.clone(), ..Asked::default() };
+    let asked = Fingerprint { amount, reference: hold_id.clone(), ..Fingerprint::default() };
     let answer = once(tx, "capture", idempotency_key, asked, |tx| {
         let mut wallet = find(tx)?.ok_or_else(unknown)?;
         let Held { amount: most, reference, visible, mut metadata, .. } = open(tx, &hold_id)?;
@@ -46,7 +46,7 @@ pub fn capture(tx: &mut Tx, req: CaptureRequest) -> Result<CaptureResponse> {
         tx.delete_at(&HOLDS, &hold_id)?;
         metadata.insert("hold_id".into(), hold_id);
         let amount = if amount == 0 { -most } else { -amount };
-        enter(tx, &mut wallet, Change { amount, reference, visible, metadata })
+        record(tx, &mut wallet, Change { amount, reference, visible, metadata })
     })?;
     Ok(CaptureResponse { balance: answer.amount })
 }

@@ -1,12 +1,11 @@
-//! Virtual wallets: balances of whole units that no call loses, invents or overdraws.
+//! The `wallet` service keeps balances of whole units. No call loses or creates money, or exceeds the overdraft limit.
 //!
-//! The balance, the transaction and the idempotency key of a call are one commit. Any way one looks at a wallet, its
-//! transactions add up to its balance. What is held is a promise about the balance, no part of it.
+//! A call's balance, transaction and idempotency key are written in one commit, so a wallet's transactions always add
+//! up to its balance. A hold reserves part of the balance but does not change it. A transfer is two commits with a
+//! message between them, as `transfer.rs` describes.
 //!
-//! A transfer is two commits and a message between them: `transfer.rs`.
-//!
-//! Not yet: `wallet.changed` events, and the final balance of a deleted wallet in the log. Absent: transfers in batches, for one
-//! answer cannot say which of several came back.
+//! `wallet.changed` events and logging the final balance of a deleted wallet are not implemented. There are no batch
+//! transfers, because one reply could not say which of them were refunded.
 
 mod api;
 #[cfg(feature = "implementation")]

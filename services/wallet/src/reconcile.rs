@@ -1,8 +1,9 @@
-//! Do several wallets add up, read one after the other while money moves between them?
+//! A pure check, for audits and tests, that several wallets add up although they were read while money moved between
+//! them.
 //!
-//! Reading them is no moment: one may be seen before a transfer left it and the next after it came, or the other way round. So
-//! sums are compared by transfer id (PROTOCOL P10): what left and was not seen to arrive is added, what arrived and was not seen
-//! to leave is taken off, and that is the same at every reading; at rest both are 0. For audits and tests; pure.
+//! The wallets are not read at one instant: the payer may be read before a transfer and the payee after it, or the
+//! other way round. Sums are therefore matched by transfer id (P10). Amounts that left but were not seen to arrive are
+//! added, and amounts that arrived but were not seen to leave are subtracted. The result is the same for every reading.
 
 use super::api::Transaction;
 use std::collections::BTreeMap;
@@ -67,8 +68,8 @@ impl fmt::Display for Fault {
 
 impl std::error::Error for Fault {}
 
-/// Wallets by id, each with its transactions from the first one on, hidden ones too, as `Transactions` pages them: those are
-/// appended to only, so pages of several moments are the wallet as it was at the last.
+/// Wallets by id, each with its transactions from the first one on, hidden ones too, as `Transactions` pages them:
+/// those are appended to only, so pages of several moments are the wallet as it was at the last.
 ///
 /// A deleted wallet takes its side of its transfers along: they are seen as in flight or ahead for ever.
 pub fn reconcile<'a>(wallets: impl IntoIterator<Item = (&'a str, &'a [Transaction])>) -> Result<Sums, Fault> {

@@ -1,4 +1,4 @@
-//! What a wallet holds.
+//! The rows that are stored for a wallet.
 
 use super::api::{Account, DEFAULT_ID, HOLDS_MAX, Hold, InFlight, Transaction};
 use sdk::prelude::*;
@@ -16,16 +16,16 @@ pub static HOLDS: Table<String, Held> = Table::new("holds").expiring();
 /// Transfers from this wallet that are not known to have arrived, by id.
 pub static SENT: Table<String, Sent> = Table::new("sent");
 /// Replies under the caller's idempotency keys: operation, key.
-pub static KEYS: Table<(String, String), Replied> = Table::new("keys").version(2).expiring();
+pub static KEYS: Table<(String, String), KeyRecord> = Table::new("keys").version(2).expiring();
 
-/// What it is, its balance, and how many transactions there have been.
+/// A wallet's settings, balance and counters.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Wallet {
     pub name: String,
     pub description: String,
     pub currency: String,
-    /// Balance, overdraft and what is in flight together stay within an int64, so whatever can be taken does, and whatever can
-    /// come back.
+    /// The balance, the overdraft limit and the amount in flight together fit an int64, so neither the available amount
+    /// nor a refund can overflow.
     pub overdraft_limit: i64,
     /// The sum of all entries; never below the overdraft.
     pub balance: i64,
@@ -33,7 +33,7 @@ pub struct Wallet {
     pub credited: u128,
     /// Number of the next entry.
     pub entries: u64,
-    /// No hold lasts longer: from then on none has to be looked for.
+    /// The latest expiry of any hold. After it, the table of holds need not be read.
     pub holds_until: Time,
     /// The sum of all that was sent and is not known to have arrived, and how many transfers that is.
     pub in_flight: i64,
@@ -76,8 +76,8 @@ impl Wallet {
         self.balance + self.overdraft_limit - held
     }
 
-    /// Is there room for so much more?
-    pub fn bears(&self, amount: i64) -> bool {
+    /// Whether the balance can grow by `amount` without overflowing.
+    pub fn has_room_for(&self, amount: i64) -> bool {
         let most = i64::MAX - self.overdraft_limit - self.in_flight;
         self.balance.checked_add(amount).is_some_and(|balance| balance <= most)
     }
@@ -141,16 +141,17 @@ impl Sent {
     }
 }
 
-/// What was asked under an idempotency key, and the answer; `None` while nobody knows it, of a transfer in flight.
+/// The request and the result that are stored under an idempotency key. The result is `None` while a transfer is in
+/// flight.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Replied {
-    pub asked: Asked,
+pub struct KeyRecord {
+    pub asked: Fingerprint,
     pub answer: Option<Answer>,
 }
 
 /// The part of a request that must be the same when its idempotency key comes again.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asked {
+pub struct Fingerprint {
     pub amount: i64,
     /// Of a capture: its hold.
     pub reference: String,

@@ -13,7 +13,7 @@ use wire::Rfc3339;
 const HOTEL: &str = "ebc3ae44-95d3-4281-ab3a-46b6996bff84";
 const BOAT: &str = "7b0da3df-4445-4c0c-8897-aa26a44a04fb";
 
-/// What `commons services` lists as `wallet`.
+/// Returns the `wallet` service.
 pub fn service() -> Service {
     let holiday = || "holiday".to_string();
     let account = |balance| Account {
@@ -103,12 +103,12 @@ pub fn service() -> Service {
             CreateResponse { account: account(0) },
         )
         .example(
-            "Credit it",
+            "Credit a wallet",
             CreditRequest { id: holiday(), amount: 10, reference: "saved".into(), ..Default::default() },
             CreditResponse { balance: 10 },
         )
         .example(
-            "Debit it",
+            "Debit a wallet",
             DebitRequest { id: holiday(), amount: 4, reference: "sun cream".into(), ..Default::default() },
             DebitResponse { balance: 6 },
         )
@@ -118,37 +118,41 @@ pub fn service() -> Service {
             AuthorizeResponse { hold: hotel(), available: 1 },
         )
         .example(
-            "See what is held",
+            "List the holds",
             HoldsRequest { id: holiday() },
             HoldsResponse { holds: vec![hotel()], in_flight: vec![] },
         )
-        .example("Read it", ReadRequest { id: holiday() }, ReadResponse { account: account(6), held: 5, available: 1 })
         .example(
-            "Take a part of what is held; the rest comes free",
+            "Read a wallet",
+            ReadRequest { id: holiday() },
+            ReadResponse { account: account(6), held: 5, available: 1 },
+        )
+        .example(
+            "Capture part of a hold",
             CaptureRequest { id: holiday(), hold_id: HOTEL.into(), amount: 3, ..Default::default() },
             CaptureResponse { balance: 3 },
         )
         .example(
-            "Hold something else",
+            "Hold another amount",
             AuthorizeRequest { id: holiday(), amount: 2, reference: "boat".into(), ..Default::default() },
             AuthorizeResponse {
                 hold: Hold { id: BOAT.into(), amount: 2, reference: "boat".into(), ..hotel() },
                 available: 1,
             },
         )
-        .example("Give it up", VoidRequest { id: holiday(), hold_id: BOAT.into() }, VoidResponse { available: 3 })
+        .example("Void a hold", VoidRequest { id: holiday(), hold_id: BOAT.into() }, VoidResponse { available: 3 })
         .example(
-            "Ask for the balance",
+            "Get the balance",
             BalanceRequest { id: holiday() },
             BalanceResponse { balance: 3, held: 0, available: 3 },
         )
         .example(
-            "See its transactions: none of them was made visible",
+            "List the visible transactions",
             TransactionsRequest { id: holiday(), ..Default::default() },
             TransactionsResponse::default(),
         )
         .example(
-            "Sum it up",
+            "Get a statement",
             StatementRequest { id: holiday(), ..Default::default() },
             StatementResponse {
                 total: Totals {
@@ -164,7 +168,7 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "Move some of it to another wallet",
+            "Transfer to another wallet",
             TransferRequest {
                 from_id: holiday(),
                 to_id: DEFAULT_ID.into(),
@@ -179,5 +183,5 @@ pub fn service() -> Service {
             ListRequest::default(),
             ListResponse { accounts: vec![Account { balance: 2, ..default() }, account(1)], cursor: String::new() },
         )
-        .example("Delete it", DeleteRequest { id: holiday() }, DeleteResponse {})
+        .example("Delete a wallet", DeleteRequest { id: holiday() }, DeleteResponse {})
 }

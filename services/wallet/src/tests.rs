@@ -1,4 +1,4 @@
-//! The rules in a table, then what no table can say: pages, idempotency, isolation, layouts, and money that adds up.
+//! Tests of the rules, paging, idempotency, isolation, row layouts and the conservation of money.
 
 mod flights;
 mod history;

@@ -1,21 +1,20 @@
-//! Money between two wallets, each in a commit of its own. Every step runs once, as messages do:
+//! Transfers between two wallets. Each step is a commit on one wallet and runs exactly once, as messages do.
 //!
-//! | who | when | does |
+//! | Wallet | Request | Effect |
 //! |---|---|---|
-//! | payer | `Transfer` | debits, keeps what left in `SENT`, sends it |
-//! | payee | `Accept` | credits and says so, or refuses: no such wallet, no room for so much |
-//! | payer | `Finish` | forgets what it kept, remembers the answer under the caller's key |
-//! | payer | `Refund` | after a refusal: credits it again, forgets what it kept, and the key as well |
+//! | payer | `Transfer` | Debits the amount, records it in `SENT` and sends `Accept` |
+//! | payee | `Accept` | Credits it and sends `Finish`, or refuses if the wallet does not exist or would overflow |
+//! | payer | `Finish` | Removes the record, and stores the result under the caller's idempotency key |
+//! | payer | `Refund` | After a refusal, credits the amount again and removes the record and the key |
 //!
-//! The caller's reply waits for the last of them. In between the amount is in `SENT` and in no balance, and the payer keeps room
-//! for it and cannot be deleted, so that what comes back always finds its place: an undo has nobody to refuse to. A payee may be
-//! deleted at any time; what is on its way to it comes back.
+//! The caller's reply waits for the last step. Until then the payer keeps room for the amount and cannot be deleted,
+//! because a refund must never fail. A payee may be deleted at any time, and transfers to it are then refunded.
 //!
-//! A transfer again under its idempotency key while the first is in flight is refused (409, ask again) and writes nothing: it
-//! cannot be told to be done, nor may it run beside the first. After a refund the key is free, as after any other refusal.
+//! A repeat under the same idempotency key is refused with 409 while the first transfer is in flight, and writes
+//! nothing. After a refund the key is free again, as after any other refusal.
 
 use super::api::*;
-use super::commands::{Change, answered, enter, insufficient, invalid_amount, remember, unknown};
+use super::commands::{Change, answered, insufficient, invalid_amount, record, remember, unknown};
 use super::rows::*;
 use sdk::prelude::*;
 use std::collections::BTreeMap;
@@ -25,7 +24,7 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
     if from_id == to_id {
         return Err(MISSING_IDS.because("missing ids: from_id and to_id are the same"));
     }
-    let asked = Asked { amount, reference: reference.clone(), to_id: to_id.clone(), ..Asked::default() };
+    let asked = Fingerprint { amount, reference: reference.clone(), to_id: to_id.clone(), ..Fingerprint::default() };
     if answered(tx, &key_of(&key), &asked)?.is_some() {
         return Ok(TransferResponse {});
     }
@@ -41,10 +40,10 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
     wallet.in_flight += amount;
     wallet.transfers += 1;
     let metadata = metadata(&transfer_id, "to_id", &to_id);
-    enter(tx, &mut wallet, Change { amount: -amount, reference: reference.clone(), visible, metadata })?;
+    record(tx, &mut wallet, Change { amount: -amount, reference: reference.clone(), visible, metadata })?;
     if !key.is_empty() {
-        // Without an end, for what is in flight has none either.
-        tx.put_at(&KEYS, &key_of(&key), &Replied { asked, answer: None })?;
+        // The key does not expire while the transfer is in flight.
+        tx.put_at(&KEYS, &key_of(&key), &KeyRecord { asked, answer: None })?;
     }
     let (to, created) = (to_id.clone(), tx.now());
     let sent = Sent { to_id: to, amount, reference: reference.clone(), visible, created, key };
@@ -57,11 +56,11 @@ pub fn transfer(tx: &mut Tx, req: TransferRequest) -> Result<TransferResponse> {
 pub fn accept(tx: &mut Tx, req: AcceptRequest) -> Result<AcceptResponse> {
     let AcceptRequest { from_id, transfer_id, amount, reference, visible, .. } = req;
     let mut wallet = find(tx)?.ok_or_else(unknown)?;
-    if !wallet.bears(amount) {
+    if !wallet.has_room_for(amount) {
         return Err(invalid_amount());
     }
     let metadata = metadata(&transfer_id, "from_id", &from_id);
-    enter(tx, &mut wallet, Change { amount, reference, visible, metadata })?;
+    record(tx, &mut wallet, Change { amount, reference, visible, metadata })?;
     tx.send(FinishRequest { from_id, transfer_id })?.or_parked();
     Ok(AcceptResponse {})
 }
@@ -79,7 +78,7 @@ pub fn refund(tx: &mut Tx, req: RefundRequest) -> Result<RefundResponse> {
     let Some((mut wallet, sent)) = take_out(tx, &req.transfer_id)? else { return Ok(RefundResponse {}) };
     let metadata = metadata(&req.transfer_id, "to_id", &sent.to_id);
     let Sent { amount, reference, visible, key, .. } = sent;
-    enter(tx, &mut wallet, Change { amount, reference, visible, metadata })?;
+    record(tx, &mut wallet, Change { amount, reference, visible, metadata })?;
     tx.delete_at(&KEYS, &key_of(&key))?;
     Ok(RefundResponse {})
 }

@@ -1,4 +1,5 @@
-//! Snowflake and bigflake: time, worker and a count within the millisecond, as one decimal number.
+//! Snowflake and bigflake ids, which pack a time, a worker and a counter within the millisecond into one decimal
+//! number.
 
 use super::{MS, Parts};
 
@@ -15,7 +16,7 @@ pub fn snowflake(at_ms: u64, worker: u16, n: u64) -> Option<u64> {
     (worker < 1 << 10 && n < SNOWFLAKES).then_some(ms << 22 | u64::from(worker) << 12 | n)
 }
 
-/// What a snowflake's number tells.
+/// Splits a snowflake into its parts.
 pub fn of_snowflake(number: u64) -> Option<Parts> {
     let ms = EPOCH_MS + Some(number >> 22).filter(|ms| *ms < 1 << 41)?;
     let (worker, sequence) = (number >> 12 & 0x3ff, number & 0xfff);
@@ -28,7 +29,7 @@ pub fn bigflake(at_ms: u64, worker: u64, n: u64) -> Option<u128> {
     (n < BIGFLAKES).then_some(u128::from(at_ms) << 64 | worker << 16 | u128::from(n + 1))
 }
 
-/// What a bigflake's number tells.
+/// Splits a bigflake into its parts.
 pub fn of_bigflake(number: u128) -> Parts {
     Parts {
         time_ns: Some((number >> 64) as i128 * MS),
@@ -37,7 +38,7 @@ pub fn of_bigflake(number: u128) -> Parts {
     }
 }
 
-/// Only as a number is written: digits, none of them a leading zero.
+/// Parses a decimal number that has no sign and no leading zero.
 pub fn decimal<N: std::str::FromStr>(text: &str) -> Option<N> {
     let plain = text.bytes().all(|sign| sign.is_ascii_digit()) && !(text.len() > 1 && text.starts_with('0'));
     plain.then(|| text.parse().ok()).flatten()

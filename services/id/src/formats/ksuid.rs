@@ -1,4 +1,4 @@
-//! KSUID: 32 bits of seconds since May 2014 and 128 of chance, as one number of 160 bits in base 62.
+//! A KSUID is 32 bits of seconds since May 2014 and 128 random bits, written as one number in base 62.
 
 use super::{Parts, SECOND, radix::BASE62};
 

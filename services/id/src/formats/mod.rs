@@ -1,7 +1,7 @@
-//! The texts of ids: pure functions from moment, maker and chance to text and back.
+//! The id formats, as pure functions between an id's text and its time, worker and random bits.
 //!
-//! `encode` answers `None` when a moment lies outside what its format can write; `decode` when the text is none of its own.
-//! What a whole format has in common with another is `radix`; nothing here draws, reads a clock or keeps anything.
+//! `encode` returns `None` for a time that the format cannot represent, and `decode` for a text that is not in the
+//! format. Nothing here generates random numbers, reads a clock or keeps state.
 
 pub mod flake;
 pub mod ksuid;
@@ -19,7 +19,7 @@ const MS: i128 = 1_000_000;
 /// Nanoseconds in a second.
 const SECOND: i128 = 1_000_000_000;
 
-/// What an id tells.
+/// The parts of an id.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Parts {
     /// Nanoseconds since 1970.

@@ -1,4 +1,4 @@
-//! MongoDB's ObjectId: 4 bytes of seconds, 5 of the process that made it, 3 of a counter; in hex.
+//! MongoDB's ObjectId is 4 bytes of seconds, 5 bytes that identify the process and a 3-byte counter, written in hex.
 
 use super::{Parts, SECOND, radix};
 

@@ -1,4 +1,4 @@
-//! Numbers as digits of a fixed count, in any alphabet of ASCII signs.
+//! Conversions between numbers and a fixed count of digits in any ASCII alphabet.
 
 pub const HEX: &[u8] = b"0123456789abcdef";
 /// RFC 4648 "base32hex", lower case.
@@ -7,7 +7,7 @@ pub const HEX32: &[u8] = b"0123456789abcdefghijklmnopqrstuv";
 pub const CROCKFORD: &[u8] = b"0123456789ABCDEFGHJKMNPQRSTVWXYZ";
 pub const BASE62: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz";
 
-/// `len` digits, the greatest first; what they cannot hold is cut off at the front.
+/// Writes the lowest `len` digits of `value`, most significant first.
 pub fn write(mut value: u128, len: usize, alphabet: &[u8]) -> String {
     let base = alphabet.len() as u128;
     let mut digits = vec![0; len];
@@ -18,7 +18,7 @@ pub fn write(mut value: u128, len: usize, alphabet: &[u8]) -> String {
     digits.into_iter().map(char::from).collect()
 }
 
-/// The number of exactly `len` digits; `None` for other signs and for what 128 bits do not hold.
+/// Reads exactly `len` digits. Returns `None` for other characters or for a number over 128 bits.
 pub fn read(text: &str, len: usize, alphabet: &[u8]) -> Option<u128> {
     if text.len() != len {
         return None;

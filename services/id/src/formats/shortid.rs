@@ -1,15 +1,15 @@
-//! shortid: eight signs of milliseconds since 2016, one of the worker, then a count if the millisecond was used before.
+//! A shortid is eight characters of milliseconds since 2016, one character for the worker, and a counter if the
+//! millisecond was used before.
 //!
-//! A sign has 6 bits. In the first nine, five of them tell something and the sixth is drawn: each value has two signs. The
-//! alphabet is shuffled once and for all, the same on each node: workers are then apart for certain, and any node reads
-//! what any other made. (An alphabet of each node's own would do away with both.)
+//! A character holds 6 bits. In the first nine characters, five bits carry data and the sixth is random. The shuffled
+//! alphabet is the same on every node, so different workers cannot collide and any node can parse any other's ids.
 
 use super::{MS, Parts};
 
 const ALPHABET: &[u8; 64] = b"psoC6aJzDKRGuF92vAdPU3-cEeIiMjwtnkVXTb71LQhq_8yl5gHOYZxfrmBNW04S";
 /// 2016-01-01T00:00:00Z in Unix milliseconds.
 const EPOCH_MS: u64 = 1_451_606_400_000;
-/// Of one millisecond: the count has two signs at most.
+/// Of one millisecond: the count has two characters at most.
 pub const PER_MS: u64 = 1 << 12;
 const HEAD: usize = 9;
 

@@ -1,4 +1,5 @@
-//! Sqids: numbers as short texts in a shuffled alphabet, kept clear of rude words; by the reference crate.
+//! Sqids are numbers written as short texts in a shuffled alphabet, avoiding rude words. The reference crate does the
+//! work.
 
 use sqids::Sqids;
 

@@ -1,6 +1,6 @@
-//! Ids that are chance alone: nanoid and cuid2. `below(n)` draws a number below n, all equally likely.
+//! The purely random ids, nanoid and cuid2. The argument `below(n)` returns a uniformly distributed number below `n`.
 
-/// nanoid's own: 64 signs, 6 bits each.
+/// nanoid's own: 64 characters, 6 bits each.
 pub const NANOID: &[u8] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_-";
 pub const NANOID_LEN: usize = 21;
 
@@ -12,8 +12,8 @@ pub fn drawn(alphabet: &[u8], len: usize, mut below: impl FnMut(u64) -> u64) -> 
     (0..len).map(|_| char::from(alphabet[below(alphabet.len() as u64) as usize])).collect()
 }
 
-/// A letter, then 23 signs of base 36. The reference hashes clock, counter and fingerprint into weak randomness; drawn
-/// from a strong source, its signs are just as even, and nothing can be told from them.
+/// Returns a letter and 23 base-36 digits. The reference implementation hashes a clock, a counter and a fingerprint to
+/// make up for weak randomness. Digits from a strong source are just as uniform and reveal nothing.
 pub fn cuid2(mut below: impl FnMut(u64) -> u64) -> String {
     drawn(LETTERS, 1, &mut below) + &drawn(BASE36, CUID2_LEN - 1, below)
 }

@@ -1,17 +1,17 @@
-//! ULID: 48 bits of milliseconds, 80 of chance, in Crockford's base 32.
+//! A ULID is 48 bits of milliseconds and 80 random bits, written in Crockford's base 32.
 
 use super::{MS, Parts, radix};
 
-const CHANCE_BITS: u32 = 80;
-const CHANCE_MAX: u128 = (1 << CHANCE_BITS) - 1;
+const RANDOM_BITS: u32 = 80;
+const RANDOM_MAX: u128 = (1 << RANDOM_BITS) - 1;
 
 /// Within a millisecond `random` stays and `n` counts: the spec's monotonic ids. `None` also when the 80 bits are full.
 pub fn encode(at_ms: u64, random: u128, n: u64) -> Option<String> {
-    let chance = (random & CHANCE_MAX) + u128::from(n);
-    if at_ms >= 1 << 48 || chance > CHANCE_MAX {
+    let tail = (random & RANDOM_MAX) + u128::from(n);
+    if at_ms >= 1 << 48 || tail > RANDOM_MAX {
         return None;
     }
-    Some(radix::write(u128::from(at_ms) << CHANCE_BITS | chance, 26, radix::CROCKFORD))
+    Some(radix::write(u128::from(at_ms) << RANDOM_BITS | tail, 26, radix::CROCKFORD))
 }
 
 /// 26 digits hold 130 bits: those above `7ZZ…` are no ULID.
@@ -20,5 +20,5 @@ pub fn decode(text: &str) -> Option<Parts> {
         return None;
     }
     let value = radix::read(&text.to_ascii_uppercase(), 26, radix::CROCKFORD)?;
-    Some(Parts::at((value >> CHANCE_BITS) as i128 * MS))
+    Some(Parts::at((value >> RANDOM_BITS) as i128 * MS))
 }

@@ -1,4 +1,5 @@
-//! xid: 32 bits of seconds, 24 machine, 16 process, 24 counter; 96 bits and four zeros, in base 32 hex.
+//! An xid has 32 bits for seconds, 24 for the machine, 16 for the process and 24 for a counter. These 96 bits and four
+//! zero bits are written in base32hex.
 
 use super::{Parts, SECOND, radix};
 

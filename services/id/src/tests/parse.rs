@@ -1,4 +1,4 @@
-//! What Generate makes, Parse reads.
+//! Tests that Parse reads what Generate makes.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! No id twice: of one node, and of two nodes in the same milliseconds. And the order that a type promises.
+//! Tests that ids are unique, within a node and across two nodes, and that they sort as their type promises.
 
 use super::super::formats::{flake, objectid, shortid, uuid, xid};
 use super::*;

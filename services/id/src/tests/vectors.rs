@@ -1,4 +1,4 @@
-//! Published examples of each format, read and, where all its parts are known, written.
+//! Tests with the published examples of each format. Each is parsed, and also generated if all its parts are known.
 
 use super::super::formats::{Parts, flake, ksuid, objectid, shortid, sqid, ulid, uuid, xid};
 

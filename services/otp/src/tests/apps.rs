@@ -1,4 +1,4 @@
-//! Authenticator apps: published vectors, then rule by rule.
+//! Tests of authenticator apps, with published vectors and for each rule.
 
 use super::super::totp;
 use super::*;

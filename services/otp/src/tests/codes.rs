@@ -1,4 +1,4 @@
-//! Codes for one use, rule by rule.
+//! Tests of each rule for one-time codes.
 
 use super::super::draw;
 use super::*;

@@ -1,4 +1,4 @@
-//! Random calls against the obvious model: for each id and purpose a code, its end and its tries.
+//! Random calls against a model that holds a code, an expiry and a count of attempts for each id and purpose.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

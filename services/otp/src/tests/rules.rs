@@ -1,4 +1,4 @@
-//! One row for each error of the page, in order of precedence.
+//! Tests of each error, in order of precedence.
 
 use super::*;
 use sdk::Reason;

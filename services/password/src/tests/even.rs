@@ -1,4 +1,4 @@
-//! Nothing is likelier than anything else: χ² with fixed seeds, each bound met by an even draw 999 times in 1,000.
+//! Chi-squared tests of uniformity with fixed seeds. A uniform generator meets each bound 999 times in 1,000.
 
 use super::super::draw::{Classes, WORDS};
 use super::*;

@@ -1,4 +1,4 @@
-//! Changes of a text against the same changes of a value.
+//! Tests that compare changes to a JSON text with the same changes to a parsed value.
 
 use crate::json::{delete, get, is_object, set};
 use proptest::prelude::*;

@@ -1,4 +1,4 @@
-//! Random calls against the obvious model: a map from key to value and due moment.
+//! Random calls against a model that maps each key to a value and an expiry.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

@@ -1,4 +1,4 @@
-//! What rows show, what becomes of rows that somebody moved, and what a developer's print shows.
+//! Tests that neither rows nor debug output reveal a secret, and that a moved row cannot be decrypted.
 
 use super::*;
 use sdk::runtime::{Delta, Op, Order, Rows, Run, Scope};

@@ -1,4 +1,4 @@
-//! Local times: plain ones, those that clocks skip, those they show twice.
+//! Tests of local times, including those that the clocks skip or repeat.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Whatever text comes: an answer or a refusal of the table, never a panic.
+//! A test that any text gets a reply or a documented error, and never a panic.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

@@ -1,4 +1,4 @@
-//! Which place is meant.
+//! Tests of which place a location finds.
 
 use super::*;
 

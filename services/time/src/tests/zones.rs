@@ -1,4 +1,4 @@
-//! Known facts about zones.
+//! Tests of known facts about zones.
 
 use super::super::zone::Zone;
 use super::*;

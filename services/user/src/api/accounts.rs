@@ -1,4 +1,4 @@
-//! Users and what is known of them.
+//! The API types for creating, reading and changing users.
 
 use super::{ANY_EMAIL, EMAIL, ID, PROFILE, SHORT, given};
 use schemars::JsonSchema;
@@ -13,99 +13,99 @@ const USERNAME: Bound = given(256, "missing username");
 /// A user of your application.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Account {
-    /// user id
+    /// The user's id.
     pub id: String,
-    /// in lower case; no other user has it
+    /// It is in lower case and unique among your users.
     pub username: String,
-    /// in lower case; no other user has it
+    /// It is in lower case and unique among your users.
     pub email: String,
-    /// when the user signed up, in Unix seconds
+    /// The time of sign-up, in Unix seconds.
     pub created: i64,
-    /// when the account last changed, in Unix seconds
+    /// The time of the last change, in Unix seconds.
     pub updated: i64,
-    /// the user has followed a verification link sent to this email
+    /// Whether a verification link sent to this address has been followed.
     pub verified: bool,
-    /// when that was, in Unix seconds; 0 = not verified
+    /// The time of verification in Unix seconds, or 0 if the address is not verified.
     pub verification_date: i64,
-    /// whatever you keep with the user
+    /// Your own data about the user.
     pub profile: BTreeMap<String, String>,
-    /// the user cannot log in
+    /// Whether the user is barred from logging in.
     pub suspended: bool,
 }
 
-/// It is done.
+/// The call succeeded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Done {}
 
 /// The user's account.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AccountResponse {
-    /// the user
+    /// The user.
     pub account: Account,
 }
 
-/// Sign a user up. Id, username and email must each be free.
+/// Sign a user up. The id, the username and the email address must each be unused.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// user id; empty = a new UUID
+    /// The user's id. If it is empty, a UUID is generated.
     #[schemars(transform = SHORT.on())]
     pub id: String,
-    /// 1 to 64 of a-z, 0-9, `.`, `_` and `-`; capitals do not count
+    /// The username: 1 to 64 of a-z, 0-9, `.`, `_` and `-`. Case is ignored.
     #[schemars(transform = USERNAME.on())]
     pub username: String,
-    /// email address; capitals do not count
+    /// The email address. Case is ignored, and the domain may be international.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// at least 8 characters
+    /// The new password, with at least 8 characters.
     #[schemars(transform = SHORT.on())]
     pub password: String,
-    /// whatever you keep with the user
+    /// Your own data about the user.
     #[schemars(transform = PROFILE.on())]
     pub profile: BTreeMap<String, String>,
-    /// instead of a password, to import a user: a bcrypt or Argon2 hash, replaced at the first login
+    /// A bcrypt or Argon2 hash to import instead of a password. It is replaced at the first login.
     #[schemars(transform = SHORT.on())]
     pub password_hash: String,
 }
 
-/// Find a user by id, username or email: the first of them that is given.
+/// Find a user by id, username or email address. The first of these that is given is used.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = SHORT.on())]
     pub id: String,
-    /// username
+    /// The username.
     #[schemars(transform = SHORT.on())]
     pub username: String,
-    /// email address
+    /// The email address.
     #[schemars(transform = ANY_EMAIL.on())]
     pub email: String,
 }
 
-/// Change a user's username, email or profile: all that is given, or nothing.
+/// Change a user's username, email address or profile. Either all changes apply or none.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// the new username; empty = unchanged
+    /// The new username. Leave it empty to keep the current one.
     #[schemars(transform = SHORT.on())]
     pub username: String,
-    /// the new email, which is not verified then; empty = unchanged
+    /// The new email address, which starts unverified. Leave it empty to keep the current one.
     #[schemars(transform = ANY_EMAIL.on())]
     pub email: String,
-    /// replaces the whole profile; empty = unchanged
+    /// A profile that replaces the whole current one. Leave it empty to keep the current one.
     #[schemars(transform = PROFILE.on())]
     pub profile: BTreeMap<String, String>,
 }
 
-/// Delete a user with password, sessions and tokens. Username and email are free again.
+/// Delete a user with their sessions and tokens, and free the username and email address.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
@@ -114,17 +114,17 @@ pub struct DeleteRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// users to leave out; further on, use the cursor
+    /// The number of users to skip. Use the cursor to go further.
     #[schemars(transform = Bound::range(0, 10_000).on())]
     pub offset: u32,
-    /// most users on a page; 0 = 25
+    /// The page size. The default is 25.
     pub limit: u32,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
-    /// only users whose email begins with this
+    /// List only users whose email address begins with this text. Case and accents are ignored.
     #[schemars(transform = ANY_EMAIL.on())]
     pub email_prefix: String,
-    /// only users whose profile has this key
+    /// List only users whose profile has this key.
     #[schemars(transform = SHORT.on())]
     pub profile_key: String,
 }
@@ -132,20 +132,20 @@ pub struct ListRequest {
 /// A page of users.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the users
+    /// The users.
     pub users: Vec<Account>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// End a user's sessions and refuse new ones, or let the user in again.
+/// Suspend a user, which ends their sessions and refuses logins, or lift a suspension.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SuspendRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
-    /// end the suspension instead
+    /// Lift the suspension instead.
     pub lift: bool,
 }
 
@@ -153,22 +153,22 @@ pub struct SuspendRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EventsRequest {
-    /// only this user; empty = all
+    /// Follow only the user with this id. Leave it empty to follow all users.
     #[schemars(transform = SHORT.on())]
     pub id: String,
-    /// go on behind this position, up to 10 minutes later; empty = from now on
+    /// Resume after this position, which may be up to 10 minutes old. Leave it empty to start now.
     #[schemars(transform = POSITION.on())]
     pub after: String,
 }
 
-/// A change of a user.
+/// A change to a user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct EventsResponse {
-    /// `create`, `update` or `delete`
+    /// The kind of change: `create`, `update` or `delete`.
     pub event: String,
-    /// the user after the change; a deleted one as it was
+    /// The user after the change. For a deletion, it is the user as last stored.
     pub account: Account,
-    /// send it as `after` to go on from here
+    /// Pass this as `after` to resume the stream from here.
     pub position: String,
 }
 

@@ -1,7 +1,8 @@
-//! What the handlers ask of entities; no door knows these.
+//! The requests that the service's handlers send to entities. They cannot be called from outside.
 //!
-//! A handler that is retried under its request id has to make the same calls with the same payloads (P5). So whatever it draws, or
-//! reads and then changes, comes from a *command*: that reply is kept, a query's is not.
+//! A handler that is retried under its request id must make the same calls with the same payloads (P5). So every random
+//! value, and every value that it reads and then changes, comes from a command: a command's reply is stored, and a
+//! query's is not.
 
 use super::{Mail, PROFILE, Session, URL};
 use schemars::JsonSchema;
@@ -12,17 +13,17 @@ use wire::limits::Bound;
 
 const TEXT: Bound = Bound::bytes(0, 512);
 
-/// Draw what a handler needs by chance.
+/// Generate the random values that a handler needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DrawRequest {}
 
-/// The same at every retry.
+/// Random values that are the same for every retry.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Drawn {
-    /// a new user id
+    /// A new user id.
     pub id: String,
-    /// for a new hash
+    /// The salt for a new hash.
     pub salt: String,
 }
 
@@ -30,36 +31,36 @@ pub struct Drawn {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct InsertRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = TEXT.on())]
     pub id: String,
-    /// normalised
+    /// The name in its stored form.
     #[schemars(transform = TEXT.on())]
     pub username: String,
-    /// normalised
+    /// The name in its stored form.
     #[schemars(transform = TEXT.on())]
     pub email: String,
-    /// as given
+    /// The value that the caller gave.
     #[schemars(transform = PROFILE.on())]
     pub profile: BTreeMap<String, String>,
-    /// of the password
+    /// The hash of the password.
     #[schemars(transform = TEXT.on())]
     pub hash: String,
 }
 
-/// Tell who holds a name.
+/// Find the user that has a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FindRequest {
-    /// the name's entity
+    /// The key of the name's entity.
     #[schemars(transform = TEXT.on())]
     pub name: String,
 }
 
-/// Where to ask about a name.
+/// The entity to ask about a name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
-    /// its holder's entity; the name's own if it has none, where no user is
+    /// The key of the user's entity. If no user has the name, it is the name's own key, which holds no account.
     pub key: String,
 }
 
@@ -67,25 +68,26 @@ pub struct Found {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ShowRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// a name the user must have; empty = any
+    /// A name that the user must have. If it is empty, any user matches.
     #[schemars(transform = TEXT.on())]
     pub name: String,
 }
 
-/// Hand out what a password is checked against.
+/// Read the hash that a password is checked against.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ChallengeRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// a name the user must have; empty = any
+    /// A name that the user must have. If it is empty, any user matches.
     #[schemars(transform = TEXT.on())]
     pub name: String,
-    /// not read: it binds the request id to one guess, or replays would be guesses that nobody counts
+    /// The command does not read this. It ties the request id to one guess, so that replays cannot be uncounted
+    /// guesses.
     #[schemars(transform = TEXT.on())]
     pub password: String,
 }
@@ -93,11 +95,11 @@ pub struct ChallengeRequest {
 /// What a password is checked against.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Challenge {
-    /// empty = no such user
+    /// The stored hash. It is empty if there is no such user.
     pub hash: String,
-    /// changes with the password
+    /// A value that changes whenever the password does.
     pub stamp: String,
-    /// for a new hash
+    /// The salt for a new hash.
     pub salt: String,
 }
 
@@ -105,61 +107,61 @@ pub struct Challenge {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AdmitRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// of the password that was shown; empty = a wrong one
+    /// The stamp of the password that matched. It is empty if the password was wrong.
     #[schemars(transform = TEXT.on())]
     pub stamp: String,
-    /// a better hash of it; empty = none
+    /// A hash to replace an outdated one, or empty.
     #[schemars(transform = TEXT.on())]
     pub rehash: String,
-    /// the second factor
+    /// The code of the second factor.
     #[schemars(transform = TEXT.on())]
     pub code: String,
-    /// as given
+    /// The value that the caller gave.
     #[schemars(transform = TEXT.on())]
     pub device: String,
-    /// as given
+    /// The value that the caller gave.
     #[schemars(transform = TEXT.on())]
     pub ip: String,
 }
 
-/// A failure is no refusal here, since a refusal would take back its count.
+/// The result of a login. A failure is not an error here, because an error would roll back its count.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Admitted {
-    /// the first factor
+    /// Whether the password is right.
     pub password_fits: bool,
-    /// if the second fits too
+    /// The new session, if the second factor is right too.
     pub session: Option<Session>,
 }
 
-/// Set a password in place of a known one, or count a failure.
+/// Replace a password that the caller knows, or count a failure.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RekeyRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// of the password that was shown; empty = a wrong one
+    /// The stamp of the password that matched. It is empty if the password was wrong.
     #[schemars(transform = TEXT.on())]
     pub stamp: String,
-    /// of the new one
+    /// The hash of the new password.
     #[schemars(transform = TEXT.on())]
     pub hash: String,
 }
 
-/// Set a password by a mailed code, or count a failure.
+/// Set a password with a mailed code, or count a failure.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ResetRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// as given
+    /// The value that the caller gave.
     #[schemars(transform = TEXT.on())]
     pub code: String,
-    /// of the new password
+    /// The hash of the new password.
     #[schemars(transform = TEXT.on())]
     pub hash: String,
 }
@@ -167,7 +169,7 @@ pub struct ResetRequest {
 /// Whether the password was set.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Verdict {
-    /// otherwise a failure was counted
+    /// Whether the password was set. If not, a failure was counted.
     pub accepted: bool,
 }
 
@@ -175,7 +177,7 @@ pub struct Verdict {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AllowRequest {
-    /// the address's entity
+    /// The key of the address's entity.
     #[schemars(transform = TEXT.on())]
     pub name: String,
 }
@@ -194,67 +196,67 @@ pub enum Purpose {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IssueRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// the address the user must have
+    /// The address the user must have.
     #[schemars(transform = TEXT.on())]
     pub name: String,
-    /// what it is for
+    /// What the token is for.
     pub purpose: Purpose,
-    /// how long it works
+    /// How long the token is valid, in seconds.
     #[schemars(transform = Bound::range(0, 86_400).on())]
     pub lifetime_secs: u32,
-    /// of a verification
+    /// A redirect target of a verification link.
     #[schemars(transform = URL.on())]
     pub redirect_url: String,
-    /// of a verification
+    /// A redirect target of a verification link.
     #[schemars(transform = URL.on())]
     pub failure_redirect_url: String,
 }
 
-/// Rows hold only its digest.
+/// A new token. Only its digest is stored.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Issued {
-    /// the token or code
+    /// The token or code.
     pub token: String,
-    /// names the mail it goes out in
+    /// The id of the mail that carries it.
     pub mail_id: String,
 }
 
-/// Tell what an earlier try of the same call did with its mail.
+/// Read what happened to the mail of an earlier attempt at the same call.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeliveryRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// as issued
+    /// The value that `Issue` returned.
     #[schemars(transform = TEXT.on())]
     pub mail_id: String,
 }
 
-/// What became of a mail.
+/// The result of sending a mail.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Delivery {
-    /// none = nothing is known
+    /// Whether the provider accepted the mail. It is absent if no result is recorded.
     pub sent: Option<bool>,
 }
 
-/// Note what became of a mail; the token of one that was not sent is void.
+/// Record the result of sending a mail, and cancel its token if it was not sent.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PostedRequest {
-    /// the user's entity
+    /// The key of the user's entity.
     #[schemars(transform = TEXT.on())]
     pub key: String,
-    /// as issued
+    /// The value that `Issue` returned.
     #[schemars(transform = TEXT.on())]
     pub mail_id: String,
-    /// as issued
+    /// The value that `Issue` returned.
     #[schemars(transform = TEXT.on())]
     pub token: String,
-    /// the provider took it
+    /// Whether the provider accepted the mail.
     pub sent: bool,
 }
 
@@ -262,7 +264,7 @@ pub struct PostedRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KeepRequest {
-    /// its time is set there
+    /// The mail. The command sets its time.
     pub mail: Mail,
 }
 
@@ -270,10 +272,10 @@ pub struct KeepRequest {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClickRequest {
-    /// the link's token
+    /// The link's token.
     #[schemars(transform = TEXT.on())]
     pub token: String,
-    /// it only looks
+    /// Whether the request is a HEAD, which verifies nothing.
     pub is_head: bool,
 }
 

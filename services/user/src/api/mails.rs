@@ -1,4 +1,4 @@
-//! What is proved by mail: an address, the right to a new password, a login.
+//! The API types for email verification, password reset and magic links.
 
 use super::{ANY_EMAIL, CODE, CONFIRM_PASSWORD, EMAIL, NEW_PASSWORD, SHORT, Session, TOKEN, URL, given};
 use schemars::JsonSchema;
@@ -12,56 +12,56 @@ const TEXT: Bound = given(16 << 10, "missing text_content");
 const RESET_CODE: Bound = given(64, "missing code");
 const ADDRESS: Bound = given(256, "missing address");
 
-/// Mail a user a link that verifies the address. It works once, for 24 hours.
+/// Mail a user a link that verifies their address. The link works for 24 hours.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendVerificationEmailRequest {
-    /// the user's email
+    /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// the mail's subject
+    /// The mail's subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// plain text; `$micro_verification_link` becomes the link, up to five times
+    /// The plain text. `$micro_verification_link` is replaced by the link, and may occur up to five times.
     #[schemars(transform = TEXT.on())]
     pub text_content: String,
-    /// where the browser goes on success; empty = a line of text
+    /// The URL to which the browser is sent on success. If it is empty, a line of text is shown.
     #[schemars(transform = URL.on())]
     pub redirect_url: String,
-    /// where it goes if the link is used or expired; empty = an error
+    /// The URL to which the browser is sent if the link is no longer valid. If it is empty, an error is shown.
     #[schemars(transform = URL.on())]
     pub failure_redirect_url: String,
-    /// the sender's name
+    /// The sender's name.
     #[schemars(transform = SHORT.on())]
     pub from_name: String,
 }
 
-/// Verify an address by the token of its link, as following the link does.
+/// Verify an address with the token from its link. This uses up the token.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VerifyEmailRequest {
-    /// the link's `token`
+    /// The link's `token`.
     #[schemars(transform = TOKEN.on())]
     pub token: String,
 }
 
-/// Mail a user a code for ResetPassword. The code before it is void.
+/// Mail a user a code for ResetPassword. This cancels any earlier code.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendPasswordResetEmailRequest {
-    /// the user's email
+    /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// the mail's subject
+    /// The mail's subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// plain text; every `$code` becomes the code
+    /// The plain text. Every `$code` is replaced by the code.
     #[schemars(transform = TEXT.on())]
     pub text_content: String,
-    /// the sender's name
+    /// The sender's name.
     #[schemars(transform = SHORT.on())]
     pub from_name: String,
-    /// seconds the code lives; 0 = 1800
+    /// The lifetime of the code in seconds. The default is 1800.
     #[schemars(transform = Bound::up_to(86_400).on())]
     pub expiration: i64,
 }
@@ -70,52 +70,53 @@ pub struct SendPasswordResetEmailRequest {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ResetPasswordRequest {
-    /// the user's email
+    /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// it works once; five wrong tries void it
+    /// The mailed code. It works once, and five wrong attempts cancel it.
     #[schemars(transform = RESET_CODE.on())]
     pub code: String,
-    /// at least 8 characters
+    /// The new password, with at least 8 characters.
     #[schemars(transform = NEW_PASSWORD.on())]
     pub new_password: String,
-    /// the new password again
+    /// The new password again.
     #[schemars(transform = CONFIRM_PASSWORD.on())]
     pub confirm_password: String,
 }
 
-/// Mail a user a link to your site that logs in without a password: once, within 15 minutes.
+/// Mail a user a link to your site that logs them in once, within 15 minutes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SendMagicLinkRequest {
-    /// the user's email
+    /// The user's email address.
     #[schemars(transform = EMAIL.on())]
     pub email: String,
-    /// the mail's subject
+    /// The mail's subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// plain text; `$micro_verification_link` becomes `https://ADDRESS/ENDPOINT/TOKEN`, up to five times
+    /// The plain text. `$micro_verification_link` is replaced by `https://ADDRESS/ENDPOINT/TOKEN`, and may occur up to
+    /// five times.
     #[schemars(transform = TEXT.on())]
     pub text_content: String,
-    /// the sender's name
+    /// The sender's name.
     #[schemars(transform = SHORT.on())]
     pub from_name: String,
-    /// your site, as `www.example.com` or `http://localhost:3000`
+    /// Your site, such as `www.example.com` or `http://localhost:3000`.
     #[schemars(transform = ADDRESS.on())]
     pub address: String,
-    /// the path there that hands the token to VerifyToken
+    /// The path on your site that passes the token to VerifyToken.
     #[schemars(transform = SHORT.on())]
     pub endpoint: String,
 }
 
-/// Log in by the token of a magic link. A bad token is no error: see `is_valid`.
+/// Log in with the token from a magic link. A bad token is not an error, so check `is_valid`.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VerifyTokenRequest {
-    /// the link's last part
+    /// The last segment of the link.
     #[schemars(transform = TOKEN.on())]
     pub token: String,
-    /// for a user with an authenticator app: its code, or a recovery code
+    /// The code from the user's authenticator app, or a recovery code. It is needed only if the user has an app.
     #[schemars(transform = CODE.on())]
     pub code: String,
 }
@@ -123,19 +124,21 @@ pub struct VerifyTokenRequest {
 /// Whether the user is logged in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VerifyTokenResponse {
-    /// the token was good, and is used now
+    /// Whether the token was valid. If so, it is now used up.
     pub is_valid: bool,
-    /// the new session, if so
+    /// The new session, if the token was valid.
     pub session: Option<Session>,
-    /// why not, otherwise
+    /// The reason why the login failed, or empty.
     pub message: String,
 }
 
-/// Read the mails that were kept instead of sent, as `commons dev` does: the last 100, for a day.
+/// Read the mails that were stored instead of sent, as in `commons dev`.
+///
+/// The outbox keeps the last 100 mails for a day.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct OutboxRequest {
-    /// only mails to this address; empty = all
+    /// List only mails to this address. Leave it empty to list all mails.
     #[schemars(transform = ANY_EMAIL.on())]
     pub to: String,
 }
@@ -144,26 +147,26 @@ pub struct OutboxRequest {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Mail {
-    /// the recipient
+    /// The recipient.
     #[schemars(transform = ANY_EMAIL.on())]
     pub to: String,
-    /// the sender's name
+    /// The sender's name.
     #[schemars(transform = SHORT.on())]
     pub from_name: String,
-    /// its subject
+    /// The subject.
     #[schemars(transform = SUBJECT.on())]
     pub subject: String,
-    /// plain text, with link or code filled in
+    /// The plain text, with the link or code inserted.
     #[schemars(transform = Bound::bytes(0, 60 << 10).on())]
     pub text: String,
-    /// when it was written
+    /// The time at which the mail was stored.
     pub sent: Rfc3339,
 }
 
-/// The kept mails.
+/// The mails in the outbox.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct OutboxResponse {
-    /// newest first
+    /// The mails, newest first.
     pub mails: Vec<Mail>,
 }
 

@@ -1,4 +1,4 @@
-//! Passwords, sessions and the second factor.
+//! The API types for passwords, sessions and the second factor.
 
 use super::{ANY_EMAIL, Account, CODE, CONFIRM_PASSWORD, ID, NEW_PASSWORD, SHORT, given};
 use schemars::JsonSchema;
@@ -11,17 +11,17 @@ const OLD_PASSWORD: Bound = given(256, "missing old_password");
 const HANDLE: Bound = given(64, "missing handle");
 const APP_CODE: Bound = given(64, "missing code");
 
-/// A login. It lasts seven days.
+/// A login session. It lasts seven days.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Session {
-    /// the secret that the user shows from now on
+    /// The secret that identifies the user in later requests.
     pub id: String,
-    /// whose it is
+    /// The id of the session's user.
     #[serde(rename = "userId")]
     pub user_id: String,
-    /// when it began, in Unix seconds
+    /// The start of the session, in Unix seconds.
     pub created: i64,
-    /// when it ends, in Unix seconds
+    /// The end of the session, in Unix seconds.
     pub expires: i64,
 }
 
@@ -29,41 +29,43 @@ pub struct Session {
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdatePasswordRequest {
-    /// user id
+    /// The user's id.
     #[serde(rename = "userId")]
     #[schemars(transform = ID.on())]
     pub user_id: String,
-    /// the password until now
+    /// The current password.
     #[schemars(transform = OLD_PASSWORD.on())]
     pub old_password: String,
-    /// at least 8 characters
+    /// The new password, with at least 8 characters.
     #[schemars(transform = NEW_PASSWORD.on())]
     pub new_password: String,
-    /// the new password again
+    /// The new password again.
     #[schemars(transform = CONFIRM_PASSWORD.on())]
     pub confirm_password: String,
 }
 
-/// Log a user in. After five failures within a minute, all tries are refused until it is over.
+/// Log a user in.
+///
+/// After five failures within a minute, all attempts are refused for the rest of that minute.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LoginRequest {
-    /// username
+    /// The username.
     #[schemars(transform = SHORT.on())]
     pub username: String,
-    /// email address, if no username is given
+    /// The email address. It is used if no username is given.
     #[schemars(transform = ANY_EMAIL.on())]
     pub email: String,
-    /// password
+    /// The password.
     #[schemars(transform = SHORT.on())]
     pub password: String,
-    /// for a user with an authenticator app: its code, or a recovery code
+    /// The code from the user's authenticator app, or a recovery code. It is needed only if the user has an app.
     #[schemars(transform = CODE.on())]
     pub code: String,
-    /// the user's device, for ListSessions
+    /// The user's device, which ListSessions shows.
     #[schemars(transform = SHORT.on())]
     pub device: String,
-    /// the user's IP address, for ListSessions
+    /// The user's IP address, which ListSessions shows.
     #[schemars(transform = CODE.on())]
     pub ip: String,
 }
@@ -71,15 +73,15 @@ pub struct LoginRequest {
 /// The user is logged in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct LoginResponse {
-    /// the new session; a user's oldest ends when there are over 100
+    /// The new session. A user has at most 100, and the oldest ends to make room.
     pub session: Session,
 }
 
-/// End a session. No error if there is none.
+/// End a session. It is not an error if the session does not exist.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogoutRequest {
-    /// the session's id
+    /// The session's id.
     #[schemars(transform = SESSION.on())]
     pub session_id: String,
 }
@@ -88,34 +90,34 @@ pub struct LogoutRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogoutAllRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
 }
 
-/// Check a session, and tell whose it is.
+/// Check a session and return its user.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadSessionRequest {
-    /// the session's id
+    /// The session's id.
     #[schemars(transform = SESSION.on())]
     pub session_id: String,
 }
 
-/// The session is alive.
+/// A valid session and its user.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadSessionResponse {
-    /// the session
+    /// The session.
     pub session: Session,
-    /// its user
+    /// The session's user.
     pub account: Account,
 }
 
-/// List where a user is logged in.
+/// List a user's sessions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListSessionsRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
 }
@@ -123,66 +125,66 @@ pub struct ListSessionsRequest {
 /// A session without its secret.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListedSession {
-    /// names it to RevokeSession: the SHA-256 of its id, in hex
+    /// The value that identifies the session to RevokeSession. It is the SHA-256 of the session's id, in hex.
     pub handle: String,
-    /// when it began, in Unix seconds
+    /// The start of the session, in Unix seconds.
     pub created: i64,
-    /// when it ends, in Unix seconds
+    /// The end of the session, in Unix seconds.
     pub expires: i64,
-    /// as given to Login
+    /// The value that was given to Login.
     pub device: String,
-    /// as given to Login
+    /// The value that was given to Login.
     pub ip: String,
 }
 
-/// The user's live sessions.
+/// The user's current sessions.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListSessionsResponse {
-    /// oldest first
+    /// The sessions, oldest first.
     pub sessions: Vec<ListedSession>,
 }
 
-/// End one of the sessions that ListSessions shows. No error if there is none.
+/// End a session that ListSessions shows. It is not an error if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RevokeSessionRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
-    /// the session's handle
+    /// The session's handle.
     #[schemars(transform = HANDLE.on())]
     pub handle: String,
 }
 
-/// Prepare an authenticator app. Logins need its codes once VerifyTotp has seen one.
+/// Set up an authenticator app. Logins need its codes once VerifyTotp has accepted one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct EnrollTotpRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
-    /// the name of your product, for the app to show
+    /// The name of your product, for the app to show.
     #[schemars(transform = CODE.on())]
     pub issuer: String,
 }
 
-/// Check a code of a user's authenticator app; the first one turns the second factor on.
+/// Check a code from a user's authenticator app. The first one turns the second factor on.
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VerifyTotpRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
-    /// the code; each is good once
+    /// The code. Each code works once.
     #[schemars(transform = APP_CODE.on())]
     pub code: String,
 }
 
-/// Forget a user's authenticator app and recovery codes.
+/// Remove a user's authenticator app and recovery codes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DisableTotpRequest {
-    /// user id
+    /// The user's id.
     #[schemars(transform = ID.on())]
     pub user_id: String,
 }

@@ -69,7 +69,7 @@ fn an_update_happens_whole_or_not_at_all_and_frees_the_old_names() {
 }
 
 #[test]
-fn a_profile_is_replaced_whole_and_kept_by_a_change_that_was_under_way() {
+fn a_profile_is_replaced_whole_and_kept_by_a_change_that_was_in_progress() {
     let on = with_joe(service());
     let set = |profile| on.call(UpdateRequest { id: "1".into(), profile, ..Default::default() });
     set((0..64).map(|n| (format!("{n:064}"), "v".repeat(1024))).collect()).unwrap();

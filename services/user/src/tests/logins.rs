@@ -26,10 +26,10 @@ fn a_session_lasts_seven_days_in_its_own_account() {
 }
 
 #[test]
-fn a_stranger_and_a_wrong_password_are_answered_and_limited_alike() {
+fn an_unknown_user_and_a_wrong_password_are_answered_and_limited_alike() {
     let on = with_joe(service());
     refused(login(&on, "", PASSWORD), MISSING_FIELD);
-    let under_way = checked(&on);
+    let in_progress = checked(&on);
     for _ in 0..5 {
         let wrong = login(&on, "joe", "wrong");
         assert_eq!(wrong, login(&on, "nobody", "wrong"));
@@ -38,14 +38,14 @@ fn a_stranger_and_a_wrong_password_are_answered_and_limited_alike() {
     }
     assert_eq!(login(&on, "joe", PASSWORD), login(&on, "nobody", PASSWORD));
     assert_eq!(login(&on, "joe", PASSWORD).unwrap_err().retry_after_ms, 10_000);
-    refused(on.call(under_way), TOO_MANY_LOGINS);
+    refused(on.call(in_progress), TOO_MANY_LOGINS);
     refused(change_password(&on, PASSWORD, "Password2", "Password2"), TOO_MANY_LOGINS);
     on.advance(secs(10));
     login(&on, "joe", PASSWORD).unwrap();
 }
 
 #[test]
-fn a_strangers_login_costs_no_second_hash() {
+fn an_unknown_users_login_costs_no_second_hash() {
     let on = with_joe(service());
     for key in [keys::of_id("1"), keys::of_username("nobody")] {
         let hash = on.call(ChallengeRequest { key, ..Default::default() }).unwrap().hash;
@@ -54,9 +54,9 @@ fn a_strangers_login_costs_no_second_hash() {
 }
 
 #[test]
-fn a_new_password_ends_sessions_links_and_logins_under_way() {
+fn a_new_password_ends_sessions_links_and_logins_in_progress() {
     let on = with_joe(service());
-    let (session, token, under_way) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on), checked(&on));
+    let (session, token, in_progress) = (login(&on, "joe", PASSWORD).unwrap(), magic_token(&on), checked(&on));
     refused(change_password(&on, "", "Password2", "Password2"), MISSING_FIELD);
     refused(change_password(&on, PASSWORD, "Password2", "Password3"), PASSWORDS_DIFFER);
     refused(change_password(&on, PASSWORD, "short", "short"), SHORT_PASSWORD);
@@ -64,7 +64,7 @@ fn a_new_password_ends_sessions_links_and_logins_under_way() {
     assert!(is_alive(&on, &session));
     change_password(&on, PASSWORD, "Password2", "Password2").unwrap();
     assert!(!is_alive(&on, &session) && redeem(&on, &token, "").is_none());
-    assert_eq!(on.call(under_way).unwrap().session, None);
+    assert_eq!(on.call(in_progress).unwrap().session, None);
     refused(login(&on, "joe", PASSWORD), WRONG_CREDENTIALS);
     login(&on, "joe", "Password2").unwrap();
 }

@@ -1,6 +1,6 @@
 use super::*;
 use crate::api::internal::ClickRequest;
-use crate::service::mailing_by;
+use crate::service::with_provider;
 use sdk::Fetched;
 use std::sync::LazyLock;
 
@@ -159,7 +159,7 @@ fn a_mail_that_cannot_be_sent_is_refused() {
     }
     refused(on.call(SendVerificationEmailRequest { redirect_url: "javascript:1".into(), ..verification() }), BAD_MAIL);
     assert_eq!(on.call(OutboxRequest::default()).unwrap().mails, []);
-    let without = Sandbox::new(mailing_by(&MailProvider::None));
+    let without = Sandbox::new(with_provider(&MailProvider::None));
     assert!(refused(without.call(magic_link()), MAIL_NOT_CONFIGURED).contains("--mail"));
 }
 
@@ -171,7 +171,7 @@ fn a_token_works_only_if_the_provider_took_its_mail() {
         from: "us@example.com".into(),
     });
     for (status, taken) in [(202, true), (401, false)] {
-        let on = with_joe(mailing_by(&PROVIDER));
+        let on = with_joe(with_provider(&PROVIDER));
         on.answer_fetches(move |_| Ok(Fetched { status, ..Fetched::default() }));
         let text = |answer: Result<Done>| {
             assert_eq!(answer.is_err_and(|error| error.is(&MAIL_NOT_SENT)), !taken);

@@ -2,7 +2,7 @@
 
 use super::mails::{reset, reset_mail};
 use super::*;
-use crate::service::mailing_by;
+use crate::service::with_provider;
 use sdk::Fetched;
 use sdk::fetch::{BAD_ANSWER, NO_ANSWER, UNREACHABLE};
 use std::sync::LazyLock;
@@ -37,7 +37,7 @@ fn a_code_is_cancelled_only_if_its_mail_was_certainly_not_accepted() {
         (Err(BAD_ANSWER.refuse("closed").with_outcome(Outcome::Unknown)), Some(Outcome::Unknown)),
         (answer(504, URL), Some(Outcome::Unknown)),
     ] {
-        let (on, case) = (with_joe(mailing_by(&PROVIDER)), format!("{reply:?}"));
+        let (on, case) = (with_joe(with_provider(&PROVIDER)), format!("{reply:?}"));
         on.answer_fetches(move |_| reply.clone());
         let error = on.call(reset_mail(0)).err();
         assert!(error.iter().all(|error| error.is(&MAIL_NOT_SENT)), "{case}");
@@ -49,7 +49,7 @@ fn a_code_is_cancelled_only_if_its_mail_was_certainly_not_accepted() {
 
 #[test]
 fn only_accepted_mail_counts_towards_the_limit() {
-    let on = with_joe(mailing_by(&PROVIDER));
+    let on = with_joe(with_provider(&PROVIDER));
     let timeout = NO_ANSWER.refuse("late").with_outcome(Outcome::Unknown);
     for failure in [answer(500, URL), answer(429, URL), answer(401, URL), Err(UNREACHABLE.refuse("no")), Err(timeout)] {
         on.answer_fetches(move |_| failure.clone());
@@ -62,7 +62,7 @@ fn only_accepted_mail_counts_towards_the_limit() {
 
 #[test]
 fn the_provider_gets_an_international_domain_as_punycode() {
-    let on = with_joe(mailing_by(&PROVIDER));
+    let on = with_joe(with_provider(&PROVIDER));
     update(&on, "1", "", "jo@bücher.example").unwrap();
     on.answer_fetches(|_| answer(202, URL));
     on.call(SendMagicLinkRequest { email: "jo@bücher.example".into(), ..magic_link() }).unwrap();

@@ -1,4 +1,4 @@
-//! Names under racing claims, with messages in every order that a cluster could deliver them in.
+//! Tests of competing claims to names, with messages in every order in which a cluster could deliver them.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

@@ -1,4 +1,4 @@
-//! Holds: amounts kept aside until they are captured, voided or expire.
+//! The API types for holds, which reserve an amount until it is captured, voided or expires.
 
 use super::{AMOUNT, ID, IDEMPOTENCY_KEY, INVALID_AMOUNT, InFlight, METADATA, REFERENCE};
 use schemars::JsonSchema;
@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use wire::Rfc3339;
 use wire::limits::Bound;
 
-/// Most open holds of a wallet.
+/// The most open holds that a wallet can have.
 pub const HOLDS_MAX: usize = 100;
-/// How long a hold lasts, in seconds: at most, and when nothing is said.
+/// The longest and the default lifetime of a hold, in seconds.
 pub const HOLD_SECS_MAX: i64 = 30 * 86_400;
 pub const HOLD_SECS: i64 = 7 * 86_400;
 
@@ -17,43 +17,43 @@ const HOLD_ID: Bound = Bound::bytes(1, 64);
 const CAPTURED: Bound = Bound::range(0, i64::MAX).refused(INVALID_AMOUNT, "invalid amount");
 const HOLD_TTL: Bound = Bound::range(1, HOLD_SECS_MAX).or_zero("7 days");
 
-/// An amount kept aside for somebody, until it is captured, voided or expires.
+/// An amount that is reserved until it is captured, voided or expires.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Hold {
-    /// hold id
+    /// The hold's id.
     pub id: String,
-    /// how much is held
+    /// The reserved amount.
     pub amount: i64,
-    /// note kept with the transaction once it is captured
+    /// A note that is stored with the transaction when the hold is captured.
     pub reference: String,
-    /// when it was made
+    /// The time at which the hold was made.
     pub created: Rfc3339,
-    /// from this moment on it holds nothing any more
+    /// The time at which the hold expires.
     pub expires: Rfc3339,
 }
 
-/// Hold an amount for a later Capture; it comes free when the hold expires.
+/// Reserve an amount for a later Capture. It is released when the hold expires.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AuthorizeRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// how much to hold, in whole units
+    /// The amount to hold, in whole units.
     #[schemars(transform = AMOUNT.on())]
     pub amount: i64,
-    /// note kept with the hold, and with its transaction
+    /// A note that is stored with the hold and its transaction.
     #[schemars(transform = REFERENCE.on())]
     pub reference: String,
-    /// show the transaction in Transactions, once it is captured
+    /// Whether Transactions lists the captured transaction by default.
     pub visible: bool,
-    /// how long it holds, in seconds
+    /// The lifetime of the hold, in seconds.
     #[schemars(transform = HOLD_TTL.on())]
     pub ttl: i64,
-    /// repeat-safe key of this hold: within 7 days it counts once
+    /// A key that makes the call safe to repeat. Within 7 days, calls with the same key count once.
     #[schemars(transform = IDEMPOTENCY_KEY.on())]
     pub idempotency_key: String,
-    /// kept with the transaction, key to value
+    /// Metadata that is stored with the transaction.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
 }
@@ -61,26 +61,26 @@ pub struct AuthorizeRequest {
 /// The amount is held.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AuthorizeResponse {
-    /// the hold
+    /// The hold.
     pub hold: Hold,
-    /// how much may be taken now
+    /// The amount that can now be spent.
     pub available: i64,
 }
 
-/// Take what is held, or a part of it; the rest comes free.
+/// Take all or part of a held amount, and release the rest.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CaptureRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which hold, as Authorize told it
+    /// The hold's id, as returned by Authorize.
     #[schemars(transform = HOLD_ID.on())]
     pub hold_id: String,
-    /// how much to take, up to what is held; 0 = all of it
+    /// The amount to take, up to the held amount. With 0, all of it is taken.
     #[schemars(transform = CAPTURED.on())]
     pub amount: i64,
-    /// repeat-safe key of this capture: within 7 days it counts once
+    /// A key that makes the call safe to repeat. Within 7 days, calls with the same key count once.
     #[schemars(transform = IDEMPOTENCY_KEY.on())]
     pub idempotency_key: String,
 }
@@ -88,43 +88,43 @@ pub struct CaptureRequest {
 /// The balance after the capture.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CaptureResponse {
-    /// the balance
+    /// The balance.
     pub balance: i64,
 }
 
-/// Give a hold up: what it held comes free.
+/// Cancel a hold and release its amount.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VoidRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which hold, as Authorize told it
+    /// The hold's id, as returned by Authorize.
     #[schemars(transform = HOLD_ID.on())]
     pub hold_id: String,
 }
 
-/// The hold is gone.
+/// The hold is cancelled.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct VoidResponse {
-    /// how much may be taken now
+    /// The amount that can now be spent.
     pub available: i64,
 }
 
-/// List a wallet's open holds, and what it sent that has not arrived yet.
+/// List a wallet's open holds and its outgoing transfers that are still in flight.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HoldsRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// The open holds and the transfers in flight, both oldest first; at most 100 and 1,000.
+/// Up to 100 open holds and 1,000 transfers in flight, both oldest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HoldsResponse {
-    /// the holds
+    /// The holds.
     pub holds: Vec<Hold>,
-    /// transfers from this wallet that are not known to have arrived
+    /// The transfers from this wallet that are not known to have arrived.
     pub in_flight: Vec<InFlight>,
 }

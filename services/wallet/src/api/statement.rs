@@ -1,14 +1,14 @@
-//! Statements: a wallet summed up over some time.
+//! The API types for statements, which summarise a wallet over a period.
 
 use super::ID;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::Rfc3339;
 
-/// Most periods of a statement.
+/// The most periods in a statement.
 pub const PERIODS_MAX: usize = 100;
 
-/// How a statement is cut, at midnight UTC.
+/// The length of a statement's periods. They begin at midnight UTC.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Period {
@@ -19,47 +19,47 @@ pub enum Period {
     Month,
 }
 
-/// Sum a wallet up over some time: what was there, what came, what went, what is there.
+/// Get a wallet's opening balance, credits, debits and closing balance for a time range.
 ///
-/// Hidden transactions count: only so do opening, credits and debits add up to closing.
+/// Hidden transactions are included, so that the amounts add up.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StatementRequest {
-    /// which wallet, by id; empty = default
+    /// The wallet's id. If it is empty, the wallet `default` is used.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// from this moment on; not given = from the first transaction
+    /// The start of the range. The default is the time of the first transaction.
     pub from: Rfc3339,
-    /// up to this moment, which is not part of it; not given = until now
+    /// The end of the range, exclusive. The default is now.
     pub to: Rfc3339,
-    /// cut it by day, week (from Monday) or month; empty = not at all. At most 100 periods
+    /// Split the range by `day`, `week` (from Monday) or `month`, into at most 100 periods. By default it is not split.
     pub period: Period,
 }
 
 /// A statement.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StatementResponse {
-    /// all of it
+    /// The totals for the whole range.
     pub total: Totals,
-    /// period by period, oldest first; those without a transaction too
+    /// The totals for each period, oldest first, including periods without transactions.
     pub periods: Vec<Totals>,
 }
 
-/// A wallet over some time: opening + credits - debits = closing.
+/// A wallet's totals for a period. `opening` plus `credits` minus `debits` is `closing`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Totals {
-    /// from this moment on
+    /// The start of the period.
     pub from: Rfc3339,
-    /// up to this moment, which is not part of it
+    /// The end of the period, exclusive.
     pub to: Rfc3339,
-    /// the balance before
+    /// The balance at the start.
     pub opening: i64,
-    /// what was added
+    /// The sum of the credits.
     pub credits: i64,
-    /// what was taken, as a number above 0
+    /// The sum of the debits, as a positive number.
     pub debits: i64,
-    /// the balance after
+    /// The balance at the end.
     pub closing: i64,
-    /// how many transactions there were
+    /// The number of transactions.
     pub transactions: i64,
 }

@@ -1,113 +1,113 @@
-//! Transfers: what callers ask for, and what the two wallets say to each other.
+//! The API types for transfers, and the messages that the two wallets exchange.
 
 use super::{AMOUNT, ANY_REFERENCE, IDEMPOTENCY_KEY, TRANSFER_ID};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::Rfc3339;
 
-/// Most transfers from one wallet that are under way at once.
+/// The most transfers from one wallet that can be in flight at once.
 pub const TRANSFERS_MAX: u32 = 1000;
 
-/// Move an amount to another wallet: all of it or nothing.
+/// Move an amount to another wallet. Either both wallets change or neither does.
 ///
-/// The answer comes once both wallets have it, or once it is back. One that does not come in time (504, outcome `ran`) says
-/// nothing yet: `Holds` shows what is under way, and the request id tells how it ended.
+/// The reply comes once the amount has arrived or has been refunded. A timeout (504 with outcome `ran`) means that the
+/// transfer is still in flight. `Holds` lists it, and a retry with the same request id returns its result.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TransferRequest {
-    /// wallet that pays
+    /// The id of the wallet that pays.
     #[schemars(transform = TRANSFER_ID.on())]
     pub from_id: String,
-    /// wallet that receives
+    /// The id of the wallet that receives.
     #[schemars(transform = TRANSFER_ID.on())]
     pub to_id: String,
-    /// how much to move, in whole units
+    /// The amount to move, in whole units.
     #[schemars(transform = AMOUNT.on())]
     pub amount: i64,
-    /// note kept with both transactions
+    /// A note that is stored with both transactions.
     #[schemars(transform = ANY_REFERENCE.on())]
     pub reference: String,
-    /// show it in both wallets' Transactions
+    /// Whether Transactions lists the transfer by default, in both wallets.
     pub visible: bool,
-    /// repeat-safe key of this transfer: within 7 days it counts once
+    /// A key that makes the call safe to repeat. Within 7 days, calls with the same key count once.
     #[schemars(transform = IDEMPOTENCY_KEY.on())]
     pub idempotency_key: String,
 }
 
-/// Both wallets have it.
+/// The transfer is complete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TransferResponse {}
 
-/// An amount that left a wallet and is not known to have arrived: in no balance, and it cannot be captured or voided.
+/// An amount that has left a wallet and is not known to have arrived. It cannot be captured or voided.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InFlight {
-    /// `metadata.transfer_id` of its transactions
+    /// The transfer's id, which its transactions have as `metadata.transfer_id`.
     pub transfer_id: String,
-    /// wallet that receives
+    /// The id of the wallet that receives.
     pub to_id: String,
-    /// how much
+    /// The amount.
     pub amount: i64,
-    /// note kept with both transactions
+    /// A note that is stored with both transactions.
     pub reference: String,
-    /// when it left
+    /// The time at which the amount left.
     pub created: Rfc3339,
 }
 
-/// Take in what another wallet sends.
+/// Credit the amount that another wallet sends.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AcceptRequest {
-    /// wallet that receives
+    /// The id of the wallet that receives.
     #[schemars(transform = TRANSFER_ID.on())]
     pub to_id: String,
-    /// wallet that pays
+    /// The id of the wallet that pays.
     #[schemars(transform = TRANSFER_ID.on())]
     pub from_id: String,
-    /// what both transactions say in their metadata
+    /// The transfer's id.
     #[schemars(transform = TRANSFER_ID.on())]
     pub transfer_id: String,
-    /// how much
+    /// The amount.
     #[schemars(transform = AMOUNT.on())]
     pub amount: i64,
-    /// note kept with the transaction
+    /// A note that is stored with the transaction.
     #[schemars(transform = ANY_REFERENCE.on())]
     pub reference: String,
-    /// show it in Transactions
+    /// Whether Transactions lists the transaction by default.
     pub visible: bool,
 }
 
-/// It is credited.
+/// The amount is credited.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct AcceptResponse {}
 
-/// Hear that what was sent has arrived.
+/// Record that a transfer has arrived.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FinishRequest {
-    /// wallet that paid
+    /// The id of the wallet that paid.
     #[schemars(transform = TRANSFER_ID.on())]
     pub from_id: String,
-    /// which transfer
+    /// The transfer's id.
     #[schemars(transform = TRANSFER_ID.on())]
     pub transfer_id: String,
 }
 
-/// It is in flight no more.
+/// The transfer is no longer in flight.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct FinishResponse {}
 
-/// Take back what the other wallet refused.
+/// Refund a transfer that the other wallet refused.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RefundRequest {
-    /// wallet that paid
+    /// The id of the wallet that paid.
     #[schemars(transform = TRANSFER_ID.on())]
     pub from_id: String,
-    /// which transfer
+    /// The transfer's id.
     #[schemars(transform = TRANSFER_ID.on())]
     pub transfer_id: String,
 }
 
-/// It is credited again.
+/// The amount is refunded.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct RefundResponse {}

@@ -1,5 +1,5 @@
-//! Random transfers among wallets of which some are full and some go, with messages that arrive late and in any order: money is
-//! neither lost nor made, at any step.
+//! Random transfers among wallets that may be full or get deleted, with late and reordered messages. No step may lose
+//! or create money.
 
 use super::transfers::{in_flight, request};
 use super::*;

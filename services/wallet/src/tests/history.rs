@@ -1,4 +1,4 @@
-//! Transactions by time and reference, and statements: against what one gets by looking at every entry.
+//! Tests of transaction filters and statements against a scan of every entry.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

@@ -1,4 +1,4 @@
-//! Holds: made, captured, voided, expired; exact to the nanosecond, and free again without anything happening.
+//! Tests of creating, capturing and voiding holds, and of their exact expiry.
 
 use super::*;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Random calls against the obvious model, and the layouts of the rows.
+//! Random calls against a simple model, and tests of the row layouts.
 
 use super::holds::{authorize, capture, void};
 use super::*;

@@ -1,4 +1,4 @@
-//! What the checker lets pass, and what it must not.
+//! Tests of what the reconciliation accepts and what it reports.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Idempotency keys: once within seven days, for one wallet and operation.
+//! Tests that an idempotency key counts once within seven days, for each wallet and operation.
 
 use super::*;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! One row for each error of the page, in order of precedence; then the rules one by one.
+//! Tests of each error in order of precedence, and of each rule.
 
 use super::holds::void;
 use super::transfers::request;

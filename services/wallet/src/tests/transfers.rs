@@ -1,4 +1,4 @@
-//! Transfers: what both wallets say afterwards, in between, and when the money has to come back.
+//! Tests of both wallets during and after a transfer, including refunds.
 
 use super::holds::{authorize, void};
 use super::*;
