@@ -41,9 +41,9 @@ pub async fn deliver(job: Job, req: DeliverRequest) -> Result<()> {
 }
 
 async fn call(job: &Job, req: &AttemptRequest, content: Content) -> AttemptedRequest {
-    let (attempts, began) = (req.attempts_before + i64::from(job.attempt()), job.here().now());
+    let (attempts, began) = (req.attempts_before + i64::from(job.attempt()), job.node_context().now());
     let answer = job.fetch(content::request(req, attempts, content)).await;
-    let now = job.here().now();
+    let now = job.node_context().now();
     let latency_ms = began.until(now).as_millis() as i64;
     let result = AttemptedRequest {
         id: req.id.clone(),

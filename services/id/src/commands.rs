@@ -10,7 +10,7 @@ use sdk::prelude::*;
 pub static LAST: Row<i64> = Row::new("last");
 
 /// Each call makes new ids, under the same request id too.
-pub fn generate(here: &Here, req: GenerateRequest) -> Result<GenerateResponse> {
+pub fn generate(here: &NodeContext, req: GenerateRequest) -> Result<GenerateResponse> {
     let kind = match req.r#type.as_str() {
         "" => Kind::Uuid,
         name => Kind::named(name).ok_or_else(|| UNSUPPORTED_TYPE.because(UNSUPPORTED_TYPE_DETAIL))?,
@@ -26,7 +26,7 @@ pub fn generate(here: &Here, req: GenerateRequest) -> Result<GenerateResponse> {
     Ok(GenerateResponse { id, r#type: kind.name().into(), ids })
 }
 
-pub fn types(_: &Here, _: TypesRequest) -> Result<TypesResponse> {
+pub fn types(_: &NodeContext, _: TypesRequest) -> Result<TypesResponse> {
     Ok(TypesResponse { types: KINDS.iter().map(|kind| kind.name().to_string()).collect() })
 }
 

@@ -1,4 +1,4 @@
-//! The generation of new ids from the node's clock, counters and random numbers ([`Here`]).
+//! The generation of new ids from the node's clock, counters and random numbers ([`NodeContext`]).
 //!
 //! The counters keep the ids of one node apart. The leased worker number, or enough random bits, keeps nodes apart. A
 //! type with a wider worker field also carries bits of the node's id.
@@ -22,7 +22,7 @@ pub struct NanoidOptions<'a> {
 }
 
 /// A new id; 503 when the clock, or the lease of the worker number, does not give one.
-pub fn mint(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
+pub fn mint(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
     let failed = || format!("failed to mint {} id", kind.name());
     match make(here, kind, nanoid) {
         Ok(Some(id)) => Ok(id),
@@ -32,7 +32,7 @@ pub fn mint(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<String> {
 }
 
 /// `None`: the format cannot write this moment.
-fn make(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<Option<String>> {
+fn make(here: &NodeContext, kind: Kind, nanoid: &NanoidOptions) -> Result<Option<String>> {
     let below = |bound| here.below(bound);
     Ok(match kind {
         Kind::Uuid => Some(uuid::v4(here.random())),
@@ -78,13 +78,13 @@ fn make(here: &Here, kind: Kind, nanoid: &NanoidOptions) -> Result<Option<String
     })
 }
 
-fn snowflake(here: &Here, of: &'static str) -> Result<Option<u64>> {
+fn snowflake(here: &NodeContext, of: &'static str) -> Result<Option<u64>> {
     let worker = here.worker()?;
     let stamp = here.stamp(of, MS, flake::SNOWFLAKES)?;
     Ok(flake::snowflake(stamp.at, worker, stamp.n))
 }
 
-fn unix_secs(here: &Here) -> u64 {
+fn unix_secs(here: &NodeContext) -> u64 {
     (here.now().0.max(0) / 1_000_000_000) as u64
 }
 

@@ -5,7 +5,7 @@ use super::formats::{Parts, flake, ksuid, objectid, shortid, sqid, text, ulid, u
 use super::kind::{KINDS, Kind};
 use sdk::prelude::*;
 
-pub fn parse(_: &Here, req: ParseRequest) -> Result<ParseResponse> {
+pub fn parse(_: &NodeContext, req: ParseRequest) -> Result<ParseResponse> {
     let named = match req.r#type.as_str() {
         "" => None,
         name => Some(Kind::named(name).ok_or_else(|| UNSUPPORTED_TYPE.because(UNSUPPORTED_TYPE_DETAIL))?),

@@ -12,7 +12,7 @@ const DIGITS: &str = "0123456789";
 const SPECIAL: &str = "!@#$%&*";
 const AMBIGUOUS: &str = "0Oo1lI";
 
-pub fn generate(here: &Here, req: GenerateRequest) -> Result<GenerateResponse> {
+pub fn generate(here: &NodeContext, req: GenerateRequest) -> Result<GenerateResponse> {
     let count = req.count.max(1);
     let (mut passwords, entropy_bits): (Vec<String>, f64) = if req.words > 0 {
         only_words(&req)?;
@@ -31,7 +31,7 @@ pub fn generate(here: &Here, req: GenerateRequest) -> Result<GenerateResponse> {
     Ok(GenerateResponse { password, passwords, entropy_bits: entropy_bits as i32 })
 }
 
-pub fn strength(_: &Here, req: StrengthRequest) -> Result<StrengthResponse> {
+pub fn strength(_: &NodeContext, req: StrengthRequest) -> Result<StrengthResponse> {
     Ok(guesses::of(&req.password))
 }
 

@@ -13,7 +13,7 @@ const FIRST: Timestamp = Timestamp::constant(-2_208_988_800, 0);
 /// 9999-12-30T00:00:00Z. No zone has reached the year 10000 at that instant.
 const LAST: Timestamp = Timestamp::constant(253_402_128_000, 0);
 
-pub fn now(here: &Here, req: NowRequest) -> Result<NowResponse> {
+pub fn now(here: &NodeContext, req: NowRequest) -> Result<NowResponse> {
     let at = moment(here, &req.at)?;
     let (location, zone) = if req.location.trim().is_empty() {
         ("Prime Meridian".to_string(), Zone::utc())
@@ -31,12 +31,12 @@ pub fn now(here: &Here, req: NowRequest) -> Result<NowResponse> {
     })
 }
 
-pub fn zone(here: &Here, req: ZoneRequest) -> Result<ZoneResponse> {
+pub fn zone(here: &NodeContext, req: ZoneRequest) -> Result<ZoneResponse> {
     let at = moment(here, &req.at)?;
     Ok(zone_of(locate(&req.location)?, at))
 }
 
-pub fn convert(here: &Here, req: ConvertRequest) -> Result<ConvertResponse> {
+pub fn convert(here: &NodeContext, req: ConvertRequest) -> Result<ConvertResponse> {
     let pick = match req.pick.as_str() {
         "" => Disambiguation::Compatible,
         "earlier" => Disambiguation::Earlier,
@@ -67,7 +67,7 @@ pub fn convert(here: &Here, req: ConvertRequest) -> Result<ConvertResponse> {
     })
 }
 
-pub fn list(here: &Here, req: ListRequest) -> Result<ListResponse> {
+pub fn list(here: &NodeContext, req: ListRequest) -> Result<ListResponse> {
     let at = moment(here, &req.at)?;
     let prefix = req.prefix.as_bytes();
     let wanted =
@@ -76,7 +76,7 @@ pub fn list(here: &Here, req: ListRequest) -> Result<ListResponse> {
     Ok(ListResponse { zones: zones.map(|zone| zone.moment(at)).collect() })
 }
 
-pub fn batch(here: &Here, req: BatchRequest) -> Result<BatchResponse> {
+pub fn batch(here: &NodeContext, req: BatchRequest) -> Result<BatchResponse> {
     let at = moment(here, &req.at)?;
     let mut response = BatchResponse::default();
     for query in req.locations {
@@ -117,7 +117,7 @@ fn zone_or_utc(location: &str) -> Result<Zone> {
 }
 
 /// The moment that `at` names, or now.
-fn moment(here: &Here, at: &str) -> Result<Timestamp> {
+fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
     match ParsedTime::read(at) {
         Ok(ParsedTime::Moment(at)) => within("at", at),
         Ok(ParsedTime::Nothing) => Timestamp::from_nanosecond(here.now().0.into())

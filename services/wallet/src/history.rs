@@ -14,7 +14,7 @@ const BATCH: usize = 256;
 const EXAMINED_MAX: usize = 10_000;
 
 pub fn transactions(view: &View, req: TransactionsRequest) -> Result<TransactionsResponse> {
-    let after = SHOWN.behind(&req.cursor)?;
+    let after = SHOWN.parse_cursor(&req.cursor)?;
     let Some(wallet) = find(view)? else { return Ok(TransactionsResponse::default()) };
     let limit = if req.limit <= 0 { 100 } else { req.limit as usize };
     let within = between(view, &wallet, req.from, req.to)?;

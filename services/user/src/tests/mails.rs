@@ -52,14 +52,14 @@ fn a_link_survives_a_mail_scanner_and_leads_only_where_its_sender_said() {
     on.call(ClickRequest { token: token_of(&link), is_head: true }).unwrap();
     refused(verify(&on.account("other"), &link), BAD_TOKEN);
     assert!(!read(&on, "1", "", "").unwrap().verified);
-    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/yes");
+    assert_eq!(on.public_get(&link).unwrap().location, "https://example.com/yes");
     assert!(matches!(read(&on, "1", "", ""), Ok(Account { verified: true, verification_date: 9, .. })));
     on.advance(secs(60));
-    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/yes");
+    assert_eq!(on.public_get(&link).unwrap().location, "https://example.com/yes");
     assert!(matches!(read(&on, "1", "", ""), Ok(Account { verification_date: 9, updated: 9, .. })));
     verify(&on, &link).unwrap();
-    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/no");
-    refused(on.visit(&link.replace("token=", "token=x")), BAD_TOKEN);
+    assert_eq!(on.public_get(&link).unwrap().location, "https://example.com/no");
+    refused(on.public_get(&link.replace("token=", "token=x")), BAD_TOKEN);
     refused(verify(&on, &link), BAD_TOKEN);
 }
 
@@ -67,9 +67,9 @@ fn a_link_survives_a_mail_scanner_and_leads_only_where_its_sender_said() {
 fn a_visited_link_stops_working_after_a_day() {
     let on = with_joe(service());
     let link = link(&on);
-    on.visit(&link).unwrap();
+    on.public_get(&link).unwrap();
     on.advance(secs(86_400));
-    assert_eq!(on.visit(&link).unwrap().location, "https://example.com/no");
+    assert_eq!(on.public_get(&link).unwrap().location, "https://example.com/no");
 }
 
 #[test]
