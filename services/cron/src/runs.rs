@@ -1,8 +1,8 @@
 //! The life of a run: its start, its attempts, its retries and its entry in the history.
 //!
 //! In format 4 each attempt is a durable job of its own. It reports its result to [`attempted`], which records it and
-//! sets a timer for the retry. Before format 4, one durable job makes all attempts of a run at fixed intervals, and only
-//! the end of the run is recorded.
+//! sets a timer for the retry. Before format 4, one durable job makes all attempts of a run at fixed intervals, and
+//! only the end of the run is recorded.
 
 use super::api::{internal::*, *};
 use super::rows::*;

@@ -99,4 +99,4 @@ pub fn service() -> Service {
 // The secrets that the sandbox derives for the jobs in the examples.
 const SECRET: &str = "e1e6f3365ac0884d12380db9aaf55ddb21d7c0ef6e46c522073accec1beda999";
 const ROTATED_SECRET: &str = "9f6ee89c0afa70d47735192d9e1ab196dc7f4f2ff9a3f9635703f087b5d4090c";
-const REMINDER_SECRET: &str = "REM";
+const REMINDER_SECRET: &str = "259af8244c08c9cd1cc8668cc7a046550817f58627625b7be5b61d7ca36e507a";

@@ -4,8 +4,8 @@
 //! split that an attacker would reach first. Its count of guesses stops at 2^64.
 //!
 //! zxcvbn reads the system's year, because recent years are guessed first, and it breaks ties between equally weak
-//! splits in hash order. That is acceptable only because `Strength` is a `Local` endpoint, whose result is neither stored
-//! nor replicated. Do not call this module from a command.
+//! splits in hash order. That is acceptable only because `Strength` is a `Local` endpoint, whose result is neither
+//! stored nor replicated. Do not call this module from a command.
 
 use super::api::StrengthResponse;
 use zxcvbn::matching::patterns::MatchPattern;

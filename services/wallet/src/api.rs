@@ -192,7 +192,7 @@ pub struct BalanceResponse {
     pub available: i64,
 }
 
-/// Add an amount to a wallet.
+/// Add to a wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreditRequest {

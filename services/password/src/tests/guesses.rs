@@ -1,4 +1,5 @@
-//! Tests of the strength estimate. They check the order of results, the reasons and the ends of the scale, not exact bits.
+//! Tests of the strength estimate. They check the order of results, the reasons and the ends of the scale, not exact
+//! bits.
 
 use super::super::guesses;
 use super::*;
