@@ -1,7 +1,7 @@
 //! From a text to its modules, and from those to a file.
 
 use super::api::*;
-use fast_qr::{ECL, QRBuilder, QRCode};
+use super::symbol::Symbol;
 use sdk::Result;
 use service_support_picture::{self as picture, Color, Picture};
 
@@ -18,7 +18,7 @@ pub struct Look {
 
 /// A code with its quiet zone.
 struct Modules {
-    code: QRCode,
+    code: Symbol,
     margin: u32,
     side: u32,
 }
@@ -63,15 +63,8 @@ impl Look {
     }
 
     pub fn draw(&self, text: &str) -> Result<Vec<u8>> {
-        let (level, most) = match self.level {
-            Level::L => (ECL::L, 2953),
-            Level::M => (ECL::M, 2331),
-            Level::Q => (ECL::Q, 1663),
-            Level::H => (ECL::H, 1273),
-        };
-        let too_long = |_| TOO_LONG.because(format!("text: max {most} bytes at level {:?}", self.level));
-        let code = QRBuilder::new(text).ecl(level).build().map_err(too_long)?;
-        let modules = Modules { side: code.size as u32 + 2 * self.margin, margin: self.margin, code };
+        let code = Symbol::encode(text, self.level)?;
+        let modules = Modules { side: code.size + 2 * self.margin, margin: self.margin, code };
         match self.format {
             Format::Png => self.png(&modules),
             Format::Svg => Ok(self.svg(&modules).into()),
@@ -90,7 +83,7 @@ impl Look {
             return Ok(self.one_bit_png(&is_dark).expect("whole rows, into memory"));
         }
         // A twenty-fifth of the modules, of the three tenths that level H can lose.
-        let room = modules.code.size as u32 * scale / 5;
+        let room = modules.code.size * scale / 5;
         let logo = Picture::decode(&picture::from_base64(&self.logo)?)?.0.contain(room, room)?;
         let (left, top) = ((self.size - logo.width) / 2, (self.size - logo.height) / 2);
         let pixel = |x: u32, y: u32| match (x.wrapping_sub(left), y.wrapping_sub(top)) {
@@ -133,8 +126,7 @@ impl Look {
 impl Modules {
     /// All around the code is light.
     fn is_dark(&self, x: u32, y: u32) -> bool {
-        let (x, y) = (x.wrapping_sub(self.margin) as usize, y.wrapping_sub(self.margin) as usize);
-        x < self.code.size && y < self.code.size && self.code.data[y * self.code.size + x].value()
+        self.code.is_dark(x.wrapping_sub(self.margin), y.wrapping_sub(self.margin))
     }
 
     /// Two rows a line; what is printed is what is light.

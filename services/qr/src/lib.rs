@@ -13,6 +13,8 @@ mod content;
 mod draw;
 #[cfg(feature = "implementation")]
 mod service;
+#[cfg(feature = "implementation")]
+mod symbol;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
 

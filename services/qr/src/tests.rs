@@ -149,3 +149,44 @@ fn a_dynamic_code_says_a_short_link_and_a_refused_one_leaves_none() {
     let link = service_url::ResolveRequest { short_url: made.link, ..Default::default() };
     assert_eq!(urls.call(link).unwrap().destination_url, "https://example.com/a");
 }
+
+/// Returns the first `count` data bits of a symbol of version 1 or 2, which start at its bottom right corner and go
+/// upwards in a column two modules wide.
+fn first_bits(text: &str, count: u32) -> u32 {
+    let symbol = symbol::Symbol::encode(text, Level::M).unwrap();
+    let grid = rqrr::SimpleGrid::from_func(symbol.size as usize, |x, y| symbol.is_dark(x as u32, y as u32));
+    let (meta, decoded) = rqrr::Grid::new(grid).decode().unwrap();
+    assert_eq!(decoded, text);
+    (0..count).fold(0, |bits, n| {
+        let (x, y) = (symbol.size - 1 - n % 2, symbol.size - 1 - n / 2);
+        let (sum, product) = (x + y, x * y);
+        let masks = [
+            sum % 2,
+            y % 2,
+            x % 3,
+            sum % 3,
+            (y / 2 + x / 3) % 2,
+            product % 2 + product % 3,
+            (product % 2 + product % 3) % 2,
+            (sum % 2 + product % 3) % 2,
+        ];
+        bits << 1 | u32::from(symbol.is_dark(x, y) != (masks[usize::from(meta.mask)] == 0))
+    })
+}
+
+#[test]
+fn only_non_ascii_text_starts_with_the_eci_marker_for_utf8() {
+    const ECI_MODE: u32 = 0b0111;
+    const BYTE_MODE: u32 = 0b0100;
+    for text in ["café", "Привет", "東京 🙂"] {
+        assert_eq!(first_bits(text, 16), ECI_MODE << 12 | 26 << 4 | BYTE_MODE, "{text}");
+    }
+    assert_eq!(first_bits("cafe", 4), BYTE_MODE);
+}
+
+#[test]
+fn the_marker_does_not_lower_the_limit_on_text() {
+    let encode = |bytes: usize| symbol::Symbol::encode(&format!("é{}", "a".repeat(bytes - 2)), Level::H);
+    assert_eq!(encode(1273).unwrap().size, 177);
+    assert!(encode(1274).is_err_and(|error| error.is(&TOO_LONG)));
+}

@@ -27,6 +27,8 @@ endpoints! { url:
 const LINKS: &str = "links";
 /// Longest id, in characters.
 pub const ID_CHARS_MAX: usize = 64;
+/// The longest destination, in bytes after percent-encoding.
+pub const DESTINATION_BYTES_MAX: usize = 32 << 10;
 /// Where links are, below a node's public address.
 pub const PREFIX: &str = "/u/";
 
@@ -45,7 +47,7 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 const NEW_ID: Bound = Bound::bytes(0, ID_CHARS_MAX);
 const ANY_ID: Bound = Bound::bytes(0, 1024);
-const ADDRESS: Bound = Bound::bytes(1, 2048).missing(BAD_DESTINATION, "missing destination url");
+const ADDRESS: Bound = Bound::bytes(1, DESTINATION_BYTES_MAX).missing(BAD_DESTINATION, "missing destination url");
 const SHORT: Bound = Bound::bytes(0, 2048);
 const HITS: Bound = Bound::range(0, i64::MAX);
 const LIMIT: Bound = Bound::up_to(1000);

@@ -1,14 +1,18 @@
 //! What only the node that answers knows: its public address, which short links begin with and none may lead to.
 
 use super::api::*;
-use sdk::fetch::{Host, Url};
+use super::destination;
+use sdk::fetch::{Host, URL_MAX, Url};
 use sdk::prelude::*;
 use sdk::public::Served;
-use wire::error::reasons::DISK_FULL;
+use wire::error::reasons::{DISK_FULL, UPGRADE_PENDING};
+
+/// The most bytes of destinations in one page of `List`, so that the reply fits in a frame.
+const PAGE_BYTES_MAX: usize = 4 << 20;
 
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
-    check(&cx, &req.destination_url)?;
-    let CreateRequest { id, destination_url: destination, expires_at, max_hits } = req;
+    let destination = checked_destination(&cx, &req.destination_url)?;
+    let CreateRequest { id, expires_at, max_hits, .. } = req;
     let wanted = !id.is_empty();
     let ids = if wanted { vec![id] } else { cx.call(DrawRequest {}).await.map_err(own)?.ids };
     let mut taken = None;
@@ -29,12 +33,12 @@ pub async fn shorten(cx: Cx, req: ShortenRequest) -> Result<ShortenResponse> {
 
 pub async fn resolve(cx: Cx, req: ResolveRequest) -> Result<ResolveResponse> {
     let id = named(&req.id, &req.short_url)?;
-    Ok(ResolveResponse { destination_url: destination(visit(&cx, id).await)? })
+    Ok(ResolveResponse { destination_url: destination_of(visit(&cx, id).await)? })
 }
 
 pub async fn follow(cx: Cx, req: FollowRequest) -> Result<Served> {
     let link = if req.is_head { cx.call(LookRequest { id: req.id }).await } else { visit(&cx, req.id).await };
-    destination(link).map(Served::redirect)
+    destination_of(link).map(Served::redirect)
 }
 
 async fn visit(cx: &Cx, id: String) -> Result<Link> {
@@ -45,7 +49,7 @@ async fn visit(cx: &Cx, id: String) -> Result<Link> {
     }
 }
 
-fn destination(link: Result<Link>) -> Result<String> {
+fn destination_of(link: Result<Link>) -> Result<String> {
     match link.map_err(own)? {
         Link { used_up: true, .. } => Err(NOT_FOUND.because("not found: it has led there as often as it should")),
         Link { pair, .. } => Ok(pair.destination_url),
@@ -54,11 +58,22 @@ fn destination(link: Result<Link>) -> Result<String> {
 
 pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     let id = named(&req.id, &req.short_url)?;
-    check(&cx, &req.destination_url)?;
-    cx.call(ChangeRequest { id, destination: req.destination_url }).await.map_err(own)
+    let destination = checked_destination(&cx, &req.destination_url)?;
+    cx.call(ChangeRequest { id, destination }).await.map_err(own)
 }
 
-pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
+pub async fn list(cx: Cx, mut req: ListRequest) -> Result<ListResponse> {
+    loop {
+        let page = list_page(&cx, req.clone()).await?;
+        if page.url_pairs.iter().map(|pair| pair.destination_url.len()).sum::<usize>() <= PAGE_BYTES_MAX {
+            return Ok(page);
+        }
+        // Only `Mine` can make the cursor of a shorter page, so the page is read again.
+        req.limit = (PAGE_BYTES_MAX / DESTINATION_BYTES_MAX) as i64;
+    }
+}
+
+async fn list_page(cx: &Cx, req: ListRequest) -> Result<ListResponse> {
     let (ids, cursor) = match req.short_url.is_empty() {
         true => {
             let MineResponse { ids, cursor } =
@@ -71,7 +86,7 @@ pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
     let mut url_pairs = vec![];
     for link in cx.call_all(&looks).await {
         match link {
-            Ok(link) if link.mine => url_pairs.push(shown(&cx, link.pair)),
+            Ok(link) if link.mine => url_pairs.push(shown(cx, link.pair)),
             // Gone since, or another's.
             Ok(_) => {}
             Err(error) if error.is(&NOT_FOUND) => {}
@@ -86,9 +101,14 @@ fn named(id: &str, short_url: &str) -> Result<String> {
     if id.is_empty() { Err(MISSING_ID.because("missing id or short url")) } else { Ok(id) }
 }
 
-fn check(cx: &Cx, destination: &str) -> Result<()> {
+/// Returns the destination in the form that is stored.
+fn checked_destination(cx: &Cx, given: &str) -> Result<String> {
     let bad = |why: &str| BAD_DESTINATION.because(format!("destinationURL: {why}"));
-    let to = Url::parse(destination).map_err(|why| bad(&why))?;
+    let (text, to) = destination::parse(given).map_err(|why| bad(&why))?;
+    if text.len() > URL_MAX && !cx.is_active(sdk::Format::V4) {
+        let detail = format!("destinationURL: more than {URL_MAX} bytes are accepted once every node is upgraded");
+        return Err(UPGRADE_PENDING.refuse(detail));
+    }
     // Whatever it speaks: who asks for http is often sent on to https.
     let is_here = |here: Url| {
         let by_path = to.host == here.host && to.path.starts_with(PREFIX);
@@ -97,7 +117,7 @@ fn check(cx: &Cx, destination: &str) -> Result<()> {
     };
     match Url::parse(cx.here().public_url()).is_ok_and(is_here) {
         true => Err(bad("is a short link itself")),
-        false => Ok(()),
+        false => Ok(text),
     }
 }
 

@@ -9,6 +9,8 @@ mod api;
 #[cfg(feature = "implementation")]
 mod commands;
 #[cfg(feature = "implementation")]
+mod destination;
+#[cfg(feature = "implementation")]
 mod handlers;
 #[cfg(feature = "implementation")]
 mod service;

@@ -166,3 +166,70 @@ fn the_list_begins_with_the_newest_and_comes_in_pages() {
     }
     assert_eq!(seen, ["link-4", "link-3", "link-2", "link-1", "link-0"]);
 }
+
+#[test]
+fn an_address_as_a_browser_shows_it_is_stored_and_redirected_to_in_ascii() {
+    let links = links();
+    let short_url = create(&links, "changed").unwrap().short_url;
+    for (given, stored) in [
+        ("https://wiki.example.org/wiki/Zürich#Brücken", "https://wiki.example.org/wiki/Z%C3%BCrich#Br%C3%BCcken"),
+        ("https://Bücher.example/?q=東京", "https://xn--bcher-kva.example/?q=%E6%9D%B1%E4%BA%AC"),
+        ("http://faß.example:81/a%20b c", "http://xn--fa-hia.example:81/a%20b%20c"),
+        (" https://example.com/?q=\"a\\b`\"\n", "https://example.com/?q=%22a%5Cb%60%22"),
+        ("HTTPS://Example.com:443/a/../b?c='d'", "HTTPS://Example.com:443/a/../b?c='d'"),
+    ] {
+        let made = create_to(&links, "", given).unwrap();
+        update(&links, "changed", given).unwrap();
+        assert_eq!(made.destination_url, stored);
+        assert_eq!([&made.short_url, &short_url].map(|url| links.visit(url).unwrap().location), [stored; 2]);
+    }
+}
+
+#[test]
+fn conversion_lets_no_unsafe_destination_through() {
+    let (links, padding) = (links(), "0".repeat(3000));
+    for given in [
+        "javascript:alert('é')//http://example.com",
+        "java\nscript://example.com/é",
+        "https://example.com/é\r\nSet-Cookie: a=b",
+        &format!("https://example.com/{padding}\r\nSet-Cookie: a=b"),
+        &format!("https://example.com:{padding}1@other.example/"),
+        "https://example.com\\@other.example/",
+        "https://änn:pw@example.com/",
+        "https://exa mple.com/",
+        "http://ｌocalhost:8080/u/é",
+        &format!("https://example.com/{}", "é".repeat(6000)),
+    ] {
+        assert!(create_to(&links, "x", given).unwrap_err().is(&BAD_DESTINATION), "{given:.60}");
+    }
+    assert_eq!(links.row_count(), 0);
+}
+
+fn address_of(bytes: usize) -> String {
+    format!("{LONG}{}", "e".repeat(bytes - LONG.len()))
+}
+
+#[test]
+fn long_destinations_are_kept_whole_once_every_node_accepts_them() {
+    let links = links();
+    for bytes in [2049, 8000, DESTINATION_BYTES_MAX] {
+        let id = create_to(&links, "", &address_of(bytes)).unwrap().id;
+        assert_eq!(resolve(&links, &id).unwrap(), address_of(bytes));
+    }
+    assert_eq!(create_to(&links, "", &address_of(DESTINATION_BYTES_MAX + 1)).unwrap_err().code, 400);
+    links.set_format(sdk::Format::V3);
+    create_to(&links, "", &address_of(2048)).unwrap();
+    assert!(create_to(&links, "", &address_of(2049)).unwrap_err().is(&wire::error::reasons::UPGRADE_PENDING));
+}
+
+#[test]
+fn a_page_of_long_destinations_ends_early_and_skips_nothing() {
+    let links = links();
+    for n in 0..130 {
+        let destination = address_of(DESTINATION_BYTES_MAX);
+        links.call(MakeRequest { id: n.to_string(), destination, ..Default::default() }).unwrap();
+    }
+    let first = links.call(ListRequest { limit: 1000, ..Default::default() }).unwrap();
+    let rest = links.call(ListRequest { limit: 1000, cursor: first.cursor, ..Default::default() }).unwrap();
+    assert_eq!((first.url_pairs.len(), rest.url_pairs.len(), &*rest.cursor), (128, 2, ""));
+}
