@@ -6,7 +6,7 @@ use super::{face, patterns};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::prelude::*;
 use sdk::public::{Route, Served, Visit};
-use service_image::{DrawRequest, NAME_BYTES_MAX, UploadRequest};
+use service_image::{DrawRequest, UploadRequest};
 use service_support_picture::{Color, Format, QUALITY, data_url};
 use sha2::{Digest, Sha256};
 
@@ -59,6 +59,8 @@ fn draw(req: &GenerateRequest, mut dice: Dice) -> Result<(&'static str, Vec<u8>)
 
 /// One that `image` takes, and that no other user name has.
 fn file_name(username: &str, extension: &str) -> String {
+    // Longer names are hashed. This limit decides the URLs of uploaded avatars, so it must not change.
+    const NAME_BYTES_MAX: usize = 200;
     const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'_').remove(b'-');
     let mut stem = utf8_percent_encode(username, ESCAPED).to_string();
     if stem.contains("..") || stem.ends_with('.') {

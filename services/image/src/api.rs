@@ -5,20 +5,22 @@ use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use service_support_picture::BYTES_MAX;
 use wire::limits::Bound;
-use wire::{Bytes, Reason, Rfc3339, endpoints};
+use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
 
 pub use service_support_picture::{BAD_DATA_URL, BAD_FORMAT, TOO_LARGE, UNRECOGNISED};
 
 endpoints! { image:
-    body(14 << 20) Handler Upload(UploadRequest)   -> UploadResponse;
-    body(14 << 20) Handler Resize(ResizeRequest)   -> ResizeResponse;
-    body(14 << 20) Handler Convert(ConvertRequest) -> ConvertResponse;
+    body(BODY_BYTES_MAX) Handler Upload(UploadRequest)   -> UploadResponse;
+    extends(UploadRequest) body(BODY_BYTES_MAX) Handler UploadV2(UploadV2Request) -> UploadResponse;
+    body(BODY_BYTES_MAX) Handler Resize(ResizeRequest)   -> ResizeResponse;
+    body(BODY_BYTES_MAX) Handler Convert(ConvertRequest) -> ConvertResponse;
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| name_in(&r.url), "the name in url");
-    reads body(14 << 20) Handler Detect(DetectRequest)   -> DetectResponse;
+    reads body(BODY_BYTES_MAX) Handler Detect(DetectRequest)   -> DetectResponse;
     reads Handler List(ListRequest) -> ListResponse;
     Handler Link(LinkRequest) -> LinkResponse;
     internal reads Handler Serve(ServeRequest) -> Served;
     internal reads Handler ServeSigned(ServeSignedRequest) -> Served;
+    internal reads Handler ServeLink(ServeLinkRequest) -> Served;
     internal Command Draw(DrawRequest)   -> Drawn,  key new;
     internal Command Put(PutRequest)     -> Drawn,  key name;
     internal Query   Piece(PieceRequest) -> Piece,  key name;
@@ -44,13 +46,17 @@ pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 pub const REPLACED: Reason = Reason::unavailable("replaced");
 
 /// Longest name, in bytes.
-pub const NAME_BYTES_MAX: usize = 200;
+pub const NAME_BYTES_MAX: usize = 255;
 /// Longest side that a picture is resized to, in pixels.
 pub const SIDE_MAX: u32 = 10_000;
 
-const FILE: Bound = Bound::bytes(0, BYTES_MAX).refused(TOO_LARGE, "image over 10 MB");
-/// With room for the breaks of lines.
-const BASE64: Bound = Bound::bytes(0, BYTES_MAX / 8 * 11).refused(TOO_LARGE, "image over 10 MB");
+/// The largest request, which must stay below the 16 MiB that the codec decodes.
+const BODY_BYTES_MAX: usize = BYTES_MAX + (512 << 10);
+
+const FILE: Bound = Bound::bytes(0, BYTES_MAX).refused(TOO_LARGE, "image over 15 MB");
+/// This holds a file of 11 MiB, with line breaks.
+const BASE64: Bound = Bound::bytes(0, BYTES_MAX + (256 << 10))
+    .refused(TOO_LARGE, "image over 11 MB as base64: give up to 15 MB as file or url");
 const URL: Bound = Bound::bytes(0, 2048);
 const OWN_URL: Bound = Bound::bytes(1, 2048).missing(MISSING_URL, "Missing URL parameter");
 const NEW_NAME: Bound = Bound::bytes(0, NAME_BYTES_MAX);
@@ -94,6 +100,34 @@ pub struct UploadRequest {
     /// seconds until it is deleted; 0 = never
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
+}
+
+api_types! {
+    /// Store a picture and get its address.
+    pub struct UploadV2Request {
+        /// the picture's bytes, as from a form
+        #[schemars(transform = FILE.on())]
+        pub file: Bytes,
+        /// else the picture as a data URL, or bare base64
+        #[schemars(transform = BASE64.on())]
+        pub base64: String,
+        /// else where to fetch it; without a scheme, by https
+        #[schemars(transform = URL.on())]
+        pub url: String,
+        /// `A–Z a–z 0–9 . _ - %` and spaces; a picture of the same name is replaced; empty = a new one
+        #[schemars(transform = NEW_NAME.on())]
+        pub name: String,
+        /// only signed links show it: see `Link`
+        pub private: bool,
+        /// whoever has its public address may add `?w=200&h=200&fit=cover&format=webp`, which costs your share of the CPU
+        pub variants: bool,
+        /// seconds until it is deleted; 0 = never
+        #[schemars(transform = TTL.on())]
+        pub ttl: i64,
+        /// Removes the GPS position and all other metadata except the orientation and the colour profile. The pixels
+        /// are not compressed again. A TIFF is stored as a PNG of its first page.
+        pub strip_metadata: bool,
+    }
 }
 
 /// It is kept.
@@ -381,6 +415,14 @@ pub struct ServeSignedRequest {
     /// first byte wanted
     #[schemars(transform = COUNT.on())]
     pub at: i64,
+}
+
+api_types! {
+    /// Serve a picture, or a variant of it, to the holder of a signed link.
+    pub struct ServeLinkRequest {
+        /// The picture and the variant that the visitor asks for.
+        pub visit: ServeRequest,
+    }
 }
 
 /// Draw an id that is the same each time a call is tried.

@@ -1,8 +1,9 @@
 //! What a picture looks like from afar: its dominant colour, and its BlurHash.
 
 use super::api::DetectResponse;
+use super::edit::reduction;
 use sdk::Result;
-use service_support_picture::{Color, Picture};
+use service_support_picture::{Color, Decoded, Picture};
 use std::collections::BTreeMap;
 use std::f64::consts::PI;
 
@@ -12,11 +13,12 @@ const SIDE: u32 = 64;
 const COMPONENTS: (u32, u32) = (4, 3);
 const BASE83: &[u8; 83] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz#$%*+,-.:;=?@[]^_{|}~";
 
-pub fn describe(picture: Picture, format: &str) -> Result<DetectResponse> {
-    let (width, height) = (picture.width.into(), picture.height.into());
-    let small = picture.resize(SIDE, SIDE)?;
+pub fn describe(decoded: Decoded) -> Result<DetectResponse> {
+    let (size, format) = (decoded.size(), decoded.format);
+    let (picture, profile) = decoded.into_picture(reduction(size, (SIDE, SIDE), false));
+    let small = profile.to_srgb(picture.resize(SIDE, SIDE)?);
     let (color, blurhash) = (dominant(&small).to_string(), blurhash(&small));
-    Ok(DetectResponse { format: format.into(), width, height, color, blurhash })
+    Ok(DetectResponse { format: format.into(), width: size.0.into(), height: size.1.into(), color, blurhash })
 }
 
 /// The mean of the fullest of 512 bins; the mean of all may be a colour that is nowhere.

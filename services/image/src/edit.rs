@@ -2,7 +2,7 @@
 
 use super::api::*;
 use sdk::Result;
-use service_support_picture::{Color, Format, Orientation, Picture, QUALITY, largest};
+use service_support_picture::{Color, Decoded, Format, Orientation, Picture, QUALITY, largest, oriented};
 
 /// The default changes nothing.
 #[derive(Default, PartialEq)]
@@ -14,6 +14,7 @@ pub struct Edit {
     blur: i32,
     grayscale: bool,
     quality: Option<u8>,
+    is_stored: bool,
 }
 
 const ANY: u32 = u32::MAX;
@@ -32,12 +33,12 @@ pub struct Encoded {
 
 impl Encoded {
     pub fn checked(file: Vec<u8>) -> Result<Encoded> {
-        let (picture, format) = Picture::decode(&file)?;
-        Ok(Encoded::of(file, &picture, format))
+        let decoded = Decoded::new(&file)?;
+        Ok(Encoded::of(file, decoded.size(), decoded.format))
     }
 
-    fn of(file: Vec<u8>, picture: &Picture, format: &str) -> Encoded {
-        let (content_type, width, height) = (format!("image/{format}"), picture.width.into(), picture.height.into());
+    fn of(file: Vec<u8>, size: (u32, u32), format: &str) -> Encoded {
+        let (content_type, width, height) = (format!("image/{format}"), size.0.into(), size.1.into());
         Encoded { file, details: Details { content_type, width, height, ..Default::default() } }
     }
 }
@@ -68,18 +69,34 @@ impl Edit {
             blur: req.blur,
             grayscale: req.grayscale,
             quality: u8::try_from(req.quality).ok().filter(|quality| *quality > 0),
+            is_stored: req.output_url,
         })
     }
 
+    /// Returns whether the edit changes nothing.
+    pub fn is_empty(&self) -> bool {
+        *self == Edit { is_stored: self.is_stored, ..Edit::default() }
+    }
+
     pub fn apply(self, file: &[u8], format: Option<Format>) -> Result<Encoded> {
-        let (picture, source) = Picture::decode(file)?;
+        let decoded = Decoded::new(file)?;
+        let (source, turned) = (decoded.format, self.turns.iter().copied().fold(decoded.size(), oriented));
+        let target = self.size.map(|(width, height, fit)| target_size(turned, (width, height), fit)).transpose()?;
+        let factor = target.map_or(1, |target| reduction(turned, target, self.is_stored));
+        let (picture, profile) = decoded.into_picture(factor);
         let mut picture = self.turns.into_iter().fold(picture, Picture::turn);
-        if let Some((width, height, fit)) = self.size {
-            picture = resize(picture, width, height, fit)?;
+        if let Some((target, (.., fit))) = target.zip(self.size) {
+            if fit == Fit::Cover {
+                let (width, height) = largest(target, (picture.width, picture.height));
+                picture = picture.crop(width, height, CENTER);
+            }
+            picture = picture.resize(target.0, target.1)?;
         }
         if let Some((width, height, anchor)) = self.crop {
             picture = picture.crop(width, height, anchor);
         }
+        // Colours are converted after resizing, when there are usually far fewer pixels.
+        picture = profile.to_srgb(picture);
         if self.blur > 0 {
             picture = picture.blur(self.blur.into())?;
         }
@@ -90,19 +107,28 @@ impl Edit {
             }
         }
         let format = format.unwrap_or(if source == "jpeg" { Format::Jpeg } else { Format::Png });
-        Ok(Encoded::of(picture.encode(format, self.quality.unwrap_or(QUALITY))?, &picture, format.name()))
+        let file = picture.encode(format, self.quality.unwrap_or(QUALITY))?;
+        Ok(Encoded::of(file, (picture.width, picture.height), format.name()))
     }
 }
 
-fn resize(picture: Picture, width: u32, height: u32, fit: Fit) -> Result<Picture> {
-    let (own, wanted) = ((picture.width, picture.height), (width, height));
-    let (part, (width, height)) = match fit {
-        Fit::Fill => (own, wanted),
-        Fit::Cover => (largest(wanted, own), wanted),
-        Fit::Contain => (own, largest(own, wanted)),
-    };
+fn target_size(source: (u32, u32), wanted: (u32, u32), fit: Fit) -> Result<(u32, u32)> {
+    let (width, height) = if fit == Fit::Contain { largest(source, wanted) } else { wanted };
     if width.max(height) > SIDE_MAX {
         return Err(BAD_EDIT.because(format!("width, height: {width} × {height} has a side over {SIDE_MAX}")));
     }
-    picture.crop(part.0, part.1, CENTER).resize(width, height)
+    Ok((width, height))
+}
+
+/// Returns the factor by which a large picture is reduced by averaging before it is resized, which saves most of the
+/// time and memory. At least twice the target size is left for the Lanczos filter.
+///
+/// The first release accepted 50 megapixels and did not reduce them. A stored result of such a source keeps the bytes
+/// that it had then, because a call that is retried across an upgrade must repeat the same writes.
+pub fn reduction(source: (u32, u32), target: (u32, u32), is_stored: bool) -> u32 {
+    let unreduced_max = if is_stored { 50_000_000 } else { 4_000_000 };
+    if u64::from(source.0) * u64::from(source.1) <= unreduced_max {
+        return 1;
+    }
+    ((source.0 / target.0).min(source.1 / target.1) / 2).max(1)
 }

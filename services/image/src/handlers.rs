@@ -6,7 +6,9 @@ use super::{detect, public};
 use sdk::blob::PIECE_BYTES;
 use sdk::fetch::{ANSWER_TOO_LARGE, Fetch};
 use sdk::prelude::*;
-use service_support_picture::{self as picture, BYTES_MAX, Format, Picture};
+use sdk::public::Route;
+use service_support_common::inner;
+use service_support_picture::{self as picture, BYTES_MAX, Decoded, Format};
 
 /// As base64 it has to fit a frame.
 const INLINE_BYTES_MAX: usize = 6 << 20;
@@ -41,7 +43,7 @@ async fn fetch(cx: &Cx, url: &str) -> Result<Vec<u8>> {
     match cx.fetch(Fetch { max_body: BYTES_MAX, ..Fetch::get(url) }).await {
         Ok(answer) if answer.status == 200 => Ok(answer.body),
         Ok(answer) => Err(FETCH_FAILED.because(format!("failed to fetch url: {}", answer.status))),
-        Err(error) if error.is(&ANSWER_TOO_LARGE) => Err(TOO_LARGE.because("image over 10 MB")),
+        Err(error) if error.is(&ANSWER_TOO_LARGE) => Err(TOO_LARGE.because("image over 15 MB")),
         Err(error) if matches!(error.code, 502 | 504) => {
             Err(FETCH_FAILED.because(format!("failed to fetch url: {}", error.detail)))
         }
@@ -50,15 +52,24 @@ async fn fetch(cx: &Cx, url: &str) -> Result<Vec<u8>> {
 }
 
 pub async fn upload(cx: Cx, req: UploadRequest) -> Result<UploadResponse> {
+    let UploadRequest { file, base64, url, name, private, variants, ttl } = req;
+    upload_v2(cx, UploadV2Request { file, base64, url, name, private, variants, ttl, strip_metadata: false }).await
+}
+
+pub async fn upload_v2(cx: Cx, req: UploadV2Request) -> Result<UploadResponse> {
     check_name(&req.name)?;
     let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    let mut encoded = cx.compute(move || Encoded::checked(source.bytes()?)).await??;
+    let check = move || {
+        let file = source.bytes()?;
+        Encoded::checked(if req.strip_metadata { picture::strip_metadata(&file)? } else { file })
+    };
+    let mut encoded = cx.compute(check).await??;
     (encoded.details.private, encoded.details.variants) = (req.private, req.variants);
     Ok(UploadResponse { url: keep(&cx, req.name, encoded, req.ttl).await? })
 }
 
 pub async fn resize(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
-    if Edit::of(&req)? == Edit::default() {
+    if Edit::of(&req)?.is_empty() {
         return Err(BAD_EDIT.because("width: give it, a height, cropOptions or another change"));
     }
     change(cx, req).await
@@ -94,37 +105,28 @@ pub fn check_inline(encoded: &Encoded) -> Result<()> {
 
 pub async fn detect(cx: Cx, req: DetectRequest) -> Result<DetectResponse> {
     let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    cx.compute(move || {
-        Picture::decode(&source.bytes()?).and_then(|(picture, format)| detect::describe(picture, format))
-    })
-    .await?
+    cx.compute(move || detect::describe(Decoded::new(&source.bytes()?)?)).await?
 }
 
 /// Ids come from commands, so that a call that is tried again makes the same calls (P12).
 async fn keep(cx: &Cx, mut name: String, Encoded { file, details }: Encoded, ttl: i64) -> Result<String> {
     picture::check_bytes(&file)?;
     if name.is_empty() {
-        let id = cx.call(DrawRequest {}).await.map_err(own)?.id;
+        let id = cx.call(DrawRequest {}).await.map_err(inner::as_own)?.id;
         name = format!("{id}.{}", details.content_type.trim_start_matches("image/"));
     }
     let mut upload = String::new();
     for (at, part) in (0..).step_by(PIECE_BYTES).zip(file.chunks(PIECE_BYTES)) {
         let last = (at + part.len() == file.len()).then(|| details.clone());
         let put = PutRequest { name: name.clone(), upload, at: at as i64, part: Bytes(part.into()), last, ttl };
-        upload = cx.call(put).await.map_err(own)?.id;
+        upload = cx.call(put).await.map_err(inner::as_own)?.id;
     }
     Ok(public::address(cx, &name, &details))
 }
 
 fn check_name(name: &str) -> Result<()> {
-    let is_fine = |byte: u8| byte.is_ascii_alphanumeric() || b"._-% ".contains(&byte);
-    if !name.bytes().all(is_fine) || name.contains("..") || name == "." {
-        return Err(BAD_NAME.because("name: only A–Z a–z 0–9 _ - %, spaces and single dots between them"));
+    if name.contains(['/', '\\']) || !Route::carries(name) {
+        return Err(BAD_NAME.because("name: must not contain /, \\ or control characters, or be . or .."));
     }
     Ok(())
-}
-
-/// Callers hear of the endpoint that they called.
-pub fn own(error: Error) -> Error {
-    Error { id: String::new(), ..error }
 }

@@ -2,9 +2,10 @@
 
 use super::api::*;
 use super::edit::Edit;
-use super::handlers::{check_inline, own};
+use super::handlers::check_inline;
 use sdk::prelude::*;
 use sdk::public::{Links, Route, Served, Visit};
+use service_support_common::inner;
 use service_support_picture::Format;
 use std::time::Duration;
 
@@ -34,7 +35,7 @@ pub fn is_own(links: &Links, url: &str) -> bool {
 }
 
 pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<ListResponse> {
-    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(own)?;
+    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(inner::as_own)?;
     page.images.iter_mut().for_each(|image| image.url = address(&cx, &image.name, &image.details));
     Ok(page)
 }
@@ -59,18 +60,36 @@ pub fn request(visit: &Visit) -> Result<ServeRequest> {
 }
 
 pub async fn serve(cx: Cx, req: ServeRequest) -> Result<Served> {
-    let is_variant = req.w > 0 || req.h > 0 || !req.format.is_empty();
-    let Piece { served, details } = piece(&cx, &req.name, if is_variant { 0 } else { req.at }).await?;
-    match details {
-        Details { private: true, .. } => Err(not_found()),
-        _ if !is_variant => Ok(served),
-        Details { variants: true, .. } => variant(&cx, req, served).await,
-        _ => Err(BAD_EDIT.because("w, h, format: only for a picture that was uploaded with variants")),
+    match first_piece(&cx, &req).await? {
+        Piece { details: Details { private: true, .. }, .. } => Err(not_found()),
+        first => respond(&cx, req, first).await,
     }
 }
 
-pub async fn serve_signed(cx: Cx, req: ServeSignedRequest) -> Result<Served> {
-    Ok(piece(&cx, &req.name, req.at).await?.served.cached(0))
+pub async fn serve_link(cx: Cx, ServeLinkRequest { visit }: ServeLinkRequest) -> Result<Served> {
+    let first = first_piece(&cx, &visit).await?;
+    Ok(respond(&cx, visit, first).await?.cached(0))
+}
+
+/// No route leads here any more. The endpoint stays because its request type is released.
+pub async fn serve_signed(cx: Cx, ServeSignedRequest { name, at }: ServeSignedRequest) -> Result<Served> {
+    serve_link(cx, ServeLinkRequest { visit: ServeRequest { name, at, ..Default::default() } }).await
+}
+
+fn is_variant(req: &ServeRequest) -> bool {
+    req.w > 0 || req.h > 0 || !req.format.is_empty()
+}
+
+async fn first_piece(cx: &Cx, req: &ServeRequest) -> Result<Piece> {
+    piece(cx, &req.name, if is_variant(req) { 0 } else { req.at }).await
+}
+
+async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -> Result<Served> {
+    match (is_variant(&req), details.variants) {
+        (false, _) => Ok(served),
+        (true, true) => variant(cx, req, served).await,
+        (true, false) => Err(BAD_EDIT.because("w, h, format: only for a picture that was uploaded with variants")),
+    }
 }
 
 async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
@@ -92,5 +111,5 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
 }
 
 async fn piece(cx: &Cx, name: &str, at: i64) -> Result<Piece> {
-    cx.call(PieceRequest { name: name.into(), at }).await.map_err(own)
+    cx.call(PieceRequest { name: name.into(), at }).await.map_err(inner::as_own)
 }

@@ -6,7 +6,8 @@ use super::{commands, handlers, public};
 use sdk::{Listing, Reason, Service, Time};
 
 pub const DOT: &str = "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=";
-const OF_A_CHANGE: &[Reason] =
+const UPLOAD_ERRORS: &[Reason] = &[BAD_NAME, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED];
+const EDIT_ERRORS: &[Reason] =
     &[BAD_NAME, BAD_FORMAT, BAD_EDIT, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED];
 
 /// What `commons services` lists as `image`.
@@ -23,6 +24,7 @@ pub fn service() -> Service {
         .row(&commands::BLOB)
         .blobs(&commands::CONTENT)
         .handler(handlers::upload)
+        .handler(handlers::upload_v2)
         .handler(handlers::resize)
         .handler(handlers::convert)
         .command(commands::delete)
@@ -31,16 +33,18 @@ pub fn service() -> Service {
         .handler(public::link)
         .handler(public::serve)
         .handler(public::serve_signed)
+        .handler(public::serve_link)
         .command(commands::draw)
         .command(commands::put)
         .query(commands::piece)
         .gather(Listing::of(&commands::KEPT, commands::line))
         .command(commands::sweep)
         .route(&IMAGES, public::request)
-        .route(&SIGNED, |visit| Ok(ServeSignedRequest { name: visit.path.clone(), at: visit.at }))
-        .refuses::<UploadRequest>(&[BAD_NAME, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
-        .refuses::<ResizeRequest>(OF_A_CHANGE)
-        .refuses::<ConvertRequest>(OF_A_CHANGE)
+        .route(&SIGNED, |visit| Ok(ServeLinkRequest { visit: public::request(visit)? }))
+        .refuses::<UploadRequest>(UPLOAD_ERRORS)
+        .refuses::<UploadV2Request>(UPLOAD_ERRORS)
+        .refuses::<ResizeRequest>(EDIT_ERRORS)
+        .refuses::<ConvertRequest>(EDIT_ERRORS)
         .refuses::<DeleteRequest>(&[MISSING_URL, FOREIGN_URL])
         .refuses::<DetectRequest>(&[MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
         .refuses::<LinkRequest>(&[NOT_FOUND])
@@ -77,6 +81,11 @@ pub fn service() -> Service {
                 color: "#ff0000".into(),
                 blurhash: "L4TI:j|cfQ|c|cjtfQjtfQfQfQfQ".into(),
             },
+        )
+        .example(
+            "Store a picture without its GPS position and other metadata",
+            UploadV2Request::default().base64(DOT.into()).name(name()).strip_metadata(true),
+            UploadResponse { url: url("dot.gif") },
         )
         .example("Delete it", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
 }

@@ -58,10 +58,10 @@ fn changes_that_cannot_be_made() {
         (json!({}), BAD_EDIT, "width"),
         (json!({"rotate": 45}), BAD_EDIT, "rotate"),
         (json!({"width": 1, "name": "a/b.png"}), BAD_NAME, "name"),
-        (json!({"width": 1, "name": "..png"}), BAD_NAME, "name"),
+        (json!({"width": 1, "name": ".."}), BAD_NAME, "name"),
         (json!({"width": 1, "name": "a.avif"}), BAD_FORMAT, "name"),
         (json!({"height": 5001}), BAD_EDIT, "height"),
-        (json!({"width": 10_000, "height": 5001}), TOO_LARGE, "megapixels"),
+        (json!({"width": 10_000, "height": 6501}), TOO_LARGE, "megapixels"),
     ] {
         let error = resize(&request).unwrap_err();
         assert!(error.is(&reason) && error.detail.contains(field), "{request}: {error}");
@@ -208,4 +208,102 @@ fn the_blurhash_is_that_of_pythons_package() {
     let file = Bytes(include_bytes!("../../support/picture/src/tests/files/square.png").into());
     let found = Sandbox::new(service()).call(DetectRequest { file, ..Default::default() }).unwrap();
     assert_eq!(found.blurhash, "L~LN[Jl}jHpYoU[=o1J*o0o1fQa|");
+}
+
+#[test]
+fn ordinary_file_names_are_served_listed_and_deleted() {
+    let sandbox = Sandbox::new(service());
+    for name in [
+        "photo (1).png",
+        "Screenshot 2026-11-03 at 9.41.07\u{202f}AM.png",
+        "Zoë's café & bar, 9 p.m..png",
+        "写真 #2?[a+b]@2x%20.png",
+        &"n".repeat(NAME_BYTES_MAX),
+    ] {
+        for private in [false, true] {
+            let url = sandbox.call(UploadRequest { private, ..upload(name, 0) }).unwrap().url;
+            assert!(url.bytes().all(|byte| byte.is_ascii_graphic()), "{url}");
+            assert_eq!(sandbox.visit(&url).unwrap().content, grid(Format::Png), "{name}");
+            assert_eq!(sandbox.call(ListRequest::default()).unwrap().images[0].name, name);
+            sandbox.call(DeleteRequest { url }).unwrap();
+            assert_eq!(sandbox.row_count(), 0, "{name}");
+        }
+    }
+    for name in [".", "..", "../a", "a\\b", "a\r\nb", "a\0"] {
+        assert!(sandbox.call(upload(name, 0)).unwrap_err().is(&BAD_NAME), "{name:?}");
+    }
+}
+
+#[test]
+fn a_private_picture_has_variants_only_if_it_was_uploaded_with_them() {
+    let sandbox = Sandbox::new(service());
+    let request = ServeLinkRequest { visit: ServeRequest { name: "a".into(), w: 4, ..Default::default() } };
+    sandbox.call(UploadRequest { private: true, ..upload("a", 0) }).unwrap();
+    assert!(sandbox.call(request.clone()).unwrap_err().is(&BAD_EDIT));
+    sandbox.call(UploadRequest { private: true, variants: true, ..upload("a", PIECE_BYTES) }).unwrap();
+    let served = sandbox.call(request).unwrap();
+    assert_eq!((Picture::decode(&served.content.0).unwrap().0.width, served.max_age), (4, 0));
+}
+
+#[test]
+fn metadata_is_stripped_only_on_request() {
+    let (sandbox, photo) = (Sandbox::new(service()), include_bytes!("../../support/picture/src/tests/files/gps.jpeg"));
+    let stored = |strip: bool| {
+        let reply = sandbox.call_json("Upload", json!({"file": Bytes(photo.into()), "strip_metadata": strip})).unwrap();
+        sandbox.visit(reply["url"].as_str().unwrap()).unwrap().content.0
+    };
+    assert_eq!(stored(false), photo);
+    assert!(!stored(true).windows(6).any(|bytes| bytes == b"SECRET"));
+    assert_eq!(Picture::decode(&stored(true)).unwrap(), Picture::decode(photo).unwrap());
+}
+
+#[test]
+fn resize_convert_and_detect_apply_the_colour_profile() {
+    let sandbox = Sandbox::new(service());
+    let file = Bytes(include_bytes!("../../support/picture/src/tests/files/linear.png").into());
+    let resized = sandbox.call(ResizeRequest { file: file.clone(), width: 4, ..Default::default() }).unwrap().base64;
+    let converted = sandbox.call(ConvertRequest { file: file.clone(), ..Default::default() }).unwrap().base64;
+    for (file, base64) in [(file, String::new()), (Bytes::default(), resized), (Bytes::default(), converted)] {
+        assert_eq!(sandbox.call(DetectRequest { file, base64, ..Default::default() }).unwrap().color, "#a8a8a8");
+    }
+}
+
+/// Returns a PNG whose top half is black and whose bottom half is white. Both sides must be multiples of 8.
+fn large_png(width: u32, height: u32) -> Bytes {
+    let (mut file, half) = (vec![], (width / 8 * height / 2) as usize);
+    let mut encoder = png::Encoder::new(&mut file, width, height);
+    encoder.set_depth(png::BitDepth::One);
+    encoder.write_header().unwrap().write_image_data(&[vec![0; half], vec![255; half]].concat()).unwrap();
+    Bytes(file)
+}
+
+#[test]
+fn the_photos_of_50_and_64_megapixel_phones_are_resized() {
+    let sandbox = Sandbox::new(service());
+    for (source, request, size, corner) in [
+        ((8160, 6144), json!({"width": 340}), (340, 256), 0),
+        ((8192, 6144), json!({"width": 30, "rotate": 90}), (30, 40), 255),
+        ((9280, 6944), json!({"width": 20, "height": 20, "fit": "cover"}), (20, 20), 0),
+    ] {
+        let request = ResizeRequest { file: large_png(source.0, source.1), ..serde_json::from_value(request).unwrap() };
+        let made = Picture::decode(&from_base64(&sandbox.call(request).unwrap().base64).unwrap()).unwrap().0;
+        let corners = [made.at(0, 0)[0], made.at(made.width - 1, made.height - 1)[0]];
+        assert_eq!(((made.width, made.height), corners), (size, [corner, 255 - corner]));
+    }
+    let error = sandbox.call(DetectRequest { file: large_png(8064, 8064), ..Default::default() }).unwrap_err();
+    assert!(error.is(&TOO_LARGE) && error.detail.contains("65 megapixels"), "{error}");
+}
+
+#[test]
+fn a_stored_result_that_the_first_release_accepted_is_not_reduced() {
+    let factor = |source, is_stored| edit::reduction(source, (400, 300), is_stored);
+    assert_eq!([factor((8000, 6000), true), factor((8000, 6000), false), factor((8160, 6144), true)], [1, 10, 10]);
+}
+
+#[test]
+fn the_largest_file_is_stored_whole() {
+    let sandbox = Sandbox::new(service());
+    let request = upload("a", BYTES_MAX - grid(Format::Png).0.len());
+    let url = sandbox.call(request.clone()).unwrap().url;
+    assert!(sandbox.visit(&url).unwrap().content == request.file);
 }

@@ -3,6 +3,14 @@
 //! A decoder's own word for the size is not enough: a frame may be larger than its canvas, a tile than its picture, and a colour
 //! profile of a few kilobytes may inflate to hundreds of megabytes.
 
+use super::profile::PROFILE_BYTES_MAX;
+use super::tiff::{self, Palette};
+use flate2::read::ZlibDecoder;
+use std::io::Read;
+
+/// The start of a JPEG segment that holds a part of the colour profile.
+pub const JPEG_ICC: &[u8] = b"ICC_PROFILE\0";
+
 #[derive(Default)]
 pub struct Header<'a> {
     pub format: &'static str,
@@ -10,16 +18,20 @@ pub struct Header<'a> {
     pub width: u32,
     pub height: u32,
     pub exif: &'a [u8],
+    /// The ICC colour profile, or nothing.
+    pub icc: Vec<u8>,
+    /// The palette of a TIFF, which is applied after decoding.
+    pub palette: Option<Palette>,
     /// The file without what a decoder would unpack for nothing.
     pub stripped: Option<Vec<u8>>,
 }
 
 impl Header<'_> {
-    fn of(format: &'static str) -> Self {
+    pub fn of(format: &'static str) -> Self {
         Header { format, ..Header::default() }
     }
 
-    fn claim(&mut self, width: u32, height: u32) {
+    pub fn claim(&mut self, width: u32, height: u32) {
         (self.width, self.height) = (self.width.max(width), self.height.max(height));
     }
 }
@@ -31,26 +43,27 @@ pub fn read(file: &[u8]) -> Option<Header<'_>> {
         [0xff, 0xd8, 0xff, ..] => jpeg(file),
         [b'G', b'I', b'F', ..] => gif(file),
         [b'B', b'M', ..] => bmp(file),
-        [b'I', b'I', 42, 0, ..] => tiff(file, little),
-        [b'M', b'M', 0, 42, ..] => tiff(file, big),
+        [b'I', b'I', 42, 0, ..] => tiff::header(file, little),
+        [b'M', b'M', 0, 42, ..] => tiff::header(file, big),
         [b'R', b'I', b'F', b'F', ..] => webp(file),
         _ => None,
     }
 }
 
-fn big(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
+pub fn big(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
     Some(file.get(at..at + bytes)?.iter().fold(0, |number, byte| number << 8 | u32::from(*byte)))
 }
 
-fn little(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
+pub fn little(file: &[u8], at: usize, bytes: usize) -> Option<u32> {
     Some(big(file, at, bytes)?.swap_bytes() >> (32 - 8 * bytes))
 }
 
 fn png(file: &[u8]) -> Option<Header<'_>> {
     let (signature, mut rest) = file.split_at_checked(8)?;
     let (mut header, mut stripped) = (Header::of("png"), signature.to_vec());
+    let mut icc_chunk = None;
     loop {
-        let (chunk, behind) = rest.split_at_checked(12 + big(rest, 0, 4)? as usize)?;
+        let (chunk, after) = rest.split_at_checked(12 + big(rest, 0, 4)? as usize)?;
         let (kind, body) = (&chunk[4..8], &chunk[8..chunk.len() - 4]);
         if matches!(kind, b"IHDR" | b"PLTE" | b"tRNS" | b"IDAT" | b"IEND") {
             stripped.extend_from_slice(chunk);
@@ -58,48 +71,75 @@ fn png(file: &[u8]) -> Option<Header<'_>> {
         match kind {
             b"IHDR" => header.claim(big(body, 0, 4)?, big(body, 4, 4)?),
             b"eXIf" => header.exif = body,
-            b"IEND" => return Some(Header { stripped: Some(stripped), ..header }),
+            b"iCCP" => icc_chunk = Some(body),
+            b"IEND" => {
+                let icc = icc_chunk.and_then(png_profile).unwrap_or_default();
+                return Some(Header { stripped: Some(stripped), icc, ..header });
+            }
             _ => {}
         }
-        rest = behind;
+        rest = after;
     }
+}
+
+/// Inflates the profile in an `iCCP` chunk, where it follows a name, a zero byte and the compression method.
+fn png_profile(chunk: &[u8]) -> Option<Vec<u8>> {
+    let (compressed, mut icc) = (chunk.get(chunk.iter().position(|byte| *byte == 0)? + 2..)?, vec![]);
+    ZlibDecoder::new(compressed).take(PROFILE_BYTES_MAX as u64 + 1).read_to_end(&mut icc).ok()?;
+    Some(icc)
 }
 
 fn jpeg(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, mut stripped, mut rest) = (Header::of("jpeg"), file[..2].to_vec(), &file[2..]);
+    // Each part of a profile starts with its number and the number of parts.
+    let mut icc_parts: Vec<(&[u8], &[u8])> = vec![];
     loop {
         // Cameras leave bytes between segments. The decoder gets none of them, so it finds the segments that we find.
         rest = &rest[rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xfe]))?..];
-        let (segment, behind) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
+        let (segment, after) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
         let body = segment.get(4..)?;
         match segment[1] {
             0xc0..=0xc2 => header.claim(big(body, 3, 2)?, big(body, 1, 2)?),
             0xe1 => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(header.exif),
-            0xda => return Some(Header { stripped: Some([&stripped, rest].concat()), ..header }),
+            0xe2 => icc_parts.extend(body.strip_prefix(JPEG_ICC).and_then(|part| part.split_at_checked(2))),
+            0xda => {
+                icc_parts.sort_by_key(|(number, _)| *number);
+                let icc = icc_parts.iter().flat_map(|(_, part)| *part).copied().collect();
+                return Some(Header { stripped: Some([&stripped, rest].concat()), icc, ..header });
+            }
             _ => {}
         }
         // Frames, tables, the restart interval, and the two that say what the colours are.
         if matches!(segment[1], 0xc0..=0xc2 | 0xc4 | 0xdb | 0xdd | 0xe0 | 0xee) {
             stripped.extend_from_slice(segment);
         }
-        rest = behind;
+        rest = after;
     }
 }
 
 fn gif(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, flags) = (Header::of("gif"), *file.get(10)?);
     header.claim(little(file, 6, 2)?, little(file, 8, 2)?);
-    let mut at = 13 + if flags & 0x80 == 0 { 0 } else { 6 << (flags & 7) };
+    let mut at = 13 + gif_palette_bytes(flags);
     // Extensions, each a row of blocks, in front of the first frame.
     while file.get(at) == Some(&b'!') {
-        at += 2;
-        while let length @ 1.. = *file.get(at)? {
-            at += 1 + usize::from(length);
-        }
-        at += 1;
+        at = gif_blocks_end(file, at + 2)?;
     }
     header.claim(little(file, at + 5, 2)?, little(file, at + 7, 2)?);
     (file[at] == b',').then_some(header)
+}
+
+/// Returns the length of the palette that the flags of a GIF, or of one of its frames, announce.
+pub fn gif_palette_bytes(flags: u8) -> usize {
+    if flags & 0x80 == 0 { 0 } else { 6 << (flags & 7) }
+}
+
+/// Returns the end of the series of blocks that starts at `at`. Each block starts with its length; the last is empty.
+pub fn gif_blocks_end(file: &[u8], mut at: usize) -> Option<usize> {
+    while let length @ 1.. = *file.get(at)? {
+        at += 1 + usize::from(length);
+    }
+    Some(at + 1)
 }
 
 fn bmp(file: &[u8]) -> Option<Header<'_>> {
@@ -109,35 +149,10 @@ fn bmp(file: &[u8]) -> Option<Header<'_>> {
     Some(Header { width: little(file, 18, bytes)?, height, ..Header::of("bmp") })
 }
 
-fn tiff(file: &[u8], number: fn(&[u8], usize, usize) -> Option<u32>) -> Option<Header<'_>> {
-    const SHORT: u32 = 3;
-    const LONG: u32 = 4;
-    let (mut header, directory) = (Header { exif: file, ..Header::of("tiff") }, number(file, 4, 4)? as usize);
-    for at in (0..number(file, directory, 2)? as usize).map(|n| directory + 2 + 12 * n) {
-        let count = number(file, at + 4, 4).filter(|count| *count as usize <= file.len())?;
-        let value = match (number(file, at + 2, 2)?, count) {
-            (SHORT, 1) => number(file, at + 8, 2),
-            (LONG, 1) => number(file, at + 8, 4),
-            _ => None,
-        };
-        match number(file, at, 2)? {
-            // Of the picture, and of a tile.
-            256 | 322 => header.claim(value?, 0),
-            257 | 323 => header.claim(0, value?),
-            // Compressed as jpeg: each strip would be a file of its own, of any size.
-            259 if matches!(value?, 6 | 7) => return None,
-            // Samples of a pixel.
-            277 if value? > 5 => return None,
-            _ => {}
-        }
-    }
-    Some(header)
-}
-
 fn webp(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, mut at, end) = (Header::of("webp"), 12, 8 + little(file, 4, 4)? as usize);
     let lossy = |body: &[u8]| Some((little(body, 6, 2)? & 0x3fff, little(body, 8, 2)? & 0x3fff));
-    let (mut frame_end, mut frame_size, mut behind_alpha) = (0, (0, 0), false);
+    let (mut frame_end, mut frame_size, mut after_alpha) = (0, (0, 0), false);
     while at < end {
         let length = little(file, at + 4, 4)? as usize;
         let (kind, body) = (&file[at..at + 4], file.get(at + 8..at + 8 + length)?);
@@ -147,15 +162,16 @@ fn webp(file: &[u8]) -> Option<Header<'_>> {
             return None;
         }
         // Whatever follows a frame's alpha it takes for lossy pixels of the frame's size, and panics if they are more.
-        if behind_alpha && (kind != b"VP8 " || lossy(body)? != frame_size) {
+        if after_alpha && (kind != b"VP8 " || lossy(body)? != frame_size) {
             return None;
         }
-        behind_alpha = in_frame && kind == b"ALPH";
+        after_alpha = in_frame && kind == b"ALPH";
         match kind {
             b"ANMF" => (frame_end, frame_size) = (next, (little(body, 6, 3)? + 1, little(body, 9, 3)? + 1)),
             b"VP8X" => header.claim(little(body, 4, 3)? + 1, little(body, 7, 3)? + 1),
             b"VP8 " => header.claim(lossy(body)?.0, lossy(body)?.1),
             b"VP8L" => header.claim((little(body, 1, 4)? & 0x3fff) + 1, (little(body, 1, 4)? >> 14 & 0x3fff) + 1),
+            b"ICCP" => header.icc = body.to_vec(),
             b"EXIF" => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(body),
             _ => {}
         }

@@ -7,24 +7,38 @@
 #[cfg(feature = "implementation")]
 mod color;
 #[cfg(feature = "implementation")]
+mod decode;
+#[cfg(feature = "implementation")]
 mod encode;
 #[cfg(feature = "implementation")]
 mod filter;
 #[cfg(feature = "implementation")]
 mod header;
 #[cfg(feature = "implementation")]
+mod metadata;
+#[cfg(feature = "implementation")]
 mod pixels;
+#[cfg(feature = "implementation")]
+mod profile;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
+#[cfg(feature = "implementation")]
+mod tiff;
 
 #[cfg(feature = "implementation")]
 pub use color::Color;
+#[cfg(feature = "implementation")]
+pub use decode::{Decoded, oriented};
 #[cfg(feature = "implementation")]
 pub use encode::{Format, QUALITY, data_url};
 #[cfg(feature = "implementation")]
 pub use image::metadata::Orientation;
 #[cfg(feature = "implementation")]
+pub use metadata::strip_metadata;
+#[cfg(feature = "implementation")]
 pub use pixels::*;
+#[cfg(feature = "implementation")]
+pub use profile::Profile;
 
 use sdk::Reason;
 
@@ -39,5 +53,5 @@ pub const BAD_COLOR: Reason = Reason::bad_request("bad_color");
 /// The picture, its result, or the work between the two is over a limit.
 pub const TOO_LARGE: Reason = Reason::too_large("image_too_large");
 
-/// The largest file.
-pub const BYTES_MAX: usize = 10 << 20;
+/// The largest file. A request that carries it must stay below the 16 MiB that the codec decodes.
+pub const BYTES_MAX: usize = 15 << 20;

@@ -1,12 +1,13 @@
 //! The decoded picture, with the size limits that decoding enforces.
 
-use super::{BAD_DATA_URL, BYTES_MAX, Orientation, TOO_LARGE, UNRECOGNISED, header};
+use super::{BAD_DATA_URL, BYTES_MAX, Decoded, Orientation, TOO_LARGE};
 use base64::engine::general_purpose::{GeneralPurpose, PAD};
 use base64::engine::{DecodePaddingMode, Engine};
 use image::{DynamicImage, RgbaImage};
 use sdk::Result;
 
-const PIXELS_MAX: u64 = 50_000_000;
+/// This admits the photos of 64-megapixel phones, which have 9,280 × 6,944 pixels at most.
+const PIXELS_MAX: u64 = 65_000_000;
 /// What jpeg holds; it bounds all that is kept for each row or column.
 const SIDE_MAX: u32 = 65_535;
 
@@ -19,23 +20,15 @@ pub struct Picture {
 }
 
 impl Picture {
-    /// The first frame, upright, and the name of its format. Its size is checked before any room is made for it.
+    /// Returns the first frame of a file, upright and in sRGB, and the name of its format.
     pub fn decode(file: &[u8]) -> Result<(Picture, &'static str)> {
-        check_bytes(file)?;
-        let unrecognised = || UNRECOGNISED.because("Unrecognised image format");
-        let header = header::read(file).filter(|it| it.width > 0 && it.height > 0).ok_or_else(unrecognised)?;
-        check_size(header.width, header.height)?;
-        let decoded =
-            image::load_from_memory(header.stripped.as_deref().unwrap_or(file)).map_err(|_| unrecognised())?;
-        // A file that tells the decoder another size than it told us.
-        if !(1..=header.width).contains(&decoded.width()) || !(1..=header.height).contains(&decoded.height()) {
-            return Err(unrecognised());
-        }
-        let orientation = Orientation::from_exif_chunk(header.exif).unwrap_or(Orientation::NoTransforms);
-        Ok((Picture::of(decoded).turn(orientation), header.format))
+        let decoded = Decoded::new(file)?;
+        let format = decoded.format;
+        let (picture, profile) = decoded.into_picture(1);
+        Ok((profile.to_srgb(picture), format))
     }
 
-    fn of(image: DynamicImage) -> Picture {
+    pub(crate) fn of(image: DynamicImage) -> Picture {
         Picture { width: image.width(), height: image.height(), rgba: image.into_rgba8().into_raw() }
     }
 
@@ -90,12 +83,12 @@ pub fn largest(shape: (u32, u32), room: (u32, u32)) -> (u32, u32) {
 }
 
 pub fn check_bytes(file: &[u8]) -> Result<()> {
-    if file.len() > BYTES_MAX { Err(TOO_LARGE.because("image over 10 MB")) } else { Ok(()) }
+    if file.len() > BYTES_MAX { Err(TOO_LARGE.because("image over 15 MB")) } else { Ok(()) }
 }
 
 pub(crate) fn check_size(width: u32, height: u32) -> Result<()> {
     if u64::from(width) * u64::from(height) > PIXELS_MAX || width.max(height) > SIDE_MAX {
-        return Err(TOO_LARGE.because(format!("image over 50 megapixels, or {SIDE_MAX} a side: {width} × {height}")));
+        return Err(TOO_LARGE.because(format!("image over 65 megapixels, or {SIDE_MAX} a side: {width} × {height}")));
     }
     Ok(())
 }

@@ -3,10 +3,10 @@
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 
-/// With `lie` written so many bytes behind the beginning of `mark`.
-fn forged(name: &str, mark: &[u8], behind: usize, lie: &[u8]) -> Vec<u8> {
+/// With `lie` written so many bytes offset the beginning of `mark`.
+fn forged(name: &str, mark: &[u8], offset: usize, lie: &[u8]) -> Vec<u8> {
     let mut file = file(name);
-    let at = file.windows(mark.len()).position(|bytes| bytes == mark).expect(name) + behind;
+    let at = file.windows(mark.len()).position(|bytes| bytes == mark).expect(name) + offset;
     file[at..at + lie.len()].copy_from_slice(lie);
     file
 }
@@ -80,7 +80,7 @@ fn work_is_bounded_before_it_begins() {
 fn broken_files_are_pictures_or_refusals() {
     let mutants = std::env::var("PICTURE_MUTANTS").map_or(500, |count| count.parse().unwrap());
     let mut random = SmallRng::seed_from_u64(0);
-    for (name, whole) in FILES {
+    for (name, whole) in FILES.iter().chain(OTHER_FILES) {
         let cut = (0..whole.len()).map(|end| whole[..end].to_vec());
         let bent = (0..mutants).map(|_| {
             let mut file = whole.to_vec();
@@ -90,7 +90,7 @@ fn broken_files_are_pictures_or_refusals() {
             file
         });
         for file in cut.chain(bent) {
-            match std::panic::catch_unwind(|| Picture::decode(&file)) {
+            match std::panic::catch_unwind(|| (strip_metadata(&file), Picture::decode(&file)).1) {
                 Ok(Ok((picture, _))) => assert_eq!(picture.pixels().len() as u32, picture.width * picture.height),
                 Ok(Err(error)) => assert!(error.is(&UNRECOGNISED) || error.is(&TOO_LARGE), "{name}: {error}"),
                 Err(_) => panic!("{name} as {}", sdk::hex(&file)),

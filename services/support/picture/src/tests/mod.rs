@@ -1,4 +1,6 @@
+mod colors;
 mod hostile;
+mod metadata;
 
 use super::*;
 
@@ -8,12 +10,17 @@ macro_rules! files {
 
 /// Upright, each is 32 × 16: red and green above blue and white.
 const FILES: &[(&str, &[u8])] = files!(
-    "sideways.png" "sideways.jpeg" "sideways.webp" "sideways.tiff" "progressive.jpeg" "cmyk.jpeg" "palette.bmp" "lossless.webp"
-    "animated.gif" "animated.webp"
+    "sideways.png" "sideways.jpeg" "sideways.webp" "sideways.tiff" "progressive.jpeg" "cmyk.jpeg" "palette.bmp"
+    "lossless.webp" "animated.gif" "animated.webp" "palette.tiff" "palette4.tiff" "tiled.tiff" "gps.jpeg"
+    "gps.png" "gps.webp" "gps.tiff" "gps.gif"
 );
 
+/// Files with a colour profile, or with a narrow palette.
+const OTHER_FILES: &[(&str, &[u8])] =
+    files!("p3.jpeg" "p3.webp" "adobe.png" "adobe.tiff" "linear.png" "srgb.png" "palette1.tiff" "palette2.tiff");
+
 fn file(name: &str) -> Vec<u8> {
-    FILES.iter().find(|(known, _)| *known == name).unwrap().1.to_vec()
+    FILES.iter().chain(OTHER_FILES).find(|(known, _)| *known == name).unwrap().1.to_vec()
 }
 
 #[track_caller]
@@ -59,4 +66,33 @@ fn what_is_transparent_has_no_colour() {
     assert_eq!((again(Format::Png).at(15, 0)[3], again(Format::Jpeg).at(15, 0)), (0, [255; 4]));
     let mixed = picture.resize(1, 1).unwrap().at(0, 0);
     assert!(matches!(mixed, [255, 0, 0, 127 | 128]), "{mixed:?}");
+}
+
+#[test]
+fn reducing_takes_the_mean_of_each_block_and_turns_the_result_upright() {
+    let pixel = |x: u32, y: u32| if x == 3 { [9, 9, 9, 0] } else { [10 * x as u8, 20 * y as u8, 7, 255] };
+    let png = Picture::from_fn(5, 2, &pixel).encode(Format::Png, QUALITY).unwrap();
+    let reduced = Decoded::new(&png).unwrap().into_picture(2).0;
+    assert_eq!(reduced.pixels(), [[5, 10, 7, 255], [20, 10, 7, 128], [40, 10, 7, 255]]);
+    for (name, file) in FILES {
+        let decoded = Decoded::new(file).unwrap();
+        assert_eq!(decoded.size(), (32, 16), "{name}");
+        is_upright(&decoded.into_picture(2).0.resize(32, 16).unwrap(), name);
+    }
+}
+
+#[test]
+fn the_error_for_an_unsupported_format_names_it_and_the_accepted_ones() {
+    for (start, name) in [
+        (&b"\0\0\0\x18ftypheic\0\0\0\0mif1heic"[..], "HEIC"),
+        (b"\0\0\0\x18ftypmif1\0\0\0\0mif1heix", "HEIC"),
+        (b"\0\0\0\x1cftypavif\0\0\0\0avifmif1miaf", "AVIF"),
+        (b"\0\0\0\x18ftypmif1\0\0\0\0mif1avif", "AVIF"),
+        (b"<?xml version='1.0'?><svg/>", "SVG"),
+    ] {
+        let error = Picture::decode(start).unwrap_err();
+        let advice = format!("{name} is not supported; convert it to PNG, JPEG, GIF, BMP, TIFF or WebP");
+        assert!(error.is(&UNRECOGNISED) && error.detail.ends_with(&advice), "{error}");
+    }
+    assert_eq!(Picture::decode(b"\0\0\0\x10ftypmp42\0\0\0\0").unwrap_err().detail, "Unrecognised image format");
 }
