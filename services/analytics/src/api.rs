@@ -1,4 +1,4 @@
-//! What the world sees of `analytics`.
+//! The endpoints, errors, requests and responses of the `analytics` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -18,16 +18,16 @@ endpoints! { analytics:
 
 /// No name was given.
 pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
-/// The name has a control character.
+/// The name contains a control character.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
-/// The moment is before 1970 or in the future, or a span ends before it begins.
+/// The time is before 1970 or in the future, or a period ends before it begins.
 pub const BAD_TIME: Reason = Reason::bad_request("bad_time");
 /// The event would have more than ten different properties.
 pub const TOO_MANY_PROPERTIES: Reason = Reason::bad_request("too_many_properties");
 /// Nothing was tracked under this name.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
-/// Different properties of one event, over all its life.
+/// The most distinct properties that one event can ever have.
 pub const PROPERTIES_MAX: usize = 10;
 
 const NAME: Bound = Bound::bytes(1, 256).missing(MISSING_NAME, "missing name");
@@ -38,38 +38,38 @@ const PROPERTIES: Bound = Bound::entries(0, PROPERTIES_MAX).names(&PROPERTY).eac
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const LIMIT: Bound = Bound::up_to(1000);
 
-/// Something that is counted.
+/// A named event and its count.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Event {
-    /// its name
+    /// The event's name.
     pub name: String,
-    /// when it was first tracked, to the second
+    /// The time when the event was first tracked, to the second.
     pub created: Rfc3339,
-    /// how often it happened
+    /// The number of times that the event happened.
     pub value: u64,
 }
 
-/// Count an event; the first time creates it.
+/// Count an event. The first call creates it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TrackRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// how often it happened
+    /// The number of times that the event happened.
     #[schemars(transform = VALUE.on())]
     pub value: i64,
-    /// when it happened; not given = now
+    /// The time when the event happened. The default is now.
     pub timestamp: Rfc3339,
-    /// what it was like, such as `browser: firefox`: see `Top`
+    /// Properties such as `browser: firefox`, which `Top` ranks.
     #[schemars(transform = PROPERTIES.on())]
     pub properties: BTreeMap<String, String>,
-    /// who caused it: see `Uniques`. The id itself is not kept
+    /// The id of whoever caused the event, which `Uniques` counts. The id itself is not stored.
     #[schemars(transform = TEXT.on())]
     pub id: String,
 }
 
-/// It is counted.
+/// The event is counted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TrackResponse {}
 
@@ -77,7 +77,7 @@ pub struct TrackResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
@@ -85,23 +85,23 @@ pub struct ReadRequest {
 /// The event.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// as it is now
+    /// The event and its current count.
     pub event: Event,
 }
 
-/// Delete an event with all that was counted.
+/// Delete an event and all of its counts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
 
-/// It is gone.
+/// The deleted event.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// as it was
+    /// The event as it was before the deletion.
     pub event: Event,
 }
 
@@ -109,13 +109,13 @@ pub struct DeleteResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only names that begin with this
+    /// Only names that start with this prefix are listed.
     #[schemars(transform = TEXT.on())]
     pub prefix: String,
-    /// how many at most; 0 = 100
+    /// The most results to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -123,22 +123,22 @@ pub struct ListRequest {
 /// A page of events.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// in the order of their names
+    /// The events, sorted by name.
     pub events: Vec<Event>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// How long a bucket of time is, in UTC.
+/// The length of a time bucket. Buckets are aligned to UTC.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Step {
-    /// kept for good
+    /// Daily counts are kept for ever.
     #[default]
     Day,
-    /// kept for 90 days
+    /// Hourly counts are kept for 90 days.
     Hour,
-    /// kept for 48 hours
+    /// Counts per minute are kept for 48 hours.
     Minute,
 }
 
@@ -146,19 +146,19 @@ pub enum Step {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct QueryRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// from the bucket that holds this moment; not given = the first
+    /// The results start with the bucket that contains this time. By default they start with the first bucket.
     pub from: Rfc3339,
-    /// only buckets that begin before this moment; not given = all
+    /// Only buckets that begin before this time are returned. By default there is no end.
     pub to: Rfc3339,
-    /// how long a bucket is
+    /// The length of a bucket.
     pub step: Step,
-    /// how many at most; 0 = 100
+    /// The most results to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -166,18 +166,18 @@ pub struct QueryRequest {
 /// A page of counts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct QueryResponse {
-    /// oldest first; buckets in which nothing happened are left out
+    /// The counts, oldest first. Empty buckets are left out.
     pub points: Vec<Point>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
 /// The count of one bucket.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Point {
-    /// when it begins
+    /// The start of the bucket.
     pub time: Rfc3339,
-    /// how often the event happened in it
+    /// The number of times that the event happened in the bucket.
     pub value: u64,
 }
 
@@ -185,37 +185,37 @@ pub struct Point {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TopRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// which of its properties
+    /// The property's name.
     #[schemars(transform = PROPERTY.on())]
     pub property: String,
 }
 
-/// The values: none is missing that makes up more than a hundredth of all.
+/// The most frequent values. Every value that makes up more than 1 % of the total is included.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TopResponse {
-    /// most frequent first
+    /// The values, most frequent first.
     pub values: Vec<Frequency>,
 }
 
 /// How often a property had a value.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Frequency {
-    /// the value
+    /// The property's value.
     pub value: String,
-    /// how often at most
+    /// An upper bound on the number of times that the value occurred.
     pub count: u64,
-    /// by how much `count` may be too high; 0 until there are more than a hundred values
+    /// The amount by which `count` may be too high. It is 0 until there are more than 100 values.
     pub error: u64,
 }
 
-/// Estimate how many different ids an event was tracked with.
+/// Estimate the number of distinct ids that an event was tracked with.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UniquesRequest {
-    /// which event
+    /// The event's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
@@ -223,6 +223,6 @@ pub struct UniquesRequest {
 /// The estimate.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UniquesResponse {
-    /// with a standard error of 0.8 %
+    /// The estimated number of ids, with a standard error of 0.8 %.
     pub count: u64,
 }

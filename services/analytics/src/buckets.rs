@@ -1,4 +1,4 @@
-//! Counts by minute, hour and day.
+//! An event's counts per minute, hour and day.
 
 use super::api::*;
 use super::commands::found;
@@ -6,13 +6,13 @@ use sdk::Limit;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// By their length in seconds, and their beginning.
+/// The counts, keyed by the bucket's length in seconds and its start.
 pub static BUCKETS: Table<(u32, i64), u64> = Table::new("buckets").expiring();
 
 const PAGE: Limit = Limit { default: 100, max: 1000 };
 
 impl Step {
-    /// The key of the bucket that holds this moment.
+    /// Returns the key of the bucket that contains this time.
     fn bucket(self, at: Time) -> (u32, i64) {
         let secs = match self {
             Step::Day => 86_400,
@@ -22,7 +22,7 @@ impl Step {
         (secs, at.0 - at.0 % (i64::from(secs) * 1_000_000_000))
     }
 
-    /// How long behind its end a bucket is kept.
+    /// Returns how long a bucket is kept after its end.
     fn kept(self) -> Option<Duration> {
         match self {
             Step::Day => None,

@@ -1,4 +1,4 @@
-//! An event's total; all else that is counted changes in the same commit.
+//! The commands that track, read and delete an event. The total and all other counts change in the same commit.
 
 use super::api::*;
 use super::{buckets, top, uniques};
@@ -7,7 +7,7 @@ use std::time::Duration;
 
 pub static TOTAL: Row<Total> = Row::new("total");
 
-/// How far a caller's clock may be ahead.
+/// How far a caller's clock may be ahead of the cluster's.
 const AHEAD_MAX: Duration = Duration::from_secs(300);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

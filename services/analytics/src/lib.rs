@@ -1,6 +1,7 @@
-//! Counts of named events: in all, over time, by property, and of different ids.
+//! The `analytics` service counts named events: in total, over time, by property and by distinct id.
 //!
-//! One name is one entity, so one leader counts it: who tracks very fast adds up first, and sends a `value`.
+//! Each name is one entity, so one leader counts it. A caller that tracks at a very high rate should add up events
+//! itself and send the sum as `value`.
 
 mod api;
 #[cfg(feature = "implementation")]

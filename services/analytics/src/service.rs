@@ -4,7 +4,7 @@ use super::api::*;
 use super::{buckets, commands, top, uniques};
 use sdk::{Listing, Service, Time};
 
-/// What `commons services` lists as `analytics`.
+/// Returns the definition of the `analytics` service.
 pub fn service() -> Service {
     let name = || "click".to_string();
     let event = || Event { name: name(), created: Time(0), value: 3 };
@@ -32,22 +32,22 @@ pub fn service() -> Service {
         .refuses::<UniquesRequest>(&[MISSING_NAME, NOT_FOUND])
         .example("Count a click", TrackRequest { name: name(), ..Default::default() }, TrackResponse {})
         .example(
-            "Two more, and whose",
+            "Count two more clicks with an id",
             TrackRequest { name: name(), value: 2, id: "ada".into(), properties, ..Default::default() },
             TrackResponse {},
         )
-        .example("How many", ReadRequest { name: name() }, ReadResponse { event: event() })
-        .example("All events", ListRequest::default(), ListResponse { events: vec![event()], cursor: String::new() })
+        .example("Read the total", ReadRequest { name: name() }, ReadResponse { event: event() })
+        .example("List all events", ListRequest::default(), ListResponse { events: vec![event()], cursor: String::new() })
         .example(
-            "By the hour",
+            "Get the counts per hour",
             QueryRequest { name: name(), step: Step::Hour, ..Default::default() },
             QueryResponse { points: vec![Point { time: Time(0), value: 3 }], cursor: String::new() },
         )
         .example(
-            "By browser",
+            "Get the most frequent browsers",
             TopRequest { name: name(), property: "browser".into() },
             TopResponse { values: vec![Frequency { value: "firefox".into(), count: 2, error: 0 }] },
         )
-        .example("How many people", UniquesRequest { name: name() }, UniquesResponse { count: 1 })
-        .example("Forget it", DeleteRequest { name: name() }, DeleteResponse { event: event() })
+        .example("Count the distinct users", UniquesRequest { name: name() }, UniquesResponse { count: 1 })
+        .example("Delete an event", DeleteRequest { name: name() }, DeleteResponse { event: event() })
 }

@@ -1,12 +1,13 @@
-//! The most frequent values of a property in bounded room: Space-Saving (Metwally, Agrawal and El Abbadi, 2005).
+//! The most frequent values of a property, found in bounded space with the Space-Saving algorithm (Metwally, Agrawal
+//! and El Abbadi, 2005).
 
 use super::api::*;
 use super::commands::found;
 use sdk::prelude::*;
 
-/// How many counters each property has.
+/// The number of counters that each property has.
 pub static PROPERTIES: Table<String, usize> = Table::new("properties");
-/// By property and value.
+/// The counters, by property and value.
 pub static COUNTERS: Table<(String, String), Counter> = Table::new("counters");
 
 const COUNTERS_MAX: usize = 100;
@@ -14,7 +15,7 @@ const COUNTERS_MAX: usize = 100;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Counter {
     count: u64,
-    /// What it took over from the value whose place it has.
+    /// The count inherited from the value that this one replaced.
     error: u64,
 }
 
@@ -27,7 +28,7 @@ pub fn add(tx: &mut Tx, property: String, value: String, by: u64) -> Result<()> 
     tx.put_at(&COUNTERS, &key, &Counter { count: counter.count.saturating_add(by), ..counter })
 }
 
-/// A new counter; when there are enough, that of the rarest value.
+/// Returns a new counter. If the property has its maximum of counters, the rarest value's counter is taken over.
 fn make_room(tx: &mut Tx, property: &String) -> Result<Counter> {
     let counters = tx.get_at(&PROPERTIES, property)?.unwrap_or(0);
     if counters == 0 && tx.scan(&PROPERTIES).take(PROPERTIES_MAX)?.len() == PROPERTIES_MAX {

@@ -1,4 +1,4 @@
-//! What the world sees of `avatar`.
+//! The endpoints, errors, requests and responses of the `avatar` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -15,51 +15,51 @@ endpoints! { avatar:
 
 /// The user name is too long.
 pub const LONG_USERNAME: Reason = Reason::bad_request("long_username");
-/// An SVG cannot be uploaded, or the address asks for something unknown; the detail names the field.
+/// An SVG cannot be uploaded, or the URL has an unknown option. The detail names the field.
 pub const BAD_OPTION: Reason = Reason::bad_request("bad_option");
-/// The service `image` refused the picture.
+/// The `image` service refused the picture.
 pub const UPLOAD_FAILED: Reason = Reason { code: 502, word: "upload_failed" };
 
 const USERNAME: Bound = Bound::bytes(0, 256).refused(LONG_USERNAME, "username over 256 bytes");
 const WORD: Bound = Bound::bytes(0, 64);
 const SIZE: Bound = Bound::range(16, 1024).or_zero("400");
 
-/// What an avatar shows.
+/// The style of an avatar.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Style {
-    /// a drawn person
+    /// A drawn person.
     #[default]
     Face,
-    /// the first letters of the name's first and last word; an identicon if those are not Latin
+    /// The first letters of the name's first and last words, or an identicon if those are not Latin.
     Initials,
-    /// a mirrored pattern of squares
+    /// A mirrored pattern of squares.
     Identicon,
-    /// circles within circles
+    /// Concentric circles.
     Rings,
 }
 
-/// Draw an avatar: always the same for the same name.
+/// Generate an avatar. The same name always gives the same picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GenerateRequest {
-    /// of a face: `female`; else `male`
+    /// The gender of a face. Any value other than `female` means `male`.
     #[schemars(transform = WORD.on())]
     pub gender: String,
-    /// whose it is; empty = another one each time
+    /// The name that determines the picture. If it is empty, each call gives a different picture.
     #[schemars(transform = USERNAME.on())]
     pub username: String,
-    /// `png`, `webp` or `svg`; else `jpeg`
+    /// The format: `png`, `webp` or `svg`. Any other value means `jpeg`.
     #[schemars(transform = WORD.on())]
     pub format: String,
-    /// keep it in the service `image` too, as `USERNAME.FORMAT`
+    /// If true, the avatar is also stored in the `image` service, as `USERNAME.FORMAT`.
     pub upload: bool,
-    /// width and height in pixels
+    /// The width and height in pixels.
     #[schemars(transform = SIZE.on())]
     pub size: i32,
-    /// what it shows
+    /// The avatar's style.
     pub style: Style,
-    /// `#rrggbb`; empty = as follows from the name
+    /// The background colour as `#rrggbb`. By default it is derived from the name.
     #[schemars(transform = WORD.on())]
     pub background: String,
 }
@@ -67,16 +67,16 @@ pub struct GenerateRequest {
 /// The avatar.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GenerateResponse {
-    /// its public address, if it was uploaded
+    /// The avatar's public URL, if it was uploaded.
     pub url: String,
-    /// as a data URL
+    /// The avatar as a data URL.
     pub base64: String,
 }
 
-/// A visit to an avatar's address.
+/// Serve an avatar at its URL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeRequest {
-    /// what the address says
+    /// The options given in the URL.
     pub avatar: GenerateRequest,
 }

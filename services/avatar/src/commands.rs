@@ -1,7 +1,7 @@
-//! From a name to a file; nothing is kept here.
+//! The handlers that turn a name into a picture file. This service stores nothing itself.
 
 use super::api::*;
-use super::drawing::Dice;
+use super::drawing::NameRng;
 use super::{face, patterns};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::prelude::*;
@@ -18,12 +18,12 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
     }
     let seed = match (req.username.is_empty(), req.upload) {
         (false, _) => req.username.clone(),
-        // A call that is tried again has to upload the same bytes (P12).
+        // A retried call must upload the same bytes (P12).
         (true, true) => cx.call(DrawRequest {}).await.map_err(not_uploaded)?.id,
         (true, false) => sdk::hex(&cx.here().random::<8>()),
     };
-    let (dice, upload) = (Dice::of(&seed), req.upload);
-    let (format, file) = cx.compute(move || draw(&req, dice)).await??;
+    let (rng, upload) = (NameRng::of(&seed), req.upload);
+    let (format, file) = cx.compute(move || draw(&req, rng)).await??;
     let (base64, mut url) = (data_url(&format!("image/{format}"), &file), String::new());
     if upload {
         let upload = UploadRequest { name: file_name(&seed, format), file: Bytes(file), ..Default::default() };
@@ -32,7 +32,7 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
     Ok(GenerateResponse { url, base64 })
 }
 
-/// What the cluster says stays as it is: it tells the caller whether to try again.
+/// Errors from the cluster pass through unchanged, because they tell the caller whether to retry.
 fn not_uploaded(error: Error) -> Error {
     match error.is_refusal() {
         true => UPLOAD_FAILED.because(format!("upload avatar image error: {}", error.detail)),
@@ -40,14 +40,14 @@ fn not_uploaded(error: Error) -> Error {
     }
 }
 
-/// What follows `image/` in its media type, and the file.
-fn draw(req: &GenerateRequest, mut dice: Dice) -> Result<(&'static str, Vec<u8>)> {
+/// Returns the subtype of the media type, and the file.
+fn draw(req: &GenerateRequest, mut rng: NameRng) -> Result<(&'static str, Vec<u8>)> {
     let background = Color::parse("background", &req.background)?;
     let drawing = match req.style {
-        Style::Face => face::draw(&mut dice, background, &req.gender),
-        Style::Initials => patterns::initials(&mut dice, background, &req.username),
-        Style::Identicon => patterns::identicon(&mut dice, background),
-        Style::Rings => patterns::rings(&mut dice, background),
+        Style::Face => face::draw(&mut rng, background, &req.gender),
+        Style::Initials => patterns::initials(&mut rng, background, &req.username),
+        Style::Identicon => patterns::identicon(&mut rng, background),
+        Style::Rings => patterns::rings(&mut rng, background),
     };
     let size = if req.size > 0 { req.size.unsigned_abs() } else { 400 };
     if req.format == "svg" {
@@ -57,7 +57,7 @@ fn draw(req: &GenerateRequest, mut dice: Dice) -> Result<(&'static str, Vec<u8>)
     Ok((format.name(), drawing.raster(size).encode(format, QUALITY)?))
 }
 
-/// One that `image` takes, and that no other user name has.
+/// Returns a file name that `image` accepts and that no other user name maps to.
 fn file_name(username: &str, extension: &str) -> String {
     // Longer names are hashed. This limit decides the URLs of uploaded avatars, so it must not change.
     const NAME_BYTES_MAX: usize = 200;
@@ -91,6 +91,6 @@ pub fn request(visit: &Visit) -> Result<ServeRequest> {
 }
 
 pub async fn serve(cx: Cx, ServeRequest { avatar }: ServeRequest) -> Result<Served> {
-    let (format, file) = cx.compute(move || draw(&avatar, Dice::of(&avatar.username))).await??;
+    let (format, file) = cx.compute(move || draw(&avatar, NameRng::of(&avatar.username))).await??;
     Ok(Served::content(&format!("image/{format}"), file).immutable())
 }

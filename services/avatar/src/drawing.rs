@@ -1,19 +1,20 @@
-//! Shapes on a square of 400, as SVG or as pixels; and the dice that choose them.
+//! Shapes on a canvas of 400 × 400 units, their rendering as SVG or pixels, and the random generator that picks them.
 
 use service_support_picture::{Color, Picture};
 
 pub const SIDE: i64 = 400;
-/// Samples along each side of a pixel.
+/// The number of samples along each side of a pixel.
 const SAMPLES: usize = 3;
-/// Samples lie on a grid that is so much finer than that of the shapes.
+/// Samples lie on a grid that is this many times finer than the grid of the shapes.
 const FINE: i64 = 32;
 
-/// SplitMix64, seeded with the 32-bit FNV-1a hash of a name. Frozen, as is every list that it picks from.
-pub struct Dice(u64);
+/// A SplitMix64 generator, seeded with the 32-bit FNV-1a hash of a name. Neither it nor any list that it picks from may
+/// change.
+pub struct NameRng(u64);
 
-impl Dice {
-    pub fn of(name: &str) -> Dice {
-        Dice(name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)).into())
+impl NameRng {
+    pub fn of(name: &str) -> NameRng {
+        NameRng(name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)).into())
     }
 
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {
@@ -24,14 +25,14 @@ impl Dice {
     }
 }
 
-/// All are convex: each covers one span of a row.
+/// A shape. Every shape is convex, so it covers one span of each row.
 #[derive(Clone, Copy)]
 pub enum Shape {
-    /// Left, top, width, height.
+    /// The left edge, top edge, width and height.
     Rect(i64, i64, i64, i64),
-    /// Center, and the two radii.
+    /// The centre and the two radii.
     Oval(i64, i64, i64, i64),
-    /// From, to, and half its width; its ends are round.
+    /// The start, the end and half the width. The ends are round.
     Line(i64, i64, i64, i64, i64),
 }
 
@@ -44,7 +45,7 @@ impl Shape {
         }
     }
 
-    /// Left, top, right, bottom.
+    /// Returns the left, top, right and bottom edges.
     fn bounds(self) -> [i64; 4] {
         match self {
             Shape::Rect(x, y, width, height) => [x, y, x + width, y + height],
@@ -53,7 +54,7 @@ impl Shape {
         }
     }
 
-    /// Of a sample within its bounds.
+    /// Returns whether the shape covers a sample that lies within its bounds.
     fn covers(self, at_x: i64, at_y: i64) -> bool {
         let square = |n: i64| n * n;
         match self {
@@ -81,7 +82,7 @@ impl Shape {
     }
 }
 
-/// Later shapes cover earlier ones.
+/// A list of shapes, in which later shapes cover earlier ones.
 pub struct Drawing(Vec<(Shape, Color)>);
 
 impl Drawing {
@@ -93,7 +94,7 @@ impl Drawing {
         self.0.extend(shapes.iter().map(|shape| (*shape, color)));
     }
 
-    /// On the left and on the right.
+    /// Adds a shape and its mirror image.
     pub fn pair(&mut self, color: Color, shapes: &[Shape]) {
         shapes.iter().for_each(|shape| self.add(color, &[*shape, shape.mirrored()]));
     }

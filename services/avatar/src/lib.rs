@@ -1,7 +1,9 @@
-//! A picture for a user name, by a call or at `/avatar/NAME.png?size=64&style=rings`, which needs no key.
+//! The `avatar` service draws a picture for a user name. It answers calls, and requests to
+//! `/avatar/NAME.png?size=64&style=rings`, which need no token.
 //!
-//! The parts are our own, drawn from three shapes in whole numbers: a name has the same pixels on every platform and in every
-//! release, and a test holds that. Bytes of files are the same as long as their encoders are.
+//! The artwork is original, and is drawn from three kinds of shape with integer arithmetic. A name therefore has the
+//! same pixels on every platform and in every release, which a test checks. The bytes of a file stay the same as long
+//! as its encoder does.
 
 mod api;
 #[cfg(feature = "implementation")]

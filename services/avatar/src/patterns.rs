@@ -1,6 +1,6 @@
-//! Avatars without a person: initials, identicons, rings.
+//! The `initials`, `identicon` and `rings` styles.
 
-use super::drawing::{Dice, Drawing, SIDE, Shape};
+use super::drawing::{NameRng, Drawing, SIDE, Shape};
 use service_support_picture::Color;
 use unicode_normalization::UnicodeNormalization;
 
@@ -8,7 +8,8 @@ pub const STRONG: &[u32] =
     &[0x264653, 0x2a9d8f, 0xe76f51, 0xc1121f, 0x3a6ea5, 0x6a4c93, 0x588157, 0xd97706, 0xb5179e, 0x495057];
 const PAPER: Color = Color(0xf3f3f0);
 
-/// 0 to 9, then A to Z. A word is a stroke, and each two digits a point of it: 0 to 4 across, 0 to 6 down.
+/// The glyphs 0 to 9, then A to Z. Each word is a stroke, and each pair of digits is a point on it: 0 to 4 across, then
+/// 0 to 6 down.
 #[rustfmt::skip]
 const GLYPHS: [&str; 36] = [
     "103041453616050110", "112026 1636", "01103041420646", "01103041423323 334445361605", "36300444", "400002324345361605",
@@ -18,12 +19,12 @@ const GLYPHS: [&str; 36] = [
     "06004640", "103041453616050110", "06003041423303", "103041453616050110 2446", "06003041423303 2346",
     "413010010213334445361605", "0040 2026", "000516364540", "002640", "0016223640", "0046 4006", "002340 2326", "00400646",
 ];
-/// A step of a glyph's grid, and the width of its strokes.
+/// One step of a glyph's grid, which is also the width of its strokes.
 const UNIT: i64 = 22;
 
-pub fn initials(dice: &mut Dice, background: Option<Color>, name: &str) -> Drawing {
-    let Some(glyphs) = glyphs(name) else { return identicon(dice, background) };
-    let background = background.unwrap_or(Color(dice.pick(STRONG)));
+pub fn initials(rng: &mut NameRng, background: Option<Color>, name: &str) -> Drawing {
+    let Some(glyphs) = glyphs(name) else { return identicon(rng, background) };
+    let background = background.unwrap_or(Color(rng.pick(STRONG)));
     let ink = if Color::luma(background.rgba()) > 160 { Color::BLACK } else { Color::WHITE };
     let mut drawing = Drawing::on(background);
     for (n, glyph) in (0..).zip(&glyphs) {
@@ -36,7 +37,8 @@ pub fn initials(dice: &mut Dice, background: Option<Color>, name: &str) -> Drawi
     drawing
 }
 
-/// Of the first and last word, without accents; of an address, in front of its `@`.
+/// Returns the glyphs for the first and last words, without accents. Of an email address, only the part before `@` is
+/// used.
 fn glyphs(name: &str) -> Option<Vec<&'static str>> {
     let name: String = name.trim_start_matches('@').split('@').next()?.nfc().collect();
     let mut letters = name.split(|letter: char| !letter.is_alphanumeric()).filter_map(|word| word.nfd().next());
@@ -44,20 +46,20 @@ fn glyphs(name: &str) -> Option<Vec<&'static str>> {
     both.map(|letter| Some(GLYPHS[letter.to_digit(36)? as usize])).collect()
 }
 
-pub fn identicon(dice: &mut Dice, background: Option<Color>) -> Drawing {
-    let (mut drawing, color) = (Drawing::on(background.unwrap_or(PAPER)), Color(dice.pick(STRONG)));
-    for square in (0..15).filter(|_| dice.pick(&[true, false])) {
+pub fn identicon(rng: &mut NameRng, background: Option<Color>) -> Drawing {
+    let (mut drawing, color) = (Drawing::on(background.unwrap_or(PAPER)), Color(rng.pick(STRONG)));
+    for square in (0..15).filter(|_| rng.pick(&[true, false])) {
         drawing.pair(color, &[Shape::Rect(50 + square % 3 * 60, 50 + square / 3 * 60, 60, 60)]);
     }
     drawing
 }
 
-pub fn rings(dice: &mut Dice, background: Option<Color>) -> Drawing {
+pub fn rings(rng: &mut NameRng, background: Option<Color>) -> Drawing {
     let background = background.unwrap_or(PAPER);
     let mut drawing = Drawing::on(background);
     for outer in [176, 132, 88, 44] {
-        let inner = outer - dice.pick(&[14, 24, 34]);
-        drawing.add(Color(dice.pick(STRONG)), &[Shape::Oval(SIDE / 2, SIDE / 2, outer, outer)]);
+        let inner = outer - rng.pick(&[14, 24, 34]);
+        drawing.add(Color(rng.pick(STRONG)), &[Shape::Oval(SIDE / 2, SIDE / 2, outer, outer)]);
         drawing.add(background, &[Shape::Oval(SIDE / 2, SIDE / 2, inner, inner)]);
     }
     drawing

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands;
 use sdk::Service;
 
-/// What `commons services` lists as `avatar`.
+/// Returns the definition of the `avatar` service.
 pub fn service() -> Service {
     let svg = "<svg xmlns='http://www.w3.org/2000/svg' width='400' height='400' viewBox='0 0 400 400' stroke-linecap='round'>\
                <rect x='0' y='0' width='400' height='400' fill='#264653'/>\
@@ -17,7 +17,7 @@ pub fn service() -> Service {
         .route(&commands::AVATAR, commands::request)
         .refuses::<GenerateRequest>(&[LONG_USERNAME, BAD_OPTION, BAD_COLOR, UPLOAD_FAILED])
         .example(
-            "An initial on a colour of your own",
+            "Draw an initial on a chosen colour",
             GenerateRequest {
                 username: "lovelace".into(),
                 style: Style::Initials,

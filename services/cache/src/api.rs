@@ -1,4 +1,4 @@
-//! What the world sees of `cache`.
+//! The endpoints, errors, requests and responses of the `cache` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,29 +20,29 @@ endpoints! { cache:
     Handler SetMany(SetManyRequest)     -> SetManyResponse;
 }
 
-/// Longest key, in bytes of UTF-8.
+/// The longest key, in bytes of UTF-8.
 pub const KEY_BYTES_MAX: usize = 512;
-/// Longest value, in bytes of UTF-8.
+/// The longest value, in bytes of UTF-8.
 pub const VALUE_BYTES_MAX: usize = 1_000_000;
-/// Longest time to live, in seconds.
+/// The longest time to live, in seconds.
 pub const TTL_SECS_MAX: i64 = service_support_common::lifetime::SECS_MAX;
-/// Most keys of one GetMany or SetMany.
+/// The most keys in one GetMany or SetMany.
 pub const KEYS_MAX: usize = 100;
 
 /// The key is empty.
 pub const MISSING_KEY: Reason = Reason::bad_request("missing_key");
 /// The value is longer than [`VALUE_BYTES_MAX`].
 pub const VALUE_TOO_BIG: Reason = Reason::too_large("value_too_big");
-/// The values of the keys before this one fill the answer: ask for it by itself.
+/// The values of earlier keys filled the response. Request this key separately.
 pub const ANSWER_FULL: Reason = Reason::too_large("answer_full");
 /// One call would set the key twice.
 pub const KEY_TWICE: Reason = Reason::bad_request("key_twice");
-/// The stored value is no whole number of 64 bits, so it cannot count.
+/// The stored value is not a 64-bit integer, so it cannot be used as a counter.
 pub const NOT_AN_INTEGER: Reason = Reason::bad_request("not_an_integer");
-/// The counter would leave the range of an int64; it stays as it was.
+/// The counter would overflow a 64-bit integer. It is left unchanged.
 pub const OUT_OF_RANGE: Reason = Reason::bad_request("out_of_range");
 
-/// The doors enforce these, and the docs show them.
+/// These limits are checked before the service runs, and appear in the documentation.
 const KEY: Bound = Bound::bytes(1, KEY_BYTES_MAX).missing(MISSING_KEY, "missing key");
 const PREFIX: Bound = Bound::bytes(0, KEY_BYTES_MAX);
 const VALUE: Bound = Bound::bytes(0, VALUE_BYTES_MAX).refused(VALUE_TOO_BIG, "value is too big: over 1000000 bytes");
@@ -55,80 +55,82 @@ const ENTRIES: Bound = Bound::items(1, KEYS_MAX);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetRequest {
-    /// the key wanted
+    /// The key.
     #[schemars(transform = KEY.on())]
     pub key: String,
 }
 
-/// The value of a key; empty when the key is missing or expired.
+/// The value of a key. It is empty if the key is missing or has expired.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GetResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the value
+    /// The value.
     pub value: String,
-    /// seconds left to live, a part of one counted whole; 0 = it does not expire
+    /// The remaining time to live in seconds, rounded up. 0 means that the key does not expire.
     pub ttl: i64,
-    /// grows with every change of the key, over deletion and expiry too; 0 = there is no such key
+    /// The version, which increases with every change, even across deletion and expiry. 0 means that the key does not
+    /// exist.
     pub version: i64,
 }
 
-/// Keep a value, for some time or for good.
+/// Store a value, with or without a time to live.
 ///
-/// A lock: Set with `if_absent` and a ttl; whoever gets a version holds it, and shows that version wherever an older holder
-/// must be refused. Set with `if_version` prolongs it; GetDelete gives it back.
+/// To take a lock, call Set with `if_absent` and a `ttl`. The caller that gets a version holds the lock, and presents
+/// that version wherever an older holder must be refused. Set with `if_version` extends the lock, and GetDelete
+/// releases it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetRequest {
-    /// where to keep it; what was there goes, its expiry too
+    /// The key. Its previous value and expiry are replaced.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// string to keep
+    /// The string to store.
     #[schemars(transform = VALUE.on())]
     pub value: String,
-    /// lifetime in seconds, up to ten years; 0 or less keeps it for good
+    /// The time to live in seconds, up to ten years. With 0 or less the key never expires.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
-    /// only if the key has this version, as Get or Set told it; 0 = whatever it has
+    /// The version that the key must have, as returned by Get or Set. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
-    /// only if there is no such key
+    /// If true, the key must not exist.
     pub if_absent: bool,
 }
 
-/// The value is kept.
+/// The value is stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SetResponse {
-    /// ok
+    /// This is always `ok`.
     pub status: String,
-    /// the key's new version
+    /// The key's new version.
     pub version: i64,
 }
 
-/// Forget a value.
+/// Delete a value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the key to forget; it need not exist
+    /// The key to delete. It need not exist.
     #[schemars(transform = KEY.on())]
     pub key: String,
 }
 
-/// The value is gone.
+/// The value is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {
-    /// ok
+    /// This is always `ok`.
     pub status: String,
 }
 
-/// Add to a counter; one that is missing counts from 0.
+/// Add to a counter. A missing counter starts at 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IncrementRequest {
-    /// the counter's key; its expiry stays as it is
+    /// The counter's key. Its expiry does not change.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// how much to add; 0 reads the counter
+    /// The amount to add. 0 only reads the counter.
     #[schemars(transform = Bound::any().on())]
     pub value: i64,
 }
@@ -136,20 +138,20 @@ pub struct IncrementRequest {
 /// The counter after the addition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct IncrementResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the new value
+    /// The new value.
     pub value: i64,
 }
 
-/// Subtract from a counter; one that is missing counts from 0.
+/// Subtract from a counter. A missing counter starts at 0.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DecrementRequest {
-    /// the counter's key; its expiry stays as it is
+    /// The counter's key. Its expiry does not change.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// how much to subtract; 0 reads the counter
+    /// The amount to subtract. 0 only reads the counter.
     #[schemars(transform = Bound::any().on())]
     pub value: i64,
 }
@@ -157,9 +159,9 @@ pub struct DecrementRequest {
 /// The counter after the subtraction.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DecrementResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the new value
+    /// The new value.
     pub value: i64,
 }
 
@@ -167,132 +169,132 @@ pub struct DecrementResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListKeysRequest {
-    /// only keys that begin with it; empty = all
+    /// Only keys that start with this prefix are listed.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// how many at once; 0 = 1,000
+    /// The most keys to return. 0 means 1,000.
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// Keys in the order of their bytes.
+/// A page of keys, in byte order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListKeysResponse {
-    /// the keys
+    /// The keys.
     pub keys: Vec<String>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Give a key another lifetime; its value and version stay.
+/// Change a key's time to live, but not its value or version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TouchRequest {
-    /// the key
+    /// The key.
     #[schemars(transform = KEY.on())]
     pub key: String,
-    /// lifetime in seconds from now, up to ten years; 0 or less keeps it for good
+    /// The time to live in seconds from now, up to ten years. With 0 or less the key never expires.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
 
-/// The lifetime is set, if there is such a key.
+/// The time to live is changed, if the key exists.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct TouchResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// its version; 0 = there is no such key
+    /// The key's version. 0 means that the key does not exist.
     pub version: i64,
 }
 
-/// Read a value and forget it, in one step: of several callers only one gets it.
+/// Read and delete a value in one step, so that only one of several callers gets it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetDeleteRequest {
-    /// the key to read and forget; it need not exist
+    /// The key to read and delete. It need not exist.
     #[schemars(transform = KEY.on())]
     pub key: String,
 }
 
-/// The value that is gone now.
+/// The deleted value.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GetDeleteResponse {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the value
+    /// The value.
     pub value: String,
-    /// the version it had; 0 = there was no such key
+    /// The version that the key had. 0 means that it did not exist.
     pub version: i64,
 }
 
-/// Read several values; each by itself, together they are no one moment.
+/// Read several values. Each is read separately, so they are not a snapshot.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetManyRequest {
-    /// the keys wanted
+    /// The keys to read.
     #[schemars(transform = KEYS.on())]
     pub keys: Vec<String>,
 }
 
-/// What each key holds.
+/// The result for each key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct GetManyResponse {
-    /// one for each key, in the order asked
+    /// One result per key, in the order of the request.
     pub results: Vec<Found>,
 }
 
-/// What GetMany found under one key.
+/// The result of GetMany for one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Found {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the value; empty when the key is missing or expired
+    /// The value. It is empty if the key is missing or has expired.
     pub value: String,
-    /// seconds left to live; 0 = it does not expire
+    /// The remaining time to live in seconds. 0 means that the key does not expire.
     pub ttl: i64,
-    /// the key's version; 0 = there is no such key
+    /// The key's version. 0 means that the key does not exist.
     pub version: i64,
-    /// why there is no answer for this key; null = there is one
+    /// The reason why this key could not be read, or null.
     pub error: Option<Failed>,
 }
 
-/// Keep several values; each by itself: some may be kept while others are refused.
+/// Store several values. Each is stored separately, so some may succeed while others fail.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetManyRequest {
-    /// what to keep, each as for Set; no key twice
+    /// The entries to store, each as for Set. A key may appear only once.
     #[schemars(transform = ENTRIES.on())]
     pub entries: Vec<SetRequest>,
 }
 
-/// What became of each entry.
+/// The result for each entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SetManyResponse {
-    /// one for each entry, in the order given
+    /// One result per entry, in the order of the request.
     pub results: Vec<Kept>,
 }
 
-/// What became of one entry of SetMany.
+/// The result of SetMany for one entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Kept {
-    /// the key
+    /// The key.
     pub key: String,
-    /// the key's new version; 0 = it was not set, or nobody can tell
+    /// The key's new version. 0 means that it was not set, or that the outcome is unknown.
     pub version: i64,
-    /// why it was not set; null = it was
+    /// The reason why the key was not set, or null.
     pub error: Option<Failed>,
 }
 
-/// Why one key of several has no answer: what a call of that key alone would have failed with.
+/// The error for one key of several. A call with that key alone would have failed in the same way.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Failed {
-    /// as an HTTP status
+    /// The HTTP status code.
     pub code: i32,
-    /// a stable word
+    /// A stable identifier of the error.
     pub reason: String,
-    /// for people
+    /// A message for people to read.
     pub detail: String,
-    /// not_run, ran or unknown
+    /// The outcome: not_run, ran or unknown.
     pub outcome: String,
 }

@@ -1,4 +1,5 @@
-//! One row a key; a counter is its decimal text, so that `Get` shows it and `Set` can start it.
+//! The commands and queries on a single key. Each key is one row. A counter is stored as decimal text, so that `Get`
+//! can read it and `Set` can initialise it.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -7,10 +8,10 @@ use service_support_common::versions;
 
 /// The value under a key.
 pub static ENTRY: Row<Entry> = Row::new("entry").expiring().large();
-/// The version of a key that changed in the very moment in which it went: see [`versions`].
+/// The version of a key that changed at the instant when it was removed. See [`versions`].
 pub static FLOOR: Row<i64> = Row::new("floor").expiring();
 
-/// What is kept under a key; when it is due stands beside it.
+/// A stored value. Its expiry time is stored with the row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     pub value: String,
@@ -43,12 +44,12 @@ pub fn increment(tx: &mut Tx, req: IncrementRequest) -> Result<IncrementResponse
 }
 
 pub fn decrement(tx: &mut Tx, req: DecrementRequest) -> Result<DecrementResponse> {
-    // Not an increment by the negative: i64::MIN has none.
+    // This cannot add the negated value, because i64::MIN has no negation.
     let value = count(tx, req.value, i64::checked_sub)?;
     Ok(DecrementResponse { key: req.key, value })
 }
 
-/// Every key whose entry is alive.
+/// Lists every key that has not expired.
 pub fn list_keys() -> Listing<ListKeysRequest, Entry> {
     Listing::of(&ENTRY, |key, _, _| Some(key.to_string())).prefix(|req| &req.prefix)
 }
@@ -72,7 +73,7 @@ fn count(tx: &mut Tx, by: i64, step: fn(i64, i64) -> Option<i64>) -> Result<i64>
         None => 0,
     };
     let value = step(held, by).ok_or_else(|| OUT_OF_RANGE.because("value out of range"))?;
-    // Reading a counter writes nothing, so it does not bring one into being.
+    // Reading a counter writes nothing, so it does not create the counter.
     if by != 0 {
         let (version, due) = (next_version(tx, entry.as_ref())?, tx.due(&ENTRY)?);
         keep(tx, Entry { value: value.to_string(), version }, due)?;
@@ -85,7 +86,7 @@ fn next_version(tx: &Tx, held: Option<&Entry>) -> Result<i64> {
 }
 
 fn keep(tx: &mut Tx, entry: Entry, due: Option<Time>) -> Result<()> {
-    // It may have changed so shortly before its end that the clock will not have passed its version then.
+    // The key may have changed so shortly before it expires that the clock will not have passed its version by then.
     if let Some(due) = due {
         versions::ends(tx, &FLOOR, entry.version, due.0)?;
     }

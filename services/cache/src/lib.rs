@@ -1,8 +1,8 @@
-//! Key-value storage with time to live and atomic counters.
+//! The `cache` service is a key-value store with a time to live and atomic counters.
 //!
-//! Durable as everything here: a `Set` that answered is on a quorum's disk. Nothing is ever evicted.
+//! It is durable: when `Set` returns, the value is on the disks of a quorum. Nothing is ever evicted.
 //!
-//! Not yet: the account-wide limits `cache.max_bytes` and `cache.max_keys` (they come with *Accounts*).
+//! The service has no limits of its own on an account's total bytes or keys.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,24 +1,24 @@
-//! Several keys in one call: each is a call of its own, so each stands for itself.
+//! GetMany and SetMany. Each key is handled by a separate call, so each succeeds or fails by itself.
 
 use super::api::*;
 use sdk::prelude::*;
 use std::collections::BTreeSet;
 
-/// What one answer holds of values.
-const ANSWER_BYTES: usize = 4 << 20;
-/// Values that are read together, each of up to a megabyte.
-const AT_ONCE: usize = 16;
+/// The most bytes of values in one response.
+const RESPONSE_BYTES_MAX: usize = 4 << 20;
+/// The number of values that are read concurrently. Each can have up to a megabyte.
+const CONCURRENT_READS: usize = 16;
 
 pub async fn get_many(cx: Cx, req: GetManyRequest) -> Result<GetManyResponse> {
     let reads: Vec<GetRequest> = req.keys.into_iter().map(|key| GetRequest { key }).collect();
     let full = || ANSWER_FULL.because("the values before this one fill the answer: ask for it by itself");
     let (mut results, mut bytes) = (Vec::with_capacity(reads.len()), 0);
-    for reads in reads.chunks(AT_ONCE) {
-        let answers = if bytes > ANSWER_BYTES { vec![] } else { cx.call_all(reads).await };
+    for reads in reads.chunks(CONCURRENT_READS) {
+        let answers = if bytes > RESPONSE_BYTES_MAX { vec![] } else { cx.call_all(reads).await };
         let answers = answers.into_iter().map(Some).chain(std::iter::repeat_with(|| None));
         results.extend(reads.iter().zip(answers).map(|(read, answer)| {
             bytes += answer.as_ref().map_or(0, |answer| answer.as_ref().map_or(0, |found| found.value.len()));
-            let answer = answer.filter(|_| bytes <= ANSWER_BYTES).unwrap_or_else(|| Err(full()));
+            let answer = answer.filter(|_| bytes <= RESPONSE_BYTES_MAX).unwrap_or_else(|| Err(full()));
             let key = read.key.clone();
             match answer {
                 Ok(GetResponse { key, value, ttl, version }) => Found { key, value, ttl, version, error: None },

@@ -5,7 +5,7 @@ use super::commands::{ENTRY, FLOOR, decrement, delete, get, get_delete, incremen
 use super::many::{get_many, set_many};
 use sdk::Service;
 
-/// What `commons services` lists as `cache`.
+/// Returns the definition of the `cache` service.
 pub fn service() -> Service {
     let (name, counter) = (|| "name".to_string(), || "counter".to_string());
     let ok = || "ok".to_string();
@@ -38,28 +38,28 @@ pub fn service() -> Service {
             SetResponse { status: ok(), version: 1 },
         )
         .example(
-            "Get it",
+            "Get a value",
             GetRequest { key: name() },
             GetResponse { key: name(), value: "Ada".into(), ttl: 3600, version: 1 },
         )
         .example(
-            "Change it, if nobody else has",
+            "Change a value only if it is unchanged",
             SetRequest { key: name(), value: "Ada L.".into(), if_version: 1, ..Default::default() },
             SetResponse { status: ok(), version: 2 },
         )
         .example(
-            "Give it another hour",
+            "Extend a value by an hour",
             TouchRequest { key: name(), ttl: 3600 },
             TouchResponse { key: name(), version: 2 },
         )
-        .example("Count", IncrementRequest { key: counter(), value: 2 }, IncrementResponse { key: counter(), value: 2 })
+        .example("Increment a counter", IncrementRequest { key: counter(), value: 2 }, IncrementResponse { key: counter(), value: 2 })
         .example(
-            "Count back",
+            "Decrement a counter",
             DecrementRequest { key: counter(), value: 2 },
             DecrementResponse { key: counter(), value: 0 },
         )
         .example(
-            "Set several, each by itself",
+            "Set several values",
             SetManyRequest { entries: vec![entry("a", false), entry("counter", true)] },
             SetManyResponse {
                 results: vec![
@@ -69,7 +69,7 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "Get several",
+            "Get several values",
             GetManyRequest { keys: vec!["a".into(), "b".into()] },
             GetManyResponse {
                 results: vec![
@@ -84,7 +84,7 @@ pub fn service() -> Service {
             ListKeysResponse { keys: vec!["a".into(), counter(), name()], cursor: String::new() },
         )
         .example(
-            "Take a value out",
+            "Read and delete a value",
             GetDeleteRequest { key: "a".into() },
             GetDeleteResponse { key: "a".into(), value: "1".into(), version: 1 },
         )

@@ -1,4 +1,5 @@
-//! The rules in a table, then what no table can say: expiry, isolation, layouts, and random calls against a model.
+//! Table tests of the rules, followed by tests of expiry, isolation and row layouts. `model` compares random calls with
+//! a model.
 
 mod many;
 mod model;
@@ -11,7 +12,7 @@ use std::time::Duration;
 use wire::error::reasons::BAD_FIELD;
 use wire::{Outcome, Source};
 
-/// A call of any endpoint that is about one key.
+/// A call of any endpoint that acts on one key.
 #[derive(Clone, Debug)]
 enum Call {
     Get(String),
@@ -24,7 +25,7 @@ enum Call {
 }
 
 impl Call {
-    /// What it answers; versions are left to the tests about them.
+    /// Returns the response without its version, which other tests cover.
     fn on(self, cache: &Sandbox) -> sdk::Result<Value> {
         match self {
             Call::Get(key) => cache.call(GetRequest { key }).map(|r| json!([r.value, r.ttl])),
@@ -79,7 +80,8 @@ fn version(cache: &Sandbox, key: &str) -> i64 {
     cache.call(GetRequest { key: key.into() }).unwrap().version
 }
 
-/// `k` holds `stored`; then the call is refused by this endpoint, for this reason, in these words, and changes nothing.
+/// Checks that, when `k` holds `stored`, the call is refused with this endpoint, reason and detail, and changes
+/// nothing.
 #[track_caller]
 fn refused(stored: &str, call: Call, id: &str, reason: Reason, detail: &str) -> sdk::Error {
     let cache = cache();
@@ -92,7 +94,7 @@ fn refused(stored: &str, call: Call, id: &str, reason: Reason, detail: &str) -> 
     error
 }
 
-/// Limits of fields, in the order of the fields: the service does not run.
+/// Limits are checked in the order of the fields, before the service runs.
 #[test]
 fn each_field_out_of_its_limits() {
     let (long, huge) = ("k".repeat(513), "v".repeat(1_000_001));
@@ -128,7 +130,7 @@ fn each_field_out_of_its_limits() {
     }
 }
 
-/// In order of precedence: what is asked, then what is stored.
+/// Errors in the request take precedence over errors caused by the stored value.
 #[test]
 fn each_error_in_order() {
     let (min, max) = (i64::MIN.to_string(), i64::MAX.to_string());
@@ -155,7 +157,7 @@ fn each_error_in_order() {
     }
 }
 
-/// What is just inside each bound, and what each call answers.
+/// Checks values just inside each limit, and each call's response.
 #[test]
 fn each_rule() {
     let (long, big) = ("k".repeat(512), "v".repeat(65_536));
@@ -270,7 +272,7 @@ fn expiry_is_exact_whether_or_not_swept() {
 
 #[test]
 fn accounts_do_not_see_each_other() {
-    // One name is a prefix of the other: the original's listing got that wrong in places.
+    // One name is a prefix of the other, which M3O's listing sometimes got wrong.
     let cache = cache();
     let (other, longer) = (cache.account("other"), cache.account("local2"));
     set("k", "mine", 0).on(&cache).unwrap();

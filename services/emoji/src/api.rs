@@ -1,4 +1,4 @@
-//! What the world sees of `emoji`.
+//! The endpoints, errors, requests and responses of the `emoji` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -25,7 +25,7 @@ pub const MISSING_ALIAS: Reason = Reason::bad_request("missing_alias");
 pub const INVALID_CODE: Reason = Reason::bad_request("invalid_code");
 /// The text is over 256 KiB.
 pub const TOO_LONG: Reason = Reason::bad_request("too_long");
-/// The group is none of the nine.
+/// The group is not one of the nine groups.
 pub const UNKNOWN_GROUP: Reason = Reason::bad_request("unknown_group");
 /// The cursor is not from a page of this list.
 pub const INVALID_CURSOR: Reason = Reason::bad_request("invalid_cursor");
@@ -43,10 +43,10 @@ const LIMIT: Bound = Bound::up_to(1000);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FindRequest {
-    /// such as `:beer:`, with or without colons, in any case
+    /// An alias such as `:beer:`. The colons are optional, and case is ignored.
     #[schemars(transform = ALIAS.on())]
     pub alias: String,
-    /// skin tone from 1 (light) to 5 (dark), for an emoji that has tones; 0 = none
+    /// The skin tone, from 1 (light) to 5 (dark), for an emoji that has tones. 0 means none.
     #[schemars(transform = TONE.on())]
     pub tone: i32,
 }
@@ -54,7 +54,7 @@ pub struct FindRequest {
 /// The emoji.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FindResponse {
-    /// the emoji itself
+    /// The emoji.
     pub emoji: String,
 }
 
@@ -62,7 +62,7 @@ pub struct FindResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FlagRequest {
-    /// two letters (ISO 3166-1), in any case
+    /// The two-letter country code (ISO 3166-1). Case is ignored.
     #[schemars(transform = WORD.on())]
     pub code: String,
 }
@@ -70,26 +70,26 @@ pub struct FlagRequest {
 /// The flag.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FlagResponse {
-    /// the flag as an emoji
+    /// The flag emoji.
     pub flag: String,
 }
 
-/// Replace each known `:alias:` of a text with its emoji.
+/// Replace each known `:alias:` in a text with its emoji.
 ///
-/// A skin tone follows its emoji as in Slack: from `:wave::skin-tone-2:` (light) to `:wave::skin-tone-6:` (dark).
+/// A skin tone follows its emoji as in Slack, from `:wave::skin-tone-2:` (light) to `:wave::skin-tone-6:` (dark).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PrintRequest {
-    /// text with aliases
+    /// The text that contains aliases.
     #[schemars(transform = TEXT.on())]
     pub text: String,
 }
 
-/// Replace each emoji of a text with its `:alias:`, the reverse of Print.
+/// Replace each emoji in a text with its `:alias:`. This is the reverse of Print.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DemojizeRequest {
-    /// text with emoji
+    /// The text that contains emoji.
     #[schemars(transform = TEXT.on())]
     pub text: String,
 }
@@ -98,7 +98,7 @@ pub struct DemojizeRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StripRequest {
-    /// text with emoji; plain signs such as © and ™ stay
+    /// The text that contains emoji. Plain signs such as © and ™ are not removed.
     #[schemars(transform = TEXT.on())]
     pub text: String,
 }
@@ -106,15 +106,15 @@ pub struct StripRequest {
 /// The changed text.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TextResponse {
-    /// what was not replaced is as it was, byte for byte
+    /// The text. Everything that was not replaced is unchanged, byte for byte.
     pub text: String,
 }
 
-/// Tell the name, aliases and group of an emoji.
+/// Get the name, aliases and group of an emoji.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DescribeRequest {
-    /// one emoji, or an alias
+    /// One emoji, or an alias.
     #[schemars(transform = QUERY.on())]
     pub emoji: String,
 }
@@ -122,7 +122,7 @@ pub struct DescribeRequest {
 /// One emoji.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DescribeResponse {
-    /// the emoji and its names
+    /// The emoji and its names.
     pub emoji: Emoji,
 }
 
@@ -130,18 +130,18 @@ pub struct DescribeResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SearchRequest {
-    /// English words or their beginnings; all must match
+    /// English words or their prefixes. All of them must match.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// at most so many; 0 = 20
+    /// The most emoji to return. 0 means 20.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
 }
 
-/// What was found.
+/// The search results.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchResponse {
-    /// the best match first
+    /// The emoji, best match first.
     pub emojis: Vec<Emoji>,
 }
 
@@ -149,7 +149,8 @@ pub struct SearchResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RandomRequest {
-    /// smileys, people, nature, food, travel, activities, objects, symbols or flags; empty = any
+    /// The group: smileys, people, nature, food, travel, activities, objects, symbols or flags. If it is empty, all
+    /// groups are used.
     #[schemars(transform = WORD.on())]
     pub group: String,
 }
@@ -158,13 +159,14 @@ pub struct RandomRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// smileys, people, nature, food, travel, activities, objects, symbols or flags; empty = all
+    /// The group: smileys, people, nature, food, travel, activities, objects, symbols or flags. If it is empty, all
+    /// groups are used.
     #[schemars(transform = WORD.on())]
     pub group: String,
-    /// at most so many; 0 = 100
+    /// The most emoji to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
-    /// from the page before
+    /// The cursor from the previous page.
     #[schemars(transform = WORD.on())]
     pub cursor: String,
 }
@@ -172,23 +174,23 @@ pub struct ListRequest {
 /// A page of emoji.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// in Unicode's order
+    /// The emoji, in Unicode's order.
     pub emojis: Vec<Emoji>,
-    /// leads to the next page; empty on the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// An emoji and what it is called.
+/// An emoji and its names.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Emoji {
-    /// the emoji itself
+    /// The emoji.
     pub emoji: String,
-    /// Unicode's short name
+    /// The Unicode short name.
     pub name: String,
-    /// without colons, the usual one first
+    /// The aliases without colons, the usual one first.
     pub aliases: Vec<String>,
-    /// the group that lists it
+    /// The group that the emoji belongs to.
     pub group: String,
-    /// the version of Unicode Emoji that brought it
+    /// The version of Unicode Emoji that introduced it.
     pub version: String,
 }

@@ -1,4 +1,4 @@
-//! The endpoints: functions of the request and of Unicode's table.
+//! The endpoints of `emoji`. They depend only on the request and Unicode's table.
 
 use super::api::*;
 use super::{names, text};
@@ -32,20 +32,20 @@ pub async fn strip(cx: Cx, req: StripRequest) -> Result<TextResponse> {
 
 pub fn describe(_: &Here, req: DescribeRequest) -> Result<DescribeResponse> {
     let emoji = emojis::get(&req.emoji).map_or_else(|| by_alias(&req.emoji), Ok)?;
-    Ok(DescribeResponse { emoji: shown(emoji) })
+    Ok(DescribeResponse { emoji: to_api(emoji) })
 }
 
 pub fn search(_: &Here, req: SearchRequest) -> Result<SearchResponse> {
     let asked: Vec<String> = prose::words(&req.query).collect();
     let exact = names::find(&asked.join("_"));
     let mut found: Vec<_> = names::KEYWORDS.iter().filter(|(_, known)| prose::finds(&asked, known)).collect();
-    // The very alias, then whole words before beginnings, then names before keywords.
+    // An exact alias ranks first. Whole words rank before prefixes, and names before keywords.
     found.sort_by_cached_key(|(emoji, known)| {
         let is_whole = asked.iter().all(|word| known.contains(word));
         (Some(*emoji) != exact, !is_whole, !asked.iter().all(|word| emoji.name().contains(word)))
     });
     let limit = if req.limit > 0 { req.limit as usize } else { 20 };
-    Ok(SearchResponse { emojis: found.iter().take(limit).map(|(emoji, _)| shown(emoji)).collect() })
+    Ok(SearchResponse { emojis: found.iter().take(limit).map(|(emoji, _)| to_api(emoji)).collect() })
 }
 
 pub fn random(here: &Here, req: RandomRequest) -> Result<FindResponse> {
@@ -55,19 +55,19 @@ pub fn random(here: &Here, req: RandomRequest) -> Result<FindResponse> {
 
 pub fn list(_: &Here, req: ListRequest) -> Result<ListResponse> {
     let all = of_group(&req.group)?;
-    // The cursor is the next emoji, not its place: that moves with each version of Unicode.
+    // The cursor is the next emoji, not its index, because indexes change with each version of Unicode.
     let from = all.iter().position(|emoji| req.cursor.is_empty() || emoji.as_str() == req.cursor);
     let rest = &all[from.ok_or_else(|| INVALID_CURSOR.because("cursor is not from a page of this list"))?..];
     let limit = if req.limit > 0 { req.limit as usize } else { 100 };
     let cursor = rest.get(limit).map(ToString::to_string).unwrap_or_default();
-    Ok(ListResponse { emojis: rest.iter().copied().take(limit).map(shown).collect(), cursor })
+    Ok(ListResponse { emojis: rest.iter().copied().take(limit).map(to_api).collect(), cursor })
 }
 
 fn by_alias(alias: &str) -> Result<&'static emojis::Emoji> {
     names::find(alias.trim_matches(':')).ok_or_else(|| NOT_FOUND.because(format!("{alias} not found")))
 }
 
-/// Never empty.
+/// Returns the emoji of a group. The result is never empty.
 fn of_group(name: &str) -> Result<Vec<&'static emojis::Emoji>> {
     let all: Vec<_> = emojis::iter().filter(|emoji| name.is_empty() || names::group(emoji.group()) == name).collect();
     if all.is_empty() {
@@ -77,7 +77,7 @@ fn of_group(name: &str) -> Result<Vec<&'static emojis::Emoji>> {
     Ok(all)
 }
 
-fn shown(emoji: &emojis::Emoji) -> Emoji {
+fn to_api(emoji: &emojis::Emoji) -> Emoji {
     let version = emoji.emoji_version();
     Emoji {
         emoji: emoji.to_string(),

@@ -1,4 +1,5 @@
-//! Emoji by alias, flags by country, and text with either. The table is the crate `emojis`; keywords are emojilib's.
+//! The `emoji` service finds emoji by alias and flags by country, and replaces them in text. The table comes from the
+//! `emojis` crate, and the keywords from emojilib.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,4 +1,4 @@
-//! What emoji are called: aliases, groups, keywords.
+//! The aliases, groups and keywords of emoji.
 
 use emojis::{Emoji, Group};
 use service_support_common::{embedded, prose};
@@ -7,11 +7,11 @@ use std::sync::LazyLock;
 use unicode_normalization::UnicodeNormalization;
 use unicode_normalization::char::is_combining_mark;
 
-/// Unicode's names as aliases; GitHub's short codes go before them.
+/// Unicode's names as aliases. GitHub's short codes take precedence over them.
 static NAMED: LazyLock<BTreeMap<String, &Emoji>> =
     LazyLock::new(|| all().map(|emoji| (snake_case(emoji), emoji)).collect());
 
-/// Each emoji with the words it is found by.
+/// Each emoji with its search words.
 pub static KEYWORDS: LazyLock<Vec<(&Emoji, Vec<String>)>> = LazyLock::new(|| {
     let rows = embedded::rows(embedded::text(include_bytes!("../data/emoji-keywords.zst")));
     let more: BTreeMap<_, _> = rows.filter_map(|[emoji, words]| Some((emojis::get(emoji)?, words))).collect();
@@ -21,12 +21,12 @@ pub static KEYWORDS: LazyLock<Vec<(&Emoji, Vec<String>)>> = LazyLock::new(|| {
     emojis::iter().map(|emoji| (emoji, words(emoji))).collect()
 });
 
-/// Every emoji in every skin tone.
+/// Returns every emoji in every skin tone.
 pub fn all() -> impl Iterator<Item = &'static Emoji> {
     emojis::iter().flat_map(|emoji| [emoji].into_iter().chain(emoji.skin_tones().into_iter().flatten().skip(1)))
 }
 
-/// `alias` is without colons.
+/// Finds an emoji by an alias without colons.
 pub fn find(alias: &str) -> Option<&'static Emoji> {
     let alias = alias.to_ascii_lowercase();
     emojis::get_by_shortcode(&alias)
@@ -34,7 +34,7 @@ pub fn find(alias: &str) -> Option<&'static Emoji> {
         .or_else(|| flag(alias.strip_prefix("flag-")?))
 }
 
-/// Two letters as regional indicator signs, if that is a flag.
+/// Returns the two letters as regional indicator symbols, if they form a flag.
 pub fn flag(code: &str) -> Option<&'static Emoji> {
     if code.len() != 2 || !code.bytes().all(|letter| letter.is_ascii_alphabetic()) {
         return None;
@@ -43,12 +43,12 @@ pub fn flag(code: &str) -> Option<&'static Emoji> {
     emojis::get(&code.bytes().filter_map(indicator).collect::<String>())
 }
 
-/// `tone` is 1 (light) to 5 (dark). `None`: it has no tones.
+/// Returns the emoji in a tone from 1 (light) to 5 (dark), or `None` if it has no tones.
 pub fn toned(emoji: &'static Emoji, tone: usize) -> Option<&'static Emoji> {
     emoji.skin_tones()?.nth(tone).filter(|_| (1..=5).contains(&tone))
 }
 
-/// Those that lead to it, the usual one first.
+/// Returns the aliases that resolve to this emoji, the usual one first.
 pub fn aliases(emoji: &Emoji) -> Vec<String> {
     let name = Some(snake_case(emoji)).filter(|name| emojis::get_by_shortcode(name).is_none());
     emoji.shortcodes().map(String::from).chain(name).collect()
@@ -70,6 +70,6 @@ pub fn group(group: Group) -> &'static str {
 
 fn snake_case(emoji: &Emoji) -> String {
     let plain: String = emoji.name().nfd().filter(|sign| !is_combining_mark(*sign) && *sign != '’').collect();
-    // Two keycaps differ in nothing else.
+    // The names of two keycaps differ only in these characters.
     prose::words(&plain.replace('#', "hash").replace('*', "asterisk")).collect::<Vec<_>>().join("_")
 }

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{demojize, describe, find, flag, list, print, random, search, strip};
 use sdk::Service;
 
-/// What `commons services` lists as `emoji`.
+/// Returns the definition of the `emoji` service.
 pub fn service() -> Service {
     let text = |text: &str| TextResponse { text: text.into() };
     let food = |emoji: &str, name: &str| Emoji {
@@ -30,24 +30,24 @@ pub fn service() -> Service {
         .refuses::<DescribeRequest>(&[NOT_FOUND])
         .refuses::<RandomRequest>(&[UNKNOWN_GROUP])
         .refuses::<ListRequest>(&[UNKNOWN_GROUP, INVALID_CURSOR])
-        .example("Find a beer", FindRequest { alias: ":beer:".into(), tone: 0 }, FindResponse { emoji: "🍺".into() })
-        .example("The British flag", FlagRequest { code: "GB".into() }, FlagResponse { flag: "🇬🇧".into() })
-        .example("Aliases to emoji", PrintRequest { text: "grab a :beer:".into() }, text("grab a 🍺"))
-        .example("Emoji to aliases", DemojizeRequest { text: "grab a 🍺".into() }, text("grab a :beer:"))
-        .example("Only the words", StripRequest { text: "cheers🍺".into() }, text("cheers"))
+        .example("Find the beer emoji", FindRequest { alias: ":beer:".into(), tone: 0 }, FindResponse { emoji: "🍺".into() })
+        .example("Get the British flag", FlagRequest { code: "GB".into() }, FlagResponse { flag: "🇬🇧".into() })
+        .example("Replace aliases with emoji", PrintRequest { text: "grab a :beer:".into() }, text("grab a 🍺"))
+        .example("Replace emoji with aliases", DemojizeRequest { text: "grab a 🍺".into() }, text("grab a :beer:"))
+        .example("Remove emoji from a text", StripRequest { text: "cheers🍺".into() }, text("cheers"))
         .example(
-            "What is this?",
+            "Describe an emoji",
             DescribeRequest { emoji: "🍕".into() },
             DescribeResponse { emoji: food("🍕", "pizza") },
         )
         .example(
-            "By a keyword",
+            "Search by keyword",
             SearchRequest { query: "pepperoni".into(), limit: 1 },
             SearchResponse { emojis: vec![food("🍕", "pizza")] },
         )
-        .example("Something for the table", RandomRequest { group: "food".into() }, FindResponse { emoji: "🍡".into() })
+        .example("Pick a random food emoji", RandomRequest { group: "food".into() }, FindResponse { emoji: "🍡".into() })
         .example(
-            "The first food",
+            "List the first food emoji",
             ListRequest { group: "food".into(), limit: 1, ..Default::default() },
             ListResponse { emojis: vec![food("🍇", "grapes")], cursor: "🍈".into() },
         )

@@ -1,4 +1,4 @@
-//! What the world sees of `file`.
+//! The endpoints, errors, requests and responses of the `file` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -20,25 +20,25 @@ endpoints! { file:
     internal Query Serve(ServeRequest) -> Served, key project;
 }
 
-/// Most bytes of a file that Save and Read carry.
+/// The largest file that Save and Read carry, in bytes.
 pub const CONTENT_BYTES_MAX: usize = 1 << 20;
-/// Most bytes of a file.
+/// The largest file, in bytes.
 pub const FILE_BYTES_MAX: u64 = 5 << 30;
 
 pub const MISSING_PATH: Reason = Reason::bad_request("missing_path");
-/// The path has a segment `..`, a backslash or a zero byte, is too long, or names a folder where a file is wanted.
+/// The path is too long, contains a `..` segment, a backslash or a zero byte, or names a folder where a file is needed.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
 pub const BAD_PROJECT: Reason = Reason::bad_request("bad_project");
 pub const NOT_FOUND: Reason = Reason::not_found("file_not_found");
-/// The file is another one than `if_version` says.
+/// The file's version does not match `if_version`.
 pub const CHANGED: Reason = Reason::conflict("file_changed");
-/// Over [`CONTENT_BYTES_MAX`]: upload it, or download it.
+/// The file exceeds [`CONTENT_BYTES_MAX`]. Use Upload or Download.
 pub const TOO_LARGE: Reason = Reason::too_large("file_too_large");
-/// `content` is not what `encoding` says.
+/// `content` is not valid in the given `encoding`.
 pub const BAD_CONTENT: Reason = Reason::bad_request("bad_content");
 pub const MISSING_BOTH: Reason = Reason::bad_request("missing_path_and_project");
 
-/// The doors enforce these, and the docs show them.
+/// These limits are checked before the service runs, and appear in the documentation.
 const PROJECT: Bound =
     Bound::bytes(0, 128).refused(BAD_PROJECT, "invalid project: letters, digits, \"._- \", up to 128");
 const PATH: Bound = Bound::bytes(1, 1024).missing(MISSING_PATH, "missing file path").refused(BAD_PATH, "invalid path");
@@ -54,14 +54,14 @@ const EXPECTED: Bound = Bound::range(-1, i64::MAX);
 const NAME: Bound = Bound::bytes(0, 255);
 const PART: Bound = Bound::bytes(0, 256 << 10);
 
-/// How `content` is written.
+/// The encoding of `content`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Encoding {
-    /// As it is.
+    /// The content is plain text.
     #[default]
     Text,
-    /// In base64: for what is no text.
+    /// The content is base64, for binary files.
     Base64,
 }
 
@@ -69,190 +69,190 @@ pub enum Encoding {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Record {
-    /// label that groups files, such as a site's name
+    /// The project, which is a label that groups files, such as a site's name.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// full path, such as /documents/text-files/file.txt
+    /// The full path, such as /documents/text-files/file.txt.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// the record's content
+    /// The file's content.
     #[schemars(transform = CONTENT.on())]
     pub content: String,
-    /// creation time, RFC 3339; not given = now, or as it was
+    /// The creation time, in RFC 3339. By default it is now, or stays unchanged for an existing file.
     pub created: Rfc3339,
-    /// last change time, RFC 3339
+    /// The time of the last change, in RFC 3339.
     pub updated: Rfc3339,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// how the content is written
+    /// The encoding of `content`.
     pub encoding: Encoding,
-    /// its length in bytes
+    /// The file's size in bytes.
     #[schemars(transform = VERSION.on())]
     pub size: i64,
-    /// grows with every change
+    /// The version, which increases with every change.
     #[schemars(transform = VERSION.on())]
     pub version: i64,
 }
 
-/// Read a file of up to 1 MiB; Download has no such limit.
+/// Read a file of up to 1 MiB. Use Download for larger files.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// the project wanted
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the path wanted
+    /// The file's path.
     #[schemars(transform = PATH.on())]
     pub path: String,
 }
 
-/// The file, whole.
+/// The whole file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// the file
+    /// The file.
     pub file: Record,
-    /// anyone can fetch it
+    /// True if anyone can fetch the file.
     pub public: bool,
-    /// lasting link, only when public
+    /// The permanent URL of a public file. It is empty for a private one.
     pub url: String,
 }
 
-/// List the files of a project below a folder, by path.
+/// List the files under a folder of a project, sorted by path.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// the project wanted; empty is one of its own
+    /// The project. The empty name is a project like any other.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// folder to list, such as /docs; "/" (all of the project) by default
+    /// The folder to list, such as /docs. The default is "/", the whole project.
     #[schemars(transform = FOLDER.on())]
     pub path: String,
-    /// how many, 1,000 by default
+    /// The most files to return. The default is 1,000.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// where the last page ended
+    /// The cursor from the previous page.
     #[schemars(transform = FOLDER_CURSOR.on())]
     pub cursor: String,
 }
 
 const FOLDER_CURSOR: Bound = Bound::bytes(0, 4100);
 
-/// Some files, without their content.
+/// A page of files, without their content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the files
+    /// The files.
     pub files: Vec<Record>,
-    /// for the next page; empty at the end
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Create or overwrite a file: whoever reads it sees the old one or the new one.
+/// Create or overwrite a file. A reader sees either the old file or the new one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SaveRequest {
-    /// file
+    /// The file.
     pub file: Record,
-    /// let anyone fetch the file, until it is deleted, uploaded anew or saved without this
+    /// If true, anyone can fetch the file until it is deleted, uploaded again or saved without this flag.
     pub public: bool,
-    /// only if the file has this version; 0 = whatever it has, -1 = only if there is none
+    /// The version that the file must have. 0 accepts any version, and -1 requires that the file does not exist.
     #[schemars(transform = EXPECTED.on())]
     pub if_version: i64,
 }
 
-/// It is saved.
+/// The file is saved.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SaveResponse {
-    /// lasting link, only when public
+    /// The permanent URL of a public file. It is empty for a private one.
     pub url: String,
 }
 
-/// Delete a file; with a path that ends in a slash, all below that folder.
+/// Delete a file, or everything under a folder if the path ends in a slash.
 ///
-/// What is being uploaded there goes too.
+/// Unfinished uploads to those paths are deleted too.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the project wanted
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the path wanted; empty = the whole project
+    /// The path to delete. An empty path deletes the whole project.
     #[schemars(transform = FOLDER.on())]
     pub path: String,
-    /// only if the file has this version; 0 = whatever it has, -1 = only if there is none
+    /// The version that the file must have. 0 accepts any version, and -1 requires that the file does not exist.
     #[schemars(transform = EXPECTED.on())]
     pub if_version: i64,
-    /// not the file, only what has arrived of this upload
+    /// If this is given, only the received parts of this upload are deleted, and the file stays.
     #[schemars(transform = NAME.on())]
     pub upload: String,
 }
 
-/// It is gone.
+/// The deletion is complete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Send a file of any size, part by part; it appears with the last one.
+/// Upload a file of any size in parts. The file appears when the last part arrives.
 ///
-/// `PUT /v1/file/PROJECT/PATH` takes the bytes alone.
-/// A part that is sent again changes nothing. An upload that is not ended within a day is dropped, and so is one whose file is
-/// deleted.
+/// `PUT /v1/file/PROJECT/PATH` takes the raw bytes. Sending a part again changes nothing. An upload is dropped if it is
+/// not finished within a day, or if its file is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadRequest {
-    /// the file's project
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the file's path
+    /// The file's path.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// a name for this upload, so that two of the same path do not mix; for a day who asks is told that it has ended, unless the
-    /// name is empty or begins with a space
+    /// A name that separates this upload from others to the same path. A finished upload is remembered for a day,
+    /// unless its name is empty or starts with a space.
     #[schemars(transform = NAME.on())]
     pub upload: String,
-    /// how many bytes were sent before this part
+    /// The number of bytes sent before this part.
     #[schemars(transform = VERSION.on())]
     pub at: i64,
-    /// 262,144 bytes, but for the last part; with none, the reply tells how far the upload is
+    /// The part, which must have 262,144 bytes unless it is the last. Send no content to ask for the upload's progress.
     #[schemars(transform = PART.on())]
     pub content: Bytes,
-    /// this is the last part
+    /// True for the last part.
     pub last: bool,
-    /// with the last part: only if the file has this version; 0 = whatever it has, -1 = only if there is none
+    /// The version that the file must have when the last part arrives. 0 accepts any version, and -1 requires that the
+    /// file does not exist.
     #[schemars(transform = EXPECTED.on())]
     #[schemars(transform = EXPECTED.on())]
     pub if_version: i64,
 }
 
-/// How far the upload is.
+/// The progress of the upload.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UploadResponse {
-    /// bytes that are kept
+    /// The number of bytes stored so far.
     pub received: i64,
-    /// the same for the same bytes, and for no others
+    /// A digest that identifies the content.
     pub digest: String,
-    /// the file's new version, once the upload has ended
+    /// The file's new version, once the upload is finished.
     pub version: i64,
 }
 
-/// Read a file of any size, or a part of it.
+/// Download a file of any size, or a range of it.
 ///
-/// `GET /v1/file/PROJECT/PATH` gives the bytes alone.
+/// `GET /v1/file/PROJECT/PATH` returns the raw bytes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DownloadRequest {
-    /// the file's project
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the file's path
+    /// The file's path.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// the first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = VERSION.on())]
     pub from: i64,
-    /// how many bytes; 0 = to the end
+    /// The number of bytes to return. 0 means the rest of the file.
     #[schemars(transform = VERSION.on())]
     pub length: i64,
-    /// only the file of this version: how to go on where a download broke off; 0 = the one there is
+    /// The version that the file must have. Use it to resume a broken download. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
@@ -260,11 +260,11 @@ pub struct DownloadRequest {
 /// A piece of the file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DownloadResponse {
-    /// the file's length
+    /// The file's size in bytes.
     pub size: i64,
-    /// its version
+    /// The file's version.
     pub version: i64,
-    /// up to 262,144 bytes
+    /// The piece, of up to 262,144 bytes.
     pub content: Bytes,
 }
 
@@ -272,32 +272,32 @@ pub struct DownloadResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PieceRequest {
-    /// the file's project
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the file's path
+    /// The file's path.
     #[schemars(transform = PATH.on())]
     pub path: String,
-    /// the first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = VERSION.on())]
     pub at: i64,
-    /// as in Download
+    /// The version that the file must have. 0 accepts any version.
     #[schemars(transform = VERSION.on())]
     pub if_version: i64,
 }
 
-/// It.
+/// The requested piece.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct PieceResponse {
-    /// to the end of the piece
+    /// The bytes from the offset to the end of the stored piece.
     pub piece: DownloadResponse,
 }
 
-/// Uploads that nobody ended go.
+/// Delete abandoned uploads.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TidyRequest {
-    /// the project
+    /// The project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
 }
@@ -306,13 +306,13 @@ pub struct TidyRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeRequest {
-    /// the file's project
+    /// The file's project.
     #[schemars(transform = PROJECT.on())]
     pub project: String,
-    /// the file's path, without the slash in front
+    /// The file's path, without the leading slash.
     #[schemars(transform = FOLDER.on())]
     pub path: String,
-    /// the first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = VERSION.on())]
     pub at: i64,
 }

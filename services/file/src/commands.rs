@@ -1,4 +1,5 @@
-//! A project as a tree of files: their records by path, their content beside them.
+//! The commands and queries of `file`. Each project is an entity, which holds its files' records by path, and their
+//! content in a separate table.
 
 use super::api::*;
 use super::path::{File, Folder, file, folder};
@@ -11,16 +12,16 @@ use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-pub static FILES: Table<String, About> = Table::new("files");
+pub static FILES: Table<String, StoredFile> = Table::new("files");
 pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
 
-/// An upload that was not ended for so long is dropped.
-const UPLOADS_KEPT: Duration = Duration::from_secs(86_400);
-/// The timer that drops them.
-const TIDY: &str = "tidy";
+/// An upload that stays unfinished for this long is dropped.
+const UPLOAD_RETENTION: Duration = Duration::from_secs(86_400);
+/// The timer that drops abandoned uploads.
+const CLEANUP_TIMER: &str = "tidy";
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct About {
+pub struct StoredFile {
     created: Time,
     updated: Time,
     metadata: BTreeMap<String, String>,
@@ -28,26 +29,26 @@ pub struct About {
     pub blob: Blob,
 }
 
-fn shown(project: &str, path: String, about: About) -> Record {
-    let About { created, updated, metadata, version, blob } = about;
+fn to_record(project: &str, path: String, stored: StoredFile) -> Record {
+    let StoredFile { created, updated, metadata, version, blob } = stored;
     let (project, size) = (project.to_string(), blob.bytes as i64);
     Record { project, path, created, updated, metadata, version, size, ..Record::default() }
 }
 
 pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
     let File(path) = file(&req.project, &req.path)?;
-    let about = view.get_at(&FILES, &path)?.ok_or_else(|| NOT_FOUND.because("file not found"))?;
-    if about.blob.bytes > CONTENT_BYTES_MAX as u64 {
+    let stored = view.get_at(&FILES, &path)?.ok_or_else(|| NOT_FOUND.because("file not found"))?;
+    if stored.blob.bytes > CONTENT_BYTES_MAX as u64 {
         return Err(TOO_LARGE.because(format!("file over {CONTENT_BYTES_MAX} bytes, use download")));
     }
-    let content = blob::read_all(view, &CONTENT, &path, &about.blob)?;
+    let content = blob::read_all(view, &CONTENT, &path, &stored.blob)?;
     let (content, encoding) = match String::from_utf8(content) {
         Ok(text) => (text, Encoding::Text),
         Err(bytes) => (STANDARD.encode(bytes.as_bytes()), Encoding::Base64),
     };
-    let url = public::url(view, &path, about.version)?;
+    let url = public::url(view, &path, stored.version)?;
     Ok(ReadResponse {
-        file: Record { content, encoding, ..shown(&req.project, path, about) },
+        file: Record { content, encoding, ..to_record(&req.project, path, stored) },
         public: !url.is_empty(),
         url,
     })
@@ -57,12 +58,12 @@ pub fn list(view: &View, req: ListRequest) -> Result<ListResponse> {
     let Folder { name, first, end } = folder(&req.project, &req.path)?;
     let sizes = sdk::Limit { default: 1000, max: 1000 };
     let (found, cursor) = view.scan(&FILES).from(&first).before(&end).page(sizes, req.limit, &req.cursor)?;
-    let mut files: Vec<Record> = found.into_iter().map(|(path, about)| shown(&req.project, path, about)).collect();
-    // A file where a folder was asked for is all there is to list.
+    let mut files: Vec<Record> = found.into_iter().map(|(path, stored)| to_record(&req.project, path, stored)).collect();
+    // If the path names a file instead of a folder, only that file is listed.
     if let (true, Some(name)) = (req.cursor.is_empty(), name)
-        && let Some(about) = view.get_at(&FILES, &name)?
+        && let Some(stored) = view.get_at(&FILES, &name)?
     {
-        files.insert(0, shown(&req.project, name, about));
+        files.insert(0, to_record(&req.project, name, stored));
     }
     Ok(ListResponse { files, cursor })
 }
@@ -80,16 +81,16 @@ pub fn save(tx: &mut Tx, req: SaveRequest) -> Result<SaveResponse> {
     if metadata.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>() > 8192 {
         return Err(BAD_CONTENT.because("metadata: over 8192 bytes"));
     }
-    expect(tx, &path, req.if_version)?;
+    check_version(tx, &path, req.if_version)?;
     let blob = tx.put_blob(&CONTENT, &path, &content)?;
     let version = keep(tx, path.clone(), blob, Some((created, metadata)))?;
     let url = if req.public { public::publish(tx, &path, version, &content)? } else { String::new() };
     Ok(SaveResponse { url })
 }
 
-/// `if_version` of a request.
-fn expect(tx: &Tx, path: &String, version: i64) -> Result<()> {
-    let there = tx.get_at(&FILES, path)?.map(|about| about.version);
+/// Checks a request's `if_version`.
+fn check_version(tx: &Tx, path: &String, version: i64) -> Result<()> {
+    let there = tx.get_at(&FILES, path)?.map(|stored| stored.version);
     match version {
         0 => Ok(()),
         -1 if there.is_none() => Ok(()),
@@ -98,7 +99,7 @@ fn expect(tx: &Tx, path: &String, version: i64) -> Result<()> {
     }
 }
 
-/// Swaps the file's content, and with `given` what is said of it.
+/// Replaces the file's content, and also its description if `given` is set.
 fn keep(tx: &mut Tx, path: String, blob: Blob, given: Option<(Time, BTreeMap<String, String>)>) -> Result<i64> {
     let (old, now) = (tx.get_at(&FILES, &path)?, tx.now());
     if let Some(old) = &old {
@@ -111,9 +112,9 @@ fn keep(tx: &mut Tx, path: String, blob: Blob, given: Option<(Time, BTreeMap<Str
     };
     let before = old.as_ref().map_or(now, |old| old.created);
     let created = if asked == Time::default() { before } else { asked };
-    // Grows over deletion too: who goes on with a download must not get another file's rest.
+    // Versions keep increasing after a deletion, so that a resumed download cannot continue with another file.
     let version = old.map_or(0, |old| old.version).max(now.0 / 1000 - 1) + 1;
-    tx.put_at(&FILES, &path, &About { created, updated: now, metadata, version, blob })?;
+    tx.put_at(&FILES, &path, &StoredFile { created, updated: now, metadata, version, blob })?;
     Ok(version)
 }
 
@@ -125,7 +126,7 @@ pub fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<DeleteResponse> {
     match name {
         Some(path) if !req.upload.is_empty() => tx.drop_uploads_of(&CONTENT, &path, Some(&req.upload))?,
         Some(path) => {
-            expect(tx, &path, req.if_version)?;
+            check_version(tx, &path, req.if_version)?;
             tx.drop_uploads_of(&CONTENT, &path, None)?;
             if let Some(old) = tx.get_at(&FILES, &path)? {
                 tx.delete_blob(&CONTENT, &path, &old.blob);
@@ -161,49 +162,49 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
         false => upload.ended.unwrap_or(0),
     };
     let is_kept = (!req.last && !req.content.0.is_empty()) || (req.last && is_remembered(&req.upload));
-    if is_kept && tx.timer(TIDY)?.is_none() {
-        tidy_at(tx, tx.now())?;
+    if is_kept && tx.timer(CLEANUP_TIMER)?.is_none() {
+        schedule_cleanup(tx, tx.now())?;
     }
     Ok(UploadResponse { received: bytes as i64, digest: hex(&upload.blob.digest), version })
 }
 
-/// Does anybody ask for it who has lost the last answer?
+/// Returns whether a finished upload is remembered, for a caller who lost the last response.
 fn is_remembered(name: &str) -> bool {
     !name.is_empty() && !name.starts_with(' ')
 }
 
-/// The upload's content becomes the file's; its new version.
+/// Makes the upload the file's content, and returns the new version.
 fn end_upload(tx: &mut Tx, path: &String, req: &UploadRequest, upload: &Upload) -> Result<i64> {
-    expect(tx, path, req.if_version)?;
+    check_version(tx, path, req.if_version)?;
     let version = keep(tx, path.clone(), upload.blob.clone(), None)?;
     tx.end_upload(&CONTENT, path, &req.upload, upload, is_remembered(&req.upload).then_some(version))?;
     Ok(version)
 }
 
-fn tidy_at(tx: &mut Tx, oldest: Time) -> Result<()> {
+fn schedule_cleanup(tx: &mut Tx, oldest: Time) -> Result<()> {
     let project = tx.key().to_string();
-    tx.set_timer(TIDY, oldest.plus(UPLOADS_KEPT), TidyRequest { project })
+    tx.set_timer(CLEANUP_TIMER, oldest.plus(UPLOAD_RETENTION), TidyRequest { project })
 }
 
-pub fn tidy(tx: &mut Tx, _: TidyRequest) -> Result<DeleteResponse> {
-    let before = Time(tx.now().0 - UPLOADS_KEPT.as_nanos() as i64 + 1);
+pub fn clean_up(tx: &mut Tx, _: TidyRequest) -> Result<DeleteResponse> {
+    let before = Time(tx.now().0 - UPLOAD_RETENTION.as_nanos() as i64 + 1);
     if let Some(oldest) = tx.drop_uploads(&CONTENT, before)? {
-        tidy_at(tx, oldest)?;
+        schedule_cleanup(tx, oldest)?;
     }
     Ok(DeleteResponse {})
 }
 
 pub fn piece(view: &View, req: PieceRequest) -> Result<PieceResponse> {
     let File(path) = file(&req.project, &req.path)?;
-    let about = view.get_at(&FILES, &path)?.ok_or_else(|| NOT_FOUND.because("file not found"))?;
-    if req.if_version > 0 && about.version != req.if_version {
+    let stored = view.get_at(&FILES, &path)?.ok_or_else(|| NOT_FOUND.because("file not found"))?;
+    if req.if_version > 0 && stored.version != req.if_version {
         return Err(CHANGED.because("file changed meanwhile"));
     }
-    let content = Bytes(blob::read(view, &CONTENT, &path, &about.blob, req.at.unsigned_abs())?);
-    Ok(PieceResponse { piece: DownloadResponse { size: about.blob.bytes as i64, version: about.version, content } })
+    let content = Bytes(blob::read(view, &CONTENT, &path, &stored.blob, req.at.unsigned_abs())?);
+    Ok(PieceResponse { piece: DownloadResponse { size: stored.blob.bytes as i64, version: stored.version, content } })
 }
 
-/// All pieces are of one version; a file that is changed meanwhile ends the stream with an error.
+/// Streams pieces of one version. If the file changes meanwhile, the stream ends with an error.
 pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadResponse>) -> Result<()> {
     let DownloadRequest { project, path, from, length, mut if_version } = req;
     let (mut at, mut left) = (from, if length == 0 { i64::MAX } else { length });
@@ -215,7 +216,7 @@ pub async fn download(cx: Cx, req: DownloadRequest, mut out: Sink<DownloadRespon
         let read = piece.content.0.len() as i64;
         (at, left, if_version) = (at + read, left - read, piece.version);
         let is_last = left == 0 || at >= piece.size;
-        // Also an empty one: it tells of the file.
+        // An empty piece is sent too, because it carries the file's size and version.
         if out.send(piece).await.is_err() || is_last {
             return Ok(());
         }

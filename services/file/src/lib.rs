@@ -1,6 +1,6 @@
-//! Files of any size by project and path.
+//! The `file` service stores files of any size by project and path.
 //!
-//! Not yet: older versions; and what `space` has: large public files, signed links, copies and moves, an end (`ttl`).
+//! It keeps no older versions. For large public files, signed links, copying, moving and a time to live, use `space`.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,4 +1,4 @@
-//! Paths as they are kept: absolute, without doubled slashes.
+//! Normalisation of paths. A stored path is absolute and has no repeated slashes.
 
 use super::api::*;
 use sdk::Result;
@@ -6,9 +6,9 @@ use sdk::Result;
 /// A file's path.
 pub struct File(pub String);
 
-/// All paths with `first ≤ path < end` lie below the folder.
+/// A folder. It contains every path with `first ≤ path < end`.
 pub struct Folder {
-    /// The file of this name, if it was not named as a folder, with a slash at its end.
+    /// The path as a file name, unless it was given with a trailing slash.
     pub name: Option<String>,
     pub first: String,
     pub end: String,
@@ -47,7 +47,7 @@ pub fn folder(project: &str, path: &str) -> Result<Folder> {
         true => (None, path),
         false => (Some(path.clone()), format!("{path}/")),
     };
-    // The letter behind the slash.
+    // This is the character that follows the slash in ASCII.
     let end = format!("{}0", &first[..first.len() - 1]);
     Ok(Folder { name, first, end })
 }

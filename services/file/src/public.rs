@@ -1,4 +1,4 @@
-//! Files for everybody, at `/files/ACCOUNT/PROJECT/PATH`.
+//! Public files, which anyone can fetch at `/files/ACCOUNT/PROJECT/PATH`.
 
 use super::api::*;
 use super::commands::{CONTENT, FILES};
@@ -6,14 +6,14 @@ use sdk::prelude::*;
 use sdk::public::{Route, Served, Visit};
 
 pub static ROUTE: Route = Route::owned("files");
-/// Which version of a file is public, and its media type: what is written there later is private unless it says otherwise.
+/// The public version of a file, and its media type. A later version is private unless it is published too.
 pub static PUBLIC: Table<String, (i64, String)> = Table::new("public");
 
-/// Stands for the project without a name; no other can be called so.
+/// This stands for the project with the empty name. No other project can have this name.
 const UNNAMED: &str = "~";
 const CACHED_SECS: u32 = 3600;
 
-/// Opens this version of a file to everybody; its address.
+/// Makes this version of a file public, and returns its URL.
 pub fn publish(tx: &mut Tx, path: &String, version: i64, content: &[u8]) -> Result<String> {
     if !Route::carries(path) {
         return Err(BAD_PATH.because("invalid path: a public file's has no segment \".\" and no control character"));
@@ -22,7 +22,7 @@ pub fn publish(tx: &mut Tx, path: &String, version: i64, content: &[u8]) -> Resu
     url(tx, path, version)
 }
 
-/// Empty unless the file is public.
+/// Returns the file's URL, or an empty string if the file is private.
 pub fn url(rows: &impl Read, path: &String, version: i64) -> Result<String> {
     let project = if rows.key().is_empty() { UNNAMED } else { rows.key() };
     let public = media_type(rows, path, version)?;
@@ -39,12 +39,12 @@ pub fn request(visit: &Visit) -> Result<ServeRequest> {
     Ok(ServeRequest { project: project.into(), path: path.into(), at: visit.at })
 }
 
-/// A private file is as good as none.
+/// Serves a public file. A private file gets the same error as a missing one.
 pub fn serve(view: &View, req: ServeRequest) -> Result<Served> {
     let path = format!("/{}", req.path);
-    let about = view.get_at(&FILES, &path)?.ok_or_else(not_found)?;
-    let media_type = media_type(view, &path, about.version)?.ok_or_else(not_found)?;
-    Ok(Served::blob(view, &CONTENT, &path, &about.blob, req.at, &media_type)?.cached(CACHED_SECS))
+    let stored = view.get_at(&FILES, &path)?.ok_or_else(not_found)?;
+    let media_type = media_type(view, &path, stored.version)?.ok_or_else(not_found)?;
+    Ok(Served::blob(view, &CONTENT, &path, &stored.blob, req.at, &media_type)?.cached(CACHED_SECS))
 }
 
 fn not_found() -> Error {

@@ -6,7 +6,7 @@ use super::{commands, public};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service};
 
-/// What `commons services` lists as `file`.
+/// Returns the definition of the `file` service.
 pub fn service() -> Service {
     examples(
         Service::new("file", "Text files by project and path, private or public")
@@ -22,7 +22,7 @@ pub fn service() -> Service {
             .command(commands::upload)
             .stream(commands::download)
             .query(commands::piece)
-            .command(commands::tidy)
+            .command(commands::clean_up)
             .query(public::serve)
             .route(&public::ROUTE, public::request)
             .refuses::<ReadRequest>(&[MISSING_PATH, BAD_PATH, BAD_PROJECT, NOT_FOUND, TOO_LARGE])
@@ -38,22 +38,22 @@ fn examples(service: Service) -> Service {
     let (project, path) = (|| "examples".to_string(), || "/documents/text-files/file.txt".to_string());
     let (bin, content) = (|| "/a.bin".to_string(), || "file content example".to_string());
     let file = || Record { project: project(), path: path(), content: content(), ..Default::default() };
-    let about = || Record { size: 20, version: 1, ..file() };
+    let stored = || Record { size: 20, version: 1, ..file() };
     let digest = "97b21f3f2361837e0a4c738bdcc3589bc9083e5a441db98b40113cea1ac90deb".to_string();
     service
         .example("Save a file", SaveRequest { file: file(), ..Default::default() }, SaveResponse::default())
         .example(
-            "Read it",
+            "Read a file",
             ReadRequest { project: project(), path: path() },
-            ReadResponse { file: about(), ..Default::default() },
+            ReadResponse { file: stored(), ..Default::default() },
         )
         .example(
             "List a folder",
             ListRequest { project: project(), path: "/documents".into(), ..Default::default() },
-            ListResponse { files: vec![Record { content: String::new(), ..about() }], cursor: String::new() },
+            ListResponse { files: vec![Record { content: String::new(), ..stored() }], cursor: String::new() },
         )
         .example(
-            "Upload three bytes, the first part and the last",
+            "Upload a three-byte file in one part",
             UploadRequest {
                 project: project(),
                 path: bin(),

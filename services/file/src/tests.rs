@@ -227,8 +227,8 @@ fn what_takes_a_public_files_place_is_private() {
         for is_uploaded in [false, true] {
             let files = files();
             let url = publish(&files, "big").unwrap();
-            let shown = || files.call(ReadRequest { path: "big".into(), ..Default::default() }).unwrap();
-            assert_eq!((files.visit(&url).unwrap().content.0, shown().url), (b"for all".to_vec(), url.clone()));
+            let to_record = || files.call(ReadRequest { path: "big".into(), ..Default::default() }).unwrap();
+            assert_eq!((files.visit(&url).unwrap().content.0, to_record().url), (b"for all".to_vec(), url.clone()));
             files.call(DeleteRequest { path: deleted.into(), ..Default::default() }).unwrap();
             assert_eq!(files.visit(&url).is_ok(), deleted == "other");
             match is_uploaded {
@@ -236,7 +236,7 @@ fn what_takes_a_public_files_place_is_private() {
                 false => drop(save(&files, "big", "secret").unwrap()),
             }
             refused(files.visit(&url), "file.serve", NOT_FOUND);
-            assert!(!shown().public);
+            assert!(!to_record().public);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What the world sees of `helloworld`.
+//! The endpoints, errors, requests and responses of the `helloworld` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -12,10 +12,10 @@ endpoints! { helloworld:
 
 /// The name is too long.
 pub const NAME_TOO_LONG: Reason = Reason::bad_request("name_too_long");
-/// Fewer than no greetings, or too many.
+/// The number of greetings is negative or too large.
 pub const BAD_MESSAGES: Reason = Reason::bad_request("bad_messages");
 
-/// The doors enforce these, and the docs show them.
+/// These limits are checked before the service runs, and appear in the documentation.
 const NAME: Bound = Bound::bytes(0, 1024).refused(NAME_TOO_LONG, "name over 1024 bytes");
 const MESSAGES: Bound = Bound::range(0, 10_000).refused(BAD_MESSAGES, "messages must be 0-10000");
 
@@ -42,40 +42,40 @@ pub enum Language {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CallRequest {
-    /// who to greet, such as Alice
+    /// The name to greet, such as Alice.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// which language to greet in; empty = en
+    /// The language of the greeting. The default is en.
     pub language: Language,
 }
 
 /// The greeting.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CallResponse {
-    /// the greeting, Hello Alice
+    /// The greeting, such as Hello Alice.
     pub message: String,
 }
 
-/// Greet someone again and again, as fast as you read.
+/// Stream repeated greetings, as fast as the caller reads them.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StreamRequest {
-    /// who to greet
+    /// The name to greet.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// how many greetings to send; 0 sends one
+    /// The number of greetings to send. 0 sends one.
     #[schemars(transform = MESSAGES.on())]
     pub messages: i64,
-    /// how long to wait before each but the first, in milliseconds: to watch a stream by eye
+    /// The pause between greetings, in milliseconds. It makes a stream slow enough to watch.
     #[schemars(range(min = 0, max = 10_000))]
     pub interval_ms: i64,
-    /// which language to greet in; empty = en
+    /// The language of the greeting. The default is en.
     pub language: Language,
 }
 
 /// One greeting of a stream.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct StreamResponse {
-    /// the greeting, Hello Alice
+    /// The greeting, such as Hello Alice.
     pub message: String,
 }

@@ -1,16 +1,16 @@
-//! The rules: an empty name is greeted too, and a stream ends as soon as its reader leaves. What is out of bounds never
-//! comes here: the limits beside the fields are the doors' to enforce.
+//! The endpoints of `helloworld`. An empty name is greeted too, and a stream ends as soon as its reader disconnects.
+//! The limits declared on the fields are checked before a request gets here.
 
 use super::api::*;
 use sdk::prelude::*;
 use std::time::Duration;
 
-/// A pure function of its request; what the node lends (clock, randomness) it has no use for.
+/// This is a pure function of its request. It uses neither the node's clock nor its random numbers.
 pub fn call(_: &Here, req: CallRequest) -> Result<CallResponse> {
     Ok(CallResponse { message: greeting(req.language, &req.name) })
 }
 
-/// `send` waits until the reader can take an item, and tells when there is no reader any more.
+/// `send` waits until the reader can take an item, and reports when the reader has gone.
 pub async fn stream(cx: Cx, req: StreamRequest, mut out: Sink<StreamResponse>) -> Result<()> {
     let message = greeting(req.language, &req.name);
     let interval = Duration::from_millis(req.interval_ms.unsigned_abs());

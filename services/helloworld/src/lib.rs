@@ -1,9 +1,8 @@
-//! The smallest service, for trying things out, and the one that new authors copy.
+//! The `helloworld` service is the smallest one. It is for trying things out, and for new authors to copy.
 //!
-//! It keeps no state: both endpoints run on the node that took the call, without a hop.
+//! It keeps no state, so both endpoints run on the node that received the call.
 //!
-//! Not yet: going on with a broken stream where it stopped (its token, the number of greetings sent so far, comes with
-//! *Streams*), and `debug`, which tells the node and the hops, once there are more nodes than one.
+//! These are not supported: resuming a broken stream, and a `debug` option that reports the node and the hops.
 
 mod api;
 #[cfg(feature = "implementation")]

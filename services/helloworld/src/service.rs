@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{call, stream};
 use sdk::Service;
 
-/// What `commons services` lists as `helloworld`.
+/// Returns the definition of the `helloworld` service.
 pub fn service() -> Service {
     let john = || "John".to_string();
     let hello = || "Hello John".to_string();

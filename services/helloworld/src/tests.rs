@@ -1,4 +1,4 @@
-//! One test a rule.
+//! Tests of `helloworld`, one for each rule.
 
 use super::*;
 use sdk::{Reason, Sandbox};
@@ -20,7 +20,7 @@ fn refused<T: std::fmt::Debug>(answer: sdk::Result<T>, id: &str, reason: Reason,
     let error = answer.unwrap_err();
     assert_eq!((error.id.as_str(), error.detail.as_str()), (id, detail));
     assert!(error.is(&reason), "{error:?}");
-    // A limit is the door's: the service did not run.
+    // Limits are checked before the service runs.
     assert_eq!((error.source, error.outcome), (Source::Cluster, Outcome::NotRun));
 }
 
@@ -73,7 +73,7 @@ fn the_number_of_greetings_is_bounded_on_both_sides() {
     for messages in [-1, i64::MIN, 10_001, i64::MAX] {
         refused(greetings("John", messages), "helloworld.stream", BAD_MESSAGES, "messages must be 0-10000");
     }
-    // In the order of the fields: the name first.
+    // Limits are checked in the order of the fields, so the name comes first.
     refused(greetings(&"x".repeat(1025), -1), "helloworld.stream", NAME_TOO_LONG, "name over 1024 bytes");
 }
 

@@ -1,4 +1,4 @@
-//! What the world sees of `holidays`.
+//! The endpoints, errors, requests and responses of the `holidays` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,13 +21,13 @@ endpoints! { holidays:
 
 /// No year was given.
 pub const MISSING_YEAR: Reason = Reason::bad_request("missing_year");
-/// The year is not from 1975 to 2100.
+/// The year is not between 1975 and 2100.
 pub const INVALID_YEAR: Reason = Reason::bad_request("invalid_year");
 /// No country was given.
 pub const MISSING_COUNTRY: Reason = Reason::bad_request("missing_country");
 /// The country's code is not two letters.
 pub const INVALID_COUNTRY: Reason = Reason::bad_request("invalid_country");
-/// A type is none of the six.
+/// A type is not one of the six holiday types.
 pub const INVALID_TYPE: Reason = Reason::bad_request("invalid_type");
 /// `Countries` does not list the country.
 pub const UNKNOWN_COUNTRY: Reason = Reason::not_found("unknown_country");
@@ -51,7 +51,7 @@ const DAYS: Bound = Bound::range(-10_000, 10_000);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CountriesRequest {
-    /// only this one; empty = all
+    /// If this is given, only this country is returned.
     #[schemars(transform = WORD.on())]
     pub country_code: String,
 }
@@ -59,22 +59,22 @@ pub struct CountriesRequest {
 /// The countries.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CountriesResponse {
-    /// by code
+    /// The countries, sorted by code.
     pub countries: Vec<Country>,
 }
 
 /// A country or territory.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Country {
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     pub code: String,
-    /// in English
+    /// The name in English.
     pub name: String,
-    /// the first year that is known
+    /// The first year with data.
     pub first_year: i32,
-    /// the last year that is known
+    /// The last year with data.
     pub last_year: i32,
-    /// ISO 3166-2 codes of the regions that are known
+    /// The ISO 3166-2 codes of the regions with data.
     pub regions: Vec<String>,
 }
 
@@ -85,51 +85,51 @@ pub struct Country {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// which year
+    /// The year.
     #[schemars(transform = YEAR.on())]
     pub year: i64,
-    /// ISO 3166-1 alpha-2, in any case
+    /// The country's ISO 3166-1 alpha-2 code. Case is ignored.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// only days kept in one of these, such as GB-SCT
+    /// Only holidays observed in one of these regions, such as GB-SCT, are returned.
     #[schemars(transform = WORDS.on())]
     pub regions: Vec<String>,
-    /// only days of one of these types
+    /// Only holidays of one of these types are returned.
     #[schemars(transform = WORDS.on())]
     pub types: Vec<String>,
-    /// only from this day on, as YYYY-MM-DD
+    /// The first day to include, as YYYY-MM-DD.
     #[schemars(transform = DATE.on())]
     pub from: String,
-    /// only up to and including this day
+    /// The last day to include, as YYYY-MM-DD.
     #[schemars(transform = DATE.on())]
     pub to: String,
 }
 
-/// Holidays.
+/// A list of holidays.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// by date, then name
+    /// The holidays, sorted by date and then by name.
     pub holidays: Vec<Holiday>,
 }
 
 /// A holiday on one date.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Holiday {
-    /// as YYYY-MM-DD
+    /// The date, as YYYY-MM-DD.
     pub date: String,
-    /// in English
+    /// The name in English.
     pub name: String,
-    /// in the country's main language
+    /// The name in the country's main language.
     pub local_name: String,
-    /// in upper case
+    /// The country's code, in upper case.
     pub country_code: String,
-    /// the regions that keep it; empty = the whole country
+    /// The regions that observe the holiday. An empty list means the whole country.
     pub regions: Vec<String>,
-    /// of a day of the whole country: regions that do not keep it, or have a row of their own for it
+    /// For a nationwide holiday, the regions that do not observe it or have their own entry for it.
     pub except_regions: Vec<String>,
-    /// Public, Bank, Authorities, Optional (for some people, or half a day) or Observance (no day off)
+    /// The types: Public, Bank, Authorities, Optional (for some people, or half a day) or Observance (no day off).
     pub types: Vec<String>,
-    /// the date is a forecast, as when it depends on sighting the moon
+    /// True if the date is a forecast, for example because it depends on a sighting of the moon.
     pub estimated: bool,
 }
 
@@ -137,62 +137,62 @@ pub struct Holiday {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NextRequest {
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
-    /// from this day on, as YYYY-MM-DD; empty = today in UTC
+    /// The first day to include, as YYYY-MM-DD. The default is today in UTC.
     #[schemars(transform = DATE.on())]
     pub from: String,
-    /// how many; 0 = one
+    /// The number of holidays to return. 0 means one.
     #[schemars(transform = COUNT.on())]
     pub count: i32,
 }
 
-/// Tell whether a day is a public holiday.
+/// Check whether a day is a public holiday.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct IsHolidayRequest {
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
-    /// as YYYY-MM-DD; empty = today in UTC
+    /// The date, as YYYY-MM-DD. The default is today in UTC.
     #[schemars(transform = DATE.on())]
     pub date: String,
 }
 
-/// What kind of day it is.
+/// The status of the day.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct IsHolidayResponse {
-    /// it is a public holiday there
+    /// True if the day is a public holiday in that place.
     pub is_holiday: bool,
-    /// it counts for `WorkingDays`
+    /// True if `WorkingDays` counts the day.
     pub is_working_day: bool,
-    /// the public holidays of that day
+    /// The public holidays on that day.
     pub holidays: Vec<Holiday>,
 }
 
-/// Count the working days from one date to another, both included.
+/// Count the working days from one date to another, including both.
 ///
-/// Left out are public holidays and the country's weekends, but for days of weekends that are worked by decree.
+/// Public holidays and the country's weekends are left out, except for weekend days that are working days by decree.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct WorkingDaysRequest {
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
-    /// the first day, as YYYY-MM-DD
+    /// The first day to include, as YYYY-MM-DD.
     #[schemars(transform = DATE.on())]
     pub from: String,
-    /// the last day
+    /// The last day to include, as YYYY-MM-DD.
     #[schemars(transform = DATE.on())]
     pub to: String,
 }
@@ -200,24 +200,24 @@ pub struct WorkingDaysRequest {
 /// The count.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WorkingDaysResponse {
-    /// working days
+    /// The number of working days.
     pub days: i32,
 }
 
-/// Find the date that is so many working days later or earlier.
+/// Find the date that is a given number of working days later or earlier.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AddWorkingDaysRequest {
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
-    /// where to start, as YYYY-MM-DD; it is not counted; empty = today in UTC
+    /// The start date, as YYYY-MM-DD. It is not counted. The default is today in UTC.
     #[schemars(transform = DATE.on())]
     pub date: String,
-    /// working days; below 0 = earlier, 0 = the date itself
+    /// The number of working days. A negative number counts backwards, and 0 returns the start date.
     #[schemars(transform = DAYS.on())]
     pub days: i32,
 }
@@ -225,7 +225,7 @@ pub struct AddWorkingDaysRequest {
 /// The date.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AddWorkingDaysResponse {
-    /// as YYYY-MM-DD
+    /// The date, as YYYY-MM-DD.
     pub date: String,
 }
 
@@ -233,13 +233,13 @@ pub struct AddWorkingDaysResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LongWeekendsRequest {
-    /// which year
+    /// The year.
     #[schemars(transform = YEAR.on())]
     pub year: i64,
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
 }
@@ -247,18 +247,18 @@ pub struct LongWeekendsRequest {
 /// The long weekends.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LongWeekendsResponse {
-    /// by date
+    /// The long weekends, sorted by date.
     pub weekends: Vec<LongWeekend>,
 }
 
-/// Days off in a row.
+/// A run of consecutive days off.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LongWeekend {
-    /// the first
+    /// The first day off.
     pub from: String,
-    /// the last
+    /// The last day off.
     pub to: String,
-    /// how many
+    /// The number of days.
     pub days: i32,
 }
 
@@ -266,16 +266,16 @@ pub struct LongWeekend {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ExportRequest {
-    /// which year
+    /// The year.
     #[schemars(transform = YEAR.on())]
     pub year: i64,
-    /// ISO 3166-1 alpha-2
+    /// The country's ISO 3166-1 alpha-2 code.
     #[schemars(transform = COUNTRY.on())]
     pub country_code: String,
-    /// such as GB-SCT; empty = only days of the whole country
+    /// A region such as GB-SCT. If it is empty, only nationwide holidays count.
     #[schemars(transform = WORD.on())]
     pub region: String,
-    /// only from this day on, as YYYY-MM-DD
+    /// The first day to include, as YYYY-MM-DD.
     #[schemars(transform = DATE.on())]
     pub from: String,
 }
@@ -283,6 +283,6 @@ pub struct ExportRequest {
 /// The file.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ExportResponse {
-    /// by RFC 5545: save it as `holidays.ics`
+    /// The calendar in RFC 5545 format. Save it as `holidays.ics`.
     pub icalendar: String,
 }

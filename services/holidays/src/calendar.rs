@@ -1,4 +1,4 @@
-//! The tables that `xtask/src/data/days.py` makes. Each country's is unpacked when it is first asked for.
+//! The holiday tables, which `xtask/src/data/days.py` generates. A country's table is decompressed on first use.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -7,21 +7,21 @@ use service_support_common::embedded;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{LazyLock, OnceLock};
 
-/// The whole country, where a region may stand.
+/// This stands for the whole country in place of a region.
 pub const NATIONWIDE: &str = "";
 
-/// By code.
-pub static SHELF: LazyLock<Vec<Shelved>> = LazyLock::new(|| {
+/// The countries, sorted by code.
+pub static COUNTRIES: LazyLock<Vec<CountryTable>> = LazyLock::new(|| {
     let mut rest: &[u8] = include_bytes!("../data/holidays.zst");
     let mut frame = || {
         let bytes = zstd::zstd_safe::find_frame_compressed_size(rest).expect("a frame for each country");
         rest.split_off(..bytes).expect("a whole frame")
     };
     let countries: Vec<Country> = serde_json::from_slice(&embedded::unpack(frame())).expect("countries come first");
-    countries.into_iter().map(|country| Shelved { country, packed: frame(), unpacked: OnceLock::new() }).collect()
+    countries.into_iter().map(|country| CountryTable { country, packed: frame(), unpacked: OnceLock::new() }).collect()
 });
 
-pub struct Shelved {
+pub struct CountryTable {
     pub country: Country,
     packed: &'static [u8],
     unpacked: OnceLock<Calendar>,
@@ -29,50 +29,50 @@ pub struct Shelved {
 
 #[derive(Deserialize)]
 pub struct Calendar {
-    /// By name.
-    feasts: Vec<Feast>,
-    /// By region.
+    /// The holidays, sorted by name.
+    feasts: Vec<RecurringHoliday>,
+    /// The working week of each region.
     pub weeks: BTreeMap<String, Week>,
-    /// Each date of each feast, with its place in `feasts`; sorted.
+    /// Every date of every holiday with the holiday's index in `feasts`, sorted.
     #[serde(skip)]
     days: Vec<(Day, usize)>,
 }
 
-/// A holiday over the years.
+/// A holiday with its dates in all years.
 #[derive(Deserialize)]
-pub struct Feast {
+pub struct RecurringHoliday {
     pub name: String,
     pub local_name: String,
     pub types: Vec<String>,
-    /// Each region that keeps it, and [`NATIONWIDE`] if the country as such does.
+    /// The regions that observe it, and [`NATIONWIDE`] if the whole country does.
     pub kept_in: BTreeSet<String>,
-    /// Its dates, each as days since the one before: those repeat, and so compress well.
+    /// The dates, each as the number of days since the previous one. These numbers repeat, so they compress well.
     steps: Vec<i64>,
 }
 
 #[derive(Deserialize)]
 pub struct Week {
-    /// From which day on which weekdays are off.
+    /// The weekdays that are off, with the date from which each rule applies.
     weekends: Vec<(Day, Vec<u8>)>,
-    /// Days of weekends that are worked in exchange for a bridge day; sorted.
+    /// The weekend days that are worked in exchange for a bridge day, sorted.
     worked: Vec<Day>,
 }
 
-impl Shelved {
-    pub fn find(code: &str) -> Result<&'static Shelved> {
+impl CountryTable {
+    pub fn find(code: &str) -> Result<&'static CountryTable> {
         if code.len() != 2 || !code.bytes().all(|letter| letter.is_ascii_alphabetic()) {
             return Err(INVALID_COUNTRY.because(TWO_LETTERS));
         }
-        let found = SHELF.iter().find(|one| one.country.code.eq_ignore_ascii_case(code));
+        let found = COUNTRIES.iter().find(|one| one.country.code.eq_ignore_ascii_case(code));
         found.ok_or_else(|| UNKNOWN_COUNTRY.because("country not supported"))
     }
 
     pub fn calendar(&self) -> &Calendar {
         self.unpacked.get_or_init(|| {
             let mut calendar: Calendar = serde_json::from_slice(&embedded::unpack(self.packed)).expect("a calendar");
-            for (at, feast) in calendar.feasts.iter_mut().enumerate() {
+            for (at, holiday) in calendar.feasts.iter_mut().enumerate() {
                 let mut day = Day(0);
-                for step in std::mem::take(&mut feast.steps) {
+                for step in std::mem::take(&mut holiday.steps) {
                     day = day.plus(step);
                     calendar.days.push((day, at));
                 }
@@ -84,8 +84,8 @@ impl Shelved {
 }
 
 impl Calendar {
-    /// Both included; by date, then name.
-    pub fn between(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &Feast)> {
+    /// Returns the holidays between two days, including both, sorted by date and then by name.
+    pub fn between(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &RecurringHoliday)> {
         let rest = &self.days[self.days.partition_point(|(day, _)| *day < from)..];
         rest.iter().take_while(move |(day, _)| *day <= to).map(|(day, at)| (*day, &self.feasts[*at]))
     }

@@ -1,7 +1,7 @@
-//! The endpoints: functions of the request and, where it names no day, of the node's clock.
+//! The endpoints of `holidays`. They depend only on the request and, if it names no day, on the node's clock.
 
 use super::api::*;
-use super::calendar::{Feast, NATIONWIDE, SHELF, Shelved};
+use super::calendar::{RecurringHoliday, NATIONWIDE, COUNTRIES, CountryTable};
 use super::icalendar;
 use super::place::Place;
 use sdk::prelude::*;
@@ -11,8 +11,8 @@ const TYPES: [&str; 6] = ["Public", "Bank", "School", "Authorities", "Optional",
 
 pub fn countries(_: &Here, req: CountriesRequest) -> Result<CountriesResponse> {
     let countries = match req.country_code.as_str() {
-        "" => SHELF.iter().map(|one| one.country.clone()).collect(),
-        code => vec![Shelved::find(code)?.country.clone()],
+        "" => COUNTRIES.iter().map(|one| one.country.clone()).collect(),
+        code => vec![CountryTable::find(code)?.country.clone()],
     };
     Ok(CountriesResponse { countries })
 }
@@ -23,12 +23,12 @@ pub fn list(_: &Here, req: ListRequest) -> Result<ListResponse> {
     let (from, to) = (Day::parse_or("from", &req.from, first)?, Day::parse_or("to", &req.to, last)?);
     let places = req.regions.iter().map(|region| Place::of(&req.country_code, region)).collect::<Result<Vec<_>>>()?;
     let types = req.types.iter().map(|name| known_type(name)).collect::<Result<Vec<_>>>()?;
-    let is_wanted = |(_, feast): &(Day, &Feast)| {
-        (places.is_empty() || places.iter().any(|place| feast.kept_in.contains(place.region)))
-            && (types.is_empty() || feast.types.iter().any(|of| types.contains(&of.as_str())))
+    let is_wanted = |(_, holiday): &(Day, &RecurringHoliday)| {
+        (places.is_empty() || places.iter().any(|place| holiday.kept_in.contains(place.region)))
+            && (types.is_empty() || holiday.types.iter().any(|of| types.contains(&of.as_str())))
     };
     let found = country.calendar.between(from.max(first), to.min(last)).filter(is_wanted);
-    Ok(ListResponse { holidays: found.map(|one| country.shown(one)).collect() })
+    Ok(ListResponse { holidays: found.map(|one| country.to_api(one)).collect() })
 }
 
 fn known_type(name: &str) -> Result<&'static str> {
@@ -40,13 +40,13 @@ pub fn next(here: &Here, req: NextRequest) -> Result<ListResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let from = place.covered(Day::parse_or("from", &req.from, Day::at(here.now()))?)?;
     let found = place.public(from, *place.known.end()).take(req.count.max(1) as usize);
-    Ok(ListResponse { holidays: found.map(|one| place.shown(one)).collect() })
+    Ok(ListResponse { holidays: found.map(|one| place.to_api(one)).collect() })
 }
 
 pub fn is_holiday(here: &Here, req: IsHolidayRequest) -> Result<IsHolidayResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let day = place.covered(Day::parse_or("date", &req.date, Day::at(here.now()))?)?;
-    let holidays: Vec<_> = place.public(day, day).map(|one| place.shown(one)).collect();
+    let holidays: Vec<_> = place.public(day, day).map(|one| place.to_api(one)).collect();
     Ok(IsHolidayResponse { is_holiday: !holidays.is_empty(), is_working_day: place.works_on(day), holidays })
 }
 
@@ -86,6 +86,6 @@ pub fn export(here: &Here, req: ExportRequest) -> Result<ExportResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let (first, last) = place.year(req.year)?;
     let from = Day::parse_or("from", &req.from, first)?.max(first);
-    let holidays: Vec<_> = place.public(from, last).map(|one| place.shown(one)).collect();
+    let holidays: Vec<_> = place.public(from, last).map(|one| place.to_api(one)).collect();
     Ok(ExportResponse { icalendar: icalendar::file(&holidays, Day::at(here.now())) })
 }

@@ -1,4 +1,4 @@
-//! Holidays as events of whole days, by RFC 5545.
+//! Export of holidays as all-day iCalendar events (RFC 5545).
 
 use super::api::Holiday;
 use service_support_common::day::Day;
@@ -11,7 +11,7 @@ pub fn file(holidays: &[Holiday], today: Day) -> String {
     let stamp = today.to_string().replace('-', "");
     for Holiday { date, name, country_code, .. } in holidays {
         let date = date.replace('-', "");
-        // The same in every export, so that a second import adds nothing.
+        // The id is the same in every export, so that a second import adds no duplicates.
         let uid = format!("{date}-{country_code}-{}", sdk::hex(&Sha256::digest(name)[..4]));
         out += &format!("BEGIN:VEVENT\r\nUID:{uid}\r\nDTSTAMP:{stamp}T000000Z\r\nDTSTART;VALUE=DATE:{date}\r\n");
         out += &folded(&format!("SUMMARY:{}", name.replace('\\', r"\\").replace(';', r"\;").replace(',', r"\,")));
@@ -20,7 +20,7 @@ pub fn file(holidays: &[Holiday], today: Day) -> String {
     out + "END:VCALENDAR\r\n"
 }
 
-/// A long line goes on behind a space.
+/// Folds a long line. Each continuation starts with a space.
 fn folded(line: &str) -> String {
     match line.split_at(line.floor_char_boundary(LINE_BYTES_MAX)) {
         (whole, "") => format!("{whole}\r\n"),

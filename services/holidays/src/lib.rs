@@ -1,6 +1,7 @@
-//! Public holidays and working days of 250 countries and their regions, from tables in the binary.
+//! The `holidays` service knows the public holidays and working days of 250 countries and their regions. Its tables are
+//! in the binary.
 //!
-//! Not yet: a Nager.Date server as another source, school holidays.
+//! These are not supported: a Nager.Date server as another source, and school holidays.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,7 +1,7 @@
-//! A country or one of its regions: which days are off there.
+//! The days off in a place, which is a country or one of its regions.
 
 use super::api::*;
-use super::calendar::{Calendar, Feast, NATIONWIDE, Shelved, Week};
+use super::calendar::{Calendar, RecurringHoliday, NATIONWIDE, CountryTable, Week};
 use jiff::civil::date;
 use sdk::Result;
 use service_support_common::day::Day;
@@ -11,15 +11,15 @@ pub struct Place {
     country: &'static Country,
     pub calendar: &'static Calendar,
     pub region: &'static str,
-    /// The days that there are tables for.
+    /// The range of days that the tables cover.
     pub known: RangeInclusive<Day>,
     week: &'static Week,
 }
 
 impl Place {
     pub fn of(country_code: &str, region: &str) -> Result<Place> {
-        let shelved = Shelved::find(country_code)?;
-        let (country, calendar) = (&shelved.country, shelved.calendar());
+        let table = CountryTable::find(country_code)?;
+        let (country, calendar) = (&table.country, table.calendar());
         let Some((region, week)) = calendar.weeks.get_key_value(&region.to_ascii_uppercase()) else {
             return Err(
                 UNKNOWN_REGION.because(format!("region {region:?} is none that Countries lists for {}", country.code))
@@ -29,7 +29,7 @@ impl Place {
         Ok(Place { country, calendar, region, known, week })
     }
 
-    /// Refuses a day beyond the tables: "no holiday" would be a guess there.
+    /// Refuses a day outside the tables, for which "no holiday" would be a guess.
     pub fn covered(&self, day: Day) -> Result<Day> {
         if self.known.contains(&day) {
             return Ok(day);
@@ -38,36 +38,36 @@ impl Place {
         Err(NOT_COVERED.because(format!("holidays of {code} are known for {first_year}-{last_year}, not for {day}")))
     }
 
-    /// Its first and its last day.
+    /// Returns the first and last days of a year.
     pub fn year(&self, year: i64) -> Result<(Day, Day)> {
         let (first, last) = ends(year);
         Ok((self.covered(first)?, last))
     }
 
-    /// The public holidays here.
-    pub fn public(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &Feast)> {
+    /// Returns the public holidays of this place.
+    pub fn public(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &RecurringHoliday)> {
         let is_kept =
-            |feast: &Feast| feast.kept_in.contains(self.region) && feast.types.iter().any(|of| of == "Public");
-        self.calendar.between(from, to).filter(move |(_, feast)| is_kept(feast))
+            |holiday: &RecurringHoliday| holiday.kept_in.contains(self.region) && holiday.types.iter().any(|of| of == "Public");
+        self.calendar.between(from, to).filter(move |(_, holiday)| is_kept(holiday))
     }
 
     pub fn works_on(&self, day: Day) -> bool {
         !self.week.is_off(day) && self.public(day, day).next().is_none()
     }
 
-    pub fn shown(&self, (day, feast): (Day, &Feast)) -> Holiday {
-        let (keep, keep_not) = self.country.regions.iter().cloned().partition(|region| feast.kept_in.contains(region));
+    pub fn to_api(&self, (day, holiday): (Day, &RecurringHoliday)) -> Holiday {
+        let (keep, keep_not) = self.country.regions.iter().cloned().partition(|region| holiday.kept_in.contains(region));
         let (regions, except_regions) =
-            if feast.kept_in.contains(NATIONWIDE) { (vec![], keep_not) } else { (keep, vec![]) };
+            if holiday.kept_in.contains(NATIONWIDE) { (vec![], keep_not) } else { (keep, vec![]) };
         Holiday {
             date: day.to_string(),
-            name: feast.name.clone(),
-            local_name: feast.local_name.clone(),
+            name: holiday.name.clone(),
+            local_name: holiday.local_name.clone(),
             country_code: self.country.code.clone(),
             regions,
             except_regions,
-            types: feast.types.clone(),
-            estimated: feast.name.contains("estimated"),
+            types: holiday.types.clone(),
+            estimated: holiday.name.contains("estimated"),
         }
     }
 }

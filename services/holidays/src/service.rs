@@ -4,10 +4,10 @@ use super::api::*;
 use super::commands::{add_working_days, countries, export, is_holiday, list, long_weekends, next, working_days};
 use sdk::{Reason, Service};
 
-/// Of an endpoint that is asked about a place and a day.
+/// The errors of every endpoint that takes a place and a day.
 const REFUSALS: &[Reason] = &[INVALID_COUNTRY, UNKNOWN_COUNTRY, UNKNOWN_REGION, NOT_COVERED, INVALID_DATE];
 
-/// What `commons services` lists as `holidays`.
+/// Returns the definition of the `holidays` service.
 pub fn service() -> Service {
     let service = Service::new("holidays", "Public holidays and working days by country")
         .category("text")
@@ -57,12 +57,12 @@ fn with_examples(service: Service) -> Service {
         SUMMARY:Christmas\r\nEND:VEVENT\r\nEND:VCALENDAR\r\n";
     service
         .example(
-            "What is known of Britain",
+            "Get the years and regions covered for Britain",
             CountriesRequest { country_code: "GB".into() },
             CountriesResponse { countries: vec![britain] },
         )
         .example(
-            "Early October in Germany",
+            "List German holidays in early October",
             ListRequest {
                 country_code: de(),
                 year: 2027,
@@ -73,32 +73,32 @@ fn with_examples(service: Service) -> Service {
             ListResponse { holidays: unity.clone() },
         )
         .example(
-            "The first after the summer",
+            "Find the first holiday after the summer",
             NextRequest { country_code: de(), from: date("09-01"), ..Default::default() },
             ListResponse { holidays: unity.clone() },
         )
         .example(
-            "Is Berlin closed?",
+            "Check for a holiday in Berlin",
             IsHolidayRequest { country_code: de(), region: "DE-BE".into(), date: date("10-03") },
             IsHolidayResponse { is_holiday: true, is_working_day: false, holidays: unity },
         )
         .example(
-            "May in Bavaria",
+            "Count the working days of May in Bavaria",
             WorkingDaysRequest { country_code: de(), region: "DE-BY".into(), from: date("05-01"), to: date("05-31") },
             WorkingDaysResponse { days: 18 },
         )
         .example(
-            "The next working day, over Easter",
+            "Find the next working day across Easter",
             AddWorkingDaysRequest { country_code: de(), date: date("03-25"), days: 1, ..Default::default() },
             AddWorkingDaysResponse { date: date("03-30") },
         )
         .example(
-            "When to travel",
+            "List long weekends",
             LongWeekendsRequest { country_code: de(), year: 2027, ..Default::default() },
             LongWeekendsResponse { weekends },
         )
         .example(
-            "The rest of the year in India",
+            "List India's holidays for the rest of the year",
             ExportRequest { country_code: "IN".into(), year: 2027, from: date("12-25"), ..Default::default() },
             ExportResponse { icalendar: file.into() },
         )

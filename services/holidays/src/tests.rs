@@ -56,7 +56,7 @@ fn every_country_has_a_calendar() {
     for country in countries {
         let days = call(year(&country.code, 2026)).unwrap().holidays;
         assert!(days.is_sorted_by_key(|one| (&one.date, &one.name)), "{}", country.name);
-        // Nobody lives on these.
+        // These territories are uninhabited.
         assert!(!days.is_empty() || ["BV", "HM", "IO"].contains(&country.code.as_str()), "{}", country.name);
     }
 }
@@ -68,7 +68,7 @@ fn no_feast_ends_before_its_country_says_so() {
         let place = place::Place::of(&code, "").unwrap();
         let names = |n: i32| -> BTreeSet<_> {
             let (first, last) = place.year(n.into()).unwrap();
-            place.public(first, last).filter_map(|(_, feast)| feast.name.split(" (").next()).collect()
+            place.public(first, last).filter_map(|(_, holiday)| holiday.name.split(" (").next()).collect()
         };
         if last_year > 2032 {
             let yearly = &(&names(2030) & &names(2031)) & &names(2032);

@@ -1,4 +1,4 @@
-//! What the world sees of `image`.
+//! The endpoints, errors, requests and responses of the `image` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -30,24 +30,24 @@ endpoints! { image:
 
 /// No picture was given.
 pub const MISSING_SOURCE: Reason = Reason::bad_request("missing_source");
-/// The name has other characters than `A–Z a–z 0–9 . _ - %` and spaces, or two dots in a row.
+/// The name contains a slash, a backslash or a control character, or is `.` or `..`.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
-/// The change that is asked for is none that can be made; the detail names the field.
+/// The requested edit is invalid. The detail names the field.
 pub const BAD_EDIT: Reason = Reason::bad_request("bad_edit");
-/// The server at `url` did not hand out the picture.
+/// The server at `url` did not return the picture.
 pub const FETCH_FAILED: Reason = Reason { code: 502, word: "fetch_failed" };
-/// No address was given.
+/// No URL was given.
 pub const MISSING_URL: Reason = Reason::bad_request("missing_url");
-/// The address is not that of a picture of this account.
+/// The URL does not belong to a picture of this account.
 pub const FOREIGN_URL: Reason = Reason::bad_request("foreign_url");
 /// There is no such picture.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
-/// The picture was replaced while a variant of it was made: ask again.
+/// The picture was replaced while a variant of it was being made. Try again.
 pub const REPLACED: Reason = Reason::unavailable("replaced");
 
-/// Longest name, in bytes.
+/// The longest name, in bytes.
 pub const NAME_BYTES_MAX: usize = 255;
-/// Longest side that a picture is resized to, in pixels.
+/// The longest side that a picture can be resized to, in pixels.
 pub const SIDE_MAX: u32 = 10_000;
 
 /// The largest request, which must stay below the 16 MiB that the codec decodes.
@@ -71,33 +71,35 @@ const PART: Bound = Bound::bytes(0, sdk::blob::PIECE_BYTES);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const LIMIT: Bound = Bound::up_to(1000);
 
-/// The last part of an address's path.
+/// Returns the last segment of a URL's path, decoded.
 fn name_in(url: &str) -> String {
     let last = url.split(['?', '#']).next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
     percent_encoding::percent_decode_str(last).decode_utf8_lossy().into()
 }
 
-/// Keep a picture as it is, metadata included, and get its address.
+/// Store a picture unchanged, including its metadata, and get its URL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadRequest {
-    /// the picture's bytes, as from a form
+    /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
     #[schemars(transform = FILE.on())]
     pub file: Bytes,
-    /// else the picture as a data URL, or bare base64
+    /// The picture as a data URL or bare base64. It is used if `file` is empty.
     #[schemars(transform = BASE64.on())]
     pub base64: String,
-    /// else where to fetch it; without a scheme, by https
+    /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
     #[schemars(transform = URL.on())]
     pub url: String,
-    /// `A–Z a–z 0–9 . _ - %` and spaces; a picture of the same name is replaced; empty = a new one
+    /// A file name without slashes, backslashes or control characters. A picture with the same name is replaced. If it
+    /// is empty, a name is generated.
     #[schemars(transform = NEW_NAME.on())]
     pub name: String,
-    /// only signed links show it: see `Link`
+    /// If true, only a signed link from `Link` shows the picture.
     pub private: bool,
-    /// whoever has its public address may add `?w=200&h=200&fit=cover&format=webp`, which costs your share of the CPU
+    /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. Each such
+    /// request uses your share of the CPU.
     pub variants: bool,
-    /// seconds until it is deleted; 0 = never
+    /// The number of seconds until the picture is deleted. With 0 it is never deleted.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
@@ -105,23 +107,25 @@ pub struct UploadRequest {
 api_types! {
     /// Store a picture and get its address.
     pub struct UploadV2Request {
-        /// the picture's bytes, as from a form
+        /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
         #[schemars(transform = FILE.on())]
         pub file: Bytes,
-        /// else the picture as a data URL, or bare base64
+        /// The picture as a data URL or bare base64. It is used if `file` is empty.
         #[schemars(transform = BASE64.on())]
         pub base64: String,
-        /// else where to fetch it; without a scheme, by https
+        /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
         #[schemars(transform = URL.on())]
         pub url: String,
-        /// `A–Z a–z 0–9 . _ - %` and spaces; a picture of the same name is replaced; empty = a new one
+        /// A file name without slashes, backslashes or control characters. A picture with the same name is replaced. If
+        /// it is empty, a name is generated.
         #[schemars(transform = NEW_NAME.on())]
         pub name: String,
-        /// only signed links show it: see `Link`
+        /// If true, only a signed link from `Link` shows the picture.
         pub private: bool,
-        /// whoever has its public address may add `?w=200&h=200&fit=cover&format=webp`, which costs your share of the CPU
+        /// If true, anyone who has the picture's URL can add `w=200&h=200&fit=cover&format=webp` to its query. Each
+        /// such request uses your share of the CPU.
         pub variants: bool,
-        /// seconds until it is deleted; 0 = never
+        /// The number of seconds until the picture is deleted. With 0 it is never deleted.
         #[schemars(transform = TTL.on())]
         pub ttl: i64,
         /// Removes the GPS position and all other metadata except the orientation and the colour profile. The pixels
@@ -130,23 +134,23 @@ api_types! {
     }
 }
 
-/// It is kept.
+/// The stored picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UploadResponse {
-    /// its address; that of a private picture holds for an hour
+    /// The picture's URL. The URL of a private picture is valid for an hour.
     pub url: String,
 }
 
-/// What becomes of a picture whose shape is not that of `width` and `height`.
+/// How a picture is fitted to a `width` and `height` with another aspect ratio.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Fit {
-    /// it is stretched
+    /// The picture is stretched.
     #[default]
     Fill,
-    /// what stands out is cut off
+    /// The picture fills the size, and the excess is cropped.
     Cover,
-    /// one side comes out shorter
+    /// The picture fits within the size, so one side may be shorter.
     Contain,
 }
 
@@ -154,26 +158,27 @@ pub enum Fit {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Flip {
-    /// not at all
+    /// The picture is not mirrored.
     #[default]
     None,
-    /// left becomes right
+    /// Left and right are swapped.
     Horizontal,
-    /// top becomes bottom
+    /// Top and bottom are swapped.
     Vertical,
 }
 
-/// The part of a picture that is kept.
+/// The part of a picture that remains after cropping.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CropOptions {
-    /// pixels; 0 = all
+    /// The width in pixels. With 0 the whole width remains.
     #[schemars(transform = SIDE.on())]
     pub width: i32,
-    /// pixels; 0 = all
+    /// The height in pixels. With 0 the whole height remains.
     #[schemars(transform = SIDE.on())]
     pub height: i32,
-    /// `top left`, `top`, `top right`, `left`, `right`, `bottom left`, `bottom`, `bottom right`; else `center`
+    /// The part that remains: `top left`, `top`, `top right`, `left`, `right`, `bottom left`, `bottom` or `bottom
+    /// right`. Any other value means `center`.
     #[schemars(transform = WORD.on())]
     pub anchor: String,
 }
@@ -182,140 +187,142 @@ pub struct CropOptions {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ResizeRequest {
-    /// the picture's bytes, as from a form
+    /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
     #[schemars(transform = FILE.on())]
     pub file: Bytes,
-    /// else the picture as a data URL, or bare base64
+    /// The picture as a data URL or bare base64. It is used if `file` is empty.
     #[schemars(transform = BASE64.on())]
     pub base64: String,
-    /// else where to fetch it; without a scheme, by https
+    /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
     #[schemars(transform = URL.on())]
     pub url: String,
-    /// its extension says the format: png, jpg or webp; without one jpeg stays jpeg, and all else becomes png
+    /// The result's file name. Its extension selects the format: png, jpg or webp. Without an extension, a JPEG stays a
+    /// JPEG and every other format becomes PNG.
     #[schemars(transform = NEW_NAME.on())]
     pub name: String,
-    /// keep the result under `name`, and answer with its address instead of its bytes
+    /// If true, the result is stored under `name`, and its URL is returned instead of its bytes.
     #[serde(rename = "outputURL")]
     pub output_url: bool,
-    /// of a jpeg
+    /// The quality of a JPEG result.
     #[schemars(transform = QUALITY.on())]
     pub quality: i32,
-    /// pixels; 0 = as follows from the height
+    /// The width in pixels. With 0 it follows from the height.
     #[schemars(transform = SIDE.on())]
     pub width: i64,
-    /// pixels; 0 = as follows from the width
+    /// The height in pixels. With 0 it follows from the width.
     #[schemars(transform = SIDE.on())]
     pub height: i64,
-    /// where both are given
+    /// How the picture is fitted if both `width` and `height` are given.
     pub fit: Fit,
-    /// what is kept after resizing
+    /// The part that remains after resizing.
     #[serde(rename = "cropOptions")]
     pub crop_options: CropOptions,
-    /// degrees clockwise: 0, 90, 180 or 270
+    /// The clockwise rotation in degrees: 0, 90, 180 or 270.
     #[schemars(range(min = 0, max = 270))]
     pub rotate: i32,
-    /// mirror it
+    /// How the picture is mirrored.
     pub flip: Flip,
-    /// standard deviation of a Gaussian blur, in pixels
+    /// The standard deviation of a Gaussian blur, in pixels.
     #[schemars(range(min = 0, max = 50))]
     pub blur: i32,
-    /// take its colours away
+    /// If true, the picture is converted to greyscale.
     pub grayscale: bool,
 }
 
-/// The new picture: upright, without metadata.
+/// The new picture. It is upright, in sRGB and without metadata.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ResizeResponse {
-    /// as a data URL, unless it was kept
+    /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// its public address, if it was kept
+    /// The result's public URL, if it was stored.
     pub url: String,
 }
 
-/// Bring a picture into another format.
+/// Convert a picture to another format.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ConvertRequest {
-    /// the picture's bytes, as from a form
+    /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
     #[schemars(transform = FILE.on())]
     pub file: Bytes,
-    /// else the picture as a data URL, or bare base64
+    /// The picture as a data URL or bare base64. It is used if `file` is empty.
     #[schemars(transform = BASE64.on())]
     pub base64: String,
-    /// else where to fetch it; without a scheme, by https
+    /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
     #[schemars(transform = URL.on())]
     pub url: String,
-    /// its extension says the format: png, jpg or webp; without one jpeg stays jpeg, and all else becomes png
+    /// The result's file name. Its extension selects the format: png, jpg or webp. Without an extension, a JPEG stays a
+    /// JPEG and every other format becomes PNG.
     #[schemars(transform = NEW_NAME.on())]
     pub name: String,
-    /// keep the result under `name`, and answer with its address instead of its bytes
+    /// If true, the result is stored under `name`, and its URL is returned instead of its bytes.
     #[serde(rename = "outputURL")]
     pub output_url: bool,
-    /// of a jpeg
+    /// The quality of a JPEG result.
     #[schemars(transform = QUALITY.on())]
     pub quality: i32,
 }
 
-/// The new picture: upright, without metadata.
+/// The new picture. It is upright, in sRGB and without metadata.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ConvertResponse {
-    /// as a data URL, unless it was kept
+    /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// its public address, if it was kept
+    /// The result's public URL, if it was stored.
     pub url: String,
 }
 
-/// Delete a picture that was kept.
+/// Delete a stored picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// its address
+    /// The picture's URL.
     #[schemars(transform = OWN_URL.on())]
     pub url: String,
 }
 
-/// It is gone, or never was there; caches may show it for another hour.
+/// The picture is deleted or did not exist. Caches may serve it for another hour.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Tell a picture's format, size and colours.
+/// Get a picture's format, size and colours.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DetectRequest {
-    /// the picture's bytes, as from a form
+    /// The picture's bytes, as uploaded by a form. The limit is 15 MB and 65 megapixels.
     #[schemars(transform = FILE.on())]
     pub file: Bytes,
-    /// else the picture as a data URL, or bare base64
+    /// The picture as a data URL or bare base64. It is used if `file` is empty.
     #[schemars(transform = BASE64.on())]
     pub base64: String,
-    /// else where to fetch it; without a scheme, by https
+    /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
     #[schemars(transform = URL.on())]
     pub url: String,
 }
 
-/// What it is.
+/// The description of a picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DetectResponse {
-    /// png, jpeg, gif, bmp, tiff or webp
+    /// The format: png, jpeg, gif, bmp, tiff or webp.
     pub format: String,
-    /// pixels, when upright
+    /// The width of the upright picture, in pixels.
     pub width: i64,
-    /// pixels, when upright
+    /// The height of the upright picture, in pixels.
     pub height: i64,
-    /// its dominant colour, as `#rrggbb`
+    /// The dominant colour, as `#rrggbb`.
     pub color: String,
-    /// a placeholder to show while it loads: see blurha.sh
+    /// A BlurHash (see blurha.sh), which is a placeholder to show while the picture loads.
     pub blurhash: String,
 }
 
-/// List the pictures that are kept.
+/// List the stored pictures.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// how many at most; 0 = 100
+    /// The most pictures to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -323,54 +330,54 @@ pub struct ListRequest {
 /// A page of pictures.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// in the order of their names
+    /// The pictures, sorted by name.
     pub images: Vec<Image>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// A picture that is kept.
+/// A stored picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Image {
-    /// its name
+    /// The picture's name.
     pub name: String,
-    /// its address; that of a private picture holds for an hour
+    /// The picture's URL. The URL of a private picture is valid for an hour.
     pub url: String,
-    /// bytes
+    /// The size in bytes.
     pub size: u64,
-    /// when it was kept
+    /// The time when the picture was stored.
     pub created: Rfc3339,
-    /// what it is, and who sees it
+    /// The picture's type, dimensions and visibility.
     pub details: Details,
 }
 
-/// What is known of a picture that is kept.
+/// The type, dimensions and visibility of a stored picture.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Details {
-    /// as its bytes tell
+    /// The media type, as detected from the content.
     #[schemars(transform = WORD.on())]
     pub content_type: String,
-    /// pixels, when upright
+    /// The width of the upright picture, in pixels.
     #[schemars(transform = COUNT.on())]
     pub width: i64,
-    /// pixels, when upright
+    /// The height of the upright picture, in pixels.
     #[schemars(transform = COUNT.on())]
     pub height: i64,
-    /// only signed links show it
+    /// If true, only a signed link from `Link` shows the picture.
     pub private: bool,
-    /// its address takes `w`, `h`, `fit` and `format`
+    /// If true, the picture's URL accepts `w`, `h`, `fit` and `format`.
     pub variants: bool,
 }
 
-/// Get an address that shows a picture for some time, private or not.
+/// Get a signed link that shows a public or private picture for a limited time.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LinkRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// seconds that it holds
+    /// The number of seconds for which the link is valid.
     #[schemars(transform = LINK_TTL.on())]
     pub ttl: i64,
 }
@@ -378,41 +385,41 @@ pub struct LinkRequest {
 /// The signed link.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LinkResponse {
-    /// it shows whatever picture has the name, until its time is over
+    /// The link. Until it expires, it shows whichever picture has the name.
     pub url: String,
 }
 
-/// A visit to a public address.
+/// Serve a picture, or a variant of it, at its public URL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = COUNT.on())]
     pub at: i64,
-    /// width of a variant
+    /// The variant's width.
     #[schemars(range(min = 0, max = 2048))]
     pub w: i64,
-    /// height of a variant
+    /// The variant's height.
     #[schemars(range(min = 0, max = 2048))]
     pub h: i64,
-    /// of a variant
+    /// How the variant is fitted to its width and height.
     pub fit: Fit,
-    /// of a variant
+    /// The variant's format.
     #[schemars(transform = WORD.on())]
     pub format: String,
 }
 
-/// A visit to a signed link.
+/// Serve a picture to the holder of a signed link.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeSignedRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = COUNT.on())]
     pub at: i64,
 }
@@ -425,37 +432,37 @@ api_types! {
     }
 }
 
-/// Draw an id that is the same each time a call is tried.
+/// Generate an id that stays the same when the call is retried.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DrawRequest {}
 
-/// An id.
+/// A generated id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Drawn {
-    /// a UUID
+    /// The id, which is a UUID.
     pub id: String,
 }
 
-/// Take the next part of a picture; the answer names the upload.
+/// Store the next part of a picture. The response holds the upload's id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PutRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// empty with the first part
+    /// The upload's id. It is empty for the first part.
     #[schemars(transform = WORD.on())]
     pub upload: String,
-    /// bytes in front of this part
+    /// The number of bytes before this part.
     #[schemars(transform = COUNT.on())]
     pub at: i64,
-    /// its bytes
+    /// The bytes of this part.
     #[schemars(transform = PART.on())]
     pub part: Bytes,
-    /// given with the last part, which makes it the picture of this name
+    /// The details, which are sent with the last part. That part replaces any picture of this name.
     pub last: Option<Details>,
-    /// seconds until it is deleted; 0 = never
+    /// The number of seconds until the picture is deleted. With 0 it is never deleted.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
@@ -464,40 +471,40 @@ pub struct PutRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PieceRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = COUNT.on())]
     pub at: i64,
 }
 
-/// A piece, and what it is of.
+/// A piece of a picture, with the picture's details.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Piece {
-    /// as a visitor would get it
+    /// The piece, as a visitor would receive it.
     pub served: Served,
-    /// of the whole picture
+    /// The details of the whole picture.
     pub details: Details,
 }
 
-/// List pictures, without their addresses.
+/// List pictures without their URLs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AllRequest {
-    /// how many at most; 0 = 100
+    /// The most pictures to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// Delete content whose time is over, and uploads that were given up.
+/// Delete expired content and abandoned uploads.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SweepRequest {
-    /// which picture
+    /// The picture's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }

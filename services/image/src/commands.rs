@@ -1,4 +1,5 @@
-//! A name is an entity. Its picture comes in pieces, and takes the place of the one before with the last of them.
+//! The commands that store and delete pictures. Each name is an entity. A picture arrives in pieces, and replaces the
+//! previous one when its last piece arrives.
 
 use super::api::*;
 use super::public;
@@ -9,15 +10,15 @@ use service_support_common::lifetime;
 use std::time::Duration;
 
 pub static KEPT: Row<Kept> = Row::new("kept").expiring();
-/// A row of its own, which does not expire: content must be found to be deleted.
+/// This row is separate and does not expire, because the content must still be found in order to be deleted.
 pub static BLOB: Row<Blob> = Row::new("blob");
 pub static CONTENT: Blobs<u8> = Blobs::new("pieces", "uploads");
 
 /// The key of an entity's only content.
 const ONLY: &u8 = &0;
-/// As long as a request id is kept: until then a call that is tried again goes on with its upload.
-const UPLOAD_KEPT: Duration = Duration::from_hours(25);
-/// Timers.
+/// An unfinished upload is kept as long as a request id, so that a retried call can continue it.
+const UPLOAD_RETENTION: Duration = Duration::from_hours(25);
+/// The names of the timers.
 const EXPIRY: &str = "expiry";
 const UPLOADS: &str = "uploads";
 
@@ -43,7 +44,7 @@ pub fn put(tx: &mut Tx, req: PutRequest) -> Result<Drawn> {
         tx.put(&BLOB, &upload.blob)?;
         sweep_at(tx, EXPIRY, due)?;
     } else if tx.timer(UPLOADS)?.is_none() {
-        sweep_at(tx, UPLOADS, Some(tx.now().plus(UPLOAD_KEPT)))?;
+        sweep_at(tx, UPLOADS, Some(tx.now().plus(UPLOAD_RETENTION)))?;
     }
     Ok(Drawn { id })
 }
@@ -51,12 +52,12 @@ pub fn put(tx: &mut Tx, req: PutRequest) -> Result<Drawn> {
 pub fn piece(view: &View, req: PieceRequest) -> Result<Piece> {
     let (Kept { details, .. }, blob) = view.get(&KEPT)?.zip(view.get(&BLOB)?).ok_or_else(public::not_found)?;
     let served = Served::blob(view, &CONTENT, ONLY, &blob, req.at, &details.content_type)?;
-    // No cache shows it beyond its end.
+    // Caches must not serve the picture after it expires.
     let left_secs = view.due(&KEPT)?.map_or(u64::MAX, |due| view.now().until(due).as_secs());
     Ok(Piece { served: served.cached(left_secs.min(3600) as u32), details })
 }
 
-pub fn line(name: &str, Kept { details, size, created }: Kept, _: &AllRequest) -> Option<Image> {
+pub fn list_entry(name: &str, Kept { details, size, created }: Kept, _: &AllRequest) -> Option<Image> {
     Some(Image { name: name.into(), url: String::new(), size, created, details })
 }
 
@@ -72,8 +73,8 @@ pub fn sweep(tx: &mut Tx, _: SweepRequest) -> Result<DeleteResponse> {
     if tx.get(&KEPT)?.is_none() {
         remove(tx)?;
     }
-    let oldest = tx.drop_uploads(&CONTENT, Time(tx.now().0 - UPLOAD_KEPT.as_nanos() as i64 + 1))?;
-    sweep_at(tx, UPLOADS, oldest.map(|begun| begun.plus(UPLOAD_KEPT)))?;
+    let oldest = tx.drop_uploads(&CONTENT, Time(tx.now().0 - UPLOAD_RETENTION.as_nanos() as i64 + 1))?;
+    sweep_at(tx, UPLOADS, oldest.map(|begun| begun.plus(UPLOAD_RETENTION)))?;
     Ok(DeleteResponse {})
 }
 
@@ -81,7 +82,7 @@ fn sweep_at(tx: &mut Tx, timer: &str, due: Option<Time>) -> Result<()> {
     due.map_or(Ok(()), |due| tx.set_timer(timer, due, SweepRequest { name: tx.key().into() }))
 }
 
-/// The picture, but not what is being uploaded.
+/// Deletes the picture, but not the uploads in progress.
 fn remove(tx: &mut Tx) -> Result<()> {
     let Some(blob) = tx.get(&BLOB)? else { return Ok(()) };
     tx.delete_blob(&CONTENT, ONLY, &blob);

@@ -1,4 +1,4 @@
-//! What a picture looks like from afar: its dominant colour, and its BlurHash.
+//! The computation of a picture's dominant colour and its BlurHash.
 
 use super::api::DetectResponse;
 use super::edit::reduction;
@@ -7,9 +7,9 @@ use service_support_picture::{Color, Decoded, Picture};
 use std::collections::BTreeMap;
 use std::f64::consts::PI;
 
-/// Of the thumbnail that both are taken from.
+/// The side of the thumbnail that both are computed from.
 const SIDE: u32 = 64;
-/// Cosines across and down.
+/// The number of horizontal and vertical cosine components.
 const COMPONENTS: (u32, u32) = (4, 3);
 const BASE83: &[u8; 83] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz#$%*+,-.:;=?@[]^_{|}~";
 
@@ -21,7 +21,8 @@ pub fn describe(decoded: Decoded) -> Result<DetectResponse> {
     Ok(DetectResponse { format: format.into(), width: size.0.into(), height: size.1.into(), color, blurhash })
 }
 
-/// The mean of the fullest of 512 bins; the mean of all may be a colour that is nowhere.
+/// Returns the mean of the fullest of 512 bins. The mean of all pixels could be a colour that the picture does not
+/// contain.
 fn dominant(picture: &Picture) -> Color {
     let mut bins: BTreeMap<[u8; 3], Vec<[u8; 4]>> = BTreeMap::new();
     for pixel in picture.pixels().iter().filter(|pixel| pixel[3] >= 128) {

@@ -1,14 +1,14 @@
-//! What `Resize` asks for, as a pure function from file to file.
+//! The edits that `Resize` and `Convert` make, as a pure function from one file to another.
 
 use super::api::*;
 use sdk::Result;
 use service_support_picture::{Color, Decoded, Format, Orientation, Picture, QUALITY, largest, oriented};
 
-/// The default changes nothing.
+/// A list of edits. The default changes nothing.
 #[derive(Default, PartialEq)]
 pub struct Edit {
     turns: Vec<Orientation>,
-    /// Width and height; one that was not given is [`ANY`].
+    /// The width and height. A side that was not given is [`ANY`].
     size: Option<(u32, u32, Fit)>,
     crop: Option<(u32, u32, Anchor)>,
     blur: i32,

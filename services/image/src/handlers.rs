@@ -1,4 +1,5 @@
-//! From a source, through the CPU pool, to a reply or into rows. What can be refused without the picture is refused first.
+//! The handlers that take a picture, process it in the CPU pool, and return or store the result. They check everything
+//! that does not need the picture first.
 
 use super::api::*;
 use super::edit::{Edit, Encoded};
@@ -10,7 +11,7 @@ use sdk::public::Route;
 use service_support_common::inner;
 use service_support_picture::{self as picture, BYTES_MAX, Decoded, Format};
 
-/// As base64 it has to fit a frame.
+/// A result that is returned inline must fit in a frame as base64.
 const INLINE_BYTES_MAX: usize = 6 << 20;
 
 enum Source {
@@ -28,7 +29,7 @@ impl Source {
         }
     }
 
-    /// For the pool.
+    /// Returns the file. This decodes base64, so it belongs in the CPU pool.
     fn bytes(self) -> Result<Vec<u8>> {
         match self {
             Source::File(file) => Ok(file),
@@ -91,7 +92,7 @@ async fn change(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
         return Ok(ResizeResponse { url: keep(&cx, req.name, encoded, 0).await?, base64: String::new() });
     }
     check_inline(&encoded)?;
-    // `jpg`, and the space, are what the original's clients cut off.
+    // M3O's clients remove exactly this prefix, with `jpg` and the space.
     let url = picture::data_url(&encoded.details.content_type.replace("jpeg", "jpg"), &encoded.file);
     Ok(ResizeResponse { base64: url.replacen(',', ", ", 1), url: String::new() })
 }
@@ -108,7 +109,7 @@ pub async fn detect(cx: Cx, req: DetectRequest) -> Result<DetectResponse> {
     cx.compute(move || detect::describe(Decoded::new(&source.bytes()?)?)).await?
 }
 
-/// Ids come from commands, so that a call that is tried again makes the same calls (P12).
+/// Stores a picture and returns its URL. Ids come from commands, so that a retried call makes the same calls (P12).
 async fn keep(cx: &Cx, mut name: String, Encoded { file, details }: Encoded, ttl: i64) -> Result<String> {
     picture::check_bytes(&file)?;
     if name.is_empty() {

@@ -1,9 +1,11 @@
-//! Pictures: kept at public or signed addresses, resized, converted and described.
+//! The `image` service stores pictures at public or signed URLs, and resizes, converts and describes them.
 //!
-//! Sources are png, jpeg, gif (its first frame), bmp, tiff and webp, of up to 10 MB and 50 megapixels.
+//! A source is a PNG, JPEG, GIF (its first frame), BMP, TIFF or WebP of up to 15 MB and 65 megapixels. RGB and
+//! greyscale colour profiles are converted to sRGB.
 //!
-//! Not yet: avif, writing lossy webp, tiff with jpeg inside, colour profiles, and a cache of results, which is why variants at the
-//! address are only for pictures that ask for them.
+//! These are not supported: AVIF, HEIC, writing lossy WebP, JPEG inside TIFF, CMYK colour profiles, and the colour
+//! profile of a BMP or GIF. Results are not cached, which is why a picture must opt in to variants (resized copies that
+//! are requested through its URL).
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -1,4 +1,4 @@
-//! Addresses: `/images/ACCOUNT/NAME` for everybody, `/private-images/ACCOUNT/NAME` with a signature.
+//! The URLs of pictures. `/images/ACCOUNT/NAME` is public, and `/private-images/ACCOUNT/NAME` needs a signature.
 
 use super::api::*;
 use super::edit::Edit;
@@ -12,21 +12,22 @@ use std::time::Duration;
 pub static IMAGES: Route = Route::owned("images");
 pub static SIGNED: Route = Route::signed("private-images");
 
-const LINK_HOLDS: Duration = Duration::from_hours(1);
+const LINK_LIFETIME: Duration = Duration::from_hours(1);
 
-/// The same for what is private as for what is not there.
+/// A private picture gets the same error as a missing one.
 pub fn not_found() -> Error {
     NOT_FOUND.because("not found")
 }
 
 pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
     match details.private {
-        true => cx.links().signed(&SIGNED, name, cx.here().now().plus(LINK_HOLDS)),
+        true => cx.links().signed(&SIGNED, name, cx.here().now().plus(LINK_LIFETIME)),
         false => cx.links().to(&IMAGES, name),
     }
 }
 
-/// By the account in its path: the host is another at each node, unless they were given one.
+/// Returns whether a URL belongs to the caller. Only the account in its path is compared, because each node has its own
+/// host unless a public URL is configured.
 pub fn is_own(links: &Links, url: &str) -> bool {
     fn account(url: &str) -> Option<&str> {
         url.split(['?', '#']).next()?.rsplit('/').nth(1)
@@ -42,8 +43,8 @@ pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<
 
 pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
     piece(&cx, &req.name, i64::MAX).await?;
-    let holds = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_HOLDS };
-    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.here().now().plus(holds)) })
+    let lifetime = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_LIFETIME };
+    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.here().now().plus(lifetime)) })
 }
 
 pub fn request(visit: &Visit) -> Result<ServeRequest> {
@@ -95,7 +96,7 @@ async fn respond(cx: &Cx, req: ServeRequest, Piece { served, details }: Piece) -
 async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
     let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
-    // A full pool says so before megabytes are read for a stranger.
+    // If the pool is full, fail before reading megabytes for an anonymous visitor.
     cx.compute(|| ()).await?;
     let mut file = first.content.0;
     while (file.len() as u64) < first.size {

@@ -10,7 +10,7 @@ const UPLOAD_ERRORS: &[Reason] = &[BAD_NAME, MISSING_SOURCE, BAD_DATA_URL, FETCH
 const EDIT_ERRORS: &[Reason] =
     &[BAD_NAME, BAD_FORMAT, BAD_EDIT, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED];
 
-/// What `commons services` lists as `image`.
+/// Returns the definition of the `image` service.
 pub fn service() -> Service {
     let (name, url) =
         (|| "dot.gif".to_string(), |name| format!("http://localhost:8080/images/HoY-G9Jv8TZLAU8qjkFHa6234hMe/{name}"));
@@ -37,7 +37,7 @@ pub fn service() -> Service {
         .command(commands::draw)
         .command(commands::put)
         .query(commands::piece)
-        .gather(Listing::of(&commands::KEPT, commands::line))
+        .gather(Listing::of(&commands::KEPT, commands::list_entry))
         .command(commands::sweep)
         .route(&IMAGES, public::request)
         .route(&SIGNED, |visit| Ok(ServeLinkRequest { visit: public::request(visit)? }))
@@ -49,14 +49,14 @@ pub fn service() -> Service {
         .refuses::<DetectRequest>(&[MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
         .refuses::<LinkRequest>(&[NOT_FOUND])
         .example(
-            "Keep a picture",
+            "Store a picture",
             UploadRequest { base64: DOT.into(), name: name(), ..Default::default() },
             UploadResponse { url: url("dot.gif") },
         )
-        .example("What is kept", ListRequest::default(), ListResponse { images: vec![kept], cursor: String::new() })
-        .example("A link for a minute", LinkRequest { name: name(), ttl: 60 }, LinkResponse { url: signed.into() })
+        .example("List the stored pictures", ListRequest::default(), ListResponse { images: vec![kept], cursor: String::new() })
+        .example("Get a link that is valid for a minute", LinkRequest { name: name(), ttl: 60 }, LinkResponse { url: signed.into() })
         .example(
-            "Make it 100 pixels wide",
+            "Resize a picture to a width of 100 pixels",
             ResizeRequest {
                 base64: DOT.into(),
                 width: 100,
@@ -67,12 +67,12 @@ pub fn service() -> Service {
             ResizeResponse { url: url("big.png"), base64: String::new() },
         )
         .example(
-            "Make it a jpeg",
+            "Convert a picture to JPEG",
             ConvertRequest { base64: DOT.into(), name: "dot.jpg".into(), output_url: true, ..Default::default() },
             ConvertResponse { url: url("dot.jpg"), base64: String::new() },
         )
         .example(
-            "Ask what it is",
+            "Get a picture's format and colours",
             DetectRequest { base64: DOT.into(), ..Default::default() },
             DetectResponse {
                 format: "gif".into(),
@@ -87,5 +87,5 @@ pub fn service() -> Service {
             UploadV2Request::default().base64(DOT.into()).name(name()).strip_metadata(true),
             UploadResponse { url: url("dot.gif") },
         )
-        .example("Delete it", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
+        .example("Delete a picture", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
 }

@@ -10,7 +10,7 @@ use service_support_picture::{BYTES_MAX, Format, Picture, from_base64};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-/// 12 × 6; a pixel says where it is.
+/// Returns a picture of 12 × 6 pixels in which each pixel's colour encodes its position.
 fn grid(format: Format) -> Bytes {
     Bytes(Picture::from_fn(12, 6, &|x, y| [x as u8, y as u8, 200, 255]).encode(format, 75).unwrap())
 }
@@ -157,12 +157,12 @@ fn variants_are_for_pictures_that_ask_for_them() {
 
 #[test]
 fn no_variant_is_made_of_pieces_of_two_pictures() {
-    /// As if an upload came between any two reads.
-    fn restless(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
+    /// Behaves as if the picture were replaced between any two reads.
+    fn replaced_between_reads(_: &sdk::View, req: PieceRequest) -> Result<Piece> {
         let served = Served { size: 2, ..Served::content("image/png", vec![req.at as u8]) };
         Ok(Piece { served, details: Details { variants: true, ..Default::default() } })
     }
-    let rows = Sandbox::new(Service::new("image", "For tests").query(restless));
+    let rows = Sandbox::new(Service::new("image", "For tests").query(replaced_between_reads));
     let variant = ServeRequest { name: "a".into(), w: 4, ..Default::default() };
     let error = Sandbox::new(service()).beside(&rows).call(variant).unwrap_err();
     assert!(error.is(&REPLACED) && error.code == 503, "{error}");
@@ -183,7 +183,7 @@ fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
             assert!(shown.as_ref() == model.get(&n).map(|(file, _)| file), "seed {seed}, hour {hour}");
             match random.random_range(0..4) {
                 0 => drop((sandbox.call(DeleteRequest { url: urls[n].clone() }).unwrap(), model.remove(&n))),
-                // One whose node died.
+                // This is an upload whose node crashed.
                 1 => drop(
                     sandbox
                         .call(PutRequest { name: n.to_string(), part: Bytes(vec![1]), ..Default::default() })

@@ -1,4 +1,4 @@
-//! What the world sees of `joke`.
+//! The endpoints, errors, requests and responses of the `joke` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -16,9 +16,9 @@ endpoints! { joke:
     Local Categories(CategoriesRequest) -> CategoriesResponse;
 }
 
-/// No joke has this id, or the filters leave none.
+/// No joke has this id, or none matches the filters.
 pub const NO_MATCH: Reason = Reason::not_found("no_match");
-/// `Categories` lists it for no language.
+/// The category does not exist in any language.
 pub const UNKNOWN_CATEGORY: Reason = Reason::bad_request("unknown_category");
 
 const COUNT: Bound = Bound::up_to(i32::MAX as i64);
@@ -28,20 +28,20 @@ const IDS: Bound = Bound::items(0, 1000).each(&WORD);
 const QUERY: Bound = Bound::bytes(1, 128);
 const LIMIT: Bound = Bound::up_to(100);
 
-/// Get jokes at random, no two the same.
+/// Get random jokes, without duplicates.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RandomRequest {
-    /// how many; less than 1 counts as 1, more than 10 as 10
+    /// The number of jokes. Less than 1 counts as 1, and more than 10 as 10.
     #[schemars(transform = COUNT.on())]
     pub count: i32,
-    /// one of those that `Categories` lists; empty = any
+    /// A category from `Categories`. If it is empty, all categories are used.
     #[schemars(transform = WORD.on())]
     pub category: String,
-    /// en, de, es or fr; empty = en
+    /// The language: en, de, es or fr. The default is en.
     #[schemars(transform = WORD.on())]
     pub lang: String,
-    /// ids of jokes to leave out
+    /// The ids of jokes to leave out.
     #[schemars(transform = IDS.on())]
     pub exclude: Vec<String>,
 }
@@ -50,19 +50,19 @@ pub struct RandomRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GetRequest {
-    /// the joke's id
+    /// The joke's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Get the joke of the day, the same for everybody.
+/// Get the joke of the day, which is the same for everybody.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DailyRequest {
-    /// as YYYY-MM-DD; empty = today in UTC
+    /// The date, as YYYY-MM-DD. The default is today in UTC.
     #[schemars(transform = DATE.on())]
     pub date: String,
-    /// en, de, es or fr; empty = en
+    /// The language: en, de, es or fr. The default is en.
     #[schemars(transform = WORD.on())]
     pub lang: String,
 }
@@ -71,13 +71,13 @@ pub struct DailyRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SearchRequest {
-    /// words or their beginnings; all must match
+    /// Words or their prefixes. All of them must match.
     #[schemars(transform = QUERY.on())]
     pub query: String,
-    /// en, de, es or fr; empty = en
+    /// The language: en, de, es or fr. The default is en.
     #[schemars(transform = WORD.on())]
     pub lang: String,
-    /// at most so many; 0 = 10
+    /// The most jokes to return. 0 means 10.
     #[schemars(transform = LIMIT.on())]
     pub limit: i32,
 }
@@ -86,43 +86,43 @@ pub struct SearchRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CategoriesRequest {
-    /// en, de, es or fr; empty = en
+    /// The language: en, de, es or fr. The default is en.
     #[schemars(transform = WORD.on())]
     pub lang: String,
 }
 
-/// Some jokes.
+/// A list of jokes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct JokesResponse {
-    /// fewer than asked for if no more match
+    /// The jokes. There are fewer than requested if no more match.
     pub jokes: Vec<JokeInfo>,
 }
 
 /// One joke.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct JokeResponse {
-    /// the joke
+    /// The joke.
     pub joke: JokeInfo,
 }
 
 /// The categories.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CategoriesResponse {
-    /// in the order of the alphabet
+    /// The categories, in alphabetical order.
     pub categories: Vec<String>,
 }
 
 /// A joke.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct JokeInfo {
-    /// no other joke has it
+    /// The joke's unique id.
     pub id: String,
-    /// the set-up; may be empty
+    /// The set-up, which may be empty.
     pub title: String,
-    /// the punch line, or the whole joke
+    /// The punch line, or the whole joke.
     pub body: String,
-    /// what it is about
+    /// The joke's category.
     pub category: String,
-    /// the collection it is from
+    /// The collection that the joke comes from.
     pub source: String,
 }

@@ -1,4 +1,4 @@
-//! The collection, and the ways to pick from it.
+//! The collection of jokes, and the endpoints that pick from it.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -7,7 +7,7 @@ use service_support_common::{embedded, prose};
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 
-/// A prime beyond any collection's size: steps of it visit every joke before one comes again, and mix the categories.
+/// A prime larger than any collection. Steps of this size visit every joke before one repeats, and mix the categories.
 const STRIDE: i64 = 1_000_003;
 
 pub struct Joke {
@@ -74,7 +74,7 @@ fn in_language(lang: &str) -> impl Iterator<Item = &'static Joke> {
     JOKES.iter().filter(move |joke| joke.lang.eq_ignore_ascii_case(lang))
 }
 
-/// At least one.
+/// Returns the jokes, or an error if there are none.
 fn some(jokes: impl Iterator<Item = &'static Joke>) -> Result<Vec<&'static Joke>> {
     Some(jokes.collect::<Vec<_>>()).filter(|jokes| !jokes.is_empty()).ok_or_else(|| NO_MATCH.because("no joke matches"))
 }

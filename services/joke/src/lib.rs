@@ -1,8 +1,8 @@
-//! Five hundred short jokes. Only clean ones are in the binary, so there is no switch for that.
+//! The `joke` service has five hundred short jokes. All of them are clean, so there is no filter for that.
 //!
-//! One more is a line of `services/joke/data/jokes.tsv`: id, language, category, title, body.
+//! To add a joke, add a line to `services/joke/data/jokes.tsv` with its id, language, category, title and body.
 //!
-//! Not yet: an operator's own collection, submissions and votes.
+//! These are not supported: an operator's own collection, submissions and votes.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{categories, daily, get, random, search};
 use sdk::Service;
 
-/// What `commons services` lists as `joke`.
+/// Returns the definition of the `joke` service.
 pub fn service() -> Service {
     let animal = |id: &str, title: &str, body: &str| JokeInfo {
         id: id.into(),
@@ -27,19 +27,19 @@ pub fn service() -> Service {
         .refuses::<GetRequest>(&[NO_MATCH])
         .refuses::<DailyRequest>(&[INVALID_DATE, NO_MATCH])
         .example(
-            "One about animals",
+            "Get a joke about animals",
             RandomRequest { category: "animals".into(), ..Default::default() },
             JokesResponse { jokes: vec![animal("4", "What do you call an alligator in a vest?", "An investigator.")] },
         )
-        .example("By its id", GetRequest { id: "1".into() }, JokeResponse { joke: bear() })
-        .example("The joke of today", DailyRequest::default(), JokeResponse { joke: bear() })
+        .example("Get a joke by its id", GetRequest { id: "1".into() }, JokeResponse { joke: bear() })
+        .example("Get the joke of the day", DailyRequest::default(), JokeResponse { joke: bear() })
         .example(
-            "How did it go again?",
+            "Search for a joke",
             SearchRequest { query: "bear teeth".into(), ..Default::default() },
             JokesResponse { jokes: vec![bear()] },
         )
         .example(
-            "What there is",
+            "List the categories",
             CategoriesRequest::default(),
             CategoriesResponse { categories: all.map(String::from).into() },
         )

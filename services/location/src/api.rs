@@ -1,4 +1,4 @@
-//! What the world sees of `location`.
+//! The endpoints, errors, requests and responses of the `location` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -22,17 +22,17 @@ endpoints! { location:
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
 /// The entity has no location.
 pub const MISSING_LOCATION: Reason = Reason::bad_request("missing_location");
-/// The circle, box or polygon is none; the detail names the field.
+/// The circle, box or polygon is invalid. The detail names the field.
 pub const BAD_AREA: Reason = Reason::bad_request("bad_area");
-/// The entity has as many fences as it may.
+/// The entity already has the maximum number of fences.
 pub const TOO_MANY_FENCES: Reason = Reason::conflict("too_many_fences");
-/// Nothing is saved under this id, or its time has run out.
+/// No entity has this id, or the entity has expired.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 const ID: Bound = Bound::bytes(1, 256).missing(MISSING_ID, "Require Id");
 const WORD: Bound = Bound::bytes(0, 64);
 const TOPIC: Bound = Bound::bytes(0, 256);
-/// Milliseconds, given by mistake, are beyond it: every later report would count as late.
+/// This limit refuses a timestamp given in milliseconds by mistake, which would make every later report count as late.
 const SECONDS: Bound = Bound::range(0, 9_999_999_999);
 const TTL: Bound = Bound::range(0, service_support_common::lifetime::SECS_MAX);
 const METADATA: Bound = Bound::entries(0, 8).names(&Bound::chars(1, 32)).each(&WORD);
@@ -41,70 +41,70 @@ const CORNERS: Bound = Bound::items(0, 100);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const LIMIT: Bound = Bound::up_to(1000);
 
-/// A place on earth at some moment.
+/// A position on earth at a given time.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Point {
-    /// degrees north
+    /// The latitude in degrees north.
     #[schemars(range(min = -90, max = 90))]
     pub latitude: f64,
-    /// degrees east
+    /// The longitude in degrees east.
     #[schemars(range(min = -180, max = 180))]
     pub longitude: f64,
-    /// seconds since 1970; 0 = now
+    /// The time in seconds since 1970. 0 means now.
     #[schemars(transform = SECONDS.on())]
     pub timestamp: i64,
 }
 
-/// Something that is somewhere.
+/// Something that has a position, such as a vehicle.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Entity {
-    /// its id
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// what it is, such as `bike`
+    /// The entity's type, such as `bike`.
     #[schemars(transform = WORD.on())]
     pub r#type: String,
-    /// where it is
+    /// The entity's position.
     pub location: Option<Point>,
-    /// metres a second
+    /// The speed in metres per second.
     #[schemars(range(min = 0, max = 100_000))]
     pub speed: f64,
-    /// degrees clockwise from north
+    /// The heading in degrees clockwise from north.
     #[schemars(range(min = 0, max = 360))]
     pub heading: f64,
-    /// whatever else you want to keep
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// in the results of a search: metres from its center, to the centimetre
+    /// In search results, the distance from the search's center in metres, to the centimetre.
     #[schemars(range(min = 0, max = 20_040_000))]
     pub distance: f64,
 }
 
-/// Say where an entity is; a report older than the last one only joins its track.
+/// Report an entity's position. A report older than the latest one is only added to the track.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SaveRequest {
-    /// the entity, with its location
+    /// The entity, with its location.
     pub entity: Entity,
-    /// seconds without another report after which it is gone; 0 = never
+    /// The number of seconds without another report after which the entity expires. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
 
-/// It is saved.
+/// The report is saved.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SaveResponse {}
 
-/// Save many reports: each on its own, and none if one is invalid.
+/// Save several reports. Each is saved separately, and none is saved if one is invalid.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SaveBatchRequest {
-    /// the entities, with their locations
+    /// The entities, with their locations.
     #[schemars(transform = BATCH.on())]
     pub entities: Vec<Entity>,
-    /// seconds without another report after which each is gone; 0 = never
+    /// The number of seconds without another report after which each entity expires. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
@@ -113,32 +113,32 @@ pub struct SaveBatchRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// which entity
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// Where it is.
+/// The entity and its position.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// as of its newest report
+    /// The entity as of its latest report.
     pub entity: Entity,
 }
 
-/// A box; one whose west is greater than its east lies across the antimeridian.
+/// A bounding box. If `west` is greater than `east`, the box crosses the antimeridian.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Bounds {
-    /// least latitude
+    /// The lowest latitude.
     #[schemars(range(min = -90, max = 90))]
     pub south: f64,
-    /// longitude of its left edge
+    /// The longitude of the western edge.
     #[schemars(range(min = -180, max = 180))]
     pub west: f64,
-    /// greatest latitude
+    /// The highest latitude.
     #[schemars(range(min = -90, max = 90))]
     pub north: f64,
-    /// longitude of its right edge
+    /// The longitude of the eastern edge.
     #[schemars(range(min = -180, max = 180))]
     pub east: f64,
 }
@@ -147,23 +147,24 @@ pub struct Bounds {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SearchRequest {
-    /// what distances are measured from; with a box or polygon, its middle if not given
+    /// The point that distances are measured from. With a box or polygon, the default is its middle.
     pub center: Option<Point>,
-    /// metres; may be left out with a box or polygon
+    /// The radius in metres. It is optional with a box or polygon.
     #[schemars(range(min = 0, max = 20_040_000))]
     pub radius: f64,
-    /// only entities of this type; empty = all
+    /// If this is given, only entities of this type are returned.
     #[schemars(transform = WORD.on())]
     pub r#type: String,
-    /// only within this box
+    /// If this is given, only entities within this box are returned.
     pub bounds: Option<Bounds>,
-    /// only within these corners, joined by straight lines on a map that is cut at the antimeridian
+    /// The corners of a polygon to search in. They are joined by straight lines on a map that is cut at the
+    /// antimeridian.
     #[schemars(transform = CORNERS.on())]
     pub polygon: Vec<Point>,
-    /// how many at most; 0 = 25
+    /// The most entities to return. 0 means 25.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -171,76 +172,76 @@ pub struct SearchRequest {
 /// A page of entities.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SearchResponse {
-    /// nearest first, then by id
+    /// The entities, sorted by distance and then by id.
     pub entities: Vec<Entity>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Get the places that an entity has reported in the last 24 hours.
+/// Get the positions that an entity has reported in the last 24 hours.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TrackRequest {
-    /// which entity
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// from this timestamp on
+    /// The first timestamp to include.
     #[schemars(transform = SECONDS.on())]
     pub from: i64,
-    /// only before this timestamp; 0 = all
+    /// Only positions before this timestamp are returned. 0 means no end.
     #[schemars(transform = SECONDS.on())]
     pub to: i64,
-    /// how many at most; 0 = 100
+    /// The most positions to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// A page of its way.
+/// A page of the entity's track.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TrackResponse {
-    /// oldest first, one a second at most
+    /// The positions, oldest first. There is at most one per second.
     pub points: Vec<Point>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// Have an event published whenever an entity enters or leaves a circle.
+/// Set a fence, which publishes an event whenever an entity enters or leaves a circle.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FenceRequest {
-    /// which entity
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
-    /// which of its fences; one of the same name is replaced
+    /// The fence's name. A fence with the same name is replaced.
     #[schemars(transform = WORD.on())]
     pub name: String,
-    /// the middle of the circle
+    /// The center of the circle.
     pub center: Option<Point>,
-    /// metres
+    /// The radius in metres.
     #[schemars(range(min = 0, max = 20_040_000))]
     pub radius: f64,
-    /// topic of the service `event`; empty = `location`
+    /// The topic in the `event` service. The default is `location`.
     #[schemars(transform = TOPIC.on())]
     pub topic: String,
-    /// take the fence of this name away instead
+    /// If true, the fence with this name is removed instead.
     pub remove: bool,
 }
 
 /// The entity's fences.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct FenceResponse {
-    /// all that it has now
+    /// The names of all fences that the entity now has.
     pub names: Vec<String>,
 }
 
-/// Hear where an entity is, now and whenever that changes; a slow reader skips to the newest.
+/// Stream an entity's position, now and on every change. A slow reader skips to the latest.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FollowRequest {
-    /// which entity; it need not be there yet
+    /// The entity's id. The entity need not exist yet.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
@@ -249,27 +250,27 @@ pub struct FollowRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which entity
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone, or never was there.
+/// The entity is deleted or did not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Get an entity that may not be there.
+/// Get an entity, without an error if it does not exist.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PeekRequest {
-    /// which entity
+    /// The entity's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// What is there.
+/// The entity, if it exists.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PeekResponse {
-    /// as of its newest report
+    /// The entity as of its latest report.
     pub entity: Option<Entity>,
 }

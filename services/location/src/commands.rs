@@ -1,4 +1,5 @@
-//! An entity's newest position, its places in the two indexes, and its track: one commit.
+//! The commands and queries on an entity. Its latest position, its entries in the two indexes and its track change in
+//! one commit.
 
 use super::api::*;
 use super::{fences, globe};
@@ -11,16 +12,16 @@ use wire::Outcome;
 
 pub static POSITION: Row<Position> = Row::new("position").expiring().index(&BY_CELL).index(&BY_TYPE);
 pub static BY_CELL: CurveIndex<Position> = Index::new("by_cell", |it| Some((String::new(), globe::cell(&it.point))));
-/// So that the one taxi is not looked for among all bikes.
+/// This index lets a search for a rare type skip the entities of common types.
 pub static BY_TYPE: CurveIndex<Position> =
     Index::new("by_type", |it| (!it.kind.is_empty()).then(|| (it.kind.clone(), globe::cell(&it.point))));
-/// By timestamp.
+/// The reported positions, by timestamp.
 pub static TRACK: Table<i64, Point> = Table::new("track").expiring();
 
-const TRACK_KEPT: Duration = Duration::from_hours(24);
+const TRACK_RETENTION: Duration = Duration::from_hours(24);
 const PAGE: Limit = Limit { default: 100, max: 1000 };
-/// Reports of a batch that are under way together.
-const AT_ONCE: usize = 100;
+/// The number of reports of a batch that are saved concurrently.
+const CONCURRENT_SAVES: usize = 100;
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Position {
@@ -44,7 +45,7 @@ pub fn save(tx: &mut Tx, req: SaveRequest) -> Result<SaveResponse> {
     if point.timestamp == 0 {
         point.timestamp = tx.now().0 / 1_000_000_000;
     }
-    tx.put_at_until(&TRACK, &point.timestamp, &point, tx.now().plus(TRACK_KEPT))?;
+    tx.put_at_until(&TRACK, &point.timestamp, &point, tx.now().plus(TRACK_RETENTION))?;
     if tx.get(&POSITION)?.is_none_or(|known| known.point.timestamp <= point.timestamp) {
         fences::cross(tx, &point)?;
         tx.put_until(&POSITION, &Position { point, kind, speed, heading, metadata }, lifetime::due(tx, req.ttl))?;
@@ -59,11 +60,11 @@ pub async fn save_batch(cx: Cx, req: SaveBatchRequest) -> Result<SaveResponse> {
     let saves: Vec<_> = req.entities.into_iter().map(|entity| SaveRequest { entity, ttl: req.ttl }).collect();
     let mut rest = &saves[..];
     while !rest.is_empty() {
-        // Two reports of one entity must not overtake each other: a fence would miss the first.
+        // Two reports of one entity must stay in order, or a fence would miss the first.
         let mut ids = BTreeSet::new();
-        let together = rest.iter().take(AT_ONCE).take_while(|save| ids.insert(&save.entity.id)).count();
+        let together = rest.iter().take(CONCURRENT_SAVES).take_while(|save| ids.insert(&save.entity.id)).count();
         for saved in cx.call_all(&rest[..together]).await {
-            // Others may be saved.
+            // Other reports of the batch may have been saved.
             saved.map_err(|error| Error { id: String::new(), outcome: Outcome::Unknown, ..error })?;
         }
         rest = &rest[together..];

@@ -1,4 +1,5 @@
-//! Circles that an entity is watched at. A crossing leaves for `event` with the commit of the report: once, and in order.
+//! Fences, which are circles that an entity is watched entering and leaving. A crossing is sent to `event` in the
+//! commit of the report, so it is published once and in order.
 
 use super::api::*;
 use super::commands::POSITION;
@@ -17,7 +18,7 @@ pub struct Fence {
     center: Point,
     radius: f64,
     topic: String,
-    /// Kept here, for the position may run out.
+    /// This is stored with the fence, because the position may expire.
     inside: bool,
 }
 
@@ -42,13 +43,13 @@ pub fn fence(tx: &mut Tx, req: FenceRequest) -> Result<FenceResponse> {
     Ok(FenceResponse { names: fences.into_iter().map(|fence| fence.name).collect() })
 }
 
-/// The center of what has to be a circle.
+/// Checks that a circle is valid, and returns its center.
 pub fn circle(center: Option<&Point>, radius: f64) -> Result<&Point> {
     let center = center.ok_or_else(|| BAD_AREA.because("center: must be given"))?;
     if radius > 0.0 { Ok(center) } else { Err(BAD_AREA.because("radius: must be above 0")) }
 }
 
-/// Publishes each fence that the entity has crossed on its way `to`.
+/// Publishes an event for each fence that the entity crossed by moving to `to`.
 pub fn cross(tx: &mut Tx, to: &Point) -> Result<()> {
     let (mut fences, mut crossed) = (tx.get_or_default(&FENCES)?, false);
     for fence in fences.iter_mut().filter(|it| it.inside != (globe::metres(&it.center, to) <= it.radius)) {

@@ -1,4 +1,5 @@
-//! The earth as a sphere, cut into cells of less than a centimetre: a geohash of 64 bits.
+//! Geometry on a spherical earth. The surface is divided into cells of less than a centimetre, each named by a 64-bit
+//! geohash.
 
 use super::api::{Bounds, Point};
 use std::ops::RangeInclusive;
@@ -6,7 +7,8 @@ use std::ops::RangeInclusive;
 const EARTH_RADIUS_M: f64 = 6_371_008.8;
 const STEPS: f64 = (1_u64 << 32) as f64;
 
-/// Along a great circle. Vincenty's form for a sphere: the haversine's distance, without its rounding near the antipode.
+/// Returns the great-circle distance. Vincenty's formula for a sphere gives the same result as the haversine, without
+/// its rounding errors near the antipode.
 pub fn metres(a: &Point, b: &Point) -> f64 {
     let ((sin_a, cos_a), (sin_b, cos_b)) = (a.latitude.to_radians().sin_cos(), b.latitude.to_radians().sin_cos());
     let (sin, cos) = (b.longitude - a.longitude).to_radians().sin_cos();
@@ -14,7 +16,8 @@ pub fn metres(a: &Point, b: &Point) -> f64 {
     EARTH_RADIUS_M * across.atan2(sin_a * sin_b + cos_a * cos_b * cos)
 }
 
-/// Bits of longitude and latitude in turn. Rows are found by it: it must not change.
+/// Returns the geohash, which interleaves the bits of longitude and latitude. It is part of stored keys and must not
+/// change.
 pub fn cell(point: &Point) -> u64 {
     let spread =
         |share: f64| (0..32).map(|bit| (u64::from((share * STEPS) as u32) >> bit & 1) << (2 * bit)).sum::<u64>();
@@ -22,7 +25,7 @@ pub fn cell(point: &Point) -> u64 {
 }
 
 impl Bounds {
-    /// Around all cells with the same first bits, and one more on each side against rounding.
+    /// Returns the box around all cells with the same prefix, widened by one cell on each side to allow for rounding.
     pub(super) fn of_cells(cells: &RangeInclusive<u64>) -> Bounds {
         let steps = |bits: u64| (0..32).map(|bit| (bits >> (2 * bit) & 1) << bit).sum::<u64>() as f64;
         let degrees = |bits, beyond, all: f64| (steps(bits) + beyond) / STEPS * all - all / 2.0;
@@ -53,13 +56,14 @@ impl Bounds {
         Point { latitude: self.south.midpoint(self.north), longitude, timestamp: 0 }
     }
 
-    /// No point in it is further from its middle: the way along a parallel, then along a meridian.
+    /// Returns an upper bound on the distance from the box's middle to any point in it: the path along a parallel and
+    /// then along a meridian.
     pub(super) fn reach_metres(&self) -> f64 {
         let along = (self.east - self.west) * self.middle().latitude.to_radians().cos();
         EARTH_RADIUS_M * (along + self.north - self.south).to_radians() / 2.0
     }
 
-    /// `other` does not lie across the antimeridian.
+    /// Returns whether two boxes overlap. `other` must not cross the antimeridian.
     pub(super) fn meets(&self, other: &Bounds) -> bool {
         let (from_west, to_east) = (other.east >= self.west, other.west <= self.east);
         let sideways = if self.west > self.east { from_west || to_east } else { from_west && to_east };
@@ -67,7 +71,7 @@ impl Bounds {
     }
 }
 
-/// Inside is whatever has an odd number of edges to its east.
+/// A point is inside a polygon if an odd number of edges lie to its east.
 pub fn encloses(corners: &[Point], point: &Point) -> bool {
     let is_east = |(a, b): &(&Point, &Point)| {
         let share = (point.latitude - a.latitude) / (b.latitude - a.latitude);

@@ -1,6 +1,7 @@
-//! Where things are, and which are nearest.
+//! The `location` service stores the positions of entities and finds the nearest ones.
 //!
-//! Not yet: following a whole box, one fence for all entities, tracks kept for another time than 24 hours.
+//! These are not supported: following a whole box, one fence for all entities, and keeping tracks for a time other than
+//! 24 hours.
 
 mod api;
 #[cfg(feature = "implementation")]

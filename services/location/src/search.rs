@@ -1,6 +1,7 @@
-//! Nearest first: each group searches its own index from the center outwards, and the runtime merges.
+//! Search by distance. Each group searches its own index from the center outwards, and the runtime merges the results.
 //!
-//! The order goes by the middle of an entity's cell, so it is right to the centimetre; what is inside goes by its exact place.
+//! Results are ordered by the middle of each entity's cell, so the order is right to the centimetre. Whether an entity
+//! is inside the area is decided by its exact position.
 
 use super::api::*;
 use super::commands::{BY_CELL, BY_TYPE, POSITION, Position};
@@ -40,7 +41,7 @@ fn line(id: &str, position: Position, req: &SearchRequest) -> Option<Entity> {
     is_inside.then(|| Entity { distance, ..position.of(id) })
 }
 
-/// Does the search reach an area that is so many metres away?
+/// Returns whether the search reaches an area at this distance in metres.
 fn reaches(req: &SearchRequest, area: &Bounds, metres: f64) -> bool {
     (req.radius == 0.0 || metres <= req.radius) && boxes(req).all(|bounds| bounds.meets(area))
 }

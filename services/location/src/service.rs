@@ -4,7 +4,7 @@ use super::api::*;
 use super::{commands, fences, search};
 use sdk::Service;
 
-/// What `commons services` lists as `location`.
+/// Returns the definition of the `location` service.
 pub fn service() -> Service {
     let id = || "1".to_string();
     let strand = || Point { latitude: 51.511061, longitude: -0.120022, timestamp: 1_622_802_761 };
@@ -29,28 +29,28 @@ pub fn service() -> Service {
         .refuses::<ReadRequest>(&[MISSING_ID, NOT_FOUND])
         .refuses::<SearchRequest>(&[BAD_AREA])
         .refuses::<FenceRequest>(&[MISSING_ID, BAD_AREA, TOO_MANY_FENCES])
-        .example("Say where a bike is", SaveRequest { entity: bike(), ttl: 0 }, SaveResponse {})
-        .example("Ask where it is", ReadRequest { id: id() }, ReadResponse { entity: bike() })
+        .example("Report a bike's position", SaveRequest { entity: bike(), ttl: 0 }, SaveResponse {})
+        .example("Get a bike's position", ReadRequest { id: id() }, ReadResponse { entity: bike() })
         .example(
-            "Bikes within 500 metres",
+            "Find bikes within 500 metres",
             SearchRequest { center: center(), radius: 500.0, r#type: "bike".into(), ..Default::default() },
             SearchResponse { entities: vec![Entity { distance: 111.2, ..bike() }], cursor: String::new() },
         )
         .example(
-            "Reports that hold for a minute",
+            "Save reports that expire after a minute",
             SaveBatchRequest { entities: vec![bike()], ttl: 60 },
             SaveResponse {},
         )
         .example(
-            "Where it has been",
+            "Get a bike's track",
             TrackRequest { id: id(), ..Default::default() },
             TrackResponse { points: vec![strand()], cursor: String::new() },
         )
         .example(
-            "Hear when it leaves town",
+            "Publish an event when a bike leaves town",
             FenceRequest { id: id(), name: "town".into(), center: center(), radius: 9000.0, ..Default::default() },
             FenceResponse { names: vec!["town".into()] },
         )
         .stream_example("Follow it", FollowRequest { id: id() }, vec![ReadResponse { entity: bike() }])
-        .example("Forget it", DeleteRequest { id: id() }, DeleteResponse {})
+        .example("Delete a bike", DeleteRequest { id: id() }, DeleteResponse {})
 }

@@ -20,7 +20,7 @@ fn around(center: Point, radius: f64) -> SearchRequest {
     SearchRequest { center: Some(center), radius, ..Default::default() }
 }
 
-/// Of all pages.
+/// Returns the results of all pages.
 fn search(sandbox: &Sandbox, mut request: SearchRequest) -> Vec<Entity> {
     let mut all = vec![];
     loop {
@@ -104,7 +104,7 @@ fn haversine(a: &Point, b: &Point) -> f64 {
     2.0 * 6_371_008.8 * (hav(a.latitude - b.latitude) + cosines * hav(a.longitude - b.longitude)).sqrt().min(1.0).asin()
 }
 
-/// Crowds of every density, at the poles and the antimeridian too.
+/// Generates clusters of every density, including at the poles and the antimeridian.
 fn somewhere(random: &mut SmallRng) -> Point {
     let (north, east): (f64, f64) =
         [(90.0, 0.0), (-90.0, -180.0), (10.0, 180.0), (0.0, 0.0)][random.random_range(0..4)];

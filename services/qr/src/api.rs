@@ -1,4 +1,4 @@
-//! What the world sees of `qr`.
+//! The endpoints, errors, requests and responses of the `qr` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -19,16 +19,16 @@ endpoints! { qr:
 
 /// Nothing was given to encode.
 pub const MISSING_TEXT: Reason = Reason::bad_request("missing_text");
-/// No code of this level holds so much.
+/// The text does not fit in a code with this error correction level.
 pub const TOO_LONG: Reason = Reason::bad_request("too_long");
-/// The size is out of range, or leaves less than a pixel for a module.
+/// The size is out of range, or leaves less than one pixel per module.
 pub const BAD_SIZE: Reason = Reason::bad_request("bad_size");
-/// Fields do not go together, or one is malformed; the detail names it.
+/// Some fields conflict, or one is malformed. The detail names the field.
 pub const BAD_CONTENT: Reason = Reason::bad_request("bad_content");
 /// There is no such code.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
-/// The most that any code holds: digits, at level L.
+/// The largest code holds 7,089 digits, at level L.
 const TEXT: Bound = Bound::bytes(0, 7089).refused(TOO_LONG, "text: max 2331 bytes at level M");
 const SIZE: Bound = Bound::up_to(2048).refused(BAD_SIZE, "size: 64–2048");
 const MARGIN: Bound = Bound::range(1, 16).or_zero("4, as the standard asks");
@@ -41,84 +41,86 @@ const PICTURE: Bound = Bound::bytes(0, 900 << 10);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const LIMIT: Bound = Bound::up_to(1000);
 
-/// What a code is drawn as.
+/// The output format of a code.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case")]
 pub enum Format {
-    /// pixels
+    /// A PNG bitmap.
     #[default]
     Png,
-    /// shapes, for print
+    /// An SVG drawing, which suits print.
     Svg,
-    /// block characters, for light text on a dark ground
+    /// Block characters, for a terminal with light text on a dark background.
     Terminal,
 }
 
-/// How much of a code may be damaged.
+/// The error correction level, which sets how much of a code may be damaged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub enum Level {
-    /// 15 %
+    /// Up to 15 % may be damaged.
     #[default]
     M,
-    /// 7 %
+    /// Up to 7 % may be damaged.
     L,
-    /// 25 %
+    /// Up to 25 % may be damaged.
     Q,
-    /// 30 %
+    /// Up to 30 % may be damaged.
     H,
 }
 
-/// Make a QR code.
+/// Generate a QR code.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GenerateRequest {
-    /// what it says: at level M up to 2,331 bytes, 3,391 capitals or 5,596 digits
+    /// The text to encode. Level M holds 2,331 bytes, 3,391 capital letters or 5,596 digits. Non-ASCII text is marked
+    /// as UTF-8.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// width and height in pixels, from 64; 0 = 256
+    /// The width and height in pixels, at least 64. 0 means 256.
     #[schemars(transform = SIZE.on())]
     pub size: i64,
-    /// what it is drawn as
+    /// The output format.
     pub format: Format,
-    /// answer with the code itself, and keep nothing: the choice for secrets
+    /// If true, the code is returned in the response and is not stored. Use this for secrets.
     pub inline: bool,
-    /// of error correction
+    /// The error correction level.
     pub level: Level,
-    /// `#rrggbb`; empty = black
+    /// The foreground colour as `#rrggbb`. The default is black.
     #[schemars(transform = WORD.on())]
     pub color: String,
-    /// `#rrggbb`; empty = white
+    /// The background colour as `#rrggbb`. The default is white.
     #[schemars(transform = WORD.on())]
     pub background: String,
-    /// width of the quiet zone, in modules
+    /// The width of the quiet zone, in modules.
     #[schemars(transform = MARGIN.on())]
     pub margin: i32,
-    /// a picture for the middle of a png, as a data URL or bare base64; the level is H then
+    /// A picture for the middle of a PNG, as a data URL or bare base64. It sets the level to H.
     #[schemars(transform = PICTURE.on())]
     pub logo: String,
-    /// `text` is an address, and the code says a short link to it, which `url.Update` can lead elsewhere
+    /// If true, `text` must be a URL, and the code holds a short link to it. `url.Update` can change the destination
+    /// later.
     pub dynamic: bool,
-    /// instead of a text
+    /// A Wi-Fi network to encode instead of `text`.
     pub wifi: Option<Wifi>,
-    /// instead of a text
+    /// A contact to encode instead of `text`.
     pub contact: Option<Contact>,
-    /// instead of a text
+    /// A calendar event to encode instead of `text`.
     pub event: Option<Event>,
-    /// instead of a text
+    /// A payment to encode instead of `text`.
     pub payment: Option<Payment>,
 }
 
-/// A network to join.
+/// A Wi-Fi network to join.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Wifi {
-    /// its name
+    /// The network's name.
     #[schemars(transform = ID.on())]
     pub ssid: String,
-    /// for WPA; empty = it is open
+    /// The WPA password. Leave it empty for an open network.
     #[schemars(transform = WORD.on())]
     pub password: String,
-    /// it does not announce itself
+    /// True if the network does not broadcast its name.
     pub hidden: bool,
 }
 
@@ -126,16 +128,16 @@ pub struct Wifi {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Contact {
-    /// the full name
+    /// The full name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// a number
+    /// The phone number.
     #[schemars(transform = LINE.on())]
     pub phone: String,
-    /// an address
+    /// The email address.
     #[schemars(transform = LINE.on())]
     pub email: String,
-    /// where they work
+    /// The company or organisation.
     #[schemars(transform = LINE.on())]
     pub organization: String,
 }
@@ -144,15 +146,15 @@ pub struct Contact {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Event {
-    /// its title
+    /// The event's title.
     #[schemars(transform = NAME.on())]
     pub summary: String,
-    /// where it is
+    /// The event's location.
     #[schemars(transform = LINE.on())]
     pub location: String,
-    /// when it begins
+    /// The start time.
     pub start: Rfc3339,
-    /// when it ends
+    /// The end time.
     pub end: Rfc3339,
 }
 
@@ -160,30 +162,30 @@ pub struct Event {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Payment {
-    /// who is paid
+    /// The recipient's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// their account
+    /// The recipient's IBAN.
     #[schemars(transform = ID.on())]
     pub iban: String,
-    /// of euros; 0 = the payer says
+    /// The amount in euro cents. With 0 the payer chooses it.
     #[schemars(transform = CENTS.on())]
     pub cents: i64,
-    /// what for
+    /// The payment reference.
     #[schemars(transform = LINE.on())]
     pub reference: String,
 }
 
-/// The code.
+/// The generated code.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GenerateResponse {
-    /// its address, public to whoever has it; empty if inline
+    /// The code's URL, which anyone can open. It is empty for an inline code.
     pub qr: String,
-    /// its id; empty if inline
+    /// The code's id. It is empty for an inline code.
     pub id: String,
-    /// if inline: a data URL, or the text for a terminal
+    /// An inline code, as a data URL or as text for a terminal.
     pub data: String,
-    /// if dynamic: the short link that it says
+    /// The short link that a dynamic code holds.
     pub link: String,
 }
 
@@ -191,10 +193,10 @@ pub struct GenerateResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CodesRequest {
-    /// how many at most; 0 = 100
+    /// The most codes to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
@@ -202,22 +204,22 @@ pub struct CodesRequest {
 /// A page of codes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CodesResponse {
-    /// newest first
+    /// The codes, newest first.
     pub codes: Vec<Code>,
-    /// for the next page; empty = this was the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// A code that is kept.
+/// A stored code.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Code {
-    /// its id
+    /// The code's id.
     pub id: String,
-    /// what it says
+    /// The encoded text.
     pub text: String,
-    /// its address
+    /// The code's URL.
     pub file: String,
-    /// when it was made, to the second
+    /// The time when the code was created, to the second.
     pub created: Rfc3339,
 }
 
@@ -225,56 +227,56 @@ pub struct Code {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which code
+    /// The code's id.
     #[schemars(transform = ID.on())]
     pub id: String,
 }
 
-/// It is gone, or never was there; caches may go on showing it.
+/// The code is deleted or did not exist. Caches may continue to serve it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// Keep a code under a new id.
+/// Store a code under a new id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct KeepRequest {
-    /// what it says
+    /// The encoded text.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// what it is drawn as
+    /// The output format.
     pub format: Format,
-    /// the drawing
+    /// The rendered file.
     #[schemars(transform = PICTURE.on())]
     pub content: Bytes,
 }
 
-/// It is kept.
+/// The stored code.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Kept {
-    /// its id
+    /// The code's id.
     pub id: String,
 }
 
-/// List codes, with the names of their files for addresses.
+/// List codes, with file names in place of URLs.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AllRequest {
-    /// how many at most; 0 = 100
+    /// The most codes to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// from the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// A visit to a code's address.
+/// Serve a code at its URL.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ServeRequest {
-    /// which code
+    /// The code's id.
     #[schemars(transform = WORD.on())]
     pub id: String,
-    /// what stands behind the id
+    /// The file extension that follows the id.
     #[schemars(transform = WORD.on())]
     pub extension: String,
 }

@@ -1,8 +1,9 @@
-//! A code is an entity: what it says, and beside that its drawing, which lists do not read.
+//! The handlers and commands of `qr`. Each code is an entity. Its text and its rendered file are separate rows, so that
+//! listing does not read the files.
 
 use super::api::*;
 use super::content;
-use super::draw::Look;
+use super::draw::RenderOptions;
 use sdk::prelude::*;
 use sdk::public::{Route, Served, Visit};
 use service_support_picture::data_url;
@@ -21,13 +22,13 @@ pub struct Record {
 }
 
 pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> {
-    let (text, look, format) = (content::of(&req)?, Look::of(&req)?, req.format);
+    let (text, options, format) = (content::of(&req)?, RenderOptions::of(&req)?, req.format);
     let link = if req.dynamic { shorten(&cx, &text).await? } else { String::new() };
     let text = if req.dynamic { link.clone() } else { text };
-    let said = text.clone();
-    let drawn = cx.compute(move || look.draw(&said)).await?;
+    let encoded = text.clone();
+    let drawn = cx.compute(move || options.draw(&encoded)).await?;
     if drawn.is_err() && req.dynamic {
-        cx.call(url::DeleteRequest { short_url: link.clone(), ..Default::default() }).await.map_err(own)?;
+        cx.call(url::DeleteRequest { short_url: link.clone(), ..Default::default() }).await.map_err(as_own)?;
     }
     if req.inline {
         let data = match format {
@@ -36,7 +37,7 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
         };
         return Ok(GenerateResponse { data, link, ..Default::default() });
     }
-    let Kept { id } = cx.call(KeepRequest { text, format, content: Bytes(drawn?) }).await.map_err(own)?;
+    let Kept { id } = cx.call(KeepRequest { text, format, content: Bytes(drawn?) }).await.map_err(as_own)?;
     let qr = cx.links().to(&QR, &format!("{id}.{}", format.extension()));
     Ok(GenerateResponse { qr, id, link, data: String::new() })
 }
@@ -47,7 +48,7 @@ async fn shorten(cx: &Cx, address: &str) -> Result<String> {
         Err(error) if error.code == 400 => {
             Err(BAD_CONTENT.because(format!("text: of a dynamic code, as {}", error.detail)))
         }
-        Err(error) => Err(own(error)),
+        Err(error) => Err(as_own(error)),
     }
 }
 
@@ -58,12 +59,12 @@ pub fn keep(tx: &mut Tx, req: KeepRequest) -> Result<Kept> {
 }
 
 pub async fn codes(cx: Cx, CodesRequest { limit, cursor }: CodesRequest) -> Result<CodesResponse> {
-    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(own)?;
+    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(as_own)?;
     page.codes.iter_mut().for_each(|code| code.file = cx.links().to(&QR, &code.file));
     Ok(page)
 }
 
-pub fn line(id: &str, Record { text, format, created }: Record, _: &AllRequest) -> Option<Code> {
+pub fn list_entry(id: &str, Record { text, format, created }: Record, _: &AllRequest) -> Option<Code> {
     let created = Time(created.0 - created.0 % 1_000_000_000);
     Some(Code { id: id.into(), text, file: format!("{id}.{}", format.extension()), created })
 }
@@ -85,7 +86,7 @@ pub fn serve(view: &View, req: ServeRequest) -> Result<Served> {
     Ok(Served::content(record.format.content_type(), drawing.0).immutable())
 }
 
-/// Callers hear of the endpoint that they called.
-fn own(error: Error) -> Error {
+/// Removes the inner endpoint's name from an error, so that it is reported under the endpoint that was called.
+fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

@@ -1,9 +1,10 @@
-//! The texts that phones act on. No field can begin another: each is escaped, or refused where its format has no escapes.
+//! The text formats for networks, contacts, events and payments that phones recognise. No value can inject another
+//! field: each is escaped, or refused if its format has no escapes.
 
 use super::api::*;
 use sdk::{Result, Time};
 
-/// What the code is to say.
+/// Returns the text to encode.
 pub fn of(req: &GenerateRequest) -> Result<String> {
     let text = (!req.text.is_empty()).then(|| Ok(req.text.clone()));
     let all = [
@@ -62,7 +63,7 @@ fn payment(Payment { name, iban, cents, reference }: &Payment) -> Result<String>
     Ok(format!("BCD\n002\n1\nSCT\n\n{name}\n{iban}\n{amount}\n\n\n{reference}").trim_end().into())
 }
 
-/// ISO 7064, MOD 97-10.
+/// Returns the IBAN's checksum by ISO 7064, MOD 97-10.
 fn remainder(iban: &str) -> Option<u32> {
     iban.chars().skip(4).chain(iban.chars().take(4)).try_fold(0, |rest, letter| {
         letter.to_digit(36).map(|value| (rest * if value < 10 { 10 } else { 100 } + value) % 97)

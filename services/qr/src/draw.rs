@@ -1,12 +1,12 @@
-//! From a text to its modules, and from those to a file.
+//! Rendering of a QR symbol as PNG, SVG or text.
 
 use super::api::*;
 use super::symbol::Symbol;
 use sdk::Result;
 use service_support_picture::{self as picture, Color, Picture};
 
-/// How a code is drawn.
-pub struct Look {
+/// The options for rendering a code.
+pub struct RenderOptions {
     format: Format,
     level: Level,
     size: u32,
@@ -41,8 +41,8 @@ impl Format {
     }
 }
 
-impl Look {
-    pub fn of(req: &GenerateRequest) -> Result<Look> {
+impl RenderOptions {
+    pub fn of(req: &GenerateRequest) -> Result<RenderOptions> {
         let size = match req.size {
             ..=0 => 256,
             64..=2048 => req.size as u32,
@@ -51,7 +51,7 @@ impl Look {
         if !req.logo.is_empty() && req.format != Format::Png {
             return Err(BAD_CONTENT.because("logo: only in a png"));
         }
-        Ok(Look {
+        Ok(RenderOptions {
             format: req.format,
             level: if req.logo.is_empty() { req.level } else { Level::H },
             size,
@@ -82,7 +82,7 @@ impl Look {
         if self.logo.is_empty() {
             return Ok(self.one_bit_png(&is_dark).expect("whole rows, into memory"));
         }
-        // A twenty-fifth of the modules, of the three tenths that level H can lose.
+        // The logo covers a twenty-fifth of the modules. Level H can lose three tenths.
         let room = modules.code.size * scale / 5;
         let logo = Picture::decode(&picture::from_base64(&self.logo)?)?.0.contain(room, room)?;
         let (left, top) = ((self.size - logo.width) / 2, (self.size - logo.height) / 2);
@@ -107,7 +107,7 @@ impl Look {
     }
 
     fn svg(&self, modules: &Modules) -> String {
-        let (Look { size, dark, light, .. }, side) = (self, modules.side);
+        let (RenderOptions { size, dark, light, .. }, side) = (self, modules.side);
         let mut path = String::new();
         for y in 0..side {
             for x in (1..side).filter(|x| modules.is_dark(*x, y) && !modules.is_dark(x - 1, y)) {
@@ -124,12 +124,12 @@ impl Look {
 }
 
 impl Modules {
-    /// All around the code is light.
+    /// Returns whether a module is dark. The quiet zone is light.
     fn is_dark(&self, x: u32, y: u32) -> bool {
         self.code.is_dark(x.wrapping_sub(self.margin), y.wrapping_sub(self.margin))
     }
 
-    /// Two rows a line; what is printed is what is light.
+    /// Renders two rows per line of text. The printed blocks are the light modules.
     fn blocks(&self) -> String {
         let block =
             |x, y| ['█', '▄', '▀', ' '][usize::from(self.is_dark(x, y)) + 2 * usize::from(self.is_dark(x, y + 1))];

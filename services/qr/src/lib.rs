@@ -1,8 +1,9 @@
-//! QR codes: at an address that nobody can guess, or inline.
+//! The `qr` service generates QR codes, and returns them inline or stores them at a URL that cannot be guessed.
 //!
-//! A code is drawn once and kept, a kilobyte or so: a visitor, who may be anybody, costs a read and nothing of the CPU pool.
+//! A stored code is rendered once and takes about a kilobyte, so an anonymous visit costs one read and no time in the
+//! CPU pool.
 //!
-//! Not yet: reading a code from a picture.
+//! Reading a code from a picture is not supported.
 
 mod api;
 #[cfg(feature = "implementation")]

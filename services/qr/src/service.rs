@@ -5,7 +5,7 @@ use super::commands;
 use super::commands::{BY_AGE, DRAWING, QR, RECORD};
 use sdk::{Listing, Service, Time};
 
-/// What `commons services` lists as `qr`.
+/// Returns the definition of the `qr` service.
 pub fn service() -> Service {
     let (id, text) = ("12056e59-5d56-40f6-aef0-90f0cd25a209", "https://example.com");
     let file = format!("http://localhost:8080/qr/WJ2N2LkYHGRVDFCFSTUbJjbeuvi4/{id}.png");
@@ -19,7 +19,7 @@ pub fn service() -> Service {
         .handler(commands::codes)
         .command(commands::delete)
         .command(commands::keep)
-        .gather(Listing::of(&RECORD, commands::line).by(&BY_AGE).backwards())
+        .gather(Listing::of(&RECORD, commands::list_entry).by(&BY_AGE).backwards())
         .query(commands::serve)
         .route(&QR, commands::request)
         .refuses::<GenerateRequest>(&[
@@ -33,10 +33,10 @@ pub fn service() -> Service {
             UNRECOGNISED,
         ])
         .example(
-            "A code for a link",
+            "Generate a code for a link",
             GenerateRequest { text: text.into(), size: 300, ..Default::default() },
             GenerateResponse { qr: file, id: id.into(), ..Default::default() },
         )
-        .example("Your codes", CodesRequest::default(), CodesResponse { codes: vec![code], cursor: String::new() })
-        .example("Delete one", DeleteRequest { id: id.into() }, DeleteResponse {})
+        .example("List your codes", CodesRequest::default(), CodesResponse { codes: vec![code], cursor: String::new() })
+        .example("Delete a code", DeleteRequest { id: id.into() }, DeleteResponse {})
 }

@@ -16,7 +16,7 @@ fn drawn(request: Value) -> Picture {
     Picture::decode(&from_base64(&inline(request).unwrap()).unwrap()).unwrap().0
 }
 
-/// By somebody else's reader.
+/// Decodes a code with an independent reader.
 fn scan(side: usize, is_dark: &dyn Fn(usize, usize) -> bool) -> String {
     let mut seen = rqrr::PreparedImage::prepare_from_bitmap(side, side, is_dark);
     seen.detect_grids().iter().find_map(|grid| grid.decode().ok()).expect("a code").1
@@ -95,20 +95,20 @@ fn svg_and_terminal_say_the_same() {
 
 #[test]
 fn no_field_begins_another() {
-    let said = |request| content::of(&serde_json::from_value(request).unwrap()).unwrap();
-    assert_eq!(said(json!({"wifi": {"ssid": "a;b", "password": "c:\\"}})), r"WIFI:S:a\;b;T:WPA;P:c\:\\;;");
+    let encoded = |request| content::of(&serde_json::from_value(request).unwrap()).unwrap();
+    assert_eq!(encoded(json!({"wifi": {"ssid": "a;b", "password": "c:\\"}})), r"WIFI:S:a\;b;T:WPA;P:c\:\\;;");
     assert_eq!(
-        said(json!({"contact": {"name": "Ada", "phone": "1\r\nURL:x"}})),
+        encoded(json!({"contact": {"name": "Ada", "phone": "1\r\nURL:x"}})),
         "BEGIN:VCARD\r\nVERSION:3.0\r\nN:Ada\r\nFN:Ada\r\nTEL:1\\nURL:x\r\nEND:VCARD"
     );
     assert_eq!(
-        said(
+        encoded(
             json!({"event": {"summary": "a,b", "start": "2030-01-02T03:04:05.6Z", "end": "2030-01-03T01:00:00+01:00"}})
         ),
         "BEGIN:VEVENT\r\nSUMMARY:a\\,b\r\nDTSTART:20300102T030405Z\r\nDTEND:20300103T000000Z\r\nEND:VEVENT"
     );
     assert_eq!(
-        said(
+        encoded(
             json!({"payment": {"name": "Ada", "iban": "de89 3704 0044 0532 0130 00", "cents": 105, "reference": "tea"}})
         ),
         "BCD\n002\n1\nSCT\n\nAda\nDE89370400440532013000\nEUR1.05\n\n\ntea"

@@ -1,4 +1,4 @@
-//! What the world sees of `sentiment`.
+//! The endpoints, errors, requests and responses of the `sentiment` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -10,7 +10,7 @@ endpoints! { sentiment:
     reads Handler Batch(BatchRequest)     -> BatchResponse;
 }
 
-/// There is no text, or only white space.
+/// The text is empty or only white space.
 pub const BLANK_TEXT: Reason = Reason::bad_request("blank_text");
 /// The language is not English.
 pub const UNSUPPORTED_LANGUAGE: Reason = Reason::bad_request("unsupported_language");
@@ -22,69 +22,69 @@ const TEXT: Bound =
 const TEXTS: Bound = Bound::items(1, 100).each(&TEXT);
 const LANG: Bound = Bound::bytes(0, 35);
 
-/// Tell whether an English text is positive or negative.
+/// Score an English text as positive or negative.
 ///
-/// By the rules and lexicon of VADER 3.3.2, which is made for short, plain opinions and knows no irony.
-/// On Pang and Lee's film reviews, half of them positive, it is right for 64 % of 4,000 sentences and 64 % of 1,500 whole
-/// reviews; nothing here was tuned on them. Trust it for trends, not for a single text.
+/// The score comes from the rules and lexicon of VADER 3.3.2, which is made for short, plain opinions and does not
+/// detect irony. On Pang and Lee's film reviews, half of which are positive, it is right for 64 % of 4,000 sentences
+/// and 64 % of 1,500 whole reviews. Nothing was tuned on those reviews. Rely on it for trends, not for a single text.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AnalyzeRequest {
-    /// HTML tags are ignored; emoji count
+    /// The text. HTML tags are ignored, and emoji are scored.
     #[schemars(transform = TEXT.on())]
     pub text: String,
-    /// english, en or en-*; empty = english
+    /// The language: english, en or en-*. The default is english.
     #[schemars(transform = LANG.on())]
     pub lang: String,
-    /// also tell the score of each sentence, and the words that weigh most
+    /// If true, the response includes the score of each sentence and the strongest words.
     pub explain: bool,
 }
 
-/// How the text feels, by the lexicon of VADER 3.3.2.
+/// The sentiment of the text, by the lexicon of VADER 3.3.2.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AnalyzeResponse {
-    /// 1 if `compound` is above 0, else 0
+    /// This is 1 if `compound` is above 0, and 0 otherwise.
     pub score: f64,
-    /// from -1 (most negative) to 1 (most positive): the mean of the sentences
+    /// The mean score of the sentences, from -1 (most negative) to 1 (most positive).
     pub compound: f64,
-    /// `compound` on a scale from 0 to 1; 0.5 is neutral
+    /// The `compound` score on a scale from 0 to 1, where 0.5 is neutral.
     pub positivity: f64,
-    /// the share of the text that is positive, 0 to 1
+    /// The share of the text that is positive, from 0 to 1.
     pub positive: f64,
-    /// the share that is neutral
+    /// The share of the text that is neutral.
     pub neutral: f64,
-    /// the share that is negative
+    /// The share of the text that is negative.
     pub negative: f64,
-    /// with `explain`: the first 1,000 sentences
+    /// The first 1,000 sentences, if `explain` is set.
     pub sentences: Vec<Scored>,
-    /// with `explain`: the ten strongest words, each scored alone, before any negation
+    /// The ten strongest words, if `explain` is set. Each is scored alone, before any negation.
     pub terms: Vec<Scored>,
 }
 
-/// A sentence or a word.
+/// A sentence or a word with its score.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Scored {
-    /// what it says
+    /// The sentence or word.
     pub text: String,
-    /// from -1 to 1
+    /// The score, from -1 to 1.
     pub compound: f64,
 }
 
-/// Analyze several texts, each by itself.
+/// Analyze several texts separately.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BatchRequest {
-    /// the texts
+    /// The texts.
     #[schemars(transform = TEXTS.on())]
     pub texts: Vec<String>,
-    /// english, en or en-*; empty = english
+    /// The language: english, en or en-*. The default is english.
     #[schemars(transform = LANG.on())]
     pub lang: String,
 }
 
-/// How each text feels.
+/// The sentiment of each text.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchResponse {
-    /// in the order of the texts
+    /// One result per text, in the order of the request.
     pub results: Vec<AnalyzeResponse>,
 }

@@ -1,4 +1,5 @@
-//! VADER scores a sentence; here a text is cut into sentences, and their scores are put together.
+//! The endpoints of `sentiment`. VADER scores single sentences, so a text is split into sentences and their scores are
+//! combined.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -7,11 +8,11 @@ use std::collections::BTreeSet;
 use std::sync::LazyLock;
 use vader_parity::{SentimentIntensityAnalyzer, SentimentScores};
 
-/// Longer texts go to the CPU pool; shorter ones should not wait there behind pictures.
+/// Longer texts go to the CPU pool. Shorter ones are scored inline, so that they do not queue behind pictures.
 const INLINE_BYTES_MAX: usize = 10 << 10;
 const SENTENCES_MAX: usize = 1000;
 const TERMS_MAX: usize = 10;
-/// Their dots end no sentence.
+/// The full stop after one of these does not end a sentence.
 const ABBREVIATIONS: &[&str] = &["Mr.", "Mrs.", "Ms.", "Dr.", "St.", "vs.", "e.g.", "i.e."];
 
 static VADER: LazyLock<SentimentIntensityAnalyzer> = LazyLock::new(SentimentIntensityAnalyzer::new);
@@ -40,9 +41,9 @@ fn check_language(lang: &str) -> Result<()> {
 }
 
 fn judge(req: &AnalyzeRequest) -> AnalyzeResponse {
-    // To HTML, the rest of "if a<b all is well" would be a tag.
+    // An HTML parser would read the rest of "if a<b all is well" as a tag.
     let text = if req.text.contains('>') { prose::of_html(&req.text) } else { req.text.clone() };
-    // Phones write "isn’t", and VADER would miss the negation.
+    // Phones write "isn’t" with a curly apostrophe, and VADER would miss the negation.
     let text = text.replace('’', "'");
     let sentences = sentences(&text);
     let scores: Vec<_> = sentences.iter().map(|sentence| VADER.polarity_scores(sentence)).collect();
@@ -80,7 +81,7 @@ fn terms(text: &str) -> Vec<Scored> {
     terms
 }
 
-/// To four decimals, as VADER's own; adding 0 makes 0 of -0.
+/// Rounds to four decimals, as VADER does. Adding 0 turns -0 into 0.
 fn round(value: f64) -> f64 {
     (value * 1e4).round() / 1e4 + 0.0
 }

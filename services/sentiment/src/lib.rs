@@ -1,6 +1,7 @@
-//! Whether a text is positive or negative: a pure function of the text. `cargo xtask data sentiment` measures how often it is right.
+//! The `sentiment` service scores a text as positive or negative. The score is a pure function of the text, and `cargo
+//! xtask data sentiment` measures its accuracy.
 //!
-//! Not yet: detecting the language, naming emotions.
+//! These are not supported: detecting the language, and naming emotions.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -4,7 +4,7 @@ use super::api::*;
 use super::commands::{analyze, batch};
 use sdk::Service;
 
-/// What `commons services` lists as `sentiment`.
+/// Returns the definition of the `sentiment` service.
 pub fn service() -> Service {
     let amazing = AnalyzeResponse {
         score: 1.0,
@@ -21,9 +21,9 @@ pub fn service() -> Service {
         .handler(batch)
         .refuses::<AnalyzeRequest>(&[BLANK_TEXT, UNSUPPORTED_LANGUAGE])
         .refuses::<BatchRequest>(&[BLANK_TEXT, UNSUPPORTED_LANGUAGE])
-        .example("Praise", AnalyzeRequest { text: "this is amazing".into(), ..Default::default() }, amazing.clone())
+        .example("Score a positive text", AnalyzeRequest { text: "this is amazing".into(), ..Default::default() }, amazing.clone())
         .example(
-            "Praise and a fact",
+            "Score a positive and a neutral text",
             BatchRequest { texts: vec!["this is amazing".into(), "this is a table".into()], ..Default::default() },
             BatchResponse { results: vec![amazing, neutral] },
         )

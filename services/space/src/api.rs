@@ -1,4 +1,4 @@
-//! What the world sees of `space`.
+//! The endpoints, errors, requests and responses of the `space` service.
 
 mod internal;
 mod objects;
@@ -34,30 +34,30 @@ endpoints! { space:
     internal Gather Names(NamesRequest) -> NamesResponse, page(objects: ListObject, 100..1000);
 }
 
-/// Most bytes that Create and Update carry.
+/// The largest object that Create and Update carry, in bytes.
 pub const WRITE_BYTES_MAX: usize = 10 << 20;
-/// Most bytes that Read carries.
+/// The largest object that Read returns, in bytes.
 pub const READ_BYTES_MAX: i64 = 5 << 20;
-/// Most bytes of an object.
+/// The largest object, in bytes.
 pub const OBJECT_BYTES_MAX: i64 = 5 << 30;
 
 /// No name was given.
 pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
-/// The name is too long, or has an empty segment, `.`, `..`, a backslash or a control character.
+/// The name is too long, or contains an empty, `.` or `..` segment, a backslash or a control character.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
 /// The visibility is neither `public` nor `private`.
 pub const BAD_VISIBILITY: Reason = Reason::bad_request("bad_visibility");
-/// The object is over [`READ_BYTES_MAX`]: use Download.
+/// The object exceeds [`READ_BYTES_MAX`]. Use Download.
 pub const TOO_LARGE_TO_READ: Reason = Reason::bad_request("too_large_to_read");
 /// There is no such object.
 pub const NOT_FOUND: Reason = Reason::not_found("object_not_found");
-/// An object has this name.
+/// An object with this name already exists.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// The object is another one than `if_match` says.
+/// The object's etag does not match `if_match`.
 pub const CHANGED: Reason = Reason::conflict("object_changed");
-/// The upload is over: it was completed, or the name was deleted meanwhile.
+/// The upload has ended, because it was completed or its name was deleted.
 pub const UPLOAD_ENDED: Reason = Reason::conflict("upload_ended");
-/// More bytes than this call or link takes.
+/// The content is larger than this call or link accepts.
 pub const TOO_LARGE: Reason = Reason::too_large("object_too_large");
 
 const NAME: Bound =
@@ -77,36 +77,36 @@ const ID: Bound = Bound::bytes(0, 64);
 const LIMIT: Bound = Bound::up_to(1000);
 const CURSOR: Bound = Bound::bytes(0, 2048);
 
-/// Store an object under a name that is free.
+/// Store an object under a name that is not in use.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// up to 10 MiB: base64 in JSON, raw in multipart/form-data
+    /// The content, of up to 10 MiB. It is base64 in JSON and raw in multipart/form-data.
     #[schemars(transform = OBJECT.on())]
     pub object: Bytes,
-    /// the object's name; slashes nest, as in images/foo.jpg
+    /// The object's name. Slashes separate folders, as in images/foo.jpg.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// which kind of text it is, if its name does not say; all else is told by its bytes
+    /// The media type of a text whose name does not show it. Other types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// seconds until the object is deleted; 0 = never
+    /// The number of seconds until the object is deleted. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
 }
 
-/// It is stored.
+/// The stored object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateResponse {
-    /// address anyone can fetch, when public
+    /// The URL that anyone can fetch, if the object is public.
     pub url: String,
-    /// new with every write
+    /// The etag, which changes with every write.
     pub etag: String,
 }
 
@@ -116,60 +116,60 @@ pub struct CreateResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// up to 10 MiB: base64 in JSON, raw in multipart/form-data
+    /// The content, of up to 10 MiB. It is base64 in JSON and raw in multipart/form-data.
     #[schemars(transform = OBJECT.on())]
     pub object: Bytes,
-    /// the object's name; slashes nest, as in images/foo.jpg
+    /// The object's name. Slashes separate folders, as in images/foo.jpg.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// which kind of text it is, if its name does not say; all else is told by its bytes
+    /// The media type of a text whose name does not show it. Other types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// seconds until the object is deleted; 0 = never
+    /// The number of seconds until the object is deleted. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
-    /// only if the object has this etag; empty = whatever it has
+    /// The etag that the object must have. If it is empty, any etag is accepted.
     #[schemars(transform = ID.on())]
     pub if_match: String,
 }
 
-/// It is stored.
+/// The stored object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UpdateResponse {
-    /// address anyone can fetch, when public
+    /// The URL that anyone can fetch, if the object is public.
     pub url: String,
-    /// new with every write
+    /// The etag, which changes with every write.
     pub etag: String,
 }
 
-/// Delete an object and end all links to it; an unknown name is no error.
+/// Delete an object and invalidate its links. An unknown name is not an error.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// only if the object has this etag; empty = whatever it has
+    /// The etag that the object must have. If it is empty, any etag is accepted.
     #[schemars(transform = ID.on())]
     pub if_match: String,
 }
 
-/// Delete up to 100 objects, each by itself; after an error some may be gone.
+/// Delete up to 100 objects, one by one. After an error, some may already be deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteManyRequest {
-    /// the objects' names
+    /// The objects' names.
     #[schemars(transform = NAMES.on())]
     pub names: Vec<String>,
 }
 
-/// It is gone.
+/// The deletion is complete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
@@ -177,28 +177,28 @@ pub struct DeleteResponse {}
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only names that begin with this
+    /// Only names that start with this prefix are listed.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// such as "/": names that have it behind the prefix are listed as folders
+    /// A delimiter such as "/". Names that contain it after the prefix are grouped into folders.
     #[schemars(transform = ID.on())]
     pub delimiter: String,
-    /// how many at once; 0 = 100
+    /// The most entries to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// A page, which may be short and yet not the last.
+/// A page of objects. It may be short even if it is not the last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the objects
+    /// The objects.
     pub objects: Vec<ListObject>,
-    /// the folders, each ending in the delimiter
+    /// The folders, each ending in the delimiter.
     pub folders: Vec<String>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
@@ -206,44 +206,45 @@ pub struct ListResponse {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct HeadRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
 
-/// What is known of it.
+/// The object's description.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HeadResponse {
-    /// the object
+    /// The object.
     pub object: HeadObject,
 }
 
-/// Read an object of up to 5 MiB; Download has no such limit.
+/// Read an object of up to 5 MiB. Use Download for larger objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
 
-/// The object, whole.
+/// The whole object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// the object
+    /// The object.
     pub object: SpaceObject,
 }
 
-/// Get a signed link from which anyone can fetch the object for a while.
+/// Get a signed link from which anyone can fetch the object for a limited time.
 ///
-/// It never gives other bytes than those of now: it ends when the object is deleted, and 15 minutes after it is replaced.
+/// The link only ever returns the current content. It stops working when the object is deleted, and 15 minutes after
+/// the object is replaced.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DownloadRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// seconds for which the link works; 0 = 300
+    /// The number of seconds for which the link is valid. 0 means 300.
     #[schemars(transform = LINK.on())]
     pub expires_in: i64,
 }
@@ -251,36 +252,37 @@ pub struct DownloadRequest {
 /// The link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DownloadResponse {
-    /// signed address: GET the bytes there, whole or by Range
+    /// The signed URL. A GET returns the whole content, or a `Range` of it.
     pub url: String,
 }
 
 /// Get a signed link to which anyone can PUT one new object of up to 5 GiB.
 ///
-/// The object appears with its last byte. `HEAD` tells how much has arrived (`Upload-Offset`), and a `PUT` with that header goes
-/// on there. To send it in parts, say `Upload-Complete: ?0` with all but the last; those are multiples of 256 KiB.
+/// The object appears when its last byte arrives. `HEAD` returns the number of bytes received in `Upload-Offset`, and a
+/// `PUT` with that header resumes there. To upload in parts, send `Upload-Complete: ?0` with every part but the last.
+/// Those parts must be multiples of 256 KiB.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UploadRequest {
-    /// the object's name; slashes nest, as in images/foo.jpg
+    /// The object's name. Slashes separate folders, as in images/foo.jpg.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// which kind of text it is, if its name does not say; all else is told by its bytes
+    /// The media type of a text whose name does not show it. Other types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// seconds until the object is deleted; 0 = never
+    /// The number of seconds until the object is deleted. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
-    /// seconds for which the link works; 0 = 300
+    /// The number of seconds for which the link is valid. 0 means 300.
     #[schemars(transform = LINK.on())]
     pub expires_in: i64,
-    /// the most that the link takes; 0 = 5 GiB
+    /// The largest object that the link accepts, in bytes. 0 means 5 GiB.
     #[schemars(transform = SIZE.on())]
     pub max_bytes: i64,
 }
@@ -288,40 +290,40 @@ pub struct UploadRequest {
 /// The link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UploadResponse {
-    /// signed address: PUT the bytes there
+    /// The signed URL to PUT the content to.
     pub url: String,
 }
 
-/// Copy an object with its metadata and what is left of its ttl.
+/// Copy an object with its metadata and its remaining time to live.
 ///
-/// The bytes are copied within the call's time: give a large object more (`Commons-Timeout-Ms`).
+/// The content is copied during the call, so raise `Commons-Timeout-Ms` for a large object.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CopyRequest {
-    /// the object that is there
+    /// The name of the existing object.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// the new name, which must be free
+    /// The new name, which must not be in use.
     #[schemars(transform = NAME.on())]
     pub to: String,
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
 }
 
-/// Give an object another name: Copy, then Delete.
+/// Rename an object by copying it and then deleting the original.
 ///
-/// After an error it may have both names, never none.
+/// After an error the object may exist under both names, but it is never lost.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MoveRequest {
-    /// the object that is there
+    /// The name of the existing object.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// the new name, which must be free
+    /// The new name, which must not be in use.
     #[schemars(transform = NAME.on())]
     pub to: String,
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
 }

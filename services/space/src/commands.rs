@@ -1,4 +1,5 @@
-//! Writing: piece by piece where nobody looks, and then bytes and description appear in one command.
+//! The commands that write objects. A write stores its pieces where no read sees them, and then one command makes the
+//! content and its description visible together.
 
 use super::api::*;
 use super::links;
@@ -9,15 +10,15 @@ use sdk::public::Served;
 use service_support_common::{lifetime, media};
 use std::time::Duration;
 
-/// How long a write may take: as long as its request id is kept, under which it may be taken up again.
+/// A write may take as long as its request id is kept, because it can be resumed under that id.
 const PENDING_FOR: Duration = Duration::from_secs(86_400);
 const RETIRED_FOR: Duration = Duration::from_secs(15 * 60);
-/// Each etag has one upload, which needs no name.
+/// Each etag has one upload, so the upload needs no name.
 const ONLY: &str = "";
 
 pub fn begin(tx: &mut Tx, req: BeginRequest) -> Result<CreateResponse> {
     let BeginRequest { name, terms, content, last } = req;
-    let url = links::lasting(&tx.links(), &name, &terms.visibility);
+    let url = links::permanent(&tx.links(), &name, &terms.visibility);
     let etag = open(tx, terms, OBJECT_BYTES_MAX, tx.now())?;
     part(tx, PartRequest { name, etag: etag.clone(), at: 0, content, last })?;
     Ok(CreateResponse { url, etag })
@@ -31,7 +32,7 @@ pub fn upload(tx: &mut Tx, req: UploadRequest) -> Result<UploadResponse> {
     Ok(UploadResponse { url: links::signed(tx, &links::UPLOAD, &etag, until) })
 }
 
-/// A pending write, which begins by `latest`; its etag.
+/// Creates a pending write that must begin by `latest`, and returns its etag.
 fn open(tx: &mut Tx, terms: Terms, bytes_max: i64, latest: Time) -> Result<String> {
     check_name(tx.key())?;
     is_public(&terms.visibility)?;
@@ -42,7 +43,7 @@ fn open(tx: &mut Tx, terms: Terms, bytes_max: i64, latest: Time) -> Result<Strin
     Ok(etag)
 }
 
-/// The object that a write on these terms takes the place of, or why it may not.
+/// Returns the object that this write would replace, or the reason why it may not.
 fn replaced(tx: &Tx, terms: &Terms) -> Result<Option<Object>> {
     match matching(tx, &terms.if_match)? {
         Some(_) if !terms.replaces => Err(ALREADY_EXISTS.because("Object already exists")),
@@ -58,10 +59,11 @@ fn matching(tx: &Tx, if_match: &str) -> Result<Option<Object>> {
     Ok(object)
 }
 
-/// Tells how much has arrived and, once that is all, the etag.
+/// Stores a piece. Returns the number of bytes received and, once the write is complete, the etag.
 pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     let Some(Pending { terms, bytes_max }) = tx.get_at(&PENDING, &req.etag)? else { return ended(tx, &req) };
-    // With every piece, so that nobody sends gigabytes to hear it; the last one's look is the one that counts.
+    // Check on every piece, so that nobody uploads gigabytes only to be refused. The check on the last piece is the one
+    // that counts.
     let old = replaced(tx, &terms)?;
     let (at, content) = (req.at.unsigned_abs(), &req.content.0);
     let end = at + content.len() as u64;
@@ -82,7 +84,7 @@ pub fn part(tx: &mut Tx, req: PartRequest) -> Result<Served> {
     Ok(Served { size, etag: req.etag, ..Served::default() })
 }
 
-/// Whoever lost the last answer may still ask; nobody writes again.
+/// Answers a caller who lost the last response of a finished upload. Further writes are refused.
 fn ended(tx: &Tx, req: &PartRequest) -> Result<Served> {
     match tx.get(&OBJECT)?.filter(|object| object.etag == req.etag) {
         Some(_) if req.last || !req.content.0.is_empty() => Err(ALREADY_EXISTS.because("Object already exists")),
@@ -116,11 +118,11 @@ fn discard_at(tx: &mut Tx, etag: &str, due: Time) -> Result<()> {
 }
 
 pub fn discard(tx: &mut Tx, req: DiscardRequest) -> Result<DeleteResponse> {
-    // Whoever asks, the object keeps its bytes.
+    // The object's current content is never discarded.
     if tx.get(&OBJECT)?.is_none_or(|object| object.etag != req.etag) {
         tx.delete_at(&PENDING, &req.etag)?;
         tx.delete_at(&RETIRED, &req.etag)?;
-        // Etags are of one length: no other lies in between.
+        // All etags have the same length, so no other etag lies in this range.
         tx.delete_blobs(&CONTENT, &req.etag, &format!("{}~", req.etag));
         tx.cancel_timer(&req.etag)?;
     }

@@ -1,6 +1,7 @@
-//! Objects of any kind and size by name: private, public, or behind a signed link.
+//! The `space` service stores named objects of any type and size. An object is private or public, and can be shared
+//! through a signed link.
 //!
-//! Not yet: parts of one upload side by side, variants of images, a door for S3's clients.
+//! These are not supported: parallel parts of one upload, variants of images, and the S3 protocol.
 
 mod api;
 #[cfg(feature = "implementation")]

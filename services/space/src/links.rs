@@ -1,4 +1,5 @@
-//! The three public routes. Signed paths are `ETAG/NAME`: a link is for one content, and ends in the name a browser saves it by.
+//! The three public routes of `space`. A signed path is `ETAG/NAME`, so that a link is bound to one content and ends in
+//! the name under which a browser saves it.
 
 use super::api::*;
 use super::rows::{PUBLIC, not_found};
@@ -10,10 +11,10 @@ pub static SPACE: Route = Route::owned("space");
 pub static DOWNLOAD: Route = Route::signed("download");
 pub static UPLOAD: Route = Route::upload("upload");
 
-const USUAL_SECS: u64 = 300;
+const DEFAULT_LINK_SECS: u64 = 300;
 
-/// Empty unless the object is public.
-pub fn lasting(links: &Links, name: &str, visibility: &str) -> String {
+/// Returns the object's permanent URL, or an empty string if the object is private.
+pub fn permanent(links: &Links, name: &str, visibility: &str) -> String {
     if visibility == PUBLIC { links.to(&SPACE, name) } else { String::new() }
 }
 
@@ -22,7 +23,7 @@ pub fn signed(rows: &impl Read, route: &Route, etag: &str, until: Time) -> Strin
 }
 
 pub fn until(rows: &impl Read, expires_in: i64) -> Time {
-    rows.now().plus(Duration::from_secs(if expires_in == 0 { USUAL_SECS } else { expires_in.unsigned_abs() }))
+    rows.now().plus(Duration::from_secs(if expires_in == 0 { DEFAULT_LINK_SECS } else { expires_in.unsigned_abs() }))
 }
 
 pub fn public(visit: &Visit) -> Result<PieceRequest> {

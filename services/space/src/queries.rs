@@ -1,4 +1,4 @@
-//! Reading one object.
+//! The queries that read one object.
 
 use super::api::*;
 use super::links;
@@ -7,7 +7,7 @@ use sdk::prelude::*;
 use sdk::public::Served;
 use service_support_common::lifetime;
 
-/// How long a cache may go on showing what has become private.
+/// A cache may serve an object for this long after it has become private.
 const CACHED_SECS: u32 = 60;
 
 pub fn head(view: &View, _: HeadRequest) -> Result<HeadResponse> {
@@ -22,7 +22,7 @@ fn described(rows: &impl Read) -> Result<HeadResponse> {
     let object = found(rows)?;
     let (name, visibility, size) = (rows.key().to_string(), object.visibility(), object.blob.bytes as i64);
     let Object { etag, content_type, metadata, created, modified, .. } = object;
-    let (url, ttl) = (links::lasting(&rows.links(), &name, &visibility), lifetime::left_secs(rows, rows.due(&OBJECT)?));
+    let (url, ttl) = (links::permanent(&rows.links(), &name, &visibility), lifetime::left_secs(rows, rows.due(&OBJECT)?));
     let object = HeadObject { name, modified, created, visibility, url, size, content_type, etag, metadata, ttl };
     Ok(HeadResponse { object })
 }
@@ -32,7 +32,7 @@ pub fn download(view: &View, req: DownloadRequest) -> Result<DownloadResponse> {
     Ok(DownloadResponse { url: links::signed(view, &links::DOWNLOAD, &found(view)?.etag, until) })
 }
 
-/// To the public a private object is as good as none.
+/// Reads a piece. On the public route, a private object gets the same error as a missing one.
 pub fn piece(view: &View, req: PieceRequest) -> Result<Served> {
     let is_open = |object: &Object| object.is_public || !req.if_public;
     let mut object = view.get(&OBJECT)?.filter(is_open).ok_or_else(not_found)?;
@@ -43,7 +43,7 @@ pub fn piece(view: &View, req: PieceRequest) -> Result<Served> {
     Ok(Served { etag: object.etag, ..served.cached(CACHED_SECS) })
 }
 
-pub fn line(name: &str, object: Object, req: &NamesRequest) -> Option<ListObject> {
+pub fn list_entry(name: &str, object: Object, req: &NamesRequest) -> Option<ListObject> {
     if !req.without.is_empty() && name.starts_with(&req.without) {
         return None;
     }

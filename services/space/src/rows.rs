@@ -1,5 +1,6 @@
-//! One entity a name. Each write gets an etag, under which its content lies for all its life: pending, the object's, then retired.
-//! A timer named by the etag discards the content, unless it is the object's for good: so none is ever left behind.
+//! The stored rows of `space`. Each name is an entity. Each write gets an etag, under which its content is stored while
+//! it is pending, current and finally retired. A timer named after the etag discards the content unless it is current
+//! and does not expire, so no content is ever left behind.
 
 use super::api::*;
 use sdk::blob::{Blob, Blobs};
@@ -8,9 +9,9 @@ use sdk::public::Route;
 use std::collections::BTreeMap;
 
 pub static OBJECT: Row<Object> = Row::new("object").expiring();
-/// Writes that are not complete, by etag. No read sees them.
+/// Incomplete writes, by etag. Reads do not see them.
 pub static PENDING: Table<String, Pending> = Table::new("pending");
-/// What was replaced a short while ago, by etag: for those who are reading it, and for links that were signed for it.
+/// Recently replaced content, by etag. It serves downloads in progress and links that were signed for it.
 pub static RETIRED: Table<String, Object> = Table::new("retired").expiring();
 pub static CONTENT: Blobs<String> = Blobs::new("pieces", "uploads");
 
@@ -48,7 +49,7 @@ pub fn is_public(visibility: &str) -> Result<bool> {
     }
 }
 
-/// Names are refused, never mended: no two spellings mean one object.
+/// An invalid name is refused and never normalised, so that no two spellings mean the same object.
 pub fn check_name(name: &str) -> Result<()> {
     if !Route::carries(name) || name.contains('\\') || name.split('/').any(str::is_empty) {
         let rule = "Invalid name: no empty segment, \".\" or \"..\", no backslash, no control character";

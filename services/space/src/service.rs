@@ -5,7 +5,7 @@ use super::rows::{CONTENT, OBJECT, PENDING, RETIRED};
 use super::{commands, handlers, links, queries};
 use sdk::{Bytes, Listing, Service};
 
-/// What `commons services` lists as `space`.
+/// Returns the definition of the `space` service.
 pub fn service() -> Service {
     let service = Service::new("space", "Object storage for files of any kind, private or public")
         .category("storage")
@@ -29,7 +29,7 @@ pub fn service() -> Service {
         .command(queries::pin)
         .command(commands::discard)
         .query(queries::piece)
-        .gather(Listing::of(&OBJECT, queries::line).prefix(|req| &req.prefix))
+        .gather(Listing::of(&OBJECT, queries::list_entry).prefix(|req| &req.prefix))
         .route(&links::SPACE, links::public)
         .route(&links::DOWNLOAD, links::download)
         .route(&links::UPLOAD, links::upload)
@@ -63,7 +63,7 @@ fn examples(service: Service) -> Service {
         SpaceObject { name: name(), visibility, size, content_type, etag: etag(), data: hello(), ..Default::default() };
     service
         .example(
-            "Store an object for everybody",
+            "Store a public object",
             CreateRequest { name: name(), object: hello(), visibility: "public".into(), ..Default::default() },
             CreateResponse {
                 url: "http://localhost:8080/space/Jvyqh8BY9ZXJJOCBAt3UfARgKwzR/docs/hello.txt".into(),
@@ -71,24 +71,24 @@ fn examples(service: Service) -> Service {
             },
         )
         .example(
-            "Replace it with a private one",
+            "Replace an object with a private one",
             UpdateRequest { name: name(), object: hello(), ..Default::default() },
             UpdateResponse { url: String::new(), etag: etag() },
         )
-        .example("Describe it", HeadRequest { name: name() }, HeadResponse { object: head })
-        .example("Read it", ReadRequest { name: name() }, ReadResponse { object: whole })
+        .example("Describe an object", HeadRequest { name: name() }, HeadResponse { object: head })
+        .example("Read an object", ReadRequest { name: name() }, ReadResponse { object: whole })
         .example(
             "List the top folders",
             ListRequest { delimiter: "/".into(), ..Default::default() },
             ListResponse { folders: vec!["docs/".into()], ..Default::default() },
         )
         .example(
-            "Share it for five minutes",
+            "Share an object for five minutes",
             DownloadRequest { name: name(), expires_in: 0 },
             DownloadResponse { url: DOWNLOAD_LINK.into() },
         )
         .example(
-            "Let somebody send a film",
+            "Get a link for uploading a film",
             UploadRequest { name: "film.mp4".into(), ..Default::default() },
             UploadResponse { url: UPLOAD_LINK.into() },
         )
@@ -104,7 +104,7 @@ fn examples(service: Service) -> Service {
         )
         .example("Delete an object", DeleteRequest { name: name(), ..Default::default() }, DeleteResponse {})
         .example(
-            "Delete several",
+            "Delete several objects",
             DeleteManyRequest { names: vec!["b.txt".into(), "film.mp4".into()] },
             DeleteResponse {},
         )

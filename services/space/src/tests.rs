@@ -1,4 +1,4 @@
-//! Each error; then links, lists and copies. `model` has the invariant.
+//! Tests of the errors, links, listing and copying. `model` checks the invariant.
 
 mod model;
 

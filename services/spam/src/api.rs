@@ -1,4 +1,4 @@
-//! What the world sees of `spam`.
+//! The endpoints, errors, requests and responses of the `spam` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ endpoints! { spam:
     internal sensitive Query Recall(RecallRequest) -> RecallResponse, key(only, "the account's filter");
 }
 
-/// An account has one filter.
+/// Returns the key of the account's only filter.
 fn only<R>(_: &R) -> String {
     "filter".into()
 }
@@ -28,14 +28,14 @@ pub const MISSING_BODY: Reason = Reason::bad_request("missing_body");
 pub const INVALID_MESSAGE: Reason = Reason::bad_request("invalid_message");
 /// The message is over 1 MiB.
 pub const TOO_LARGE: Reason = Reason::too_large("too_large");
-/// An entry of a list is no address or domain.
+/// An entry in a list is neither an address nor a domain.
 pub const INVALID_SENDER: Reason = Reason::bad_request("invalid_sender");
 
 pub(super) const MESSAGE_BYTES_MAX: usize = 1 << 20;
 pub(super) const OVER_THE_LIMIT: &str = "message over 1048576 bytes";
-/// Different words that count, from the start of a message.
+/// The most distinct words that are used, counted from the start of a message.
 pub(super) const WORDS_MAX: usize = 500;
-/// Room for the escapes of JSON.
+/// This leaves room for JSON escapes.
 const BODY_BYTES_MAX: usize = 4 << 20;
 
 const MESSAGE: Bound = Bound::bytes(0, MESSAGE_BYTES_MAX).refused(TOO_LARGE, OVER_THE_LIMIT);
@@ -45,34 +45,34 @@ const SENDER: Bound = Bound::bytes(0, 254);
 const SENDERS: Bound = Bound::items(0, 1000).each(&SENDER);
 const BUCKETS: Bound = Bound::items(0, WORDS_MAX).each(&Bound::range(0, u32::MAX as i64));
 
-/// Score an email by built-in rules and by its words.
+/// Score an email with built-in rules and a model of its words.
 ///
-/// The first 512 KiB of its text are read; nothing of it is kept or logged.
-/// On the fifth of the SpamAssassin corpus that was held out of training it caught 260 of 380 spam (68 %) and wrongly
-/// flagged 2 of 830 wanted messages; with `threshold` 4, 308 (81 %) and 3. That mail is English and from about 2002:
-/// expect less of today's, and `Train` on your own.
+/// The first 512 KiB of its text are read, and nothing of it is stored or logged. On the fifth of the SpamAssassin
+/// corpus that was held out of training, it caught 260 of 380 spam messages (68 %) and wrongly flagged 2 of 830 wanted
+/// messages. With `threshold` 4 it caught 308 (81 %) and wrongly flagged 3. That mail is English and from about 2002,
+/// so expect worse results on today's mail, and use `Train` with your own.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ClassifyRequest {
-    /// the raw message with its headers (RFC 5322); if given, the parts below are ignored
+    /// The raw message with its headers (RFC 5322). If it is given, the separate parts are ignored.
     #[schemars(transform = MESSAGE.on())]
     pub email_body: String,
-    /// the recipients
+    /// The recipients.
     #[schemars(transform = HEADER.on())]
     pub to: String,
-    /// the sender
+    /// The sender.
     #[schemars(transform = HEADER.on())]
     pub from: String,
-    /// the subject
+    /// The subject.
     #[schemars(transform = HEADER.on())]
     pub subject: String,
-    /// the body as plain text
+    /// The body as plain text.
     #[schemars(transform = MESSAGE.on())]
     pub text_body: String,
-    /// the body as HTML
+    /// The body as HTML.
     #[schemars(transform = MESSAGE.on())]
     pub html_body: String,
-    /// the score from which it is spam; 0 = 5
+    /// The lowest score that counts as spam. 0 means 5.
     #[schemars(range(min = 0, max = 1000))]
     pub threshold: f64,
 }
@@ -80,13 +80,14 @@ pub struct ClassifyRequest {
 /// The verdict.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClassifyResponse {
-    /// the score reaches the threshold
+    /// True if the score reaches the threshold.
     pub is_spam: bool,
-    /// the sum of the points of the rules that hit
+    /// The sum of the points of the rules that matched.
     pub score: f64,
-    /// `RULE_NAME, description, points` for each of them
+    /// One line of `RULE_NAME, description, points` for each rule that matched.
     pub details: Vec<String>,
-    /// it has two or more signs of deceit: a forged sender, a disguised link, a link to a bare address, a form
+    /// True if the message has at least two signs of deceit: a forged sender, a disguised link, a link to an IP address
+    /// or a form.
     pub is_phishing: bool,
 }
 
@@ -94,10 +95,10 @@ pub struct ClassifyResponse {
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BatchRequest {
-    /// each with its headers
+    /// The raw messages, each with its headers.
     #[schemars(transform = MESSAGES.on())]
     pub email_bodies: Vec<String>,
-    /// the score from which one is spam; 0 = 5
+    /// The lowest score that counts as spam. 0 means 5.
     #[schemars(range(min = 0, max = 1000))]
     pub threshold: f64,
 }
@@ -105,65 +106,66 @@ pub struct BatchRequest {
 /// The verdicts.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BatchResponse {
-    /// in the order of the messages
+    /// One verdict per message, in the order of the request.
     pub results: Vec<ClassifyResponse>,
 }
 
-/// Teach your account's own model that a message is spam, or is not.
+/// Train your account's own model with a message that is spam or wanted mail.
 ///
-/// Once it has seen 10 of each it takes the place of the built-in model. It keeps counts of hashed words, no text.
+/// Once the model has seen 10 of each, it replaces the built-in model. It stores counts of hashed words and no text.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TrainRequest {
-    /// true = spam, false = wanted mail
+    /// True for spam, and false for wanted mail.
     pub is_spam: bool,
-    /// the raw message; if given, the parts below are ignored
+    /// The raw message with its headers (RFC 5322). If it is given, the separate parts are ignored.
     #[schemars(transform = MESSAGE.on())]
     pub email_body: String,
-    /// the subject
+    /// The subject.
     #[schemars(transform = HEADER.on())]
     pub subject: String,
-    /// the body as plain text
+    /// The body as plain text.
     #[schemars(transform = MESSAGE.on())]
     pub text_body: String,
-    /// the body as HTML
+    /// The body as HTML.
     #[schemars(transform = MESSAGE.on())]
     pub html_body: String,
 }
 
-/// How many messages were learned from.
+/// The number of messages that the model was trained with.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Counts {
-    /// of spam
+    /// The number of spam messages.
     pub spam: i32,
-    /// of wanted mail
+    /// The number of wanted messages.
     pub ham: i32,
 }
 
-/// Forget all training; the lists stay.
+/// Delete all training data. The lists of senders are not changed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ForgetRequest {}
 
-/// Replace the lists of senders to allow and to block.
+/// Replace the lists of allowed and blocked senders.
 ///
-/// An entry is an address, or a domain with all below it. They go by the From header, which a sender can forge.
+/// An entry is an address, or a domain including its subdomains. Entries are matched against the From header, which a
+/// sender can forge.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SetListsRequest {
-    /// these get -100 points, unless the receiving server noted that SPF, DKIM or DMARC failed
+    /// These senders get -100 points, unless the receiving server recorded that SPF, DKIM or DMARC failed.
     #[schemars(transform = SENDERS.on())]
     pub allow: Vec<String>,
-    /// these get 100 points, even if they are allowed too
+    /// These senders get 100 points, even if they are also allowed.
     #[schemars(transform = SENDERS.on())]
     pub block: Vec<String>,
 }
 
-/// It is done.
+/// The change is saved.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DoneResponse {}
 
-/// Read your lists, and how much was trained.
+/// Read your lists of senders and the number of trained messages.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {}
@@ -171,11 +173,11 @@ pub struct ReadRequest {}
 /// The account's filter.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReadResponse {
-    /// allowed senders
+    /// The allowed senders.
     pub allow: Vec<String>,
-    /// blocked senders
+    /// The blocked senders.
     pub block: Vec<String>,
-    /// messages learned from
+    /// The number of messages that the model was trained with.
     pub trained: Counts,
 }
 
@@ -183,35 +185,35 @@ pub struct ReadResponse {
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LearnRequest {
-    /// on which side
+    /// True if the message is spam.
     pub is_spam: bool,
-    /// its hashed words, each once
+    /// The message's hashed words, without duplicates.
     #[schemars(transform = BUCKETS.on())]
     pub buckets: Vec<u32>,
 }
 
-/// Look up what the filter knows of one message.
+/// Look up a message's sender and words in the account's filter.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RecallRequest {
-    /// its address in lower case
+    /// The sender's address, in lower case.
     #[schemars(transform = SENDER.on())]
     pub sender: String,
-    /// its hashed words, each once
+    /// The message's hashed words, without duplicates.
     #[schemars(transform = BUCKETS.on())]
     pub buckets: Vec<u32>,
 }
 
-/// What the filter knows.
+/// The filter's data on the sender and the words.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RecallResponse {
-    /// the sender is on the list to allow
+    /// True if the sender is allowed.
     pub allowed: bool,
-    /// the sender is on the list to block
+    /// True if the sender is blocked.
     pub blocked: bool,
-    /// messages learned from
+    /// The number of messages that the model was trained with.
     pub trained: Counts,
-    /// for each word that is known, the messages that had it
+    /// For each known word, the number of messages that contained it.
     pub seen: Vec<Counts>,
 }
 

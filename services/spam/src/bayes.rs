@@ -1,5 +1,5 @@
-//! What the words of a message say: naive Bayes, with Gary Robinson's estimates and Fisher's way of combining them
-//! ("A Statistical Approach to the Spam Problem", 2003).
+//! The naive Bayes classifier of a message's words. It uses Gary Robinson's estimates and combines them by Fisher's
+//! method ("A Statistical Approach to the Spam Problem", 2003).
 
 use super::api::*;
 use super::mail::Mail;
@@ -10,13 +10,13 @@ use sha2::{Digest, Sha256};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-/// Only the most telling words count.
+/// Only this many of the most significant words are used.
 const CLUES_MAX: usize = 150;
-/// With fewer, a model has no opinion.
+/// With fewer significant words, a model gives no verdict.
 const CLUES_MIN: usize = 8;
-/// An account's model has at most so many rows, whatever it is fed.
+/// An account's model has at most this many rows, whatever it is trained with.
 const BUCKETS: u32 = 1 << 20;
-/// Under this word a model counts all messages.
+/// A model stores its total number of messages under this word.
 const ALL: &str = "";
 
 static BUILT_IN: LazyLock<BTreeMap<&str, Counts>> = LazyLock::new(|| {
@@ -32,7 +32,7 @@ impl Counts {
     }
 }
 
-/// Of subject and bodies. Other headers would teach a model its corpus's servers.
+/// Returns the words of the subject and bodies. Other headers would make a model learn the servers of its corpus.
 pub fn words(mail: &Mail) -> BTreeSet<String> {
     let mut words = BTreeSet::new();
     for word in mail.texts().into_iter().flat_map(prose::words) {
@@ -47,13 +47,14 @@ pub fn words(mail: &Mail) -> BTreeSet<String> {
     words
 }
 
-/// Keys of rows: this must never change.
+/// Hashes words to row keys. The hash must never change.
 pub fn buckets(words: &BTreeSet<String>) -> Vec<u32> {
     let bucket = |word| u32::from_le_bytes(*Sha256::digest(word).first_chunk().expect("32 bytes")) % BUCKETS;
     words.iter().map(bucket).collect::<BTreeSet<_>>().into_iter().collect()
 }
 
-/// Its mail is old and somebody else's, so it never reaches the threshold without another rule.
+/// Scores words with the built-in model. Its corpus is old and not the user's, so it never reaches the threshold
+/// without another rule.
 pub fn built_in(words: &BTreeSet<String>) -> Vec<Rule> {
     let seen: Vec<_> = words.iter().filter_map(|word| BUILT_IN.get(word.as_str()).cloned()).collect();
     let chance = chance(&BUILT_IN[ALL], &seen);
@@ -64,7 +65,7 @@ pub fn built_in(words: &BTreeSet<String>) -> Vec<Rule> {
     ]
 }
 
-/// By the account's own model.
+/// Scores words with the account's own model.
 pub fn trained(all: &Counts, seen: &[Counts]) -> Vec<Rule> {
     let chance = chance(all, seen);
     vec![
@@ -74,12 +75,12 @@ pub fn trained(all: &Counts, seen: &[Counts]) -> Vec<Rule> {
     ]
 }
 
-/// Near 1 for spam, near 0 for wanted mail, 0.5 where the clues are few or contradict each other.
+/// Returns a value near 1 for spam, near 0 for wanted mail, and 0.5 if the evidence is sparse or contradictory.
 fn chance(all: &Counts, seen: &[Counts]) -> f64 {
     let estimate = |word: &Counts| {
         let (spam, ham) = (f64::from(word.spam) / f64::from(all.spam), f64::from(word.ham) / f64::from(all.ham));
         let times = f64::from(word.spam) + f64::from(word.ham);
-        // A rare word is drawn towards 0.5.
+        // The estimate for a rare word is pulled towards 0.5.
         (0.5 + times * spam / (spam + ham)) / (1.0 + times)
     };
     let mut clues: Vec<f64> = seen.iter().map(estimate).filter(|clue| (clue - 0.5).abs() >= 0.1).collect();
@@ -92,7 +93,8 @@ fn chance(all: &Counts, seen: &[Counts]) -> f64 {
     (1.0 + fisher(&clues) - fisher(&opposite)) / 2.0
 }
 
-/// How likely chance alone makes values this small: the tail of chi-squared with two degrees of freedom for each.
+/// Returns the probability that chance alone gives values this small. It is the tail of the chi-squared distribution
+/// with two degrees of freedom per value.
 fn fisher(values: &[f64]) -> f64 {
     let half = -values.iter().map(|value| value.ln()).sum::<f64>();
     let (mut term, mut sum) = ((-half).exp(), 0.0);
@@ -103,14 +105,14 @@ fn fisher(values: &[f64]) -> f64 {
     sum.min(1.0)
 }
 
-/// The text of a built-in model, from raw messages and whether each is spam: for `cargo xtask data spam`.
+/// Returns the text of a built-in model, trained on raw messages and their labels. `cargo xtask data spam` calls this.
 pub fn model(messages: Vec<(String, bool)>) -> Result<String> {
     let mut seen = BTreeMap::<String, Counts>::new();
     for (email_body, is_spam) in messages {
         let mail = Mail::of(&ClassifyRequest { email_body, ..Default::default() }, wire::Rfc3339(0))?;
         words(&mail).into_iter().chain([ALL.into()]).for_each(|word| seen.entry(word).or_default().count(is_spam));
     }
-    // Rare words say little, and might tell of single messages.
+    // Rare words carry little information, and could reveal the content of single messages.
     seen.retain(|_, counts| counts.spam + counts.ham >= 5);
     Ok(seen.iter().map(|(word, Counts { spam, ham })| format!("{word}\t{spam}\t{ham}\n")).collect())
 }

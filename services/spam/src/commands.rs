@@ -1,15 +1,15 @@
-//! An account's filter: its lists of senders, and the counts of its own model.
+//! The commands and queries on an account's filter, which holds its lists of senders and the counts of its own model.
 
 use super::api::*;
 use super::markup::is_within;
 use sdk::prelude::*;
 
-/// Of each kind, before an account's model is asked.
+/// An account's model is used once it has seen this many messages of each kind.
 const MESSAGES_MIN: i32 = 10;
 
 pub static LISTS: Row<Lists> = Row::new("lists").large();
 pub static TRAINED: Row<Counts> = Row::new("trained");
-/// By hashed word: the messages that had it.
+/// For each hashed word, the number of messages that contained it.
 pub static SEEN: Table<u32, Counts> = Table::new("seen");
 
 /// Addresses and domains, in lower case.

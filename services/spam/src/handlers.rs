@@ -1,4 +1,5 @@
-//! A message is read in the CPU pool; only its sender and hashed words go on to the account's filter.
+//! The handlers that classify and train. A message is parsed in the CPU pool, and only its sender and hashed words are
+//! sent to the account's filter.
 
 use super::api::*;
 use super::mail::Mail;
@@ -27,7 +28,7 @@ pub async fn classify(cx: Cx, req: ClassifyRequest) -> Result<ClassifyResponse> 
 }
 
 fn verdict(hits: &[Hit], threshold: f64) -> ClassifyResponse {
-    // In tenths, so that what adds up to 5 on paper does here.
+    // Points are added in tenths, so that rounding cannot keep a sum of 5 below the threshold.
     let score = f64::from(hits.iter().map(|hit| (hit.points * 10.0).round() as i32).sum::<i32>()) / 10.0;
     ClassifyResponse {
         is_spam: score >= threshold,

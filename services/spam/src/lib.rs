@@ -1,6 +1,8 @@
-//! Scores an email by rules and by its words. `cargo xtask data spam` trains the built-in model and measures the whole.
+//! The `spam` service scores an email with rules and a model of its words. `cargo xtask data spam` trains the built-in
+//! model and measures the accuracy of the whole filter.
 //!
-//! Not yet: asking a SpamAssassin daemon; checking SPF, DKIM and DMARC ourselves (what the receiving server noted counts).
+//! These are not supported: querying a SpamAssassin daemon, and verifying SPF, DKIM and DMARC. The results that the
+//! receiving server recorded for those are used.
 
 mod api;
 #[cfg(feature = "implementation")]

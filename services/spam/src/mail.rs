@@ -1,7 +1,7 @@
-//! A message taken apart.
+//! Parsing of an email into its headers, texts and attachments.
 //!
-//! The crate `mail-parser` reads headers and encodings; the parts are walked here. Its own tree has no limit of depth and is
-//! dropped by recursion, so that a stranger's message could overflow the stack and end the node.
+//! The `mail-parser` crate decodes headers and encodings, but this module walks the MIME parts. That crate's own tree
+//! has no depth limit and is dropped recursively, so a hostile message could overflow the stack and crash the node.
 
 use super::api::*;
 use mail_parser::decoders::base64::base64_decode;
@@ -13,24 +13,25 @@ use service_support_common::prose;
 
 const SCANNED_BYTES_MAX: usize = 512 << 10;
 const DEPTH_MAX: usize = 10;
-/// Of one part. The parser takes the square of a header's continued parameters (`name*1=`).
+/// The limit on one part's headers. The parser's time grows with the square of a header's continued parameters
+/// (`name*1=`).
 const HEAD_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Default)]
 pub struct Mail {
-    /// Headers only.
+    /// The message's headers, without its body.
     pub head: Message<'static>,
     pub plain: String,
     pub html: String,
-    /// What a reader sees of `html`.
+    /// The visible text of `html`.
     pub html_text: String,
-    /// Names of attachments, in lower case.
+    /// The names of attachments, in lower case.
     pub files: Vec<String>,
-    /// Plain ASCII was sent as base64.
+    /// True if plain ASCII was sent as base64.
     pub is_disguised: bool,
-    /// It has parts that were not looked at.
+    /// True if some parts were nested too deeply to be read.
     pub is_too_deep: bool,
-    /// It has headers that were not looked at.
+    /// True if some headers were too long to be read.
     pub is_cut: bool,
 }
 
@@ -45,13 +46,13 @@ impl Mail {
         Ok(mail)
     }
 
-    /// The address of From in lower case; empty if there is none that SMTP would carry.
+    /// Returns the From address in lower case, or an empty string if there is none that SMTP would accept.
     pub fn sender(&self) -> String {
         let address = self.head.from().and_then(|from| from.first()?.address());
         address.filter(|address| address.len() <= 254).unwrap_or_default().to_ascii_lowercase()
     }
 
-    /// All that a reader sees.
+    /// Returns all text that a reader sees.
     pub fn texts(&self) -> [&str; 3] {
         [self.head.subject().unwrap_or_default(), &self.plain, &self.html_text]
     }
@@ -66,7 +67,7 @@ impl Mail {
         let mut head = String::new();
         for (name, value) in [("To", &req.to), ("From", &req.from), ("Subject", &req.subject), ("Date", &date)] {
             if !value.is_empty() {
-                // A line break would begin a header of the sender's choice.
+                // A line break would let the sender inject a header.
                 head += &format!("{name}: {}\n", value.replace(['\r', '\n'], " "));
             }
         }
@@ -75,7 +76,7 @@ impl Mail {
 
     fn of_raw(raw: &str) -> Result<Mail> {
         let raw = raw.trim_start().replace("\r\n", "\n");
-        // The line that a mailbox file puts in front of each message.
+        // A mailbox file puts this line before each message.
         let raw = raw.strip_prefix("From ").and_then(|rest| rest.split_once('\n')).map_or(&*raw, |(_, rest)| rest);
         let name = raw.split_once(':').unwrap_or_default().0;
         if name.is_empty() || !name.bytes().all(|sign| sign.is_ascii_graphic()) {
@@ -87,7 +88,7 @@ impl Mail {
         Ok(Mail { head, ..mail })
     }
 
-    /// Adds a part and all within it.
+    /// Adds a part and the parts nested in it.
     fn take(&mut self, head: &Message, body: &str, depth: usize) {
         self.files.extend(head.attachment_name().map(str::to_lowercase));
         let kind = head.content_type();
@@ -123,7 +124,7 @@ impl Mail {
     }
 }
 
-/// Headers, which may be none; the body; and whether headers were left out.
+/// Returns the headers, which may be empty, the body, and whether any headers were left out.
 fn split(part: &str) -> (Message<'static>, &str, bool) {
     let (head, body) =
         part.strip_prefix('\n').map(|body| ("", body)).or_else(|| part.split_once("\n\n")).unwrap_or((part, ""));
@@ -136,7 +137,7 @@ fn split(part: &str) -> (Message<'static>, &str, bool) {
     )
 }
 
-/// What lies between the lines that are the boundary; the last of those may be missing.
+/// Returns the parts between the boundary lines. The last boundary may be missing.
 fn parts<'a>(body: &'a str, boundary: &str) -> Vec<&'a str> {
     let (mut parts, mut start, mut at) = (vec![], None, 0);
     for line in body.split_inclusive('\n') {

@@ -1,4 +1,4 @@
-//! What the links and the HTML of a message give away.
+//! The signs of spam in a message's links and HTML.
 
 use super::mail::Mail;
 use html5gum::{StartTag, Token};
@@ -8,13 +8,13 @@ const HIDING: &[&str] = &["display:none", "visibility:hidden", "font-size:0", "f
 
 #[derive(Default)]
 pub struct Markup {
-    /// Where links lead.
+    /// The hosts that the links lead to.
     pub hosts: Vec<String>,
     pub images: usize,
-    /// A link shows one site and leads to another.
+    /// True if a link shows one site and leads to another.
     pub misleads: bool,
     pub hides: bool,
-    /// It has a script or a form.
+    /// True if the HTML has a script or a form.
     pub is_active: bool,
 }
 
@@ -50,7 +50,7 @@ impl Markup {
     }
 }
 
-/// Whether `name` is `domain` or lies below it.
+/// Returns whether `name` is `domain` or one of its subdomains.
 pub fn is_within(name: &str, domain: &str) -> bool {
     name.strip_suffix(domain).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
 }
@@ -59,7 +59,8 @@ pub fn same_site(one: &str, other: &str) -> bool {
     is_within(one, other) || is_within(other, one)
 }
 
-/// Of what looks like a web address, without `www.`. Lenient as browsers are: spam has no well-formed URLs.
+/// Returns the host of anything that looks like a web address, without `www.`. It is as lenient as a browser, because
+/// URLs in spam are often malformed.
 fn host(link: &str) -> Option<String> {
     let link = link.trim().to_ascii_lowercase();
     let rest = ["http://", "https://", "www."].iter().find_map(|start| link.strip_prefix(start))?;
@@ -67,7 +68,7 @@ fn host(link: &str) -> Option<String> {
     Some(host.trim_start_matches("www.").trim_end_matches(['.', ',']).to_string()).filter(|host| !host.is_empty())
 }
 
-/// In lower case; empty if it is not there.
+/// Returns an attribute's value in lower case, or an empty string if it is missing.
 fn attribute(tag: &StartTag<()>, name: &str) -> String {
     let found = tag.attributes.iter().find(|(key, _)| key.as_slice() == name.as_bytes());
     found.map(|(_, value)| String::from_utf8_lossy(&value.value).to_ascii_lowercase()).unwrap_or_default()

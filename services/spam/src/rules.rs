@@ -1,25 +1,26 @@
-//! The rules, in the order in which they are reported. The first three are worded as SpamAssassin's, which the original asked.
+//! The built-in rules, in the order in which they are reported. The first three use the wording of SpamAssassin, which
+//! M3O's service called.
 
 use super::mail::Mail;
 use super::markup::{Markup, same_site};
 use sdk::Time;
 use service_support_common::prose;
 
-/// A rule that applies.
+/// A rule that matched.
 pub struct Hit {
     pub name: &'static str,
     pub description: &'static str,
     pub points: f64,
 }
 
-/// Whether it applies, its name, its points, its description.
+/// A rule consists of whether it matched, its name, its points and its description.
 pub type Rule = (bool, &'static str, f64, &'static str);
 
-/// The rule that says: do not believe From.
+/// The rule which shows that the From header cannot be trusted.
 pub const AUTH_FAILED: &str = "AUTH_FAILED";
-/// The rules that tell of deceit rather than of bulk.
+/// The rules that indicate deceit rather than bulk mail.
 pub const DECEIT: &[&str] = &["FROM_NAME_SPOOF", AUTH_FAILED, "LINK_MISMATCH", "LINK_TO_IP", "HTML_ACTIVE"];
-/// The string that every spam filter is tested with.
+/// The standard test string for spam filters.
 pub const GTUBE: &str = "XJS*C4JDBQADN1.NSBN3*2IDNEN*GTUBE-STANDARD-ANTI-UBE-TEST-EMAIL*C.34X";
 
 const SHORTENERS: &[&str] = &["bit.ly", "cutt.ly", "goo.gl", "is.gd", "ow.ly", "rb.gy", "t.co", "tinyurl.com"];
@@ -43,7 +44,7 @@ fn headers(Mail { head, .. }: &Mail, now: Time) -> Vec<Rule> {
     let lacks = |name: &'static str| head.header(name).is_none();
     let subject = head.subject().unwrap_or_default().trim();
     let shouts = subject.matches(char::is_uppercase).count() >= 8 && !subject.contains(char::is_lowercase);
-    // By its arrival where that is known: a message does not turn into spam by lying in a folder.
+    // Use the arrival time if it is known, so that a message does not become spam while it sits in a folder.
     let arrived = head.received_all().find_map(|relay| relay.date.filter(|date| date.is_valid()));
     let arrived = arrived.map_or(now.0 / 1_000_000_000, |date| date.to_timestamp());
     let is_timely =
@@ -70,7 +71,7 @@ fn sender(mail: &Mail) -> Vec<Rule> {
     let name = head.from().and_then(|from| from.first()?.name()).unwrap_or_default().to_ascii_lowercase();
     let is_address = |word: &str| word.split_once('@').is_some_and(|(_, domain)| domain.contains('.'));
     let poses = name.split([' ', '<', '>', '(', ')', '"', '\'']).any(|word| is_address(word) && word != from);
-    // Only failures count: a sender can write "pass" there himself.
+    // Only failures count, because a sender can write "pass" into this header.
     let mut results = head.headers_raw().filter(|(name, _)| name.eq_ignore_ascii_case("Authentication-Results"));
     let results = results.next().unwrap_or_default().1.to_ascii_lowercase();
     let failed = ["spf=fail", "dkim=fail", "dmarc=fail"].iter().any(|result| results.contains(result));
@@ -82,7 +83,7 @@ fn sender(mail: &Mail) -> Vec<Rule> {
     ]
 }
 
-/// Seven consonants in a row, or letters and digits by turns.
+/// Returns whether a name has seven consonants in a row, or alternates letters and digits.
 fn is_gibberish(user: &str) -> bool {
     let turns = user.as_bytes().windows(2).filter(|pair| pair[0].is_ascii_digit() && pair[1].is_ascii_alphabetic());
     turns.count() >= 3

@@ -5,7 +5,7 @@ use super::commands::{LISTS, SEEN, TRAINED, forget, learn, read, recall, set_lis
 use super::handlers::{batch, classify, train};
 use sdk::Service;
 
-/// What `commons services` lists as `spam`.
+/// Returns the definition of the `spam` service.
 pub fn service() -> Service {
     let verdict = |is_spam, score, more: &[&str]| {
         let unsent = [
@@ -40,7 +40,7 @@ pub fn service() -> Service {
         .refuses::<TrainRequest>(&[MISSING_BODY, INVALID_MESSAGE, TOO_LARGE])
         .refuses::<SetListsRequest>(&[INVALID_SENDER])
         .example(
-            "A greeting",
+            "Classify a greeting",
             ClassifyRequest {
                 from: "ada@example.com".into(),
                 subject: "Welcome".into(),
@@ -51,15 +51,15 @@ pub fn service() -> Service {
         )
         .example("Block a domain", SetListsRequest { allow: vec![], block: block.clone() }, DoneResponse {})
         .example(
-            "A raw message from there",
+            "Classify a raw message from a blocked domain",
             BatchRequest { email_bodies: vec!["From: bob@ads.example\nSubject: Hi\n\nBuy!".into()], threshold: 0.0 },
             BatchResponse { results: vec![verdict(true, 101.5, &blocked)] },
         )
         .example(
-            "Mark one as spam",
+            "Train the model with a spam message",
             TrainRequest { is_spam: true, text_body: "Cheap watches".into(), ..Default::default() },
             trained.clone(),
         )
-        .example("See the filter", ReadRequest {}, ReadResponse { allow: vec![], block, trained })
-        .example("Begin anew", ForgetRequest {}, DoneResponse {})
+        .example("Read the filter", ReadRequest {}, ReadResponse { allow: vec![], block, trained })
+        .example("Delete the training data", ForgetRequest {}, DoneResponse {})
 }

@@ -2,7 +2,7 @@ use super::*;
 use proptest::prelude::*;
 use sdk::Sandbox;
 
-/// No rule hits it.
+/// A message that matches no rule.
 const CLEAN: &str = "Received: from a.example by b.example; Tue, 1 Dec 2026 10:00:00 +0000\nMessage-Id: <1@a.example>\n\
     Date: Tue, 1 Dec 2026 09:59:00 +0000\nFrom: ada@a.example\nSubject: Lunch\n\nNoon?";
 const OFFER: &str =
@@ -18,7 +18,7 @@ fn with(header: &str, body: &str) -> String {
     CLEAN.replace("\n\nNoon?", &format!("\n{header}\n\n{body}"))
 }
 
-/// Names and points of the rules that hit.
+/// Returns the names and points of the rules that matched.
 fn hits(sandbox: &Sandbox, request: ClassifyRequest) -> String {
     let short = |detail: &String| detail.split(", ").step_by(2).collect::<Vec<_>>().join(" ");
     sandbox.call(request).unwrap().details.iter().map(short).collect::<Vec<_>>().join(", ")

@@ -1,4 +1,4 @@
-//! What the world sees of `url`.
+//! The endpoints, errors, requests and responses of the `url` service.
 
 use schemars::JsonSchema;
 use sdk::public::Served;
@@ -23,26 +23,26 @@ endpoints! { url:
     internal Handler Follow(FollowRequest) -> Served;
 }
 
-/// The one entity of an account that knows which links are its own.
+/// The key of the entity that lists an account's links.
 const LINKS: &str = "links";
-/// Longest id, in characters.
+/// The longest id, in characters.
 pub const ID_CHARS_MAX: usize = 64;
 /// The longest destination, in bytes after percent-encoding.
 pub const DESTINATION_BYTES_MAX: usize = 32 << 10;
-/// Where links are, below a node's public address.
+/// The path of short links under a node's public URL.
 pub const PREFIX: &str = "/u/";
 
 /// Neither an id nor a short link was given.
 pub const MISSING_ID: Reason = Reason::bad_request("missing_id");
-/// The id has other characters than `A–Z a–z 0–9 _ -`, or is reserved.
+/// The id is reserved, or has characters other than `A–Z a–z 0–9 _ -`.
 pub const BAD_ID: Reason = Reason::bad_request("bad_id");
-/// The destination is no address that a browser could be sent to.
+/// The destination is not an address that a browser can be redirected to.
 pub const BAD_DESTINATION: Reason = Reason::bad_request("bad_destination");
-/// The link would end before it is made.
+/// The expiry time is in the past.
 pub const BAD_EXPIRY: Reason = Reason::bad_request("bad_expiry");
-/// Somebody has this id.
+/// The id is already taken.
 pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
-/// There is no such link, or it is not the caller's.
+/// The link does not exist or belongs to another account.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 
 const NEW_ID: Bound = Bound::bytes(0, ID_CHARS_MAX);
@@ -54,27 +54,28 @@ const LIMIT: Bound = Bound::up_to(1000);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const MOMENT: Bound = Bound::any();
 
-/// The id that a caller means: `id`, else the last part of the short link's path, whatever is in front of it.
+/// Returns `id`, or the last path segment of `short_url` if `id` is empty.
 pub fn id_of(id: &str, short_url: &str) -> String {
     let path = short_url.split(['?', '#']).next().unwrap_or_default().trim_end_matches('/');
     if id.is_empty() { path.rsplit('/').next().unwrap_or_default().to_string() } else { id.to_string() }
 }
 
-/// Make a short link with an id of your choice.
+/// Create a short link with an id of your choice.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// wished-for short id: up to 64 of `A–Z a–z 0–9 _ -`; empty = a new one
+    /// The id to use, of up to 64 characters from `A–Z a–z 0–9 _ -`. If it is empty, an id is generated.
     #[schemars(transform = NEW_ID.on())]
     pub id: String,
-    /// address the short link leads to: http or https
+    /// The http or https address to redirect to. A non-ASCII host is converted to Punycode, and other non-ASCII
+    /// characters are percent-encoded.
     #[serde(rename = "destinationURL")]
     #[schemars(transform = ADDRESS.on())]
     pub destination_url: String,
-    /// when the link ends, and its id is free again; not given = never
+    /// The time when the link expires and its id becomes free. By default it never expires.
     #[serde(rename = "expiresAt")]
     pub expires_at: Rfc3339,
-    /// how often it leads there; 0 = always
+    /// The number of visits after which the link stops working. 0 means no limit.
     #[serde(rename = "maxHits")]
     #[schemars(transform = HITS.on())]
     pub max_hits: i64,
@@ -83,33 +84,34 @@ pub struct CreateRequest {
 /// The new link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateResponse {
-    /// the link
+    /// The link and its destination.
     pub url: URLPair,
 }
 
-/// A short link and where it leads.
+/// A short link and its destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct URLPair {
-    /// its id
+    /// The link's id.
     pub id: String,
-    /// where it leads
+    /// The address that the link redirects to.
     #[serde(rename = "destinationURL")]
     pub destination_url: String,
-    /// the link
+    /// The short link.
     #[serde(rename = "shortURL")]
     pub short_url: String,
-    /// when it was made
+    /// The time when the link was created.
     pub created: Rfc3339,
-    /// how often it was resolved
+    /// The number of times that the link was resolved.
     #[serde(rename = "hitCount")]
     pub hit_count: i64,
 }
 
-/// Make a short link with a new id.
+/// Create a short link with a generated id.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ShortenRequest {
-    /// address the short link leads to: http or https
+    /// The http or https address to redirect to. A non-ASCII host is converted to Punycode, and other non-ASCII
+    /// characters are percent-encoded.
     #[serde(rename = "destinationURL")]
     #[schemars(transform = ADDRESS.on())]
     pub destination_url: String,
@@ -118,119 +120,122 @@ pub struct ShortenRequest {
 /// The new link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ShortenResponse {
-    /// the link
+    /// The short link.
     #[serde(rename = "shortURL")]
     pub short_url: String,
 }
 
-/// Where a short link leads, whoever made it; counts as a visit.
+/// Get the destination of any account's short link. This counts as a visit.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ResolveRequest {
-    /// which link, by id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// or the link itself; only the last part of its path matters
+    /// Or give the short link itself. Only the last segment of its path is used.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
 }
 
-/// Where it leads.
+/// The link's destination.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ResolveResponse {
-    /// the destination
+    /// The address that the link redirects to.
     #[serde(rename = "destinationURL")]
     pub destination_url: String,
 }
 
-/// Have one of your short links lead elsewhere.
+/// Change the destination of one of your short links.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// which link, by id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// or the link itself
+    /// Or give the short link itself.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
-    /// new destination: http or https
+    /// The http or https address to redirect to. A non-ASCII host is converted to Punycode, and other non-ASCII
+    /// characters are percent-encoded.
     #[serde(rename = "destinationURL")]
     #[schemars(transform = ADDRESS.on())]
     pub destination_url: String,
 }
 
-/// It leads there now.
+/// The destination is changed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UpdateResponse {}
 
-/// Delete one of your short links; what is not there, or another's, stays as it is and is no error.
+/// Delete one of your short links.
+///
+/// If the link does not exist or belongs to another account, nothing changes and the call succeeds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which link, by id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// or the link itself
+    /// Or give the short link itself.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
 }
 
-/// It is gone.
+/// The link is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
 
-/// List your short links, the newest first.
+/// List your short links, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// only this link; empty = all
+    /// If this is given, only this link is returned.
     #[serde(rename = "shortURL")]
     #[schemars(transform = SHORT.on())]
     pub short_url: String,
-    /// how many at once; 0 = 100
+    /// The most links to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// Links with their visits.
+/// A page of links with their visit counts.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// the links; a page may be short and yet not the last
+    /// The links. A page may be short even if it is not the last.
     #[serde(rename = "urlPairs")]
     pub url_pairs: Vec<URLPair>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// The link of this id, if nobody has it.
+/// Create the link with this id, unless the id is taken.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MakeRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = NEW_ID.on())]
     pub id: String,
-    /// where it leads
+    /// The address that the link redirects to.
     #[schemars(transform = ADDRESS.on())]
     pub destination: String,
-    /// when it ends; not given = never
+    /// The time when the link expires and its id becomes free. By default it never expires.
     #[schemars(transform = MOMENT.on())]
     pub expires_at: Rfc3339,
-    /// how often it leads there; 0 = always
+    /// The number of visits after which the link stops working. 0 means no limit.
     #[schemars(transform = HITS.on())]
     pub max_hits: i64,
 }
 
-/// Somebody follows a link.
+/// Count a visit to a link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct VisitRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
 }
@@ -239,95 +244,95 @@ pub struct VisitRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LookRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
 }
 
-/// A link as it is.
+/// The current state of a link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Link {
-    /// without the link itself: only the node that answers knows its address
+    /// The link without its short URL, which only the answering node knows.
     pub pair: URLPair,
-    /// the caller made it
+    /// True if the caller created the link.
     pub mine: bool,
-    /// it has led there as often as it should
+    /// True if the link has reached its limit of visits.
     pub used_up: bool,
 }
 
-/// Change where a link of the caller's leads.
+/// Change the destination of one of the caller's links.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ChangeRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// where it leads from now on
+    /// The new destination.
     #[schemars(transform = ADDRESS.on())]
     pub destination: String,
 }
 
-/// Ids that nobody has, very likely; a repeated call draws the same.
+/// Generate ids that are very likely free. A retried call gets the same ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DrawRequest {}
 
-/// Ids to try one after the other.
+/// The ids to try in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DrawResponse {
-    /// the ids
+    /// The ids.
     pub ids: Vec<String>,
 }
 
-/// A link of the account's has come or gone.
+/// Add a link to the account's list, or remove it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NoteRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// when it was made
+    /// The time when the link was created.
     #[schemars(transform = MOMENT.on())]
     pub created: Rfc3339,
-    /// when it ends; not given = never
+    /// The time when the link expires and its id becomes free. By default it never expires.
     #[schemars(transform = MOMENT.on())]
     pub expires_at: Rfc3339,
-    /// it is gone
+    /// True if the link was deleted.
     pub gone: bool,
 }
 
-/// It is noted.
+/// The list is updated.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Noted {}
 
-/// The ids of the caller's links, the newest first.
+/// List the ids of the caller's links, newest first.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MineRequest {
-    /// how many at once; 0 = 100
+    /// The most links to return. 0 means 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// the cursor of the page before; empty = from the start
+    /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// Some of them.
+/// A page of ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct MineResponse {
-    /// the ids
+    /// The ids.
     pub ids: Vec<String>,
-    /// where the next page begins; empty = there is none
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
-/// A browser asks for a short link.
+/// Redirect a browser that requests a short link.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct FollowRequest {
-    /// its id
+    /// The link's id.
     #[schemars(transform = ANY_ID.on())]
     pub id: String,
-    /// it only looks, which is no visit
+    /// True for a HEAD request, which does not count as a visit.
     pub is_head: bool,
 }

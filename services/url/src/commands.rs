@@ -1,36 +1,36 @@
-//! A link is an entity of the whole cluster, found by its id whoever asks; which links are an account's own is noted in a list of
-//! the account's, by a message of the very command that makes or deletes one.
+//! The commands that store links. A link is a shared entity, which any account finds by its id. Each account also has a
+//! list of its own links, which the command that creates or deletes a link updates with a message.
 
 use super::api::*;
 use sdk::Limit;
 use sdk::Owner;
 use sdk::prelude::*;
 
-/// What is kept under an id.
+/// The link that has the entity's id.
 pub static LINK: Row<Stored> = Row::new("link").expiring();
-/// An account's links, by when they were made.
+/// An account's links, by creation time.
 pub static MINE: Table<(i64, String), ()> = Table::new("mine").expiring();
 
-/// Ids nobody can have: a path or a host of them would look like the cluster's own.
+/// These ids are refused because a path or host with such a name would look like the cluster's own.
 const RESERVED: &[&str] = &[
     "admin", "api", "app", "console", "docs", "health", "healthz", "login", "metrics", "readyz", "static", "status",
     "www",
 ];
 const ALPHABET: &[u8; 64] = b"ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-";
-/// 54 bits: of a billion links one new id in eighteen million is taken already.
-const DRAWN_CHARS: usize = 9;
-/// So many ids in a row are never all taken.
-const DRAWN: usize = 5;
+/// Nine characters hold 54 bits. With a billion links, one new id in eighteen million is already taken.
+const GENERATED_ID_CHARS: usize = 9;
+/// The number of ids generated at once. In practice they are never all taken.
+const GENERATED_IDS: usize = 5;
 const PAGE: Limit = Limit { default: 100, max: 1000 };
 
-/// A link as it lies in its row; when it is due stands beside it.
+/// A stored link. Its expiry time is stored with the row.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Stored {
     pub owner: Owner,
     pub destination: String,
     pub created: Time,
     pub hits: i64,
-    /// 0: it leads there always.
+    /// 0 means no limit.
     pub max_hits: i64,
 }
 
@@ -56,7 +56,7 @@ pub fn make(tx: &mut Tx, req: MakeRequest) -> Result<URLPair> {
     Ok(pair(tx, link))
 }
 
-/// Counts, and tells where it leads: as it was before this visit.
+/// Counts a visit, and returns the link as it was before the visit.
 pub fn visit(tx: &mut Tx, _: VisitRequest) -> Result<Link> {
     let mut link = found(tx)?;
     let seen = seen(tx, link.clone());
@@ -74,7 +74,7 @@ pub fn look(view: &View, _: LookRequest) -> Result<Link> {
 
 pub fn change(tx: &mut Tx, req: ChangeRequest) -> Result<UpdateResponse> {
     let mut link = found(tx)?;
-    // Another's is as good as none: nobody learns whose it is.
+    // Another account's link gets the same error as a missing one.
     if link.owner != tx.caller() {
         return Err(NOT_FOUND.because("not found"));
     }
@@ -96,13 +96,13 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-/// Of a command, so that a handler that is run again under its request id tries the same ids.
+/// This is a command, so that a handler that is retried under its request id tries the same ids.
 pub fn draw(tx: &mut Tx, _: DrawRequest) -> Result<DrawResponse> {
     let mut id = || {
         let bits = tx.random();
-        (0..DRAWN_CHARS).map(|n| char::from(ALPHABET[(bits >> (6 * n)) as usize % ALPHABET.len()])).collect()
+        (0..GENERATED_ID_CHARS).map(|n| char::from(ALPHABET[(bits >> (6 * n)) as usize % ALPHABET.len()])).collect()
     };
-    Ok(DrawResponse { ids: (0..DRAWN).map(|_| id()).collect() })
+    Ok(DrawResponse { ids: (0..GENERATED_IDS).map(|_| id()).collect() })
 }
 
 pub fn note(tx: &mut Tx, req: NoteRequest) -> Result<Noted> {
@@ -133,7 +133,7 @@ fn pair(rows: &impl Read, link: Stored) -> URLPair {
     URLPair { id: rows.key().into(), destination_url, short_url: String::new(), created, hit_count }
 }
 
-/// A moment that was not given is no end.
+/// Returns the expiry time, or `None` if none was given.
 fn due(end: Time) -> Option<Time> {
     (end != Time::default()).then_some(end)
 }

@@ -1,4 +1,5 @@
-//! What only the node that answers knows: its public address, which short links begin with and none may lead to.
+//! The handlers of the public endpoints. They run on the answering node, which knows the public URL. Short links start
+//! with that URL, and a destination must not be another short link under it.
 
 use super::api::*;
 use super::destination;
@@ -14,16 +15,16 @@ pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
     let destination = checked_destination(&cx, &req.destination_url)?;
     let CreateRequest { id, expires_at, max_hits, .. } = req;
     let wanted = !id.is_empty();
-    let ids = if wanted { vec![id] } else { cx.call(DrawRequest {}).await.map_err(own)?.ids };
+    let ids = if wanted { vec![id] } else { cx.call(DrawRequest {}).await.map_err(as_own)?.ids };
     let mut taken = None;
     for id in ids {
         match cx.call(MakeRequest { id, destination: destination.clone(), expires_at, max_hits }).await {
-            Ok(pair) => return Ok(CreateResponse { url: shown(&cx, pair) }),
+            Ok(pair) => return Ok(CreateResponse { url: with_short_url(&cx, pair) }),
             Err(error) if error.is(&ALREADY_EXISTS) && !wanted => taken = Some(error),
-            Err(error) => return Err(own(error)),
+            Err(error) => return Err(as_own(error)),
         }
     }
-    Err(own(taken.expect("some id was tried")))
+    Err(as_own(taken.expect("some id was tried")))
 }
 
 pub async fn shorten(cx: Cx, req: ShortenRequest) -> Result<ShortenResponse> {
@@ -32,7 +33,7 @@ pub async fn shorten(cx: Cx, req: ShortenRequest) -> Result<ShortenResponse> {
 }
 
 pub async fn resolve(cx: Cx, req: ResolveRequest) -> Result<ResolveResponse> {
-    let id = named(&req.id, &req.short_url)?;
+    let id = required_id(&req.id, &req.short_url)?;
     Ok(ResolveResponse { destination_url: destination_of(visit(&cx, id).await)? })
 }
 
@@ -43,23 +44,23 @@ pub async fn follow(cx: Cx, req: FollowRequest) -> Result<Served> {
 
 async fn visit(cx: &Cx, id: String) -> Result<Link> {
     match cx.call(VisitRequest { id: id.clone() }).await {
-        // Links go on leading somewhere where nothing can be counted any more.
+        // Links keep redirecting when the disk is too full to count visits.
         Err(error) if error.is(&DISK_FULL) => cx.call(LookRequest { id }).await,
         visited => visited,
     }
 }
 
 fn destination_of(link: Result<Link>) -> Result<String> {
-    match link.map_err(own)? {
+    match link.map_err(as_own)? {
         Link { used_up: true, .. } => Err(NOT_FOUND.because("not found: it has led there as often as it should")),
         Link { pair, .. } => Ok(pair.destination_url),
     }
 }
 
 pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
-    let id = named(&req.id, &req.short_url)?;
+    let id = required_id(&req.id, &req.short_url)?;
     let destination = checked_destination(&cx, &req.destination_url)?;
-    cx.call(ChangeRequest { id, destination }).await.map_err(own)
+    cx.call(ChangeRequest { id, destination }).await.map_err(as_own)
 }
 
 pub async fn list(cx: Cx, mut req: ListRequest) -> Result<ListResponse> {
@@ -77,26 +78,26 @@ async fn list_page(cx: &Cx, req: ListRequest) -> Result<ListResponse> {
     let (ids, cursor) = match req.short_url.is_empty() {
         true => {
             let MineResponse { ids, cursor } =
-                cx.call(MineRequest { limit: req.limit, cursor: req.cursor }).await.map_err(own)?;
+                cx.call(MineRequest { limit: req.limit, cursor: req.cursor }).await.map_err(as_own)?;
             (ids, cursor)
         }
-        false => (vec![named("", &req.short_url)?], String::new()),
+        false => (vec![required_id("", &req.short_url)?], String::new()),
     };
     let looks: Vec<LookRequest> = ids.into_iter().map(|id| LookRequest { id }).collect();
     let mut url_pairs = vec![];
     for link in cx.call_all(&looks).await {
         match link {
-            Ok(link) if link.mine => url_pairs.push(shown(cx, link.pair)),
-            // Gone since, or another's.
+            Ok(link) if link.mine => url_pairs.push(with_short_url(cx, link.pair)),
+            // The link was deleted since it was listed, or belongs to another account.
             Ok(_) => {}
             Err(error) if error.is(&NOT_FOUND) => {}
-            Err(error) => return Err(own(error)),
+            Err(error) => return Err(as_own(error)),
         }
     }
     Ok(ListResponse { url_pairs, cursor })
 }
 
-fn named(id: &str, short_url: &str) -> Result<String> {
+fn required_id(id: &str, short_url: &str) -> Result<String> {
     let id = id_of(id, short_url);
     if id.is_empty() { Err(MISSING_ID.because("missing id or short url")) } else { Ok(id) }
 }
@@ -109,7 +110,7 @@ fn checked_destination(cx: &Cx, given: &str) -> Result<String> {
         let detail = format!("destinationURL: more than {URL_MAX} bytes are accepted once every node is upgraded");
         return Err(UPGRADE_PENDING.refuse(detail));
     }
-    // Whatever it speaks: who asks for http is often sent on to https.
+    // Ports are not compared if the schemes differ, because http is often redirected to https.
     let is_here = |here: Url| {
         let by_path = to.host == here.host && to.path.starts_with(PREFIX);
         let by_host = matches!(&here.host, Host::Name(name) if to.host == Host::Name(format!("u.{name}")));
@@ -121,11 +122,11 @@ fn checked_destination(cx: &Cx, given: &str) -> Result<String> {
     }
 }
 
-fn shown(cx: &Cx, pair: URLPair) -> URLPair {
+fn with_short_url(cx: &Cx, pair: URLPair) -> URLPair {
     URLPair { short_url: format!("{}{PREFIX}{}", cx.here().public_url(), pair.id), ..pair }
 }
 
-/// Callers hear of the endpoint that they called.
-fn own(error: Error) -> Error {
+/// Removes the inner endpoint's name from an error, so that it is reported under the endpoint that was called.
+fn as_own(error: Error) -> Error {
     Error { id: String::new(), ..error }
 }

@@ -1,9 +1,9 @@
-//! Short links that count their visits.
+//! The `url` service makes short links and counts their visits.
 //!
-//! Ids are the whole cluster's: whoever follows a link need not know whose it is. Only who made one sees its visits, changes or
-//! deletes it.
+//! Ids are unique across the cluster, so a visitor need not know whose link it is. Only the account that created a link
+//! can see its visits, change it or delete it.
 //!
-//! Not yet: passwords, visits by day and country, a domain of one's own, many at once, tags.
+//! These are not supported: passwords, visits by day and country, custom domains, batches and tags.
 
 mod api;
 #[cfg(feature = "implementation")]

@@ -7,7 +7,7 @@ use sdk::Service;
 use sdk::public::Route;
 use wire::Rfc3339;
 
-/// What `commons services` lists as `url`.
+/// Returns the definition of the `url` service.
 pub fn service() -> Service {
     let (id, short_url) = ("my-site".to_string(), "http://localhost:8080/u/my-site".to_string());
     let long = "https://mysite.com/this-is-a-rather-long-web-address".to_string();
@@ -46,17 +46,17 @@ pub fn service() -> Service {
         .refuses::<DeleteRequest>(&[MISSING_ID])
         .refuses::<ListRequest>(&[MISSING_ID])
         .example(
-            "Make a link with a name",
+            "Create a link with a chosen id",
             CreateRequest { id: id.clone(), destination_url: long.clone(), ..Default::default() },
             CreateResponse { url: pair(&long, 0) },
         )
         .example(
-            "Follow it",
+            "Resolve a link",
             ResolveRequest { short_url: short_url.clone(), ..Default::default() },
             ResolveResponse { destination_url: long },
         )
         .example(
-            "Have it lead elsewhere",
+            "Change a link's destination",
             UpdateRequest {
                 short_url: short_url.clone(),
                 destination_url: "https://example.com/new".into(),
@@ -69,9 +69,9 @@ pub fn service() -> Service {
             ListRequest::default(),
             ListResponse { url_pairs: vec![pair("https://example.com/new", 1)], cursor: String::new() },
         )
-        .example("Delete it", DeleteRequest { id, ..Default::default() }, DeleteResponse {})
+        .example("Delete a link", DeleteRequest { id, ..Default::default() }, DeleteResponse {})
         .example(
-            "Just shorten an address",
+            "Shorten an address",
             ShortenRequest { destination_url: "https://example.com/a/long/way?to=go".into() },
             ShortenResponse { short_url: "http://localhost:8080/u/96E1li183".into() },
         )

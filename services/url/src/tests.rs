@@ -1,4 +1,4 @@
-//! The rules in a table; then whose a link is, its end, its visits and its list.
+//! Tests of the errors, ownership, expiry, visit counts, listing and destinations of links.
 
 use super::*;
 use sdk::{Reason, Sandbox};
@@ -32,7 +32,7 @@ fn delete(links: &Sandbox, id: &str) {
     links.call(DeleteRequest { id: id.into(), ..Default::default() }).unwrap();
 }
 
-/// Ids and visits.
+/// Returns the id and visit count of each link.
 fn list(links: &Sandbox) -> Vec<(String, i64)> {
     let pairs = links.call(ListRequest::default()).unwrap().url_pairs;
     pairs.into_iter().map(|pair| (pair.id, pair.hit_count)).collect()

@@ -1,4 +1,4 @@
-//! What the world sees of `wordle`.
+//! The endpoints, errors, requests and responses of the `wordle` service.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -20,9 +20,9 @@ endpoints! { wordle:
 
 /// No word was given.
 pub const INVALID_GUESS: Reason = Reason::bad_request("invalid_guess");
-/// The word of a challenge is none that could be guessed.
+/// The word of a challenge is not an accepted guess.
 pub const UNKNOWN_WORD: Reason = Reason::bad_request("unknown_word");
-/// The challenge was not made by this cluster, or came together with a date.
+/// The challenge was not made by this cluster, or was given together with a date.
 pub const INVALID_CHALLENGE: Reason = Reason::bad_request("invalid_challenge");
 
 const PLAYER: Bound = Bound::bytes(0, 64);
@@ -35,18 +35,18 @@ const CHALLENGE: Bound = Bound::bytes(0, 64);
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GuessRequest {
-    /// who guesses; empty = 1
+    /// The player's id. The default is 1.
     #[schemars(transform = PLAYER.on())]
     pub player: String,
-    /// an English word of five letters, in any case; anything else uses no try
+    /// An English word of five letters, in any case. An invalid word does not use up a try.
     #[schemars(transform = WORD.on())]
     pub word: String,
-    /// hard mode, from this guess on: every hint so far must be used
+    /// If true, hard mode applies from this guess on, and every hint so far must be used.
     pub hard: bool,
-    /// play the puzzle of one of the last 365 days instead, as YYYY-MM-DD; it counts for no statistics
+    /// The date of a puzzle from the last 365 days to play instead, as YYYY-MM-DD. It does not count in the statistics.
     #[schemars(transform = DATE.on())]
     pub date: String,
-    /// play a word from `Challenge` instead; it counts for no statistics
+    /// A challenge from `Challenge` to play instead. It does not count in the statistics.
     #[schemars(transform = CHALLENGE.on())]
     pub challenge: String,
 }
@@ -54,45 +54,45 @@ pub struct GuessRequest {
 /// The board.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GuessResponse {
-    /// the word was found
+    /// True if the word was found.
     pub correct: bool,
-    /// of six
+    /// The number of tries left, out of six.
     pub tries_left: i32,
-    /// all so far, the first one first
+    /// All guesses so far, oldest first.
     pub guesses: Vec<Guess>,
-    /// the word, once the game is over
+    /// The word, once the game is over.
     pub answer: String,
-    /// `You won!`, `Reached guess limit`, `Invalid guess`, `Hard mode: use every hint`, or empty
+    /// The status is `You won!`, `Reached guess limit`, `Invalid guess`, `Hard mode: use every hint` or empty.
     pub status: String,
-    /// the board as coloured squares without letters, a line a guess
+    /// The board as coloured squares without letters, one line per guess.
     pub share: String,
 }
 
-/// A guess and its marks.
+/// A guess and its hints.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Guess {
-    /// in lower case
+    /// The guessed word, in lower case.
     pub word: String,
-    /// `[x]` is in the right place, `{x}` elsewhere in the word
+    /// The word with hints. `[x]` is in the right place, and `{x}` is elsewhere in the answer.
     pub highlight: String,
-    /// letter by letter
+    /// The hints for each letter.
     pub chars: Vec<Char>,
 }
 
 /// A letter of a guess.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Char {
-    /// the letter
+    /// The letter.
     pub letter: String,
-    /// 0 to 4
+    /// The letter's position, from 0 to 4.
     pub position: i32,
-    /// it is in the right place
+    /// True if the letter is in the right place.
     pub correct: bool,
-    /// it is in the word; each letter of the word marks only one of the guess
+    /// True if the letter is in the answer. Each letter of the answer marks only one letter of the guess.
     pub in_word: bool,
 }
 
-/// Tell how long it is until the next word.
+/// Get the time until the next word.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NextRequest {}
@@ -100,86 +100,86 @@ pub struct NextRequest {}
 /// The time until 00:00 UTC.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NextResponse {
-    /// in whole seconds
+    /// The time in whole seconds.
     pub seconds: i32,
-    /// such as `10h15m44.854216477s`
+    /// The time as text, such as `10h15m44.854216477s`.
     pub duration: String,
 }
 
-/// See a board without guessing.
+/// Get a board without guessing.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StateRequest {
-    /// whose; empty = 1
+    /// The player's id. The default is 1.
     #[schemars(transform = PLAYER.on())]
     pub player: String,
-    /// of the puzzle, as YYYY-MM-DD; empty = today
+    /// The puzzle's date, as YYYY-MM-DD. The default is today.
     #[schemars(transform = DATE.on())]
     pub date: String,
-    /// the board of this challenge instead
+    /// A challenge whose board to return instead.
     #[schemars(transform = CHALLENGE.on())]
     pub challenge: String,
 }
 
-/// Tell a player's wins and streaks.
+/// Get a player's wins and streaks.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct StatsRequest {
-    /// whose; empty = 1
+    /// The player's id. The default is 1.
     #[schemars(transform = PLAYER.on())]
     pub player: String,
 }
 
-/// Of puzzles that were played on their own day.
+/// The statistics of puzzles that were played on their own day.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StatsResponse {
-    /// games begun
+    /// The number of games started.
     pub played: i32,
-    /// games won
+    /// The number of games won.
     pub won: i32,
-    /// days won in a row, up to today or yesterday
+    /// The number of consecutive days won, up to today or yesterday.
     pub streak: i32,
-    /// the longest streak so far
+    /// The longest streak so far.
     pub best_streak: i32,
-    /// games won with the first guess, the second, … the sixth
+    /// The number of games won with one guess, two guesses, and so on up to six.
     pub distribution: Vec<i32>,
 }
 
-/// List your players who have won: most wins first, then fewest guesses.
+/// List your players who have won, by most wins and then by fewest guesses.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaderboardRequest {
-    /// at most so many; 0 = 100
+    /// The most players to return. 0 means 100.
     pub limit: i64,
-    /// from the page before
+    /// The cursor from the previous page.
     pub cursor: String,
 }
 
 /// A page of players.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LeaderboardResponse {
-    /// the best first
+    /// The players, best first.
     pub players: Vec<Standing>,
-    /// leads to the next page; empty on the last
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }
 
 /// A line of the leaderboard.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Standing {
-    /// who
+    /// The player's id.
     pub player: String,
-    /// games won
+    /// The number of games won.
     pub won: i32,
-    /// guesses that these took in all
+    /// The total number of guesses in the games that were won.
     pub guesses: i32,
 }
 
-/// Make a puzzle of your own word, for a friend.
+/// Create a puzzle with your own word, for a friend to play.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ChallengeRequest {
-    /// an English word of five letters
+    /// An English word of five letters.
     #[schemars(transform = WORD.on())]
     pub word: String,
 }
@@ -187,19 +187,19 @@ pub struct ChallengeRequest {
 /// The puzzle.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChallengeResponse {
-    /// for `Guess`, by anybody on this cluster; it does not give the word away
+    /// The challenge, which anybody on this cluster can pass to `Guess`. It does not reveal the word.
     pub challenge: String,
 }
 
-/// Forget a player's boards and statistics.
+/// Delete a player's boards and statistics.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// who; empty = 1
+    /// The player's id. The default is 1.
     #[schemars(transform = PLAYER.on())]
     pub player: String,
 }
 
-/// Nothing is left of the player.
+/// The player's data is deleted.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}

@@ -1,4 +1,4 @@
-//! A player is an entity: a guess and what it does to the statistics are one commit.
+//! The endpoints of `wordle`. Each player is an entity, so a guess and its effect on the statistics are one commit.
 
 use super::api::*;
 use super::game::{Game, TRIES};
@@ -7,23 +7,23 @@ use sdk::prelude::*;
 use service_support_common::day::{self, Day};
 use std::time::Duration;
 
-const KEPT_FOR: Duration = Duration::from_hours(48);
+const BOARD_RETENTION: Duration = Duration::from_hours(48);
 
-/// By the name of the puzzle.
+/// A player's boards, by puzzle name.
 pub static GAMES: Table<String, Game> = Table::new("games").expiring();
 pub static RECORD: Row<Record> = Row::new("record").index(&BY_RANK);
 static BY_RANK: Index<Record, (i64, i64)> = Index::new("by_rank", |record: &Record| {
     (record.won() > 0).then(|| (-i64::from(record.won()), record.guesses().into()))
 });
 
-/// Of puzzles that were played on their own day.
+/// A player's statistics for puzzles that were played on their own day.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Record {
     played: i32,
-    /// By the number of guesses.
+    /// The wins, by number of guesses.
     wins: [i32; TRIES],
     last_won: i64,
-    /// As of the last game that ended.
+    /// The streak as of the last finished game.
     streak: i32,
     best_streak: i32,
 }
@@ -62,27 +62,27 @@ pub fn guess(tx: &mut Tx, req: GuessRequest) -> Result<GuessResponse> {
     let puzzle = Puzzle::of(tx, &req.date, &req.challenge)?;
     let mut game = board(tx, &puzzle)?;
     if game.is_over() {
-        return Ok(game.shown());
+        return Ok(game.to_api());
     }
     let Some(word) = puzzle::accepted(&req.word) else {
-        return Ok(GuessResponse { status: "Invalid guess".into(), ..game.shown() });
+        return Ok(GuessResponse { status: "Invalid guess".into(), ..game.to_api() });
     };
     game.hard |= req.hard;
     if game.hard && !game.uses_hints(word) {
-        return Ok(GuessResponse { status: "Hard mode: use every hint".into(), ..game.shown() });
+        return Ok(GuessResponse { status: "Hard mode: use every hint".into(), ..game.to_api() });
     }
     game.guesses.push(word.into());
-    tx.put_at_until(&GAMES, &puzzle.name, &game, tx.now().plus(KEPT_FOR))?;
+    tx.put_at_until(&GAMES, &puzzle.name, &game, tx.now().plus(BOARD_RETENTION))?;
     if puzzle.is_todays {
         let mut record = tx.get_or_default(&RECORD)?;
         record.count(&game, Day::at(tx.now()));
         tx.put(&RECORD, &record)?;
     }
-    Ok(game.shown())
+    Ok(game.to_api())
 }
 
 pub fn state(view: &View, req: StateRequest) -> Result<GuessResponse> {
-    Ok(board(view, &Puzzle::of(view, &req.date, &req.challenge)?)?.shown())
+    Ok(board(view, &Puzzle::of(view, &req.date, &req.challenge)?)?.to_api())
 }
 
 fn board(view: &impl Read, puzzle: &Puzzle) -> Result<Game> {
@@ -96,7 +96,7 @@ pub fn next(here: &Here, _: NextRequest) -> Result<NextResponse> {
     let whole = left.as_secs();
     let fraction = format!(".{:09}", left.subsec_nanos());
     let seconds = format!("{}{}s", whole % 60, fraction.trim_end_matches(['0', '.']));
-    // In Go's notation, as the original's.
+    // The duration is in Go's notation, as in M3O's service.
     let duration = match (whole / 3600, whole / 60 % 60) {
         (0, 0) => seconds,
         (0, minutes) => format!("{minutes}m{seconds}"),
@@ -123,7 +123,7 @@ pub fn leaderboard() -> Listing<LeaderboardRequest, Record> {
     Listing::of(&RECORD, line).by(&BY_RANK)
 }
 
-/// Writes nothing: it is a command for the cluster's key and a nonce.
+/// This writes nothing. It is a command because it needs the cluster's key and a nonce.
 pub fn challenge(tx: &mut Tx, req: ChallengeRequest) -> Result<ChallengeResponse> {
     let unknown = || UNKNOWN_WORD.because("word must be an English word of five letters");
     let (word, nonce) = (puzzle::accepted(&req.word).ok_or_else(unknown)?, tx.random());

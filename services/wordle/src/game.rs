@@ -1,4 +1,4 @@
-//! The rules of the game. All words here are five letters a-z.
+//! The rules of the game. Every word here consists of five letters from a to z.
 
 use super::api::*;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ pub const TRIES: usize = 6;
 /// A player's board.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Game {
-    /// Kept, so that a release with another list changes no game under way.
+    /// The answer is stored, so that a release with another word list does not change a game in progress.
     pub answer: String,
     pub guesses: Vec<String>,
     pub hard: bool,
@@ -23,7 +23,8 @@ impl Game {
         self.is_won() || self.guesses.len() >= TRIES
     }
 
-    /// Letters in the right place stay there, and the other marked ones are somewhere, as often as they were marked.
+    /// Returns whether a guess keeps each correct letter in place, and contains each other marked letter as often as it
+    /// was marked.
     pub fn uses_hints(&self, word: &str) -> bool {
         self.guesses.iter().all(|guess| {
             let hints: Vec<Char> = mark(guess, &self.answer).chars.into_iter().filter(|one| one.in_word).collect();
@@ -35,7 +36,7 @@ impl Game {
         })
     }
 
-    pub fn shown(&self) -> GuessResponse {
+    pub fn to_api(&self) -> GuessResponse {
         let guesses: Vec<Guess> = self.guesses.iter().map(|word| mark(word, &self.answer)).collect();
         let squares =
             |guess: &Guess| guess.chars.iter().map(|one| by_mark(one, ['🟩', '🟨', '⬛'])).collect::<String>();
@@ -55,7 +56,7 @@ impl Game {
     }
 }
 
-/// Exact matches first; then each letter that is left of the answer marks one of the guess, from the left.
+/// Marks exact matches first. Each remaining letter of the answer then marks one letter of the guess, from the left.
 pub fn mark(word: &str, answer: &str) -> Guess {
     let pairs = word.chars().zip(answer.chars());
     let mut left: Vec<char> =

@@ -1,6 +1,7 @@
-//! Guess the five-letter word of the day in six tries. The words are from SCOWL, not the game's own lists.
+//! The `wordle` service is a game of guessing the five-letter word of the day in six tries. Its words come from SCOWL,
+//! not from the original game's lists.
 //!
-//! Not yet: other lengths and languages.
+//! Other word lengths and languages are not supported.
 
 mod api;
 #[cfg(feature = "implementation")]

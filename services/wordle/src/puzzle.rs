@@ -1,4 +1,5 @@
-//! Which word is sought. Nothing is stored: it follows from the cluster's key and the date, or the challenge.
+//! The choice of a puzzle's answer. Nothing is stored: the answer is derived from the cluster's key and the date or
+//! challenge.
 
 use super::api::*;
 use sdk::prelude::*;
@@ -6,26 +7,27 @@ use service_support_common::day::Day;
 use service_support_common::embedded;
 use std::sync::LazyLock;
 
-/// Far less than there are answers: the words come round, so the distant past would tell tomorrow's.
+/// This is far less than the number of answers. The answers repeat in a cycle, so the distant past would reveal
+/// tomorrow's word.
 const PAST_DAYS_MAX: i64 = 365;
 const ROUNDS: u64 = 8;
 
-/// Common words, sorted.
+/// The common words, sorted.
 pub static ANSWERS: LazyLock<Vec<&str>> =
     LazyLock::new(|| embedded::text(include_bytes!("../data/wordle-answers.zst")).lines().collect());
-/// All words, sorted.
+/// All accepted words, sorted.
 static GUESSES: LazyLock<Vec<&str>> =
     LazyLock::new(|| embedded::text(include_bytes!("../data/wordle-guesses.zst")).lines().collect());
 
 pub struct Puzzle {
-    /// What a player's board is kept under.
+    /// The key under which a player's board is stored.
     pub name: String,
     pub answer: &'static str,
     pub is_todays: bool,
 }
 
 impl Puzzle {
-    /// The one that a request's fields name.
+    /// Returns the puzzle that a request's fields select.
     pub fn of(view: &dyn Read, date: &str, challenge: &str) -> Result<Puzzle> {
         if !challenge.is_empty() {
             let invalid = || INVALID_CHALLENGE.because("challenge must be one that Challenge made, without a date");
@@ -41,13 +43,13 @@ impl Puzzle {
     }
 }
 
-/// The word as the list has it: five letters a-z.
+/// Returns the word as the list spells it, in five letters from a to z.
 pub fn accepted(word: &str) -> Option<&'static str> {
     GUESSES.binary_search(&word.trim().to_ascii_lowercase().as_str()).ok().map(|at| GUESSES[at])
 }
 
-/// A keyed permutation of the answers, so that none comes again before all have come: a Feistel network on the next larger
-/// square, walked until it lands in the list.
+/// Returns the answer of a day. A keyed permutation ensures that no answer repeats before all have been used. It is a
+/// Feistel network on the next larger square number, applied until the result falls within the list.
 pub fn of_day(view: &dyn Read, day: Day) -> &'static str {
     let side = ANSWERS.len().isqrt() as u64 + 1;
     let mut at = day.0.rem_euclid(ANSWERS.len() as i64) as u64;
@@ -62,7 +64,7 @@ pub fn of_day(view: &dyn Read, day: Day) -> &'static str {
     }
 }
 
-/// A challenge: the nonce, and the word under a mask that follows from it.
+/// Returns a challenge, which consists of the nonce and the word under a mask derived from the nonce.
 pub fn conceal(view: &dyn Read, word: &str, nonce: u64) -> String {
     let letters = word.bytes().fold(0, |all, letter| all << 8 | u64::from(letter));
     format!("{nonce:016x}{:016x}", letters ^ keyed(view, "challenge", nonce))
@@ -72,7 +74,7 @@ fn reveal(view: &dyn Read, challenge: &str) -> Option<&'static str> {
     let both = u128::from_str_radix(challenge, 16).ok()?;
     let nonce = (both >> 64) as u64;
     let letters = (both as u64 ^ keyed(view, "challenge", nonce)).to_be_bytes();
-    // In one spelling only, or each spelling would be six more tries.
+    // Only one spelling is accepted, because each further spelling would give six more tries.
     accepted(str::from_utf8(&letters[3..]).ok()?).filter(|word| conceal(view, word, nonce) == challenge)
 }
 

@@ -5,13 +5,13 @@ use super::commands::{GAMES, RECORD, challenge, delete, guess, leaderboard, next
 use super::game;
 use sdk::Service;
 
-/// What `commons services` lists as `wordle`.
+/// Returns the definition of the `wordle` service.
 pub fn service() -> Service {
     let (player, answer) = (|| "ada".to_string(), "plead");
     let tried = |word: &str| GuessRequest { player: player(), word: word.into(), ..Default::default() };
     let board = |words: &[&str]| {
         game::Game { answer: answer.into(), guesses: words.iter().map(ToString::to_string).collect(), hard: false }
-            .shown()
+            .to_api()
     };
     Service::new("wordle", "Guess the five-letter word of the day")
         .category("fun")
@@ -27,17 +27,17 @@ pub fn service() -> Service {
         .refuses::<GuessRequest>(&[INVALID_GUESS, INVALID_DATE, INVALID_CHALLENGE])
         .refuses::<StateRequest>(&[INVALID_DATE, INVALID_CHALLENGE])
         .refuses::<ChallengeRequest>(&[UNKNOWN_WORD])
-        .example("A first guess", tried("noise"), board(&["noise"]))
-        .example("Look at the board", StateRequest { player: player(), ..Default::default() }, board(&["noise"]))
-        .example("A lucky second", tried(answer), board(&["noise", answer]))
-        .example("At midnight", NextRequest {}, NextResponse { seconds: 86_400, duration: "24h0m0s".into() })
+        .example("Make a first guess", tried("noise"), board(&["noise"]))
+        .example("Get the board", StateRequest { player: player(), ..Default::default() }, board(&["noise"]))
+        .example("Win with the second guess", tried(answer), board(&["noise", answer]))
+        .example("Get the time until the next word", NextRequest {}, NextResponse { seconds: 86_400, duration: "24h0m0s".into() })
         .example(
-            "After one win",
+            "Get the statistics after one win",
             StatsRequest { player: player() },
             StatsResponse { played: 1, won: 1, streak: 1, best_streak: 1, distribution: vec![0, 1, 0, 0, 0, 0] },
         )
         .example(
-            "Who is best?",
+            "Get the leaderboard",
             LeaderboardRequest::default(),
             LeaderboardResponse {
                 players: vec![Standing { player: player(), won: 1, guesses: 2 }],
@@ -45,9 +45,9 @@ pub fn service() -> Service {
             },
         )
         .example(
-            "A word for a friend",
+            "Create a challenge for a friend",
             ChallengeRequest { word: "tipsy".into() },
             ChallengeResponse { challenge: "97c40cc887e267bb13b665bd7455352d".into() },
         )
-        .example("Forget a player", DeleteRequest { player: player() }, DeleteResponse {})
+        .example("Delete a player", DeleteRequest { player: player() }, DeleteResponse {})
 }

@@ -1,4 +1,4 @@
-//! Several keys in one call: each stands for itself.
+//! Tests of GetMany and SetMany, in which each key succeeds or fails by itself.
 
 use super::*;
 
@@ -41,7 +41,7 @@ fn one_refusal_leaves_the_others() {
     assert_eq!(get("there").on(&cache).unwrap(), json!(["old", 0]));
 }
 
-/// In order: the list, its entries field by field, a key twice. Nothing is kept then.
+/// The list is checked first, then each entry's fields, then duplicate keys. A refused call stores nothing.
 #[test]
 fn each_error_of_the_whole_call() {
     let many = |n: usize| (0..n).map(|n| entry(&n.to_string(), "v")).collect::<Vec<_>>();

@@ -1,4 +1,4 @@
-//! Random calls against the obvious model: a map from key to value and due moment.
+//! Compares random calls with a model, which is a map from key to value and expiry time.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 struct Model {
     now_ns: u128,
     kept: BTreeMap<String, (String, Option<u128>)>,
-    /// The last version of each key, gone or not.
+    /// The last version of each key, including deleted keys.
     versions: BTreeMap<String, i64>,
 }
 
 impl Model {
-    /// What the page says the call answers; `None` = refused.
+    /// Returns the documented response, or `None` if the call is refused.
     fn call(&mut self, call: &Call) -> Option<Value> {
         let now_ns = self.now_ns;
         self.kept.retain(|_, (_, due)| due.is_none_or(|due| now_ns < due));
@@ -85,7 +85,7 @@ fn any_call(random: &mut SmallRng, model: &Model) -> Call {
     }
 }
 
-/// It may write the same value again: a change all the same.
+/// Writing the same value again still counts as a change.
 fn sets(call: &Call, wanted: &str) -> bool {
     matches!(call, Call::Set(SetRequest { key, .. }) if key == wanted)
 }

@@ -1,4 +1,4 @@
-//! Versions grow for ever, so that one of them can stand for a lock.
+//! Tests that versions always increase, so that a version can serve as the fencing token of a lock.
 
 use super::*;
 
@@ -45,7 +45,7 @@ fn also_over_deletion_and_expiry() {
     }
 }
 
-/// Found by the model: a counter keeps its end, and may change right before it.
+/// A counter keeps its expiry time, and may change just before it.
 #[test]
 fn also_when_it_changes_right_before_it_expires() {
     for swept in [false, true] {
@@ -78,7 +78,7 @@ fn what_remembers_a_version_goes_once_the_clock_does() {
     assert_eq!(cache.row_count(), 0, "the clock has passed it: nothing is to be remembered");
 }
 
-/// The recipe in the docs of Set.
+/// This follows the recipe in the documentation of Set.
 #[test]
 fn a_lock_with_fencing() {
     let cache = cache();

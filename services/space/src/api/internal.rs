@@ -1,86 +1,86 @@
-//! What handlers, timers and public routes ask of an object.
+//! The internal requests that handlers, timers and public routes send to an object.
 
 use super::*;
 
 const PIECE: Bound = Bound::bytes(0, sdk::blob::PIECE_BYTES);
 const PLACE: Bound = Bound::range(0, i64::MAX);
 
-/// What a write says beside its bytes.
+/// The options of a write.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Terms {
-    /// "public" or "private" (default)
+    /// The visibility, "public" or "private". The default is "private".
     #[schemars(transform = VISIBILITY.on())]
     pub visibility: String,
-    /// which kind of text it is, if its name does not say; all else is told by its bytes
+    /// The media type of a text whose name does not show it. Other types are detected from the content.
     #[schemars(transform = TYPE.on())]
     pub content_type: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     #[schemars(transform = METADATA.on())]
     pub metadata: BTreeMap<String, String>,
-    /// seconds until the object is deleted; 0 = never
+    /// The number of seconds until the object is deleted. 0 means never.
     #[schemars(transform = TTL.on())]
     pub ttl: i64,
-    /// only if the object has this etag; empty = whatever it has
+    /// The etag that the object must have. If it is empty, any etag is accepted.
     #[schemars(transform = ID.on())]
     pub if_match: String,
-    /// the name need not be free
+    /// If true, the write may replace an existing object.
     pub replaces: bool,
 }
 
-/// Begin a write; the reply is what holds once it is complete.
+/// Begin a write. The response describes the object as it will be once the write is complete.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct BeginRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// what is said of it
+    /// The options of the write.
     pub terms: Terms,
-    /// its first piece
+    /// The first piece.
     #[schemars(transform = PIECE.on())]
     pub content: Bytes,
-    /// there is no other
+    /// True if this piece completes the write.
     pub last: bool,
 }
 
-/// Take a piece of a write that was begun.
+/// Store a piece of a write that has begun.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PartRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// which content
+    /// The etag that identifies the content.
     #[schemars(transform = ID.on())]
     pub etag: String,
-    /// how many bytes come before it
+    /// The number of bytes before this piece.
     #[schemars(transform = PLACE.on())]
     pub at: i64,
-    /// the piece
+    /// The piece.
     #[schemars(transform = PIECE.on())]
     pub content: Bytes,
-    /// the write is complete with it
+    /// True if this piece completes the write.
     pub last: bool,
 }
 
-/// Head as a command, whose reply is kept: a repeated Copy is of the same content.
+/// Describe an object in a command, whose stored reply makes a retried Copy use the same content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PinRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
 }
 
-/// Delete content that was replaced, has expired or never became whole.
+/// Delete content that was replaced, has expired or was never completed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DiscardRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = NAME.on())]
     pub name: String,
-    /// which content
+    /// The etag that identifies the content.
     #[schemars(transform = ID.on())]
     pub etag: String,
 }
@@ -89,40 +89,40 @@ pub struct DiscardRequest {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PieceRequest {
-    /// the object's name
+    /// The object's name.
     #[schemars(transform = PREFIX.on())]
     pub name: String,
-    /// which content; empty = that of now
+    /// The etag of the content to read. If it is empty, the current content is read.
     #[schemars(transform = ID.on())]
     pub etag: String,
-    /// the first byte wanted
+    /// The offset of the first byte to return.
     #[schemars(transform = PLACE.on())]
     pub at: i64,
-    /// only if the object is public
+    /// If true, the object must be public.
     pub if_public: bool,
 }
 
-/// List objects without their addresses.
+/// List objects without their URLs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NamesRequest {
-    /// only names that begin with this
+    /// Only names that start with this prefix are listed.
     #[schemars(transform = PREFIX.on())]
     pub prefix: String,
-    /// but none in this folder
+    /// Objects in this folder are left out.
     #[schemars(transform = CURSOR.on())]
     pub without: String,
-    /// how many at once
+    /// The most objects to return.
     pub limit: i64,
-    /// where the page before ended
+    /// The cursor from the previous page. Leave it empty for the first page.
     pub cursor: String,
 }
 
-/// Some objects.
+/// A page of objects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct NamesResponse {
-    /// the objects
+    /// The objects.
     pub objects: Vec<ListObject>,
-    /// where the next page begins
+    /// The cursor for the next page. It is empty on the last page.
     pub cursor: String,
 }

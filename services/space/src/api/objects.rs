@@ -1,74 +1,74 @@
-//! An object as replies show it; the original has three messages for that.
+//! The descriptions of an object in responses. M3O's API has three separate types for them.
 
 use super::*;
 
 /// An object in a list.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ListObject {
-    /// the object's name
+    /// The object's name.
     pub name: String,
-    /// when it was last written
+    /// The time of the last write.
     pub modified: Rfc3339,
-    /// when it was first written
+    /// The time of the first write.
     pub created: Rfc3339,
-    /// "public" or "private"
+    /// The visibility, "public" or "private".
     pub visibility: String,
-    /// address anyone can fetch, when public
+    /// The URL that anyone can fetch, if the object is public.
     pub url: String,
-    /// its length in bytes
+    /// The size in bytes.
     pub size: i64,
-    /// its media type
+    /// The media type.
     pub content_type: String,
-    /// new with every write
+    /// The etag, which changes with every write.
     pub etag: String,
 }
 
-/// An object without its bytes.
+/// An object without its content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct HeadObject {
-    /// the object's name
+    /// The object's name.
     pub name: String,
-    /// when it was last written
+    /// The time of the last write.
     pub modified: Rfc3339,
-    /// when it was first written
+    /// The time of the first write.
     pub created: Rfc3339,
-    /// "public" or "private"
+    /// The visibility, "public" or "private".
     pub visibility: String,
-    /// address anyone can fetch, when public
+    /// The URL that anyone can fetch, if the object is public.
     pub url: String,
-    /// its length in bytes
+    /// The size in bytes.
     pub size: i64,
-    /// its media type
+    /// The media type.
     pub content_type: String,
-    /// new with every write
+    /// The etag, which changes with every write.
     pub etag: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     pub metadata: BTreeMap<String, String>,
-    /// seconds until it is deleted; 0 = never
+    /// The number of seconds until the object is deleted. 0 means never.
     pub ttl: i64,
 }
 
-/// An object with its bytes.
+/// An object with its content.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SpaceObject {
-    /// the object's name
+    /// The object's name.
     pub name: String,
-    /// when it was last written
+    /// The time of the last write.
     pub modified: Rfc3339,
-    /// when it was first written
+    /// The time of the first write.
     pub created: Rfc3339,
-    /// "public" or "private"
+    /// The visibility, "public" or "private".
     pub visibility: String,
-    /// address anyone can fetch, when public
+    /// The URL that anyone can fetch, if the object is public.
     pub url: String,
-    /// its length in bytes
+    /// The size in bytes.
     pub size: i64,
-    /// its media type
+    /// The media type.
     pub content_type: String,
-    /// new with every write
+    /// The etag, which changes with every write.
     pub etag: String,
-    /// free key/value pairs
+    /// Key/value pairs of your choice.
     pub metadata: BTreeMap<String, String>,
-    /// the bytes
+    /// The content.
     pub data: Bytes,
 }

@@ -1,5 +1,5 @@
-//! However writes to one name interleave: the object is the last write that was completed, a create never replaces, and nothing
-//! else stays on the disk.
+//! A model test of interleaved writes to one name. The object must be the last completed write, a create must never
+//! replace an object, and nothing else may stay on disk.
 
 use super::*;
 use proptest::prelude::*;
@@ -31,7 +31,7 @@ proptest! {
 
 fn check(steps: Vec<Step>) {
     let (space, mut pending, mut now) = (space(), vec![], 0);
-    // Its one byte, and when it ends.
+    // The model holds the object's single byte and its expiry time.
     let mut object: Option<(u8, i64)> = None;
     for (byte, step) in (0..).zip(steps) {
         match step {

@@ -1,4 +1,4 @@
-//! Pixels to files, without any metadata.
+//! Encoding of a picture as a PNG, JPEG or WebP file. The files have no metadata.
 
 use super::{BAD_FORMAT, Color, Picture, TOO_LARGE};
 use base64::{Engine as _, engine::general_purpose::STANDARD};
@@ -6,15 +6,15 @@ use image::ExtendedColorType;
 use image::codecs::{jpeg::JpegEncoder, webp::WebPEncoder};
 use sdk::{Error, Result};
 
-/// Of a jpeg, where nobody says another.
+/// The default quality of a JPEG.
 pub const QUALITY: u8 = 75;
 
-/// What can be written.
+/// A format that pictures can be written in.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Format {
     Png,
     Jpeg,
-    /// Lossless.
+    /// WebP is written without loss.
     Webp,
 }
 
@@ -28,7 +28,7 @@ impl Format {
         }
     }
 
-    /// Its extension, and what follows `image/` in its media type.
+    /// Returns the format's extension, which is also the subtype of its media type.
     pub fn name(self) -> &'static str {
         match self {
             Format::Png => "png",
@@ -39,7 +39,7 @@ impl Format {
 }
 
 impl Picture {
-    /// In a jpeg, what was transparent is white.
+    /// Encodes the picture. In a JPEG, transparent pixels become white.
     pub fn encode(&self, format: Format, quality: u8) -> Result<Vec<u8>> {
         let (mut file, width, height) = (vec![], self.width, self.height);
         match format {
@@ -68,7 +68,7 @@ impl Picture {
     }
 }
 
-/// Into memory, an encoder fails only on a side that its format cannot say.
+/// An encoder that writes to memory fails only if a side is too long for its format.
 fn unwritable(why: impl std::fmt::Display) -> Error {
     TOO_LARGE.because(format!("image too large for its format: {why}"))
 }

@@ -1,23 +1,24 @@
-//! Resizing and blurring: one separable convolution, row by row.
+//! Resizing and blurring, both done by one separable convolution that works row by row.
 //!
-//! Not the `image` crate's: that keeps 16 bytes a pixel between its passes, which is gigabytes for sizes that are allowed, and lets
-//! the colour of transparent pixels bleed into their neighbours.
+//! The `image` crate's filters are not used. They keep 16 bytes per pixel between their passes, which is gigabytes at
+//! the sizes that are allowed, and they let the colour of transparent pixels bleed into their neighbours.
 
 use super::{Picture, TOO_LARGE, check_size};
 use sdk::Result;
 use std::f64::consts::PI;
 
-/// Pixels that one convolution may weigh: some seconds of a core, and enough to resize the largest picture.
+/// The most pixels that one convolution may weigh. This takes a few seconds of a core, and is enough to resize the
+/// largest picture.
 const WORK_MAX: usize = 1_000_000_000;
 
-/// What one new row or column is made of: the old ones from `first` on.
+/// The weights of the source rows or columns, starting at `first`, that make up one row or column of the result.
 struct Taps {
     first: usize,
     weights: Vec<f32>,
 }
 
 impl Picture {
-    /// By Lanczos-3.
+    /// Resizes the picture with a Lanczos-3 filter.
     pub fn resize(self, width: u32, height: u32) -> Result<Picture> {
         if (width, height) == (self.width, self.height) {
             return Ok(self);
@@ -45,7 +46,7 @@ impl Picture {
         Ok(Picture { width, height, rgba })
     }
 
-    /// With colours multiplied by their alpha.
+    /// Returns the weighted sum of source rows, with colours multiplied by their alpha.
     fn mix_rows(&self, taps: &Taps) -> Vec<[f32; 4]> {
         let mut line = vec![[0.0; 4]; self.width as usize];
         for (row, weight) in self.pixels().chunks_exact(line.len()).skip(taps.first).zip(&taps.weights) {

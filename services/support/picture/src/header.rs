@@ -1,7 +1,7 @@
-//! What a file says of itself, read before any decoder believes it.
+//! Parsing of a file's headers, to check its size and extract its metadata before a decoder sees it.
 //!
-//! A decoder's own word for the size is not enough: a frame may be larger than its canvas, a tile than its picture, and a colour
-//! profile of a few kilobytes may inflate to hundreds of megabytes.
+//! The size that a decoder reports is not enough. A frame may be larger than its canvas, a tile may be larger than its
+//! picture, and a colour profile of a few kilobytes may inflate to hundreds of megabytes.
 
 use super::profile::PROFILE_BYTES_MAX;
 use super::tiff::{self, Palette};
@@ -14,7 +14,7 @@ pub const JPEG_ICC: &[u8] = b"ICC_PROFILE\0";
 #[derive(Default)]
 pub struct Header<'a> {
     pub format: &'static str,
-    /// The most that any part of the file claims.
+    /// The largest width and height that any part of the file declares.
     pub width: u32,
     pub height: u32,
     pub exif: &'a [u8],
@@ -22,7 +22,7 @@ pub struct Header<'a> {
     pub icc: Vec<u8>,
     /// The palette of a TIFF, which is applied after decoding.
     pub palette: Option<Palette>,
-    /// The file without what a decoder would unpack for nothing.
+    /// The copy of the file that the decoder gets, without the parts that it does not need.
     pub stripped: Option<Vec<u8>>,
 }
 
@@ -36,7 +36,7 @@ impl Header<'_> {
     }
 }
 
-/// `None`: it is no picture that we read.
+/// Returns `None` if the file is damaged or is not in a supported format.
 pub fn read(file: &[u8]) -> Option<Header<'_>> {
     match file {
         [0x89, b'P', b'N', b'G', ..] => png(file),
@@ -94,7 +94,7 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
     // Each part of a profile starts with its number and the number of parts.
     let mut icc_parts: Vec<(&[u8], &[u8])> = vec![];
     loop {
-        // Cameras leave bytes between segments. The decoder gets none of them, so it finds the segments that we find.
+        // Cameras leave bytes between segments. They are dropped, so that the decoder finds the same segments.
         rest = &rest[rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xfe]))?..];
         let (segment, after) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
         let body = segment.get(4..)?;
@@ -109,7 +109,7 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
             }
             _ => {}
         }
-        // Frames, tables, the restart interval, and the two that say what the colours are.
+        // Keep frames, tables, the restart interval, and the JFIF and Adobe segments, which name the colour space.
         if matches!(segment[1], 0xc0..=0xc2 | 0xc4 | 0xdb | 0xdd | 0xe0 | 0xee) {
             stripped.extend_from_slice(segment);
         }
@@ -121,7 +121,7 @@ fn gif(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, flags) = (Header::of("gif"), *file.get(10)?);
     header.claim(little(file, 6, 2)?, little(file, 8, 2)?);
     let mut at = 13 + gif_palette_bytes(flags);
-    // Extensions, each a row of blocks, in front of the first frame.
+    // Skip the extensions before the first frame.
     while file.get(at) == Some(&b'!') {
         at = gif_blocks_end(file, at + 2)?;
     }
@@ -144,7 +144,7 @@ pub fn gif_blocks_end(file: &[u8], mut at: usize) -> Option<usize> {
 
 fn bmp(file: &[u8]) -> Option<Header<'_>> {
     let bytes = if little(file, 14, 4)? == 12 { 2 } else { 4 };
-    // Below 0 where the top row comes first.
+    // The height is negative if the top row comes first.
     let height = little(file, 18 + bytes, bytes)?.cast_signed().unsigned_abs();
     Some(Header { width: little(file, 18, bytes)?, height, ..Header::of("bmp") })
 }
@@ -157,11 +157,13 @@ fn webp(file: &[u8]) -> Option<Header<'_>> {
         let length = little(file, at + 4, 4)? as usize;
         let (kind, body) = (&file[at..at + 4], file.get(at + 8..at + 8 + length)?);
         let (next, in_frame) = (at + 8 + length.next_multiple_of(2), at < frame_end);
-        // The decoder goes on where a frame ends: a chunk that reaches beyond would hide from us what it finds there.
+        // The decoder continues at the end of a frame. A chunk that extends past it would hide what the decoder finds
+        // there.
         if in_frame && (next > frame_end || kind == b"ANMF") {
             return None;
         }
-        // Whatever follows a frame's alpha it takes for lossy pixels of the frame's size, and panics if they are more.
+        // The decoder reads whatever follows a frame's alpha as lossy pixels of the frame's size, and panics if there
+        // are more.
         if after_alpha && (kind != b"VP8 " || lossy(body)? != frame_size) {
             return None;
         }
@@ -175,7 +177,7 @@ fn webp(file: &[u8]) -> Option<Header<'_>> {
             b"EXIF" => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(body),
             _ => {}
         }
-        // A frame of an animation has chunks inside.
+        // A frame of an animation contains chunks of its own.
         at = if kind == b"ANMF" { at + 8 + 16 } else { next };
     }
     Some(Header { stripped: Some(file.get(..end)?.to_vec()), ..header })

@@ -1,8 +1,8 @@
-//! Pixels for `image`, `qr` and `avatar`: strangers' files decoded under limits, changed, and encoded. All of it is for
-//! `cx.compute`.
+//! Decoding, editing and encoding of pictures for `image`, `qr` and `avatar`. Files are untrusted, so their size is
+//! limited. All of this work belongs in `cx.compute`.
 //!
-//! There is one pixel type, and the `image` crate's decoders are reached only by its functions that are not generic: any other way
-//! compiles all of them again in this crate.
+//! There is one pixel type, and the `image` crate's decoders are called only through functions that are not generic.
+//! Calling them any other way would compile all of them again in this crate.
 
 #[cfg(feature = "implementation")]
 mod color;
@@ -42,15 +42,15 @@ pub use profile::Profile;
 
 use sdk::Reason;
 
-/// The bytes are no whole png, jpeg, gif, bmp, tiff or webp.
+/// The bytes are not a complete PNG, JPEG, GIF, BMP, TIFF or WebP file.
 pub const UNRECOGNISED: Reason = Reason::bad_request("unrecognised_image");
 /// The text is neither a data URL nor base64.
 pub const BAD_DATA_URL: Reason = Reason::bad_request("bad_data_url");
-/// Pictures are written as png, jpeg or webp only.
+/// Pictures can be written only as PNG, JPEG or WebP.
 pub const BAD_FORMAT: Reason = Reason::bad_request("bad_format");
-/// A colour is six hexadecimal digits.
+/// A colour must be six hexadecimal digits.
 pub const BAD_COLOR: Reason = Reason::bad_request("bad_color");
-/// The picture, its result, or the work between the two is over a limit.
+/// The picture, the result or the work to produce it exceeds a limit.
 pub const TOO_LARGE: Reason = Reason::too_large("image_too_large");
 
 /// The largest file. A request that carries it must stay below the 16 MiB that the codec decodes.

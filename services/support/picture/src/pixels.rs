@@ -8,10 +8,10 @@ use sdk::Result;
 
 /// This admits the photos of 64-megapixel phones, which have 9,280 × 6,944 pixels at most.
 const PIXELS_MAX: u64 = 65_000_000;
-/// What jpeg holds; it bounds all that is kept for each row or column.
+/// The longest side of a JPEG. It also bounds the memory that is used per row or column.
 const SIDE_MAX: u32 = 65_535;
 
-/// At least one pixel: red, green, blue and alpha, row by row.
+/// A picture of at least one pixel. `rgba` holds red, green, blue and alpha, row by row.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Picture {
     pub width: u32,
@@ -55,7 +55,8 @@ impl Picture {
         Picture::of(image)
     }
 
-    /// At most so much of it. `anchor`: how many halves of what is cut off go from the left, and from the top.
+    /// Crops the picture to at most this size. `anchor` says how many halves of the excess are cut from the left and
+    /// from the top.
     pub fn crop(self, width: u32, height: u32, anchor: (u32, u32)) -> Picture {
         let (width, height) = (width.clamp(1, self.width), height.clamp(1, self.height));
         if (width, height) == (self.width, self.height) {
@@ -65,14 +66,14 @@ impl Picture {
         Picture::from_fn(width, height, &|x, y| self.at(left + x, top + y))
     }
 
-    /// As large as fits into these sides, in its own shape.
+    /// Resizes the picture to the largest size that fits within these sides and keeps its aspect ratio.
     pub fn contain(self, width: u32, height: u32) -> Result<Picture> {
         let (width, height) = largest((self.width, self.height), (width, height));
         self.resize(width, height)
     }
 }
 
-/// The largest size of this `shape` that the `room` holds.
+/// Returns the largest size with the aspect ratio of `shape` that fits within `room`.
 pub fn largest(shape: (u32, u32), room: (u32, u32)) -> (u32, u32) {
     let scaled = |side: u32, to: u32, from: u32| (f64::from(side) * f64::from(to) / f64::from(from)).round() as u32;
     if u64::from(shape.0) * u64::from(room.1) >= u64::from(shape.1) * u64::from(room.0) {
@@ -93,7 +94,7 @@ pub(crate) fn check_size(width: u32, height: u32) -> Result<()> {
     Ok(())
 }
 
-/// The bytes of a data URL or of bare base64. What type it claims is not looked at.
+/// Decodes a data URL or bare base64. The media type of a data URL is ignored.
 pub fn from_base64(text: &str) -> Result<Vec<u8>> {
     const LENIENT: GeneralPurpose =
         GeneralPurpose::new(&base64::alphabet::STANDARD, PAD.with_decode_padding_mode(DecodePaddingMode::Indifferent));

@@ -1,9 +1,9 @@
-//! Files that are broken, or lie. `PICTURE_MUTANTS=100000` tries more of them.
+//! Tests with damaged files and false headers. Set `PICTURE_MUTANTS=100000` to try more random damage.
 
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 
-/// With `lie` written so many bytes offset the beginning of `mark`.
+/// Returns a test file with `lie` written `offset` bytes after the start of `mark`.
 fn forged(name: &str, mark: &[u8], offset: usize, lie: &[u8]) -> Vec<u8> {
     let mut file = file(name);
     let at = file.windows(mark.len()).position(|bytes| bytes == mark).expect(name) + offset;

@@ -8,7 +8,7 @@ macro_rules! files {
     ($($name:literal)*) => { &[$(($name, include_bytes!(concat!("files/", $name)))),*] };
 }
 
-/// Upright, each is 32 × 16: red and green above blue and white.
+/// When upright, each of these is 32 × 16 pixels, with red and green above blue and white.
 const FILES: &[(&str, &[u8])] = files!(
     "sideways.png" "sideways.jpeg" "sideways.webp" "sideways.tiff" "progressive.jpeg" "cmyk.jpeg" "palette.bmp"
     "lossless.webp" "animated.gif" "animated.webp" "palette.tiff" "palette4.tiff" "tiled.tiff" "gps.jpeg"
