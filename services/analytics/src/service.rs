@@ -37,7 +37,11 @@ pub fn service() -> Service {
             TrackResponse {},
         )
         .example("Read the total", ReadRequest { name: name() }, ReadResponse { event: event() })
-        .example("List all events", ListRequest::default(), ListResponse { events: vec![event()], cursor: String::new() })
+        .example(
+            "List all events",
+            ListRequest::default(),
+            ListResponse { events: vec![event()], cursor: String::new() },
+        )
         .example(
             "Get the counts per hour",
             QueryRequest { name: name(), step: Step::Hour, ..Default::default() },

@@ -5,7 +5,7 @@ use super::drawing::NameRng;
 use super::{face, patterns};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use sdk::prelude::*;
-use sdk::public::{Route, Served, Visit};
+use sdk::public::{PublicRequest, Route, Served};
 use service_image::{DrawRequest, UploadRequest};
 use service_support_picture::{Color, Format, QUALITY, data_url};
 use sha2::{Digest, Sha256};
@@ -20,7 +20,7 @@ pub async fn generate(cx: Cx, req: GenerateRequest) -> Result<GenerateResponse> 
         (false, _) => req.username.clone(),
         // A retried call must upload the same bytes (P12).
         (true, true) => cx.call(DrawRequest {}).await.map_err(not_uploaded)?.id,
-        (true, false) => sdk::hex(&cx.here().random::<8>()),
+        (true, false) => sdk::hex(&cx.node_context().random::<8>()),
     };
     let (rng, upload) = (NameRng::of(&seed), req.upload);
     let (format, file) = cx.compute(move || draw(&req, rng)).await??;
@@ -72,7 +72,7 @@ fn file_name(username: &str, extension: &str) -> String {
     format!("{stem}.{extension}")
 }
 
-pub fn request(visit: &Visit) -> Result<ServeRequest> {
+pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let named = visit.path.rsplit_once('.').filter(|(_, format)| *format == "svg" || Format::parse("", format).is_ok());
     let (username, format) =
         named.ok_or_else(|| BAD_OPTION.because("the address ends in .png, .jpg, .webp or .svg"))?;

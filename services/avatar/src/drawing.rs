@@ -14,7 +14,9 @@ pub struct NameRng(u64);
 
 impl NameRng {
     pub fn of(name: &str) -> NameRng {
-        NameRng(name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)).into())
+        NameRng(
+            name.bytes().fold(0x811c_9dc5_u32, |hash, byte| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193)).into(),
+        )
     }
 
     pub fn pick<T: Copy>(&mut self, from: &[T]) -> T {

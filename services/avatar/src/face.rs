@@ -1,7 +1,7 @@
 //! The `face` style, which draws a background, face, clothes, mouth, hair and eyes.
 
 use super::drawing::Shape::{self, Line, Oval, Rect};
-use super::drawing::{NameRng, Drawing};
+use super::drawing::{Drawing, NameRng};
 use super::patterns::STRONG;
 use service_support_picture::Color;
 

@@ -1,6 +1,6 @@
 //! The `initials`, `identicon` and `rings` styles.
 
-use super::drawing::{NameRng, Drawing, SIDE, Shape};
+use super::drawing::{Drawing, NameRng, SIDE, Shape};
 use service_support_picture::Color;
 use unicode_normalization::UnicodeNormalization;
 

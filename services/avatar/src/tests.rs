@@ -60,7 +60,9 @@ fn any_name_is_uploaded_to_an_address_of_its_own() {
     let names = ["a.b", "a.b", "../a", "a.", "a%2E", ".", "", "", &"é".repeat(128), &"é".repeat(127)];
     let made = names.map(|name| sandbox.call(GenerateRequest { upload: true, ..small(name) }).unwrap());
     assert!(made[0].url.ends_with("/a.b.png"));
-    assert!(made.iter().all(|made| images.visit(&made.url).unwrap().content.0 == from_base64(&made.base64).unwrap()));
+    assert!(
+        made.iter().all(|made| images.public_get(&made.url).unwrap().content.0 == from_base64(&made.base64).unwrap())
+    );
     assert_eq!(images.call(image::ListRequest::default()).unwrap().images.len(), names.len() - 1);
 }
 
@@ -80,7 +82,7 @@ fn refusals() {
 
 #[test]
 fn an_address_shows_what_the_call_does() {
-    let visit = |rest: &str| Sandbox::new(service()).visit(&format!("http://localhost:8080/avatar/{rest}"));
+    let visit = |rest: &str| Sandbox::new(service()).public_get(&format!("http://localhost:8080/avatar/{rest}"));
     let served = visit("a.b%20c.png?size=16&style=rings").unwrap();
     assert_eq!(served.content.0, file(GenerateRequest { style: Style::Rings, ..small("a.b c") }));
     for rest in ["a", "a.exe", "a.png?size=1025", "a.png?size=x", "a.png?style=x", "a.svg?background='/>"] {

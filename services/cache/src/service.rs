@@ -52,7 +52,11 @@ pub fn service() -> Service {
             TouchRequest { key: name(), ttl: 3600 },
             TouchResponse { key: name(), version: 2 },
         )
-        .example("Increment a counter", IncrementRequest { key: counter(), value: 2 }, IncrementResponse { key: counter(), value: 2 })
+        .example(
+            "Increment a counter",
+            IncrementRequest { key: counter(), value: 2 },
+            IncrementResponse { key: counter(), value: 2 },
+        )
         .example(
             "Decrement a counter",
             DecrementRequest { key: counter(), value: 2 },

@@ -5,17 +5,17 @@ use super::{names, text};
 use sdk::prelude::*;
 use service_support_common::prose;
 
-pub fn find(_: &Here, req: FindRequest) -> Result<FindResponse> {
+pub fn find(_: &NodeContext, req: FindRequest) -> Result<FindResponse> {
     let emoji = by_alias(&req.alias)?;
     Ok(FindResponse { emoji: names::toned(emoji, req.tone as usize).unwrap_or(emoji).to_string() })
 }
 
-pub fn flag(_: &Here, req: FlagRequest) -> Result<FlagResponse> {
+pub fn flag(_: &NodeContext, req: FlagRequest) -> Result<FlagResponse> {
     let invalid = || INVALID_CODE.because(format!("not valid country code: {:?}", req.code));
     Ok(FlagResponse { flag: names::flag(&req.code).ok_or_else(invalid)?.to_string() })
 }
 
-pub fn print(_: &Here, req: PrintRequest) -> Result<TextResponse> {
+pub fn print(_: &NodeContext, req: PrintRequest) -> Result<TextResponse> {
     Ok(TextResponse { text: text::print(&req.text) })
 }
 
@@ -30,12 +30,12 @@ pub async fn strip(cx: Cx, req: StripRequest) -> Result<TextResponse> {
     cx.compute(move || TextResponse { text: text::replace(&req.text, |_| String::new()) }).await
 }
 
-pub fn describe(_: &Here, req: DescribeRequest) -> Result<DescribeResponse> {
+pub fn describe(_: &NodeContext, req: DescribeRequest) -> Result<DescribeResponse> {
     let emoji = emojis::get(&req.emoji).map_or_else(|| by_alias(&req.emoji), Ok)?;
     Ok(DescribeResponse { emoji: to_api(emoji) })
 }
 
-pub fn search(_: &Here, req: SearchRequest) -> Result<SearchResponse> {
+pub fn search(_: &NodeContext, req: SearchRequest) -> Result<SearchResponse> {
     let asked: Vec<String> = prose::words(&req.query).collect();
     let exact = names::find(&asked.join("_"));
     let mut found: Vec<_> = names::KEYWORDS.iter().filter(|(_, known)| prose::finds(&asked, known)).collect();
@@ -48,12 +48,12 @@ pub fn search(_: &Here, req: SearchRequest) -> Result<SearchResponse> {
     Ok(SearchResponse { emojis: found.iter().take(limit).map(|(emoji, _)| to_api(emoji)).collect() })
 }
 
-pub fn random(here: &Here, req: RandomRequest) -> Result<FindResponse> {
+pub fn random(here: &NodeContext, req: RandomRequest) -> Result<FindResponse> {
     let all = of_group(&req.group)?;
     Ok(FindResponse { emoji: all[here.below(all.len() as u64) as usize].to_string() })
 }
 
-pub fn list(_: &Here, req: ListRequest) -> Result<ListResponse> {
+pub fn list(_: &NodeContext, req: ListRequest) -> Result<ListResponse> {
     let all = of_group(&req.group)?;
     // The cursor is the next emoji, not its index, because indexes change with each version of Unicode.
     let from = all.iter().position(|emoji| req.cursor.is_empty() || emoji.as_str() == req.cursor);

@@ -30,7 +30,11 @@ pub fn service() -> Service {
         .refuses::<DescribeRequest>(&[NOT_FOUND])
         .refuses::<RandomRequest>(&[UNKNOWN_GROUP])
         .refuses::<ListRequest>(&[UNKNOWN_GROUP, INVALID_CURSOR])
-        .example("Find the beer emoji", FindRequest { alias: ":beer:".into(), tone: 0 }, FindResponse { emoji: "🍺".into() })
+        .example(
+            "Find the beer emoji",
+            FindRequest { alias: ":beer:".into(), tone: 0 },
+            FindResponse { emoji: "🍺".into() },
+        )
         .example("Get the British flag", FlagRequest { code: "GB".into() }, FlagResponse { flag: "🇬🇧".into() })
         .example("Replace aliases with emoji", PrintRequest { text: "grab a :beer:".into() }, text("grab a 🍺"))
         .example("Replace emoji with aliases", DemojizeRequest { text: "grab a 🍺".into() }, text("grab a :beer:"))
@@ -45,7 +49,11 @@ pub fn service() -> Service {
             SearchRequest { query: "pepperoni".into(), limit: 1 },
             SearchResponse { emojis: vec![food("🍕", "pizza")] },
         )
-        .example("Pick a random food emoji", RandomRequest { group: "food".into() }, FindResponse { emoji: "🍡".into() })
+        .example(
+            "Pick a random food emoji",
+            RandomRequest { group: "food".into() },
+            FindResponse { emoji: "🍡".into() },
+        )
         .example(
             "List the first food emoji",
             ListRequest { group: "food".into(), limit: 1, ..Default::default() },

@@ -58,7 +58,8 @@ pub fn list(view: &View, req: ListRequest) -> Result<ListResponse> {
     let Folder { name, first, end } = folder(&req.project, &req.path)?;
     let sizes = sdk::Limit { default: 1000, max: 1000 };
     let (found, cursor) = view.scan(&FILES).from(&first).before(&end).page(sizes, req.limit, &req.cursor)?;
-    let mut files: Vec<Record> = found.into_iter().map(|(path, stored)| to_record(&req.project, path, stored)).collect();
+    let mut files: Vec<Record> =
+        found.into_iter().map(|(path, stored)| to_record(&req.project, path, stored)).collect();
     // If the path names a file instead of a folder, only that file is listed.
     if let (true, Some(name)) = (req.cursor.is_empty(), name)
         && let Some(stored) = view.get_at(&FILES, &name)?

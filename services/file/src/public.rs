@@ -3,7 +3,7 @@
 use super::api::*;
 use super::commands::{CONTENT, FILES};
 use sdk::prelude::*;
-use sdk::public::{Route, Served, Visit};
+use sdk::public::{PublicRequest, Route, Served};
 
 pub static ROUTE: Route = Route::owned("files");
 /// The public version of a file, and its media type. A later version is private unless it is published too.
@@ -33,7 +33,7 @@ fn media_type(rows: &impl Read, path: &String, version: i64) -> Result<Option<St
     Ok(rows.get_at(&PUBLIC, path)?.filter(|(public, _)| *public == version).map(|(_, media_type)| media_type))
 }
 
-pub fn request(visit: &Visit) -> Result<ServeRequest> {
+pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let (project, path) = visit.path.split_once('/').ok_or_else(not_found)?;
     let project = if project == UNNAMED { "" } else { project };
     Ok(ServeRequest { project: project.into(), path: path.into(), at: visit.at })

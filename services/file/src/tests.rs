@@ -228,14 +228,17 @@ fn what_takes_a_public_files_place_is_private() {
             let files = files();
             let url = publish(&files, "big").unwrap();
             let to_record = || files.call(ReadRequest { path: "big".into(), ..Default::default() }).unwrap();
-            assert_eq!((files.visit(&url).unwrap().content.0, to_record().url), (b"for all".to_vec(), url.clone()));
+            assert_eq!(
+                (files.public_get(&url).unwrap().content.0, to_record().url),
+                (b"for all".to_vec(), url.clone())
+            );
             files.call(DeleteRequest { path: deleted.into(), ..Default::default() }).unwrap();
-            assert_eq!(files.visit(&url).is_ok(), deleted == "other");
+            assert_eq!(files.public_get(&url).is_ok(), deleted == "other");
             match is_uploaded {
                 true => drop(upload(&files, 0, b"secret", true).unwrap()),
                 false => drop(save(&files, "big", "secret").unwrap()),
             }
-            refused(files.visit(&url), "file.serve", NOT_FOUND);
+            refused(files.public_get(&url), "file.serve", NOT_FOUND);
             assert!(!to_record().public);
         }
     }

@@ -6,7 +6,7 @@ use sdk::prelude::*;
 use std::time::Duration;
 
 /// This is a pure function of its request. It uses neither the node's clock nor its random numbers.
-pub fn call(_: &Here, req: CallRequest) -> Result<CallResponse> {
+pub fn call(_: &NodeContext, req: CallRequest) -> Result<CallResponse> {
     Ok(CallResponse { message: greeting(req.language, &req.name) })
 }
 

@@ -1,7 +1,7 @@
 //! The endpoints of `holidays`. They depend only on the request and, if it names no day, on the node's clock.
 
 use super::api::*;
-use super::calendar::{RecurringHoliday, NATIONWIDE, COUNTRIES, CountryTable};
+use super::calendar::{COUNTRIES, CountryTable, NATIONWIDE, RecurringHoliday};
 use super::icalendar;
 use super::place::Place;
 use sdk::prelude::*;
@@ -9,7 +9,7 @@ use service_support_common::day::Day;
 
 const TYPES: [&str; 6] = ["Public", "Bank", "School", "Authorities", "Optional", "Observance"];
 
-pub fn countries(_: &Here, req: CountriesRequest) -> Result<CountriesResponse> {
+pub fn countries(_: &NodeContext, req: CountriesRequest) -> Result<CountriesResponse> {
     let countries = match req.country_code.as_str() {
         "" => COUNTRIES.iter().map(|one| one.country.clone()).collect(),
         code => vec![CountryTable::find(code)?.country.clone()],
@@ -17,7 +17,7 @@ pub fn countries(_: &Here, req: CountriesRequest) -> Result<CountriesResponse> {
     Ok(CountriesResponse { countries })
 }
 
-pub fn list(_: &Here, req: ListRequest) -> Result<ListResponse> {
+pub fn list(_: &NodeContext, req: ListRequest) -> Result<ListResponse> {
     let country = Place::of(&req.country_code, NATIONWIDE)?;
     let (first, last) = country.year(req.year)?;
     let (from, to) = (Day::parse_or("from", &req.from, first)?, Day::parse_or("to", &req.to, last)?);
@@ -36,21 +36,21 @@ fn known_type(name: &str) -> Result<&'static str> {
     known.ok_or_else(|| INVALID_TYPE.because(format!("types must be among {}, not {name:?}", TYPES.join(", "))))
 }
 
-pub fn next(here: &Here, req: NextRequest) -> Result<ListResponse> {
+pub fn next(here: &NodeContext, req: NextRequest) -> Result<ListResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let from = place.covered(Day::parse_or("from", &req.from, Day::at(here.now()))?)?;
     let found = place.public(from, *place.known.end()).take(req.count.max(1) as usize);
     Ok(ListResponse { holidays: found.map(|one| place.to_api(one)).collect() })
 }
 
-pub fn is_holiday(here: &Here, req: IsHolidayRequest) -> Result<IsHolidayResponse> {
+pub fn is_holiday(here: &NodeContext, req: IsHolidayRequest) -> Result<IsHolidayResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let day = place.covered(Day::parse_or("date", &req.date, Day::at(here.now()))?)?;
     let holidays: Vec<_> = place.public(day, day).map(|one| place.to_api(one)).collect();
     Ok(IsHolidayResponse { is_holiday: !holidays.is_empty(), is_working_day: place.works_on(day), holidays })
 }
 
-pub fn working_days(_: &Here, req: WorkingDaysRequest) -> Result<WorkingDaysResponse> {
+pub fn working_days(_: &NodeContext, req: WorkingDaysRequest) -> Result<WorkingDaysResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let (from, to) = (place.covered(Day::parse("from", &req.from)?)?, place.covered(Day::parse("to", &req.to)?)?);
     if to < from {
@@ -59,7 +59,7 @@ pub fn working_days(_: &Here, req: WorkingDaysRequest) -> Result<WorkingDaysResp
     Ok(WorkingDaysResponse { days: (from.0..=to.0).filter(|day| place.works_on(Day(*day))).count() as i32 })
 }
 
-pub fn add_working_days(here: &Here, req: AddWorkingDaysRequest) -> Result<AddWorkingDaysResponse> {
+pub fn add_working_days(here: &NodeContext, req: AddWorkingDaysRequest) -> Result<AddWorkingDaysResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let mut day = place.covered(Day::parse_or("date", &req.date, Day::at(here.now()))?)?;
     let mut left = req.days.unsigned_abs();
@@ -70,7 +70,7 @@ pub fn add_working_days(here: &Here, req: AddWorkingDaysRequest) -> Result<AddWo
     Ok(AddWorkingDaysResponse { date: day.to_string() })
 }
 
-pub fn long_weekends(_: &Here, req: LongWeekendsRequest) -> Result<LongWeekendsResponse> {
+pub fn long_weekends(_: &NodeContext, req: LongWeekendsRequest) -> Result<LongWeekendsResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let (first, last) = place.year(req.year)?;
     let is_off = |day: Day| place.known.contains(&day) && !place.works_on(day);
@@ -82,7 +82,7 @@ pub fn long_weekends(_: &Here, req: LongWeekendsRequest) -> Result<LongWeekendsR
     Ok(LongWeekendsResponse { weekends: runs.filter(|run| run.days >= 3).collect() })
 }
 
-pub fn export(here: &Here, req: ExportRequest) -> Result<ExportResponse> {
+pub fn export(here: &NodeContext, req: ExportRequest) -> Result<ExportResponse> {
     let place = Place::of(&req.country_code, &req.region)?;
     let (first, last) = place.year(req.year)?;
     let from = Day::parse_or("from", &req.from, first)?.max(first);

@@ -1,7 +1,7 @@
 //! The days off in a place, which is a country or one of its regions.
 
 use super::api::*;
-use super::calendar::{Calendar, RecurringHoliday, NATIONWIDE, CountryTable, Week};
+use super::calendar::{Calendar, CountryTable, NATIONWIDE, RecurringHoliday, Week};
 use jiff::civil::date;
 use sdk::Result;
 use service_support_common::day::Day;
@@ -46,8 +46,9 @@ impl Place {
 
     /// Returns the public holidays of this place.
     pub fn public(&self, from: Day, to: Day) -> impl Iterator<Item = (Day, &RecurringHoliday)> {
-        let is_kept =
-            |holiday: &RecurringHoliday| holiday.kept_in.contains(self.region) && holiday.types.iter().any(|of| of == "Public");
+        let is_kept = |holiday: &RecurringHoliday| {
+            holiday.kept_in.contains(self.region) && holiday.types.iter().any(|of| of == "Public")
+        };
         self.calendar.between(from, to).filter(move |(_, holiday)| is_kept(holiday))
     }
 
@@ -56,7 +57,8 @@ impl Place {
     }
 
     pub fn to_api(&self, (day, holiday): (Day, &RecurringHoliday)) -> Holiday {
-        let (keep, keep_not) = self.country.regions.iter().cloned().partition(|region| holiday.kept_in.contains(region));
+        let (keep, keep_not) =
+            self.country.regions.iter().cloned().partition(|region| holiday.kept_in.contains(region));
         let (regions, except_regions) =
             if holiday.kept_in.contains(NATIONWIDE) { (vec![], keep_not) } else { (keep, vec![]) };
         Holiday {

@@ -121,7 +121,7 @@ fn target_size(source: (u32, u32), wanted: (u32, u32), fit: Fit) -> Result<(u32,
 }
 
 /// Returns the factor by which a large picture is reduced by averaging before it is resized, which saves most of the
-/// time and memory. At least twice the target size is left for the Lanczos filter.
+/// time and memory. At least 1.5 times the target size is left for the Lanczos filter.
 ///
 /// The first release accepted 50 megapixels and did not reduce them. A stored result of such a source keeps the bytes
 /// that it had then, because a call that is retried across an upgrade must repeat the same writes.
@@ -130,5 +130,5 @@ pub fn reduction(source: (u32, u32), target: (u32, u32), is_stored: bool) -> u32
     if u64::from(source.0) * u64::from(source.1) <= unreduced_max {
         return 1;
     }
-    ((source.0 / target.0).min(source.1 / target.1) / 2).max(1)
+    ((source.0 / target.0).min(source.1 / target.1) * 2 / 3).max(1)
 }

@@ -4,7 +4,7 @@ use super::api::*;
 use super::edit::Edit;
 use super::handlers::check_inline;
 use sdk::prelude::*;
-use sdk::public::{Links, Route, Served, Visit};
+use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
 use service_support_picture::Format;
 use std::time::Duration;
@@ -21,7 +21,7 @@ pub fn not_found() -> Error {
 
 pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
     match details.private {
-        true => cx.links().signed(&SIGNED, name, cx.here().now().plus(LINK_LIFETIME)),
+        true => cx.links().signed(&SIGNED, name, cx.node_context().now().plus(LINK_LIFETIME)),
         false => cx.links().to(&IMAGES, name),
     }
 }
@@ -44,10 +44,10 @@ pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<
 pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
     piece(&cx, &req.name, i64::MAX).await?;
     let lifetime = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_LIFETIME };
-    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.here().now().plus(lifetime)) })
+    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.node_context().now().plus(lifetime)) })
 }
 
-pub fn request(visit: &Visit) -> Result<ServeRequest> {
+pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let side = |name| match visit.param(name) {
         "" => Ok(0),
         given => given.parse().map_err(|_| BAD_EDIT.because(format!("{name}: must be a number of pixels"))),

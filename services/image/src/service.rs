@@ -53,8 +53,16 @@ pub fn service() -> Service {
             UploadRequest { base64: DOT.into(), name: name(), ..Default::default() },
             UploadResponse { url: url("dot.gif") },
         )
-        .example("List the stored pictures", ListRequest::default(), ListResponse { images: vec![kept], cursor: String::new() })
-        .example("Get a link that is valid for a minute", LinkRequest { name: name(), ttl: 60 }, LinkResponse { url: signed.into() })
+        .example(
+            "List the stored pictures",
+            ListRequest::default(),
+            ListResponse { images: vec![kept], cursor: String::new() },
+        )
+        .example(
+            "Get a link that is valid for a minute",
+            LinkRequest { name: name(), ttl: 60 },
+            LinkResponse { url: signed.into() },
+        )
         .example(
             "Resize a picture to a width of 100 pixels",
             ResizeRequest {

@@ -126,17 +126,19 @@ fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
     let public = sandbox.call(upload("a 100%.html", 0)).unwrap().url;
     assert!(sandbox.account("other").call(DeleteRequest { url: public.clone() }).unwrap_err().is(&FOREIGN_URL));
     assert!(sandbox.call(DeleteRequest::default()).unwrap_err().is(&MISSING_URL));
-    let served = sandbox.visit(&public).unwrap();
+    let served = sandbox.public_get(&public).unwrap();
     assert_eq!((&*served.content_type, served.max_age), ("image/png", 3600));
 
     let signed = sandbox.call(UploadRequest { private: true, variants: true, ..upload("a 100%.html", 0) }).unwrap().url;
-    assert!(["", "?w=1"].iter().all(|query| sandbox.visit(&format!("{public}{query}")).unwrap_err().is(&NOT_FOUND)));
-    assert_eq!(sandbox.visit(&signed).unwrap().max_age, 0);
+    assert!(
+        ["", "?w=1"].iter().all(|query| sandbox.public_get(&format!("{public}{query}")).unwrap_err().is(&NOT_FOUND))
+    );
+    assert_eq!(sandbox.public_get(&signed).unwrap().max_age, 0);
     let link = LinkRequest { name: "a 100%.html".into(), ttl: 7200 };
     let longer = sandbox.call(link.clone()).unwrap().url;
     sandbox.advance(Duration::from_hours(1));
     assert_eq!(
-        (sandbox.visit(&signed).unwrap_err().code, sandbox.visit(&longer).unwrap().content),
+        (sandbox.public_get(&signed).unwrap_err().code, sandbox.public_get(&longer).unwrap().content),
         (403, served.content)
     );
     sandbox.call(DeleteRequest { url: signed.replace("localhost", "another.node") }).unwrap();
@@ -147,7 +149,7 @@ fn only_its_owner_deletes_a_picture_and_a_private_one_needs_a_signature() {
 fn variants_are_for_pictures_that_ask_for_them() {
     let sandbox = Sandbox::new(service());
     let url = sandbox.call(upload("a", 0)).unwrap().url;
-    let visit = |query: &str| sandbox.visit(&format!("{url}?{query}"));
+    let visit = |query: &str| sandbox.public_get(&format!("{url}?{query}"));
     assert!(visit("w=4").unwrap_err().is(&BAD_EDIT));
     sandbox.call(UploadRequest { variants: true, ..upload("a", PIECE_BYTES) }).unwrap();
     let (picture, format) = Picture::decode(&visit("w=4&h=4&fit=contain&format=webp").unwrap().content.0).unwrap();
@@ -179,7 +181,7 @@ fn an_address_shows_the_last_whole_upload_and_nothing_is_left_behind() {
             model.retain(|_, (_, end)| *end != hour);
             let (n, hours) = (random.random_range(0..2), random.random_range(0..3));
             assert_eq!(sandbox.call(ListRequest::default()).unwrap().images.len(), model.len());
-            let shown = sandbox.visit(&urls[n]).ok().map(|served| served.content);
+            let shown = sandbox.public_get(&urls[n]).ok().map(|served| served.content);
             assert!(shown.as_ref() == model.get(&n).map(|(file, _)| file), "seed {seed}, hour {hour}");
             match random.random_range(0..4) {
                 0 => drop((sandbox.call(DeleteRequest { url: urls[n].clone() }).unwrap(), model.remove(&n))),
@@ -223,7 +225,7 @@ fn ordinary_file_names_are_served_listed_and_deleted() {
         for private in [false, true] {
             let url = sandbox.call(UploadRequest { private, ..upload(name, 0) }).unwrap().url;
             assert!(url.bytes().all(|byte| byte.is_ascii_graphic()), "{url}");
-            assert_eq!(sandbox.visit(&url).unwrap().content, grid(Format::Png), "{name}");
+            assert_eq!(sandbox.public_get(&url).unwrap().content, grid(Format::Png), "{name}");
             assert_eq!(sandbox.call(ListRequest::default()).unwrap().images[0].name, name);
             sandbox.call(DeleteRequest { url }).unwrap();
             assert_eq!(sandbox.row_count(), 0, "{name}");
@@ -250,7 +252,7 @@ fn metadata_is_stripped_only_on_request() {
     let (sandbox, photo) = (Sandbox::new(service()), include_bytes!("../../support/picture/src/tests/files/gps.jpeg"));
     let stored = |strip: bool| {
         let reply = sandbox.call_json("Upload", json!({"file": Bytes(photo.into()), "strip_metadata": strip})).unwrap();
-        sandbox.visit(reply["url"].as_str().unwrap()).unwrap().content.0
+        sandbox.public_get(reply["url"].as_str().unwrap()).unwrap().content.0
     };
     assert_eq!(stored(false), photo);
     assert!(!stored(true).windows(6).any(|bytes| bytes == b"SECRET"));
@@ -297,7 +299,7 @@ fn the_photos_of_50_and_64_megapixel_phones_are_resized() {
 #[test]
 fn a_stored_result_that_the_first_release_accepted_is_not_reduced() {
     let factor = |source, is_stored| edit::reduction(source, (400, 300), is_stored);
-    assert_eq!([factor((8000, 6000), true), factor((8000, 6000), false), factor((8160, 6144), true)], [1, 10, 10]);
+    assert_eq!([factor((8000, 6000), true), factor((8000, 6000), false), factor((8160, 6144), true)], [1, 13, 13]);
 }
 
 #[test]
@@ -305,5 +307,5 @@ fn the_largest_file_is_stored_whole() {
     let sandbox = Sandbox::new(service());
     let request = upload("a", BYTES_MAX - grid(Format::Png).0.len());
     let url = sandbox.call(request.clone()).unwrap().url;
-    assert!(sandbox.visit(&url).unwrap().content == request.file);
+    assert!(sandbox.public_get(&url).unwrap().content == request.file);
 }

@@ -35,7 +35,7 @@ fn collection(source: &'static str, rows: &'static str) -> impl Iterator<Item = 
     })
 }
 
-pub fn random(here: &Here, req: RandomRequest) -> Result<JokesResponse> {
+pub fn random(here: &NodeContext, req: RandomRequest) -> Result<JokesResponse> {
     let in_category = |joke: &Joke| req.category.is_empty() || joke.shown.category.eq_ignore_ascii_case(&req.category);
     if !JOKES.iter().any(in_category) {
         return Err(UNKNOWN_CATEGORY.because("unknown category"));
@@ -47,24 +47,24 @@ pub fn random(here: &Here, req: RandomRequest) -> Result<JokesResponse> {
     Ok(JokesResponse { jokes: drawn.collect() })
 }
 
-pub fn get(_: &Here, req: GetRequest) -> Result<JokeResponse> {
+pub fn get(_: &NodeContext, req: GetRequest) -> Result<JokeResponse> {
     Ok(JokeResponse { joke: some(JOKES.iter().filter(|joke| joke.shown.id == req.id))?[0].shown.clone() })
 }
 
-pub fn daily(here: &Here, req: DailyRequest) -> Result<JokeResponse> {
+pub fn daily(here: &NodeContext, req: DailyRequest) -> Result<JokeResponse> {
     let day = Day::parse_or("date", &req.date, Day::at(here.now()))?;
     let all = some(in_language(&req.lang))?;
     Ok(JokeResponse { joke: all[(day.0 * STRIDE).rem_euclid(all.len() as i64) as usize].shown.clone() })
 }
 
-pub fn search(_: &Here, req: SearchRequest) -> Result<JokesResponse> {
+pub fn search(_: &NodeContext, req: SearchRequest) -> Result<JokesResponse> {
     let asked: Vec<String> = prose::words(&req.query).collect();
     let found = in_language(&req.lang).filter(|joke| prose::finds(&asked, &joke.words));
     let limit = if req.limit > 0 { req.limit as usize } else { 10 };
     Ok(JokesResponse { jokes: found.take(limit).map(|joke| joke.shown.clone()).collect() })
 }
 
-pub fn categories(_: &Here, req: CategoriesRequest) -> Result<CategoriesResponse> {
+pub fn categories(_: &NodeContext, req: CategoriesRequest) -> Result<CategoriesResponse> {
     let all: BTreeSet<_> = in_language(&req.lang).map(|joke| &joke.shown.category).collect();
     Ok(CategoriesResponse { categories: all.into_iter().cloned().collect() })
 }

@@ -5,7 +5,7 @@ use super::api::*;
 use super::content;
 use super::draw::RenderOptions;
 use sdk::prelude::*;
-use sdk::public::{Route, Served, Visit};
+use sdk::public::{PublicRequest, Route, Served};
 use service_support_picture::data_url;
 use service_url::{self as url, ShortenRequest};
 
@@ -75,7 +75,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
     Ok(DeleteResponse {})
 }
 
-pub fn request(visit: &Visit) -> Result<ServeRequest> {
+pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {
     let (id, extension) = visit.path.split_once('.').ok_or_else(|| NOT_FOUND.because("not found"))?;
     Ok(ServeRequest { id: id.into(), extension: extension.into() })
 }

@@ -127,11 +127,11 @@ fn codes_are_listed_newest_first_and_served_until_deleted() {
     assert!(first.codes.iter().chain(&rest.codes).map(|code| &code.file).eq(made.iter().rev().map(|made| &made.qr)));
     for GenerateResponse { id, qr, .. } in made {
         sandbox.account("other").call(DeleteRequest { id: id.clone() }).unwrap();
-        let served = sandbox.visit(&qr).unwrap();
+        let served = sandbox.public_get(&qr).unwrap();
         let (picture, bits) = (Picture::decode(&served.content.0).unwrap().0, served.content.0[24]);
         assert_eq!((&*read(&picture), picture.width, bits, served.immutable), ("same", 256, 1, true));
         sandbox.call(DeleteRequest { id }).unwrap();
-        assert!(sandbox.visit(&qr).unwrap_err().is(&NOT_FOUND));
+        assert!(sandbox.public_get(&qr).unwrap_err().is(&NOT_FOUND));
     }
     assert_eq!(sandbox.row_count(), 0);
 }
@@ -145,7 +145,7 @@ fn a_dynamic_code_says_a_short_link_and_a_refused_one_leaves_none() {
     assert!(sandbox.call(GenerateRequest { logo: "?".into(), ..request.clone() }).unwrap_err().is(&BAD_DATA_URL));
     assert_eq!(urls.row_count(), 0);
     let made = sandbox.call(request).unwrap();
-    assert_eq!(read(&Picture::decode(&sandbox.visit(&made.qr).unwrap().content.0).unwrap().0), made.link);
+    assert_eq!(read(&Picture::decode(&sandbox.public_get(&made.qr).unwrap().content.0).unwrap().0), made.link);
     let link = service_url::ResolveRequest { short_url: made.link, ..Default::default() };
     assert_eq!(urls.call(link).unwrap().destination_url, "https://example.com/a");
 }

@@ -21,7 +21,11 @@ pub fn service() -> Service {
         .handler(batch)
         .refuses::<AnalyzeRequest>(&[BLANK_TEXT, UNSUPPORTED_LANGUAGE])
         .refuses::<BatchRequest>(&[BLANK_TEXT, UNSUPPORTED_LANGUAGE])
-        .example("Score a positive text", AnalyzeRequest { text: "this is amazing".into(), ..Default::default() }, amazing.clone())
+        .example(
+            "Score a positive text",
+            AnalyzeRequest { text: "this is amazing".into(), ..Default::default() },
+            amazing.clone(),
+        )
         .example(
             "Score a positive and a neutral text",
             BatchRequest { texts: vec!["this is amazing".into(), "this is a table".into()], ..Default::default() },

@@ -4,7 +4,7 @@
 use super::api::*;
 use super::rows::{PUBLIC, not_found};
 use sdk::prelude::*;
-use sdk::public::{Links, Route, Visit};
+use sdk::public::{Links, PublicRequest, Route};
 use std::time::Duration;
 
 pub static SPACE: Route = Route::owned("space");
@@ -26,16 +26,16 @@ pub fn until(rows: &impl Read, expires_in: i64) -> Time {
     rows.now().plus(Duration::from_secs(if expires_in == 0 { DEFAULT_LINK_SECS } else { expires_in.unsigned_abs() }))
 }
 
-pub fn public(visit: &Visit) -> Result<PieceRequest> {
+pub fn public(visit: &PublicRequest) -> Result<PieceRequest> {
     Ok(PieceRequest { name: visit.path.clone(), etag: visit.etag.clone(), at: visit.at, if_public: true })
 }
 
-pub fn download(visit: &Visit) -> Result<PieceRequest> {
+pub fn download(visit: &PublicRequest) -> Result<PieceRequest> {
     let (etag, name) = visit.path.split_once('/').ok_or_else(not_found)?;
     Ok(PieceRequest { name: name.into(), etag: etag.into(), at: visit.at, if_public: false })
 }
 
-pub fn upload(visit: &Visit) -> Result<PartRequest> {
+pub fn upload(visit: &PublicRequest) -> Result<PartRequest> {
     let PieceRequest { name, etag, at, .. } = download(visit)?;
     Ok(PartRequest { name, etag, at, content: Bytes(visit.content.clone()), last: visit.is_last })
 }

@@ -22,7 +22,8 @@ fn described(rows: &impl Read) -> Result<HeadResponse> {
     let object = found(rows)?;
     let (name, visibility, size) = (rows.key().to_string(), object.visibility(), object.blob.bytes as i64);
     let Object { etag, content_type, metadata, created, modified, .. } = object;
-    let (url, ttl) = (links::permanent(&rows.links(), &name, &visibility), lifetime::left_secs(rows, rows.due(&OBJECT)?));
+    let (url, ttl) =
+        (links::permanent(&rows.links(), &name, &visibility), lifetime::left_secs(rows, rows.due(&OBJECT)?));
     let object = HeadObject { name, modified, created, visibility, url, size, content_type, etag, metadata, ttl };
     Ok(HeadResponse { object })
 }

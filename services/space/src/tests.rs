@@ -89,13 +89,13 @@ fn each_refusal_names_its_reason() {
 fn a_replaced_object_keeps_its_birthday_and_is_private() {
     let space = space();
     let made = create(&space, "a b/é?#%", &large(), "public").unwrap();
-    assert!(space.visit(&made.url).unwrap().content.0 == large());
+    assert!(space.public_get(&made.url).unwrap().content.0 == large());
     space.advance(Duration::from_nanos(5));
     space.call(update("a b/é?#%", b"secret")).unwrap();
     let object = read(&space, "a b/é?#%").unwrap();
     assert_eq!((object.created.0, object.modified.0, object.url.as_str()), (0, 5, ""));
-    refused(space.visit(&made.url), "piece", NOT_FOUND);
-    refused(space.visit_with(&made.url, |visit| visit.etag = made.etag.clone()), "piece", NOT_FOUND);
+    refused(space.public_get(&made.url), "piece", NOT_FOUND);
+    refused(space.public_request(&made.url, |visit| visit.etag = made.etag.clone()), "piece", NOT_FOUND);
 }
 
 #[test]
@@ -105,22 +105,22 @@ fn a_link_gives_the_bytes_that_were_signed_or_none() {
     let (short, long) = (download(&space, "a", 0).unwrap(), download(&space, "a", 3600).unwrap());
     space.call(update("a", b"new")).unwrap();
     space.advance(Duration::from_secs(299));
-    assert_eq!(space.visit(&short).unwrap().content.0, b"old");
+    assert_eq!(space.public_get(&short).unwrap().content.0, b"old");
     space.advance(Duration::from_secs(1));
-    refused(space.visit(&short), "", LINK_EXPIRED);
+    refused(space.public_get(&short), "", LINK_EXPIRED);
     space.advance(Duration::from_secs(600));
-    refused(space.visit(&long), "piece", NOT_FOUND);
+    refused(space.public_get(&long), "piece", NOT_FOUND);
     let link = download(&space, "a", 0).unwrap();
     delete(&space, "a").unwrap();
     create(&space, "a", b"new", "").unwrap();
-    refused(space.visit(&link), "piece", NOT_FOUND);
+    refused(space.public_get(&link), "piece", NOT_FOUND);
 }
 
 #[test]
 fn an_upload_appears_whole_and_once() {
     let space = space();
     let [link, rival, small] = [0, 0, 3].map(|max_bytes| upload(&space, "a", max_bytes).unwrap());
-    space.visit_with(&link, |visit| visit.content = large()[..PIECE_BYTES].into()).unwrap();
+    space.public_request(&link, |visit| visit.content = large()[..PIECE_BYTES].into()).unwrap();
     refused(read(&space, "a"), "read", NOT_FOUND);
     refused(space.upload(&small, b"four"), "part", TOO_LARGE);
     for other in [&large()[1..], b""] {
@@ -144,7 +144,7 @@ fn pages_of_any_size_tell_each_object_and_folder_once() {
         let (mut objects, mut folders, mut cursor) = (vec![], vec![], String::new());
         loop {
             let page = space.call(ListRequest { prefix: "d/".into(), delimiter: "/".into(), limit, cursor }).unwrap();
-            assert!(page.objects.iter().all(|object| space.visit(&object.url).is_ok()));
+            assert!(page.objects.iter().all(|object| space.public_get(&object.url).is_ok()));
             objects.extend(page.objects.into_iter().map(|object| object.name));
             folders.extend(page.folders);
             cursor = page.cursor;

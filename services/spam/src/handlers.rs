@@ -10,7 +10,7 @@ use sdk::prelude::*;
 const THRESHOLD: f64 = 5.0;
 
 pub async fn classify(cx: Cx, req: ClassifyRequest) -> Result<ClassifyResponse> {
-    let (now, threshold) = (cx.here().now(), if req.threshold > 0.0 { req.threshold } else { THRESHOLD });
+    let (now, threshold) = (cx.node_context().now(), if req.threshold > 0.0 { req.threshold } else { THRESHOLD });
     let read = move || -> Result<_> {
         let mail = Mail::of(&req, now)?;
         let words = bayes::words(&mail);
@@ -54,7 +54,7 @@ pub async fn batch(cx: Cx, req: BatchRequest) -> Result<BatchResponse> {
 pub async fn train(cx: Cx, req: TrainRequest) -> Result<Counts> {
     let TrainRequest { is_spam, email_body, subject, text_body, html_body } = req;
     let message = ClassifyRequest { email_body, subject, text_body, html_body, ..Default::default() };
-    let now = cx.here().now();
+    let now = cx.node_context().now();
     let buckets =
         cx.compute(move || Mail::of(&message, now).map(|mail| bayes::buckets(&bayes::words(&mail)))).await??;
     cx.call(LearnRequest { is_spam, buckets }).await

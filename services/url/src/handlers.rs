@@ -116,14 +116,14 @@ fn checked_destination(cx: &Cx, given: &str) -> Result<String> {
         let by_host = matches!(&here.host, Host::Name(name) if to.host == Host::Name(format!("u.{name}")));
         (by_path || by_host) && (to.port == here.port || to.https != here.https)
     };
-    match Url::parse(cx.here().public_url()).is_ok_and(is_here) {
+    match Url::parse(cx.node_context().public_url()).is_ok_and(is_here) {
         true => Err(bad("is a short link itself")),
         false => Ok(text),
     }
 }
 
 fn with_short_url(cx: &Cx, pair: URLPair) -> URLPair {
-    URLPair { short_url: format!("{}{PREFIX}{}", cx.here().public_url(), pair.id), ..pair }
+    URLPair { short_url: format!("{}{PREFIX}{}", cx.node_context().public_url(), pair.id), ..pair }
 }
 
 /// Removes the inner endpoint's name from an error, so that it is reported under the endpoint that was called.

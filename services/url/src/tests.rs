@@ -181,7 +181,7 @@ fn an_address_as_a_browser_shows_it_is_stored_and_redirected_to_in_ascii() {
         let made = create_to(&links, "", given).unwrap();
         update(&links, "changed", given).unwrap();
         assert_eq!(made.destination_url, stored);
-        assert_eq!([&made.short_url, &short_url].map(|url| links.visit(url).unwrap().location), [stored; 2]);
+        assert_eq!([&made.short_url, &short_url].map(|url| links.public_get(url).unwrap().location), [stored; 2]);
     }
 }
 

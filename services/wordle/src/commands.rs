@@ -91,7 +91,7 @@ fn board(view: &impl Read, puzzle: &Puzzle) -> Result<Game> {
         .unwrap_or_else(|| Game { answer: puzzle.answer.into(), ..Default::default() }))
 }
 
-pub fn next(here: &Here, _: NextRequest) -> Result<NextResponse> {
+pub fn next(here: &NodeContext, _: NextRequest) -> Result<NextResponse> {
     let left = Duration::from_nanos((day::NANOSECONDS - here.now().0.rem_euclid(day::NANOSECONDS)) as u64);
     let whole = left.as_secs();
     let fraction = format!(".{:09}", left.subsec_nanos());

@@ -30,7 +30,11 @@ pub fn service() -> Service {
         .example("Make a first guess", tried("noise"), board(&["noise"]))
         .example("Get the board", StateRequest { player: player(), ..Default::default() }, board(&["noise"]))
         .example("Win with the second guess", tried(answer), board(&["noise", answer]))
-        .example("Get the time until the next word", NextRequest {}, NextResponse { seconds: 86_400, duration: "24h0m0s".into() })
+        .example(
+            "Get the time until the next word",
+            NextRequest {},
+            NextResponse { seconds: 86_400, duration: "24h0m0s".into() },
+        )
         .example(
             "Get the statistics after one win",
             StatsRequest { player: player() },
