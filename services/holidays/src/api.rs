@@ -78,10 +78,11 @@ pub struct Country {
     pub regions: Vec<String>,
 }
 
-/// List a country's holidays of a year.
+/// List a country's holidays in a year.
 ///
-/// By the rules of the Python package `holidays` 0.109; days proclaimed since are missing. A holiday with a substitute day has two
-/// rows: its own date, and the day off, with "(observed)" or the like in its name. School holidays are not known.
+/// The dates follow the rules of the Python package `holidays` 0.109, so holidays proclaimed since then are missing. A
+/// holiday with a substitute day has two entries: its own date, and the day off, whose name includes "(observed)" or
+/// similar. School holidays are not included.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {

@@ -112,7 +112,7 @@ pub struct CreateResponse {
 
 /// Create or replace an object.
 ///
-/// Of the old one only `created` stays: the new one is private unless this says otherwise.
+/// Only `created` is kept from the old object. The new one is private unless `visibility` says otherwise.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {

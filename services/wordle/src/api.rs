@@ -31,7 +31,8 @@ const CHALLENGE: Bound = Bound::bytes(0, 64);
 
 /// Guess the five-letter word of the day, in six tries.
 ///
-/// The word is the same for everybody on this cluster and changes at 00:00 UTC. A board is kept for 48 hours after its last guess.
+/// The word is the same for everybody on this cluster and changes at 00:00 UTC. A board is kept for 48 hours after its
+/// last guess.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GuessRequest {

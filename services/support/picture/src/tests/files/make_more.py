@@ -1,5 +1,6 @@
 """Writes the test files with colour profiles, palettes and GPS positions. It needs Pillow, and tiffcp of libtiff."""
 
+import io
 import struct
 import subprocess
 
@@ -24,8 +25,9 @@ def profile(space: bytes, tags: dict[bytes, bytes]) -> bytes:
 
 
 def rgb_profile(primaries: list[tuple[float, float, float]], curve: bytes) -> bytes:
-    tags = {name + b"XYZ": b"XYZ \0\0\0\0" + fixed(*xyz) for name, xyz in zip((b"r", b"g", b"b"), primaries)}
-    return profile(b"RGB ", tags | {name + b"TRC": curve for name in (b"r", b"g", b"b")})
+    names = (b"r", b"g", b"b")
+    tags = {name + b"XYZ": b"XYZ \0\0\0\0" + fixed(*xyz) for name, xyz in zip(names, primaries, strict=True)}
+    return profile(b"RGB ", tags | {name + b"TRC": curve for name in names})
 
 
 def gamma(exponent: float) -> bytes:
@@ -49,7 +51,7 @@ def write_profiles() -> None:
     ]:
         picture.save(name, icc_profile=icc, lossless=True, optimize=True, quality=95)
         saved = Image.open(name)
-        converted = ImageCms.profileToProfile(saved, ImageCms.core.profile_frombytes(icc), srgb, outputMode="RGB")
+        converted = ImageCms.profileToProfile(saved, ImageCms.ImageCmsProfile(io.BytesIO(icc)), srgb, outputMode="RGB")
         print(name, converted and converted.getpixel((0, 0)))
 
 
