@@ -1,4 +1,4 @@
-# Prometheus alerting rules. critical: callers are affected now. warning: look at it today.
+# Prometheus alerting rules. A critical alert means that callers are affected now; a warning should be handled today.
 groups:
   - name: commons
     rules:
@@ -8,7 +8,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped"
-          description: "Start the node, or check the token. `commons doctor` says how many more may fail."
+          description: "Start the node, or check the token. `commons doctor` shows how many more failures the cluster tolerates."
 
       - alert: CommonsClusterDown
         expr: max by (job) (up{job=~"commons.*"}) unless (max by (job) (commons_ready) == 1)
@@ -16,26 +16,26 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No node of {{ $labels.job }} is ready"
-          description: "GET /readyz says what each node waits for. Start those that are down."
+          description: "GET /readyz says what each node waits for. Start the nodes that are down."
 
       - alert: CommonsNodeNotReady
         expr: commons_ready == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} answers no calls"
-          description: "GET /readyz says what it waits for."
+          summary: "{{ $labels.instance }} is not ready to serve calls"
+          description: "GET /readyz says what the node waits for."
 
       - alert: CommonsGroupWithoutLeader
         expr: max by (job) (commons_cluster_leaderless_groups) > 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "Part of the data of {{ $labels.job }} is out of reach"
+          summary: "Part of the data of {{ $labels.job }} is unavailable"
           description: "`commons doctor` names the groups and the nodes they need."
 
       - alert: CommonsCallsFail
-        expr: sum by (job, service) (rate(commons_call_errors_total{code=~"50[034]"}[5m]))
+        expr: sum by (job, service) (rate(commons_call_errors_total{code=~"50[0234]"}[5m]))
           / sum by (job, service) (rate(commons_calls_total[5m])) > 0.02
         for: 5m
         labels: {severity: critical}
@@ -48,15 +48,15 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "One call in a hundred to {{ $labels.service }} takes over a second"
-          description: "`commons trace --slow`, then `commons trace ID`."
+          summary: "The 99th percentile of calls to {{ $labels.service }} is over one second"
+          description: "`commons trace --slow` lists slow calls, and `commons trace ID` shows where one spent its time."
 
       - alert: CommonsOverloaded
         expr: sum by (job, instance) (rate(commons_call_errors_total{reason="overloaded"}[5m])) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} turns calls away"
+          summary: "{{ $labels.instance }} is overloaded and refuses calls"
           description: "`commons top` and `commons tree` show the busiest endpoints and entities."
 
       - alert: CommonsDiskLow
@@ -65,15 +65,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full"
-          description: "Delete something, give it a larger disk, or add a node."
+          description: "Delete data, enlarge the disk, or add a node."
 
       - alert: CommonsDiskFull
         expr: commons_disk_full == 1
         for: 0m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no writes, its disk is full"
-          description: "Deletes still work. Delete something, give it a larger disk, or add a node."
+          summary: "{{ $labels.instance }} refuses writes because its disk is full"
+          description: "Deletes still work. Delete data, enlarge the disk, or add a node."
 
       - alert: CommonsDiskSlow
         expr: histogram_quantile(0.99, rate(commons_fsync_duration_seconds_bucket[5m])) > 0.1
@@ -97,7 +97,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A voter of {{ $labels.job }} is far behind its leader"
-          description: "`commons groups` shows which."
+          description: "`commons groups` shows the lag of each replica."
 
       - alert: CommonsMovesStuck
         expr: max by (job) (commons_cluster_moves) > 0
@@ -113,22 +113,22 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The clocks of {{ $labels.job }} drift apart"
-          description: "Check NTP. A node that is 500 ms off leads nothing."
+          description: "Check NTP. A node whose clock is off by 500 ms stops leading groups."
 
       - alert: CommonsMessagesWait
         expr: max by (job, service) (commons_outbox_age_seconds) > 60
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: "Messages of {{ $labels.service }} do not arrive"
-          description: "`commons outbox` shows whom they are for, `commons doctor` what is wrong there."
+          summary: "Messages of {{ $labels.service }} have been undelivered for over a minute"
+          description: "`commons outbox` shows their receivers, and `commons doctor` shows what blocks them."
 
       - alert: CommonsMessagesParked
         expr: sum by (job, service) (commons_parked_messages) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.service }} refused messages with nobody to tell"
+          summary: "{{ $labels.service }} has dead letters: messages that failed and have no caller to report to"
           description: "`commons parked` shows why. Retry or drop them."
 
       - alert: CommonsTimersLate

@@ -2,7 +2,7 @@
 
 use std::process::ExitCode;
 
-/// A command's bytes are allocated by a door's thread and freed by the applier's: measured in `benchmarks/README.md`.
+/// A listener's thread allocates a command's bytes and the applier frees them. See `benchmarks/README.md`.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

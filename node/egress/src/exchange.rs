@@ -1,4 +1,4 @@
-//! One request over one connection: HTTP/1.1, plain or in TLS, never a second request.
+//! Sends one HTTP/1.1 request over a new connection, plain or TLS. A connection never carries a second request.
 
 use super::Client;
 use http_body_util::{BodyExt, Full};
@@ -132,7 +132,7 @@ async fn hear(response: Response<Incoming>, fetch: &Fetch, url: &Url) -> Result<
     }
     let mut read = Vec::new();
     while let Some(frame) = body.frame().await {
-        // Trailers are nobody's.
+        // Trailers are ignored.
         let Ok(piece) = frame.map_err(|why| broken(url, &why))?.into_data() else { continue };
         if read.len() + piece.len() > fetch.max_body {
             return Err(too_large());

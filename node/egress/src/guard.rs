@@ -1,7 +1,7 @@
-//! Which addresses may be called for people who are not this network's.
+//! Decides which addresses the node may call on behalf of its users, to prevent server-side request forgery.
 //!
-//! What is not known to be public is closed: of IPv6 only global unicast is open, and the forms that carry an IPv4 address are
-//! judged by that one.
+//! An address is refused unless it is known to be public. Of IPv6, only global unicast is allowed, and an address that
+//! embeds an IPv4 address is judged by that address.
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 
@@ -27,13 +27,13 @@ impl Reach {
     }
 }
 
-/// What an address is to a stranger.
+/// The class of an address, which decides whether users may have it called.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Public,
     /// Of this machine or a network around it: open to [`Reach::Private`].
     Private,
-    /// Nobody's server, or a cloud's own, which hands out the keys of its machines.
+    /// An address that no server has, or a cloud's metadata service, which hands out its machines' credentials.
     Never,
 }
 
@@ -104,7 +104,7 @@ fn kind_v6(address: Ipv6Addr) -> Kind {
         // Protocol assignments with Teredo, ORCHID and benchmarks; documentation.
         (0x2001, 0..=0x1ff, ..) | (0x2001, 0x0db8, ..) | (0x3fff, 0..=0x0fff, ..) => Kind::Never,
         (0x2000..=0x3fff, ..) => Kind::Public,
-        // Unspecified, IPv4-compatible, local NAT64, discard, link- and site-local, multicast, and what nobody has yet.
+        // Unspecified, IPv4-compatible, local NAT64, discard, link- and site-local, multicast, and unassigned.
         _ => Kind::Never,
     }
 }

@@ -1,8 +1,10 @@
-//! The node's one way to servers that are not of the cluster: `cx.fetch`.
+//! The HTTP client behind `cx.fetch`, which is the node's only way to call servers outside the cluster.
 //!
-//! Each hop looks its host up once, has all addresses judged ([`guard`]), and dials one of those very addresses: nobody asks
-//! the nameserver again, so it cannot say something else in between. Absent: a pool of connections (one that is kept was
-//! checked some time ago), proxies and their environment variables, cookies, HTTP/2, and any second client.
+//! For each request and redirect it resolves the host once, has `guard` check every address, and connects to one of
+//! those same addresses. There is no second lookup whose answer could differ (DNS rebinding).
+//!
+//! It has no connection pool, because the address of a pooled connection was checked some time ago. It also does not
+//! support proxies or their environment variables, cookies or HTTP/2.
 
 mod exchange;
 mod guard;
@@ -31,7 +33,7 @@ use tokio_rustls::rustls::{ClientConfig, RootCertStore};
 use wire::error::Outcome;
 
 const AGENT: &str = concat!("Commons/", env!("CARGO_PKG_VERSION"));
-/// Calls under way at once: of this node, and to one host.
+/// The most concurrent requests of this node, and to one host.
 const CALLS_A_NODE: usize = 256;
 const CALLS_A_HOST: usize = 10;
 
@@ -48,7 +50,7 @@ pub struct Client {
     permits: Arc<Permits>,
 }
 
-/// Where a node is reached that says so of itself. A door that is open on all addresses is open on the advertised one.
+/// Returns the addresses at which a node is reached. A listener on all addresses is also on the advertised one.
 pub fn reached_at(listen: &str, http: &str) -> Vec<String> {
     let host = listen.rsplit_once(':').map_or(listen, |(host, _)| host);
     let port = http.rsplit_once(':').map_or(http, |(_, port)| port);

@@ -1,4 +1,4 @@
-//! From names to addresses, by the machine's resolver.
+//! Resolves host names to addresses with the system's resolver.
 
 use futures::future::BoxFuture;
 use sdk::fetch::Host;
@@ -12,7 +12,7 @@ pub trait Names: Send + Sync {
     fn look_up(&self, host: &Host, port: u16) -> BoxFuture<'static, io::Result<Vec<SocketAddr>>>;
 }
 
-/// A lookup holds a thread for as long as a nameserver keeps silent, also when nobody waits any more: so many at a time.
+/// The most concurrent lookups. One holds a thread while its nameserver is silent, even after its caller has left.
 const LOOKUPS: usize = 32;
 
 pub struct SystemNames {

@@ -1,4 +1,4 @@
-//! How many calls are under way at once: of the node, and to one host.
+//! Limits the number of concurrent outbound requests, for the whole node and for each host.
 
 use sdk::fetch::Host;
 use std::collections::BTreeMap;
@@ -26,7 +26,7 @@ impl Permits {
         Permits { node: Arc::new(Semaphore::new(a_node)), a_host, hosts: Arc::default() }
     }
 
-    /// First the host's: who waits for a slow host keeps nobody from calling another.
+    /// Takes the host's permit first, so that waiting for a slow host does not block calls to other hosts.
     pub(super) async fn take(&self, host: &Host) -> Option<Permit> {
         let (interest, of_host) = self.interest(host);
         let of_host = of_host.acquire_owned().await.ok()?;

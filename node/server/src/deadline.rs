@@ -4,9 +4,10 @@ use std::time::Duration;
 
 /// How long a call may take when its caller does not say.
 pub const DEADLINE_DEFAULT: Duration = Duration::from_secs(10);
-/// How long it may take at most: an answer that comes later finds nobody.
+/// The longest time that a call may take.
 pub const DEADLINE_MAX: Duration = Duration::from_secs(60);
-/// The runtime answers a late call itself and knows whether it ran; this much later the door gives up on it.
+/// How long after its deadline a listener times a call out. The runtime answers first, as it knows whether the call
+/// ran.
 pub const DEADLINE_GRACE: Duration = Duration::from_millis(200);
 
 /// How long a call has: what its caller says, within bounds.

@@ -25,13 +25,13 @@ pub enum StartError {
         "cannot listen on {0} ({1}): is another node or program there? Give this one other addresses with --http and --listen"
     )]
     Listen(SocketAddr, std::io::Error),
-    #[error("dev mode answers without a token, so it listens on loopback only: {0} is none")]
+    #[error("dev mode answers without a token, so it listens on loopback only, and {0} is not a loopback address")]
     NotLoopback(SocketAddr),
     #[error(
         "--listen {0} is every address of this machine: say with --advertise HOST:PORT which of them others reach it at"
     )]
     Unreachable(SocketAddr),
-    #[error("{} is nobody's data folder yet: there is nothing to repair", .0.display())]
+    #[error("{} is not a node's data directory yet, so there is nothing to repair", .0.display())]
     NoNode(PathBuf),
     #[error("{0}")]
     Secret(#[from] secrets::FileError),

@@ -1,6 +1,7 @@
-//! How much a node takes in at once, over all its doors: by count and by bytes. Beyond it callers are told at once.
+//! Limits how many calls, and how many bytes of requests, a node holds at once across its listeners. A call beyond a
+//! limit is refused immediately.
 //!
-//! What does not end by itself has bounds of its own: a thousand idle streams take no call's place, and are not without end.
+//! Long-lived work has separate limits, so a thousand idle streams take no capacity from calls and are still bounded.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -119,7 +120,7 @@ impl Drop for Permit {
     }
 }
 
-/// The answer when there is no room: nothing was begun, so trying again is safe.
+/// Returns the error for a limit that is reached. The call has not started, so a retry is safe.
 pub fn full(what: String) -> Error {
     reasons::OVERLOADED.refuse(format!("{what}: try again shortly")).retry_after_ms(100)
 }

@@ -1,4 +1,5 @@
-//! One word to all doors: the node leaves, and then stops.
+//! The shutdown signal that all listeners share. It has two stages: the node first sends clients elsewhere, and then
+//! stops.
 
 use tokio::sync::watch;
 
@@ -8,7 +9,7 @@ enum Step {
     Running,
     /// Everything is answered still, and callers are to go elsewhere.
     Leaving,
-    /// What is under way is finished, and nothing else is begun.
+    /// Work in flight is finished, and no new work starts.
     Stopping,
 }
 

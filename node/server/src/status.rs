@@ -1,4 +1,4 @@
-//! What a node tells of the cluster: `GET /status`, `/readyz`.
+//! A node's report on itself and its cluster, for `GET /status` and `GET /readyz`.
 
 use crate::VERSION;
 use actors::system::hot::HotEntities;
@@ -20,7 +20,7 @@ use wire::Format;
 use wire::format::Formats;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
-/// What the node tells about itself.
+/// A node's report on itself.
 pub trait Status: Send + Sync + 'static {
     /// The JSON of `GET /status`: cluster id, version, topology version, nodes, groups.
     fn status(&self) -> serde_json::Value;
@@ -32,7 +32,7 @@ pub trait Status: Send + Sync + 'static {
     }
 }
 
-/// A node nothing was heard of for so long counts as dead.
+/// A node that has been silent for this long counts as dead.
 const DEAD_AFTER: Duration = Duration::from_secs(2);
 /// Without a quorum for so long, calls are refused at once.
 const CUT_OFF: Duration = Duration::from_secs(1);
@@ -139,7 +139,7 @@ fn services(services: &Services) -> Value {
 }
 
 impl NodeStatus {
-    /// Nodes that were heard of just now, by gossip or by a link.
+    /// Returns the nodes that gossip or a connection has recently shown to be alive.
     fn alive(&self, meta: &Meta) -> Vec<NodeId> {
         let seen = self.gossip.get().map(Gossip::seen).unwrap_or_default();
         let gossips = |node| seen.iter().any(|s| s.member.node == node && s.health == Liveness::Alive);
@@ -166,7 +166,7 @@ impl NodeStatus {
         json!({
             "id": group.0,
             "leader": leaders.get(&group).map(|node| node.0),
-            // Only of those it leads itself: nobody else may say so of the same term.
+            // Only for groups that this node leads. No other node may report the same term.
             "leads_in_term": self.handles.get(&group).and_then(|handle| handle.leading()).map(|term| term.0),
             "nodes": placed.map(|placed| placed.node.0).collect::<Vec<_>>(),
             "voters": conf.as_ref().map(|conf| ids(&conf.voters)),
@@ -203,7 +203,7 @@ impl NodeStatus {
         if !full.is_empty() {
             let full: Vec<_> = full.iter().map(|node| node.to_string()).collect();
             return Some(format!(
-                "the disk of {} is full: delete something, give it a larger disk, or add a node",
+                "the disk of {} is full: delete data, enlarge the disk, or add a node",
                 full.join(" and ")
             ));
         }

@@ -1,4 +1,4 @@
-//! The client against real servers on loopback, and names that answer as a test says.
+//! Tests the client against real servers on loopback, with a scripted resolver.
 
 mod server;
 mod tls;

@@ -1,4 +1,4 @@
-//! A server that says what it is told to, byte by byte.
+//! A test server that sends exactly the bytes that a test gives it.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Who is believed to be who.
+//! Tests which server certificates the client accepts.
 
 use super::server::{Behind, serve};
 use super::*;
@@ -75,7 +75,7 @@ async fn a_server_is_who_its_certificate_says() {
     assert_eq!(plain.received(), [""; 0]);
 }
 
-/// What a release is built with: Mozilla's list, so that a stranger's certificate is refused.
+/// Release builds trust Mozilla's list, so a certificate from any other issuer is refused.
 #[tokio::test]
 async fn the_roots_of_a_release_do_not_know_us() {
     let (port, accepted) = server(&authority(), "localhost", &TLS13).await;

@@ -1,4 +1,5 @@
-//! Who may enter: the cluster's own token (P23), a token of an account, or nobody in particular in dev mode on loopback (P21).
+//! Authenticates callers. A caller has the cluster token (P23) or a token of an account. In dev mode, a caller on
+//! loopback needs no token (P21).
 
 use super::caller::{Caller, Proof, unauthorized};
 use super::meter::Meter;

@@ -1,4 +1,4 @@
-//! What the world sees of `account`.
+//! The public endpoints of the `account` service, with their request and response types.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -21,33 +21,33 @@ endpoints! { account:
     Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
 }
 
-/// The one entity that holds the audit log; no account can have its name.
+/// Returns the key of the entity that holds the audit log. No account can have this name.
 pub(super) fn audit_log<R>(_: &R) -> String {
     "_audit".into()
 }
 
-/// The name is none that an account can have.
+/// The name is not valid for an account.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
-/// A scope or a quota names no service, or no endpoint of it.
+/// A scope or quota names a service or endpoint that does not exist.
 pub const BAD_SCOPE: Reason = Reason::bad_request("bad_scope");
-/// The token's scopes do not reach as far.
+/// The token's scopes do not allow the call.
 pub const FORBIDDEN: Reason = Reason::forbidden("insufficient_scope");
 /// The account is suspended or deleted.
 pub const SUSPENDED: Reason = Reason::forbidden("account_suspended");
-/// The account stores more than its quota: only reads and deletes go on.
+/// The account stores more than its quota, so only reads and deletes are accepted.
 pub const STORAGE_QUOTA: Reason = Reason::forbidden("storage_quota");
-/// No such account, or no such token of it.
+/// The account or token does not exist.
 pub const NOT_FOUND: Reason = Reason::not_found("not_found");
 /// An account has or had this name.
 pub const EXISTS: Reason = Reason::conflict("exists");
 /// The account has [`TOKENS_MAX`] tokens.
 pub const TOO_MANY_TOKENS: Reason = Reason::conflict("too_many_tokens");
-/// More calls a second, or at once, than the account may make.
+/// The account is over its quota of calls per second or of concurrent calls.
 pub const RATE_LIMITED: Reason = Reason::too_many("rate_limited");
 
-/// Live tokens of one account.
+/// The most tokens that an account can have at a time.
 pub const TOKENS_MAX: usize = 500;
-/// Days that usage and the audit log are kept.
+/// How many days usage and the audit log are kept.
 pub const DAYS_KEPT: i64 = 400;
 
 const NAME: Bound = Bound::bytes(0, 64);
@@ -60,297 +60,300 @@ const COUNT: Bound = Bound::range(0, 1_000_000_000);
 const BYTES: Bound = Bound::range(0, i64::MAX);
 const DAYS: Bound = Bound::range(0, DAYS_KEPT);
 
-/// A tenant.
+/// An account, which is a tenant with its own data, tokens and quotas.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Account {
-    /// its name
+    /// The account's name.
     pub account: String,
-    /// for people
+    /// A note on what the account is for.
     pub description: String,
-    /// its tokens and links to its files are refused; its data stays
+    /// Whether the account's tokens and public links are refused. Its data is kept.
     pub suspended: bool,
-    /// it is closed for good; the name is never given again
+    /// Whether the account is deleted. Its name can never be used again.
     pub deleted: bool,
-    /// and its data is gone; until then it is listed, and `Delete` goes on
+    /// Whether the deleted account's data is gone. Until then the account is listed, and `Delete` resumes the erasure.
     pub erased: bool,
-    /// its limits
+    /// The account's quotas.
     pub quotas: Vec<Quota>,
-    /// as last measured; only while it has a quota of bytes
+    /// The stored bytes as last measured. They are measured only while the account has a quota of bytes.
     pub stored: Vec<Stored>,
-    /// none for the account that a cluster begins with
+    /// When the account was created, or null for the built-in account.
     pub created: Option<Time>,
 }
 
-/// Limits of an account; 0 = none.
+/// The limits of an account. A limit of 0 means no limit.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct Quota {
-    /// which service they are for; empty = all together
+    /// The service that the limits apply to. Empty means all services together.
     #[schemars(transform = NAME.on())]
     pub service: String,
-    /// over the whole cluster; a second's worth may come at once
+    /// The most calls per second across the cluster. One second's worth may arrive at once.
     #[schemars(transform = COUNT.on())]
     pub calls_per_second: i64,
-    /// calls and streams under way on each node
+    /// The most concurrent calls and streams on each node.
     #[schemars(transform = COUNT.on())]
     pub in_flight: i64,
-    /// bytes stored, of one replica; measured every few seconds, so it can be overrun by what is written meanwhile
+    /// The most bytes stored, counting one replica. They are measured every few seconds, so writes in between can
+    /// exceed the limit.
     #[schemars(transform = BYTES.on())]
     pub bytes: i64,
 }
 
-/// What a service holds of an account.
+/// How much of an account's data one service stores.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Stored {
-    /// its name; `~replies`: what is kept under request ids
+    /// The service's name, or `~replies` for the replies that are kept for request ids.
     pub service: String,
-    /// of keys and values
+    /// The bytes of keys and values.
     pub bytes: i64,
 }
 
 /// A token, without its secret.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Token {
-    /// to revoke it by
+    /// The id by which the token is revoked.
     pub id: String,
-    /// for people
+    /// A note on what the token is for.
     pub description: String,
-    /// what it may do
+    /// What the token may call.
     pub scopes: Vec<String>,
-    /// when it was made
+    /// When the token was created.
     pub created: Time,
-    /// none = never
+    /// When the token expires, or null if it never does.
     pub expires: Option<Time>,
-    /// to some ten seconds; none = never
+    /// When the token was last used, to about ten seconds, or null if it never was.
     pub last_used: Option<Time>,
 }
 
-/// Who calls.
+/// The identity of a caller.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Actor {
-    /// whom it acts for
+    /// The account that the caller acts for.
     pub account: String,
-    /// its token's id; `root` for the cluster's own
+    /// The id of the caller's token, or `root` for the cluster token.
     pub token: String,
-    /// what it may do
+    /// What the token may call.
     pub scopes: Vec<String>,
-    /// none = never
+    /// When the token expires, or null if it never does.
     pub expires: Option<Time>,
 }
 
-/// It is done.
+/// An empty reply.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Done {}
 
-/// Tell what the caller's token is.
+/// Returns the account, scopes and expiry of the caller's token.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct WhoamiRequest {}
 
-/// Make an account. Needs `admin`.
+/// Creates an account. Needs the scope `admin`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateRequest {
-    /// its name: up to 32 small letters, digits and hyphens
+    /// The account's name, of up to 32 lowercase letters, digits and hyphens.
     #[schemars(transform = GIVEN.on())]
     pub account: String,
-    /// for people
+    /// A note on what the account is for.
     #[schemars(transform = TEXT.on())]
     pub description: String,
-    /// its limits
+    /// The account's quotas.
     #[schemars(transform = QUOTAS.on())]
     pub quotas: Vec<Quota>,
-    /// written by the door, whatever the caller says
+    /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }
 
-/// Change an account; what is left out stays. Needs `admin`.
+/// Changes an account. Fields that are left out keep their values. Needs the scope `admin`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UpdateRequest {
-    /// which one
+    /// The account's name.
     #[schemars(transform = GIVEN.on())]
     pub account: String,
-    /// for people
+    /// A new note on what the account is for.
     #[schemars(transform = TEXT.on())]
     pub description: Option<String>,
-    /// refuse its tokens and links to its files, or no longer
+    /// Whether to refuse the account's tokens and public links.
     pub suspended: Option<bool>,
-    /// each replaces that of its service; all 0 takes it away
+    /// Quotas to set. Each replaces the quota of its service, and one whose limits are all 0 removes it.
     #[schemars(transform = QUOTAS.on())]
     pub quotas: Vec<Quota>,
-    /// written by the door, whatever the caller says
+    /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }
 
-/// Read an account.
+/// Reads an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadRequest {
-    /// whose; empty = the caller's own
+    /// The account. Empty means the caller's own.
     #[schemars(transform = NAME.on())]
     pub account: String,
 }
 
-/// List the accounts. Needs `admin`.
+/// Lists the accounts. Needs the scope `admin`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListRequest {
-    /// how many at most
+    /// The most items to return.
     pub limit: i64,
-    /// of the page before; empty = from the start
+    /// The cursor of the previous page. Empty starts at the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// Accounts by name.
+/// A page of accounts, ordered by name.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListResponse {
-    /// those that are not erased
+    /// The accounts, except those that are erased.
     pub accounts: Vec<Account>,
-    /// for the next page; empty = there is none
+    /// The cursor for the next page, or empty if this is the last one.
     pub cursor: String,
 }
 
-/// Erase an account and all its data, for good. Asked again it goes on where it broke off. Needs `admin`.
+/// Permanently deletes an account and all its data. Calling it again resumes an interrupted erasure. Needs the scope
+/// `admin`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DeleteRequest {
-    /// which one
+    /// The account's name.
     #[schemars(transform = GIVEN.on())]
     pub account: String,
-    /// written by the door, whatever the caller says
+    /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }
 
-/// Make a token, which can do no more and lives no longer than the caller's own.
+/// Creates a token. It can do no more than the caller's token, and does not outlive it.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct CreateTokenRequest {
-    /// whose; empty = the caller's own
+    /// The account. Empty means the caller's own.
     #[schemars(transform = NAME.on())]
     pub account: String,
-    /// for people
+    /// A note on what the token is for.
     #[schemars(transform = TEXT.on())]
     pub description: String,
-    /// `wallet:read`, `wallet:write`, `wallet:Debit`, `wallet:*`, `*:read`, `*` (every service), `account:*` (tokens), `admin`
+    /// What the token may call, such as `wallet:read`, `wallet:write`, `wallet:Debit`, `wallet:*`, `*:read`, `*` (every
+    /// service), `account:*` (tokens) or `admin`.
     #[schemars(transform = SCOPES.on())]
     pub scopes: Vec<String>,
-    /// seconds that it lives; 0 = as long as the caller's
+    /// The token's lifetime in seconds. With 0 it lives as long as the caller's token.
     #[schemars(transform = COUNT.on())]
     pub ttl: i64,
-    /// written by the door, whatever the caller says
+    /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }
 
 /// A new token.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CreateTokenResponse {
-    /// `cmn_…`: told this once
+    /// The secret, which starts with `cmn_`. It cannot be read again later.
     pub secret: String,
-    /// what is kept of it
+    /// The token's id, scopes and times.
     pub token: Token,
 }
 
-/// List an account's tokens.
+/// Lists the tokens of an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ListTokensRequest {
-    /// whose; empty = the caller's own
+    /// The account. Empty means the caller's own.
     #[schemars(transform = NAME.on())]
     pub account: String,
 }
 
-/// Live tokens.
+/// The tokens that are neither revoked nor expired.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ListTokensResponse {
-    /// oldest first
+    /// The tokens, oldest first.
     pub tokens: Vec<Token>,
 }
 
-/// End a token: within a second no node takes it, and its streams end.
+/// Revokes a token. Within a second every node refuses it and ends its streams.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RevokeTokenRequest {
-    /// whose; empty = the caller's own
+    /// The account. Empty means the caller's own.
     #[schemars(transform = NAME.on())]
     pub account: String,
-    /// the token's id
+    /// The token's id.
     #[schemars(transform = GIVEN.on())]
     pub id: String,
-    /// written by the door, whatever the caller says
+    /// The caller. The node sets this field and ignores the value that is sent.
     pub by: Option<Actor>,
 }
 
-/// Count an account's calls.
+/// Returns the call counts of an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UsageRequest {
-    /// whose; empty = the caller's own
+    /// The account. Empty means the caller's own.
     #[schemars(transform = NAME.on())]
     pub account: String,
-    /// how many days, today included; 0 = 30
+    /// How many days to return, including today. With 0 it is 30.
     #[schemars(transform = DAYS.on())]
     pub days: i64,
-    /// how many at most
+    /// The most items to return.
     pub limit: i64,
-    /// of the page before; empty = from the start
+    /// The cursor of the previous page. Empty starts at the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// Calls by day and endpoint. Other nodes report theirs every ten seconds.
+/// Call counts by day and endpoint. Other nodes report their counts every ten seconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct UsageResponse {
-    /// oldest first
+    /// The counts, oldest first.
     pub usage: Vec<Usage>,
-    /// for the next page; empty = there is none
+    /// The cursor for the next page, or empty if this is the last one.
     pub cursor: String,
 }
 
-/// Calls of one endpoint on one day.
+/// The calls of one endpoint on one day.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Usage {
-    /// its first moment, in UTC
+    /// The start of the day, in UTC.
     pub day: Time,
-    /// `wallet.Credit`
+    /// The endpoint, such as `wallet.Credit`.
     pub endpoint: String,
-    /// that were let in and answered
+    /// How many calls were admitted and answered.
     pub calls: i64,
-    /// of those, how many with an error
+    /// How many of those calls ended with an error.
     pub errors: i64,
 }
 
-/// Read the audit log. Needs `admin`.
+/// Reads the audit log. Needs the scope `admin`.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct AuditRequest {
-    /// how many at most
+    /// The most items to return.
     pub limit: i64,
-    /// of the page before; empty = from the start
+    /// The cursor of the previous page. Empty starts at the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
 }
 
-/// What was done to accounts, tokens and nodes.
+/// A page of the changes that were made to accounts, tokens and nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditResponse {
-    /// newest first
+    /// The entries, newest first.
     pub entries: Vec<AuditEntry>,
-    /// for the next page; empty = there is none
+    /// The cursor for the next page, or empty if this is the last one.
     pub cursor: String,
 }
 
-/// One act.
+/// One entry of the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AuditEntry {
-    /// when
+    /// When the action happened.
     pub at: Time,
-    /// `account/token id`
+    /// Who did it, as `account/token id`.
     pub by: String,
-    /// `account.CreateToken`
+    /// The endpoint that was called, such as `account.CreateToken`.
     pub action: String,
-    /// what it was done to
+    /// What the action was applied to.
     pub detail: String,
 }
 

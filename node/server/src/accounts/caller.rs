@@ -1,4 +1,4 @@
-//! Somebody who was let in. A connection or a stream outlives that moment, so each call asks again.
+//! An authenticated caller. A connection or stream outlives its authentication, so every call checks the token again.
 
 use super::api::{Actor, SUSPENDED, Token};
 use super::quota::Share;
@@ -46,7 +46,7 @@ impl Caller {
         }
     }
 
-    /// It showed no key, in dev mode: the door still has to see that no foreign web page sent it (P21).
+    /// Returns whether dev mode admitted the caller without a token. The listener must then check its origin (P21).
     pub fn is_keyless(&self) -> bool {
         matches!(self.0, Proof::Root { keyless: true, .. })
     }

@@ -1,4 +1,7 @@
-//! Calls whose answer depends on who asks: those of `account` and of `_`. Services never learn that; these are told here.
+//! Handles the calls whose answer depends on the caller, which are those of `account` and `_`.
+//!
+//! Services never learn who calls them. This module writes the caller into the requests of `account`, checks the scopes
+//! that depend on a request's fields, and records operator actions in the audit log.
 
 use super::api::Actor;
 use super::meter::Meter;
@@ -82,7 +85,7 @@ fn apart(by: &Actor, id: &RequestId) -> RequestId {
 async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
     let (service, name) = (call.endpoint.service, call.endpoint.name);
     if name == "Outcome" {
-        // It tells replies, and can fence calls, of every endpoint of the service.
+        // It reveals the replies, and can fence the calls, of every endpoint of the service.
         let asked: OutcomeRequest = wire::endpoint::decode(&call.body)?;
         scope::need(&by.scopes, &format!("{}:*", if asked.service.is_empty() { "*" } else { &asked.service }))?;
         // A fence writes it once for each service in each group.
@@ -92,7 +95,7 @@ async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result
     }
     if let Some(act) = audited(&call)? {
         let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();
-        // Beside the act and not before it: these are how a cluster that cannot write is mended.
+        // The call does not wait for its audit entry, because these calls repair a cluster that cannot write.
         tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail)));
     }
     inside.call(call).await
@@ -116,6 +119,6 @@ fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
 
 async fn log(inside: Arc<dyn Dispatch>, line: LogRequest) {
     if let Err(error) = ask(&*inside, &line, Instant::now() + DEADLINE_MAX).await {
-        tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this act may be missing in the audit log");
+        tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this action may be missing from the audit log");
     }
 }

@@ -1,4 +1,5 @@
-//! Calls are counted in memory and reported to the registry in batches: never twice, and a node that is killed loses its last one.
+//! Counts calls in memory and reports them to the registry in batches. No batch is counted twice, and a node that is
+//! killed loses its last batch.
 
 use super::private::{Count, ReportRequest};
 use super::{Caller, SERVICE, ask, lock};

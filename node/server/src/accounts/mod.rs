@@ -1,8 +1,9 @@
 //! Accounts, their tokens, quotas and usage, and the audit log.
 //!
-//! All of it is rows of an ordinary service, `account` ([`registry`]), with one entity an account, kept under a reserved account
-//! that no token acts for. Callers reach it through [`interceptor`], which says who they are. Doors decide by a copy of an account's
-//! rows that is at most a second old ([`tenant`]).
+//! All of these are rows of an ordinary service, `account`, which is called the *registry*. It has one entity for each
+//! account, and its rows belong to a reserved account for which no token acts. Callers reach it through `interceptor`,
+//! which tells it who they are. The listeners authenticate against a copy of the account's rows that is at most one
+//! second old (`tenant`).
 
 mod access;
 pub mod api;

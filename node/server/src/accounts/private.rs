@@ -1,4 +1,4 @@
-//! What nodes say to the registry. No door's catalogue has these endpoints.
+//! The endpoints of the registry that only nodes call. They are not in the catalogue, so no client can reach them.
 
 use super::api::{Account, Actor, Done, Stored, Token, audit_log};
 use schemars::JsonSchema;
@@ -18,12 +18,12 @@ endpoints! { account:
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
 }
 
-/// All that a door has to know of an account.
+/// Reads everything that a node needs to authenticate the callers of an account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SnapshotRequest {
     pub account: String,
-    /// of the tokens that the asker has
+    /// The revision of the tokens that the node already has.
     pub revision: u64,
 }
 
@@ -33,7 +33,7 @@ pub struct SnapshotResponse {
     pub account: Account,
     pub now: Time,
     pub revision: u64,
-    /// none = as the asker has them
+    /// The tokens, or none if the revision has not changed.
     pub tokens: Option<Vec<Hashed>>,
 }
 
@@ -53,15 +53,15 @@ wire::api_types! {
     }
 }
 
-/// A token as it is kept.
+/// A token as it is stored.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Hashed {
-    /// SHA-256 of its secret, which has 160 random bits: nothing slower is needed
+    /// The SHA-256 of the secret. The secret has 160 random bits, so no slower hash is needed.
     pub digest: [u8; 32],
     pub token: Token,
 }
 
-/// Take a batch of calls out of a quota's bucket.
+/// Takes a batch of calls from a quota's token bucket.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LeaseRequest {
@@ -70,14 +70,14 @@ pub struct LeaseRequest {
     pub calls_per_second: i64,
 }
 
-/// A batch, if there is one, and how long until the next.
+/// The calls that were granted, and how long to wait for the next batch.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LeaseResponse {
     pub calls: i64,
     pub wait_ms: u32,
 }
 
-/// Note what an account stores.
+/// Records how much an account stores.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MeasuredRequest {
@@ -85,42 +85,42 @@ pub struct MeasuredRequest {
     pub stored: Vec<Stored>,
 }
 
-/// Note that a deleted account's data is gone.
+/// Records that a deleted account's data is gone.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ErasedRequest {
     pub account: String,
 }
 
-/// A timer: the last call of a deleted account is over.
+/// A timer that fires when the last call of a deleted account must have ended.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct QuietRequest {
     pub account: String,
 }
 
-/// A job: erase what is left of a deleted account.
+/// A job that erases what is left of a deleted account.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct SweepRequest {
     pub account: String,
 }
 
-/// Add what a node has counted.
+/// Adds a node's call counts to an account's usage.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReportRequest {
     pub account: String,
-    /// random, one for each life of a node
+    /// A random id that a node chooses at each start.
     pub reporter: u64,
-    /// rises from report to report: one that comes again counts once
+    /// The report's sequence number. A report that is sent again counts once.
     pub number: u64,
     pub calls: Vec<Count>,
-    /// ids of those that were used
+    /// The ids of the tokens that were used.
     pub tokens: Vec<String>,
 }
 
-/// Calls of an endpoint.
+/// The calls of one endpoint.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Count {
     pub endpoint: String,
@@ -128,7 +128,7 @@ pub struct Count {
     pub errors: i64,
 }
 
-/// Append to the audit log.
+/// Appends an entry to the audit log.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogRequest {

@@ -1,8 +1,9 @@
-//! How much of a node an account gets.
+//! Enforces the quotas of an account, and shares a node fairly between accounts.
 //!
-//! Quotas or none, only a window of its calls is inside the runtime, where all accounts share queues; the rest wait in a line of
-//! its own, and beyond that are refused. A slow disk or follower keeps calls inside for longer, so the window admits as fast as
-//! the cluster commits, and another account's call finds at most a window's worth in front of it.
+//! All accounts share the runtime's queues. Therefore, with or without quotas, only a fixed number of an account's
+//! calls, its *window*, is in the runtime at a time. Further calls wait in the account's own queue, and are refused
+//! when that is full. A slow disk or follower keeps calls in the runtime for longer, so the window admits them only as
+//! fast as the cluster commits. A call of another account waits behind at most one window of them.
 
 use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
 use super::private::LeaseRequest;
@@ -55,7 +56,7 @@ struct Leased {
     next: Option<Instant>,
 }
 
-/// Held by a call or stream that is under way.
+/// A share of an account's quotas, held by a call or stream in flight.
 pub struct Share {
     tenant: Arc<Tenant>,
     budgets: Vec<Arc<Budget>>,
@@ -110,7 +111,7 @@ impl Share {
         if before < most { Ok(()) } else { Err(too_many(format!("the account may have {most} calls under way"), 100)) }
     }
 
-    /// A stream that is live stands in nobody's way.
+    /// Frees the slot in the window, which a stream no longer needs once it has started.
     pub fn leave_window(&mut self) {
         self.window = None;
     }

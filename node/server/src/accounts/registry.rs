@@ -1,4 +1,5 @@
-//! The rows of accounts and tokens, and the rules on them. Each change sends its line to the audit log in its own commit.
+//! The registry: the rows of accounts and tokens, and the commands and queries on them. Each change sends its audit
+//! entry in the same commit.
 
 use super::api::*;
 use super::private::*;
@@ -16,12 +17,12 @@ static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
 /// Rises when a token comes or is revoked.
 static REVISION: Row<u64> = Row::new("revision");
 
-/// Accounts that nobody has to make.
+/// The accounts that exist without being created.
 const BUILT_IN: [&str; 2] = [LOCAL, ANYBODY];
 /// How long a new token's secret is kept, sealed, for a caller that has lost the reply.
 const SECRET_KEPT: Duration = Duration::from_secs(600);
 
-/// The registry, for the router. Doors know only [`super::api::endpoints`] of it.
+/// Returns the registry service for the router. Clients can reach only [`super::api::endpoints`].
 pub fn service() -> Service {
     let listed = |name: &str, account: Account, _: &ListRequest| {
         (!account.erased).then(|| Account { account: name.into(), ..account })
@@ -184,7 +185,7 @@ fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
     Ok(Done {})
 }
 
-/// Nobody makes or ends a token that can do more than their own.
+/// Checks that a caller does not create or revoke a token that can do more than its own.
 fn within(by: &Actor, scopes: &[String]) -> Result<()> {
     scopes
         .iter()

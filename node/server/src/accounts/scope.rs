@@ -1,6 +1,8 @@
-//! What a token may do: `SERVICE:VERB`, where the verb is `read`, `write`, an endpoint's name or `*`; or `admin`, which is all.
+//! Scopes, which say what a token may call.
 //!
-//! `SERVICE` alone is `SERVICE:*`, as M3O has it. The service `*` is every one of the catalogue, so neither `account` nor `_`.
+//! A scope is `SERVICE:VERB`, where the verb is `read`, `write`, an endpoint's name or `*`. As in M3O, `SERVICE` alone
+//! means `SERVICE:*`. The service `*` means every service except `account` and `_`. The scope `admin` allows
+//! everything, and `metrics` allows only `/metrics`.
 
 use super::SERVICE;
 use super::api::FORBIDDEN;

@@ -1,6 +1,7 @@
-//! How a token is written: `cmn_ACCOUNT_`, 40 random hex digits, and 8 of the CRC-32 of all before.
+//! The text form of a token: `cmn_ACCOUNT_`, then 40 random hex digits, then the CRC-32 of all that in 8 hex digits.
 //!
-//! The account says where to look it up; prefix and checksum let doors and secret scanners know one without asking anybody.
+//! The account name says where to look the token up. The prefix and the checksum let listeners and secret scanners
+//! recognise a token without a lookup.
 
 use sha2::{Digest, Sha256};
 

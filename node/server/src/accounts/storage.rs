@@ -1,6 +1,7 @@
-//! An account's data as a whole: measured for its quota, and erased.
+//! Measures the data of an account for its storage quota, and erases that data when the account is deleted.
 //!
-//! Bytes are measured, not booked with each command: a range is deleted and a row expires without anybody reading it.
+//! The size is measured periodically instead of being updated by each command, because range deletes and expiry remove
+//! rows without reading them.
 
 use super::api::{Account, Quota, Stored};
 use super::ask;
@@ -33,7 +34,7 @@ pub async fn watch(tenant: &Tenant) {
             && tenant.wrote.swap(false, Ordering::Relaxed)
             && let Err(error) = measure(&*tenant.inside, &snapshot.account).await
         {
-            tracing::warn!(account = &*tenant.name, %error, "cannot measure what the account stores");
+            tracing::warn!(account = &*tenant.name, %error, "cannot measure the account's stored bytes");
             tenant.wrote.store(true, Ordering::Relaxed);
         }
         // tidy: sleep because measuring is paced by what it costs
@@ -59,7 +60,7 @@ async fn measure(inside: &dyn Dispatch, account: &Account) -> Result<(), Error> 
 
 /// Of an account that the registry has just closed.
 pub async fn erase(inside: &dyn Dispatch, account: &str, deadline: Instant) -> Result<Account, Error> {
-    // tidy: sleep because only time says that no door trusts a copy from before; as long again for what they had let in
+    // tidy: sleep because only time shows that no node trusts an older snapshot, and that admitted calls have ended
     tokio::time::sleep(2 * TRUSTED).await;
     ask(inside, &EraseRequest { account: account.into() }, deadline).await?;
     ask(inside, &ErasedRequest { account: account.into() }, deadline).await

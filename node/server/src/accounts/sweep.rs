@@ -1,5 +1,5 @@
-//! A deleted account is erased a second time, by the cluster itself: calls that were under way may have written behind the first
-//! erasure, and that one may have broken off.
+//! A background job that erases a deleted account a second time. Calls that were in flight may have written after the
+//! first erasure, and the first erasure may have been interrupted.
 
 use super::api::Done;
 use super::private::{ErasedRequest, QuietRequest, SweepRequest};
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// Of the timer, and of the job.
 const NAME: &str = "sweep";
-/// Beyond the longest call: doors let calls in for another second, and what has run is yet to be committed.
+/// Added to the longest call, because nodes admit calls for another second and those still have to commit.
 const MARGIN: Duration = Duration::from_secs(15);
 /// Each attempt goes on with what is left.
 const RESTS: [Duration; 60] = [Duration::from_secs(60); 60];

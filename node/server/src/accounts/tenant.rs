@@ -1,7 +1,8 @@
-//! What a node knows of the accounts that call it.
+//! A node's cache of the accounts that call it. A *tenant* is an account that is in use on this node.
 //!
-//! Nobody tells a node of a revocation, so none can be missed: it reads each account in use again and again, linearizably, and
-//! trusts a copy for one second from the moment it *asked* (P22). Cut off, it stops trusting by itself.
+//! Revocations are not pushed to nodes, so none can be missed. A node polls each tenant with linearizable reads, and
+//! trusts a snapshot for one second from the moment at which it *asked* for it (P22). A node that is cut off therefore
+//! stops accepting tokens by itself.
 
 use super::api::{Account, NOT_FOUND, Token};
 use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
@@ -25,7 +26,7 @@ pub const TRUSTED_STALE: Duration = Duration::from_secs(60);
 /// How long a caller waits for a newer copy: an election fits in.
 pub const LOOKUP_TIMEOUT: Duration = Duration::from_secs(5);
 const READ_EVERY: Duration = Duration::from_millis(300);
-/// Strangers can cause first reads, so only so many are under way.
+/// The most concurrent first reads of accounts. They are limited because unauthenticated callers cause them.
 const FIRST_READS: usize = 64;
 
 /// An account at one moment.
@@ -80,7 +81,7 @@ impl Snapshot {
 pub struct Tenant {
     pub name: Arc<str>,
     pub(super) inside: Arc<dyn Dispatch>,
-    /// Its limits hold once for its tokens and once for its public links: strangers cannot use up what is its own.
+    /// Quotas apply separately to tokens and to public links, so that visitors cannot use up the account's own.
     pub own: Quotas,
     pub visitors: Quotas,
     /// It may store more or less than was last measured.
@@ -111,7 +112,7 @@ impl Tenant {
         }
     }
 
-    /// Reads again and again; returns after a minute or two in which nobody has shown a token of it.
+    /// Polls the account. Returns after one to two minutes in which none of its tokens was used.
     async fn follow(&self, tenants: &Tenants) {
         while self.used.swap(false, Ordering::Relaxed) {
             let since = Instant::now();
@@ -181,7 +182,7 @@ impl Tenants {
             loop {
                 tenant.follow(&self).await;
                 let mut known = lock(&self.known);
-                // The map's and this task's: no connection or stream has one, and under the lock nobody gets one.
+                // Only the map and this task hold it, and under the lock no connection or stream can get it.
                 if Arc::strong_count(&tenant) == 2 {
                     return drop(known.remove(&tenant.name));
                 }

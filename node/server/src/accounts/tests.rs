@@ -1,4 +1,4 @@
-//! The registry's rules. What doors make of them is in `tests/tests/{node,cluster}/accounts.rs`.
+//! Tests the rules of the registry. The black-box tests are in `tests/tests/{node,cluster}/accounts.rs`.
 
 use super::api::*;
 use super::private::*;

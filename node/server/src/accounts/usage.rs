@@ -1,4 +1,4 @@
-//! The registry's books: calls counted, calls leased, acts logged.
+//! The part of the registry that stores usage counts, rate-limit buckets and the audit log.
 
 use super::api::*;
 use super::private::*;

@@ -1,4 +1,4 @@
-//! What the world sees of the operator's endpoints.
+//! The operator's endpoints for nodes, groups and replica moves, with their request and response types.
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -14,12 +14,12 @@ actors::own_endpoints! {
     "Doctor": DoctorRequest => DoctorResponse;
 }
 
-/// List the cluster's nodes.
+/// Lists the nodes of the cluster.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NodesRequest {}
 
-/// The nodes, by number.
+/// The nodes, ordered by id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodesResponse {
     pub nodes: Vec<NodeInfo>,
@@ -29,58 +29,58 @@ pub struct NodesResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "NodeShown")]
 pub struct NodeInfo {
-    /// its number
+    /// The node's id.
     pub node: u64,
-    /// working, draining, drained, leaving; dead when nothing was heard of it for a while
+    /// One of `working`, `draining`, `drained` and `leaving`, or `dead` if the node has not reported for a while.
     pub state: String,
-    /// why it leads nothing just now: slow, stopping, full, clock; empty when nothing keeps it
+    /// Why the node is excluded from leading groups: `slow`, `stopping`, `full` or `clock`. Empty if it is not.
     pub yields: Vec<String>,
-    /// groups it leads
+    /// How many groups the node leads.
     pub leads: u64,
-    /// replicas it is to hold
+    /// How many replicas are assigned to the node.
     pub replicas: u64,
-    /// replicas that still have to leave it
+    /// How many replicas still have to move off the node.
     pub leaving: u64,
-    /// where it stands
+    /// The node's zone.
     pub zone: String,
-    /// its share of replicas against others'
+    /// The node's share of replicas, relative to the weights of the other nodes.
     pub weight: u32,
-    /// services whose code it runs; `all`, or by name; empty: it stores only
+    /// The services whose code the node runs, by name or as `all`. Empty if it only stores data.
     pub services: Vec<String>,
-    /// the program's version
+    /// The version of the node's binary.
     pub version: String,
-    /// where nodes and Rust clients reach it
+    /// The address for other nodes and Rust clients.
     pub listen: String,
-    /// where its HTTP door is
+    /// The address of the HTTP listener.
     pub http: String,
-    /// milliseconds since its last report; -1: none yet
+    /// The milliseconds since the node's last report, or -1 if there has been none.
     pub heard_ms: i64,
 }
 
-/// List the groups and their replicas.
+/// Lists the Raft groups and their replicas.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct GroupsRequest {}
 
-/// The groups, by number; 0 is meta.
+/// The groups, ordered by id. Group 0 holds the cluster's metadata.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct GroupsResponse {
     pub groups: Vec<GroupInfo>,
 }
 
-/// A group.
+/// A Raft group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "GroupShown")]
 pub struct GroupInfo {
-    /// its number
+    /// The group's id.
     pub group: u64,
-    /// the node that leads it; 0: none is known
+    /// The node that leads the group, or 0 if no leader is known.
     pub leader: u64,
-    /// the leader's term
+    /// The leader's term.
     pub term: u64,
-    /// the last index of its log
+    /// The last index of the group's log.
     pub last: u64,
-    /// its replicas
+    /// The group's replicas.
     pub replicas: Vec<ReplicaInfo>,
 }
 
@@ -88,130 +88,130 @@ pub struct GroupInfo {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "ReplicaShown")]
 pub struct ReplicaInfo {
-    /// its number, used once
+    /// The replica's id, which is never reused.
     pub replica: u64,
-    /// the node it is on
+    /// The node that holds the replica.
     pub node: u64,
-    /// coming, learner, voter, leaving
+    /// One of `coming`, `learner`, `voter` and `leaving`.
     pub role: String,
-    /// entries it lacks, as its leader knows; -1: nobody knows
+    /// How many entries the replica is behind its leader, or -1 if that is unknown.
     pub lag: i64,
 }
 
-/// Show what placement would change now, or if nodes came and went.
+/// Shows which replicas would move now, or after adding or removing nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct PlanRequest {
-    /// as if these nodes were drained or removed
+    /// Nodes to treat as drained or removed.
     pub without: Vec<u64>,
-    /// as if so many nodes more were there
+    /// How many additional nodes to assume.
     #[schemars(range(min = 0, max = 64))]
     pub add: u32,
 }
 
-/// The replicas that would come and go.
+/// The replicas that would be added and removed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PlanResponse {
     pub moves: Vec<PlannedMove>,
 }
 
-/// One group's change.
+/// The planned change of one group.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PlannedMove {
-    /// the group
+    /// The group's id.
     pub group: u64,
-    /// nodes that would lose their replica
+    /// The nodes that would lose their replica.
     pub from: Vec<u64>,
-    /// nodes that would get one
+    /// The nodes that would get a replica.
     pub to: Vec<u64>,
 }
 
-/// List the replicas that are on their way.
+/// Lists the replicas that are being added or removed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MovesRequest {}
 
-/// The replicas on their way; empty: everything is where it should be.
+/// The moves in progress. There are none when every replica is where it should be.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MovesResponse {
     pub moves: Vec<MoveInfo>,
 }
 
-/// A replica that comes or goes.
+/// A replica that is being added or removed.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "MoveShown")]
 pub struct MoveInfo {
-    /// the group
+    /// The group's id.
     pub group: u64,
-    /// the replica
+    /// The replica's id.
     pub replica: u64,
-    /// the node it comes to or leaves
+    /// The node that gains or loses the replica.
     pub node: u64,
-    /// placed, snapshot, catching up, joining the voters, leaving, going
+    /// One of `placed`, `snapshot`, `catching up`, `joining the voters`, `leaving` and `going`.
     pub step: String,
-    /// how far the step is, of a hundred; -1: it has no measure
+    /// The progress of the step in percent, or -1 if it cannot be measured.
     pub percent: i64,
-    /// what it waits for, when something is in the way
+    /// What the move waits for, if it is blocked.
     pub waits_for: String,
 }
 
-/// Let a node hold nothing: what it has moves to others, and then it can be stopped.
+/// Moves all replicas off a node, so that it can be stopped.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DrainRequest {
-    /// the node's number
+    /// The node's id.
     pub node: u64,
-    /// though fewer nodes are left than a group has replicas
+    /// Whether to proceed even if fewer nodes remain than a group has replicas.
     pub force: bool,
 }
 
-/// Let a drained node work again.
+/// Lets a drained node hold replicas again.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct UndrainRequest {
-    /// the node's number
+    /// The node's id.
     pub node: u64,
 }
 
-/// Let a node leave for good, dead or alive: what it has moves to others, and it is never let in again.
+/// Permanently removes a running or dead node. Its replicas move to other nodes, and it can never rejoin.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct RemoveRequest {
-    /// the node's number
+    /// The node's id.
     pub node: u64,
-    /// though fewer nodes are left than a group has replicas
+    /// Whether to proceed even if fewer nodes remain than a group has replicas.
     pub force: bool,
 }
 
-/// How the node stands.
+/// The node's state after the change.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DutyResponse {
-    /// the node
+    /// The node's id.
     pub node: u64,
-    /// working, draining, drained, leaving, removed
+    /// One of `working`, `draining`, `drained`, `leaving` and `removed`.
     pub state: String,
-    /// replicas that are still on it
+    /// How many replicas are still on the node.
     pub replicas: u64,
 }
 
-/// Look for what is wrong with the cluster.
+/// Checks the cluster for problems.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct DoctorRequest {}
 
-/// What is wrong, the worst first; empty: nothing.
+/// The problems that were found, the most severe first.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct DoctorResponse {
     pub findings: Vec<Finding>,
 }
 
-/// One thing that is wrong.
+/// One problem.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Finding {
-    /// error: calls fail, or one more failure makes them fail; warning: worth a look
+    /// `error` if calls fail or would fail after one more failure, and otherwise `warning`.
     pub severity: String,
-    /// what is wrong
+    /// What is wrong.
     pub what: String,
-    /// what mends it
+    /// How to fix it.
     pub mend: String,
 }

@@ -1,4 +1,4 @@
-//! What is wrong with the cluster, and what mends it.
+//! `_.Doctor`, which lists the problems of a cluster together with their remedies.
 
 use super::api::{DoctorResponse, Finding};
 use super::groups::{lag, leader};
@@ -12,16 +12,17 @@ use cluster::trust::rotation::Phase;
 use std::collections::BTreeSet;
 use wire::ids::{GroupId, NodeId};
 
-/// More entries than that, and a voter is behind.
-const LAGS: u64 = 10_000;
+/// A replica that lags by more entries than this is reported.
+const LAG_ENTRIES_MAX: u64 = 10_000;
 
-/// Everything found, the worst first; `services` are all that this program has, `parked` the first page of parked messages.
+/// Returns all findings, the most severe first. `services` are those of this binary, and `parked` is the first page of
+/// dead letters.
 pub fn doctor(seen: &Overview, services: &[&str], parked: Option<&ParkedResponse>) -> DoctorResponse {
-    let mut findings = [without_leader(seen), dead(seen), unsafe_to_lose(seen), yielding(seen), stuck(seen)].concat();
+    let mut findings = [without_leader(seen), dead(seen), no_spare_voter(seen), excluded(seen), stuck(seen)].concat();
     findings.extend(
-        [behind(seen), mixed(seen), behind_all(seen), rotating(seen), idle(seen), unserved(seen, services)].concat(),
+        [behind(seen), mixed(seen), old_formats(seen), rotating(seen), idle(seen), unserved(seen, services)].concat(),
     );
-    findings.extend(parked.and_then(lying));
+    findings.extend(parked.and_then(dead_letters));
     findings.sort_by_key(|finding| finding.severity != ERROR);
     DoctorResponse { findings }
 }
@@ -54,7 +55,9 @@ fn dead(seen: &Overview) -> Vec<Finding> {
     let found = dead.map(|row| {
         let node = row.node;
         let what = match heard(seen, node) {
-            Some(heard) => format!("{node} ({}) is down: not heard of for {} s", row.listen, heard.age_ms / 1000),
+            Some(heard) => {
+                format!("{node} ({}) is down: it has not reported for {} s", row.listen, heard.age_ms / 1000)
+            }
             None => format!("{node} ({}) is down", row.listen),
         };
         finding(ERROR, what, format!("start it; if it never comes back: commons remove {node}"))
@@ -62,8 +65,8 @@ fn dead(seen: &Overview) -> Vec<Finding> {
     found.collect()
 }
 
-/// The least that any group can lose.
-fn unsafe_to_lose(seen: &Overview) -> Vec<Finding> {
+/// Reports a cluster in which some group cannot lose another voter.
+fn no_spare_voter(seen: &Overview) -> Vec<Finding> {
     let spare = |group: GroupId| {
         let (_, report) = leader(seen, group)?;
         let conf = report.leads.as_ref()?;
@@ -77,29 +80,33 @@ fn unsafe_to_lose(seen: &Overview) -> Vec<Finding> {
         }
         Some(0) => vec![finding(
             ERROR,
-            "the cluster tolerates 0 failures: some group has no voter to spare".into(),
-            "start what is down, or wait for moves to end (commons moves)",
+            "the cluster tolerates 0 failures: at least one group would lose its quorum".into(),
+            "start the nodes that are down, or wait for replica moves to finish (commons moves)",
         )],
         _ => vec![],
     }
 }
 
-fn yielding(seen: &Overview) -> Vec<Finding> {
+fn excluded(seen: &Overview) -> Vec<Finding> {
     let all = seen.heard.iter().filter(|heard| !is_dead(seen, heard.report.node));
     let all = all.flat_map(|heard| heard.report.yields.iter().map(|reason| (heard.report.node, *reason)));
     let found = all.map(|(node, reason)| match reason {
-        Exclusion::Full => finding(
+        Exclusion::Full => {
+            finding(ERROR, format!("the disk of {node} is full"), "delete data, enlarge the disk, or add a node")
+        }
+        Exclusion::Clock => finding(
             ERROR,
-            format!("the disk of {node} is full"),
-            "delete something, give it a larger disk, or add a node",
+            format!("the clock of {node} differs too much from the other nodes' clocks"),
+            "synchronise it with chrony or ntpd",
         ),
-        Exclusion::Clock => {
-            finding(ERROR, format!("the clock of {node} is off the others'"), "set it: chrony or ntpd on that machine")
+        Exclusion::Slow => finding(
+            WARNING,
+            format!("the disk of {node} is too slow for the node to lead groups"),
+            "check what else uses that disk",
+        ),
+        Exclusion::Stopping => {
+            finding(WARNING, format!("{node} is stopping"), "no action is needed if this is intended")
         }
-        Exclusion::Slow => {
-            finding(WARNING, format!("the disk of {node} is too slow to lead"), "look at what else uses that disk")
-        }
-        Exclusion::Stopping => finding(WARNING, format!("{node} is stopping"), "nothing, if somebody wanted that"),
     });
     found.collect()
 }
@@ -107,7 +114,9 @@ fn yielding(seen: &Overview) -> Vec<Finding> {
 fn stuck(seen: &Overview) -> Vec<Finding> {
     let waits: BTreeSet<String> =
         moves(seen).moves.into_iter().map(|shown| shown.waits_for).filter(|waits| waits.contains("down")).collect();
-    let found = waits.into_iter().map(|waits| finding(WARNING, format!("moves wait for {waits}"), "commons moves"));
+    let found = waits
+        .into_iter()
+        .map(|waits| finding(WARNING, format!("replica moves wait for {waits}"), "`commons moves` shows the details"));
     found.collect()
 }
 
@@ -115,7 +124,7 @@ fn behind(seen: &Overview) -> Vec<Finding> {
     let lagging = |group: GroupId| {
         let (_, report) = leader(seen, group)?;
         let lags = |placed: &&cluster::topology::Placement| {
-            !is_dead(seen, placed.node) && lag(report, placed).is_some_and(|lag| lag > LAGS)
+            !is_dead(seen, placed.node) && lag(report, placed).is_some_and(|lag| lag > LAG_ENTRIES_MAX)
         };
         let nodes: Vec<NodeId> = seen.meta.topology.of(group).filter(lags).map(|placed| placed.node).collect();
         (!nodes.is_empty()).then(|| format!("group {} on {}", group.0, list(nodes)))
@@ -125,8 +134,8 @@ fn behind(seen: &Overview) -> Vec<Finding> {
         true => vec![],
         false => vec![finding(
             WARNING,
-            format!("replicas far behind: {}", found.join("; ")),
-            "they catch up by themselves; if not, look at that node's disk and network",
+            format!("replicas are far behind their leaders: {}", found.join("; ")),
+            "they normally catch up by themselves; if not, check that node's disk and network",
         )],
     }
 }
@@ -138,13 +147,13 @@ fn mixed(seen: &Overview) -> Vec<Finding> {
         _ => vec![finding(
             WARNING,
             format!("nodes run different versions: {}", list(versions)),
-            "restart the older ones with the newer program, one by one",
+            "restart the older nodes with the new binary, one at a time",
         )],
     }
 }
 
-/// Nodes that know no newer format than is written keep all others from it.
-fn behind_all(seen: &Overview) -> Vec<Finding> {
+/// Reports the nodes whose old binary keeps the cluster from activating a newer format.
+fn old_formats(seen: &Overview) -> Vec<Finding> {
     let active = seen.meta.active;
     let (newer, older): (Vec<&NodeRow>, Vec<_>) = seen.meta.nodes.iter().partition(|row| row.formats.newest > active);
     match newer.is_empty() || older.is_empty() {
@@ -152,7 +161,7 @@ fn behind_all(seen: &Overview) -> Vec<Finding> {
         false => vec![finding(
             WARNING,
             format!("the cluster works in {active} because of {}", list(older.iter().map(|row| row.node))),
-            "restart them with the newer program, one by one; until then every node may go back to the older one",
+            "restart them with the new binary, one at a time; until then any node can be rolled back",
         )],
     }
 }
@@ -166,8 +175,8 @@ fn rotating(seen: &Overview) -> Vec<Finding> {
         true => vec![],
         false => vec![finding(
             WARNING,
-            format!("the change of the cluster's secret waits for {waits}"),
-            "start it; a node that missed the change is told what to do",
+            format!("the rotation of the cluster secret waits for {waits}"),
+            "start these nodes; a node that missed the rotation logs what to do",
         )],
     }
 }
@@ -178,23 +187,26 @@ fn idle(seen: &Overview) -> Vec<Finding> {
     let found = drained.filter(|node| !holds(*node)).map(|node| {
         finding(
             WARNING,
-            format!("{node} is drained and holds nothing"),
+            format!("{node} is drained and holds no replicas"),
             format!("commons undrain {node}, or commons remove {node}"),
         )
     });
     found.collect()
 }
 
-/// Messages that were refused with nobody to tell.
-fn lying(parked: &ParkedResponse) -> Option<Finding> {
+/// Reports dead letters: messages that failed and have no caller to report to.
+fn dead_letters(parked: &ParkedResponse) -> Option<Finding> {
     let (count, first) = (parked.messages.len(), parked.messages.first()?);
     let more = if parked.cursor.is_empty() { "" } else { "more than " };
     let what = format!("refused messages are parked: {more}{count}, the first for {} {:?}", first.to, first.entity);
-    Some(finding(WARNING, what, "commons parked shows why; commons parked retry sends them again, drop forgets them"))
+    Some(finding(
+        WARNING,
+        what,
+        "commons parked shows why; commons parked retry sends them again, and commons parked drop deletes them",
+    ))
 }
 
-/// Nodes may be told to run some services only: some may be left that nobody runs.
-/// Code that no node alive was told to run.
+/// Reports the services that no live node runs, which is possible with `--services`.
 fn unserved(seen: &Overview, services: &[&str]) -> Vec<Finding> {
     let alive: Vec<_> = seen.meta.nodes.iter().filter(|row| !is_dead(seen, row.node)).collect();
     let unserved = services.iter().filter(|service| !alive.iter().any(|row| row.services.runs(service)));
@@ -203,8 +215,8 @@ fn unserved(seen: &Overview, services: &[&str]) -> Vec<Finding> {
         true => vec![],
         false => vec![finding(
             WARNING,
-            format!("no node runs {unserved}: their handlers, locals and streams answer nothing"),
-            "start a node with these in --services, or without it",
+            format!("no node runs {unserved}: calls to their handlers, local endpoints and streams fail"),
+            "start a node that lists them in --services, or one without that flag",
         )],
     }
 }

@@ -1,4 +1,4 @@
-//! The groups and their replicas.
+//! `_.Groups`, which lists the Raft groups and their replicas.
 
 use super::api::{GroupInfo, GroupsResponse, ReplicaInfo};
 use super::nodes::is_dead;
@@ -28,7 +28,7 @@ fn shown(seen: &Overview, group: GroupId) -> GroupInfo {
     }
 }
 
-/// Who leads the group, by what was heard just now, and what it says of it.
+/// Returns the group's leader according to recent reports, and that leader's report on the group.
 pub fn leader(seen: &Overview, group: GroupId) -> Option<(NodeId, &GroupReport)> {
     let alive = seen.heard.iter().filter(|heard| !is_dead(seen, heard.report.node));
     let reports = alive.flat_map(|heard| heard.report.groups.iter().map(|report| (heard.report.node, report)));

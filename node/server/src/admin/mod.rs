@@ -1,7 +1,8 @@
-//! What operators ask and want of the cluster: endpoints of the runtime's own service `_`, called like any other over HTTP,
-//! RPC and the command line. Whoever leads meta answers, through whichever node is asked.
+//! The endpoints with which operators inspect a cluster and drain or remove its nodes.
 //!
-//! Everything shown is worked out here from one [`Overview`], by pure functions.
+//! They belong to the system service `_`, and are called like any other endpoint over HTTP, RPC or the CLI. Any node
+//! accepts them and asks the leader of the meta group. Every listing is computed from one [`Overview`] by a pure
+//! function.
 
 pub mod api;
 mod doctor;

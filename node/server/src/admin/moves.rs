@@ -1,4 +1,4 @@
-//! The replicas on their way, and what is in their way.
+//! `_.Moves`, which lists the replicas that are being added or removed, and what each move waits for.
 
 use super::api::{MoveInfo, MovesResponse};
 use super::groups::{lag, leader};

@@ -1,4 +1,4 @@
-//! The nodes.
+//! `_.Nodes`, which lists the nodes and their states.
 
 use super::api::{NodeInfo, NodesResponse};
 use super::held;
@@ -48,7 +48,7 @@ pub fn heard(seen: &Overview, node: NodeId) -> Option<&AgedReport> {
     seen.heard.iter().find(|heard| heard.report.node == node)
 }
 
-/// Nothing was heard of it just now.
+/// Returns whether the node has not reported recently.
 pub fn is_dead(seen: &Overview, node: NodeId) -> bool {
     heard(seen, node).is_none_or(|heard| heard.age_ms > DEAD_AFTER_MS)
 }

@@ -1,4 +1,4 @@
-//! What placement would change: the planner itself, run on a copy.
+//! `_.Plan`, which shows what placement would change. It runs the real planner on a copy of the metadata.
 
 use super::api::{PlanRequest, PlanResponse, PlannedMove};
 use cluster::meta::{DesiredState, Meta, NodeRow, Services, controller};

@@ -1,4 +1,5 @@
-//! A node that was removed ends by itself: nothing is on it, and nobody waits for it.
+//! Ends the process of a node that was removed from its cluster. Such a node holds no replica, and no other node waits
+//! for it.
 
 use cluster::member::{Member, RegistrationBlocker};
 use wire::ids::NodeId;
@@ -8,11 +9,11 @@ pub async fn watch(member: Member, node: NodeId) {
     let (mut meta, mut registered) = (member.meta(), member.registered());
     loop {
         if meta.borrow_and_update().removed.contains(&node) {
-            tracing::info!(%node, "this node was removed from its cluster and holds nothing any more: it stops. Its folder can be deleted");
+            tracing::info!(%node, "this node was removed from its cluster and is stopping; its data directory can be deleted");
             std::process::exit(0);
         }
         if let Err(RegistrationBlocker::Refused(why)) = &*registered.borrow_and_update() {
-            tracing::error!(%node, %why, "this node is not let in: it stops");
+            tracing::error!(%node, %why, "the cluster refused this node, so it is stopping");
             std::process::exit(1);
         }
         let over = tokio::select! {

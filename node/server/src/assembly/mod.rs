@@ -1,4 +1,5 @@
-//! How a node is put together: engines, consensus, network, meta, actors. The doors go in front of what comes out.
+//! Builds a node from its storage engines, consensus, network, metadata and actors. The listeners are started
+//! afterwards, in front of the result.
 
 mod peers;
 mod read_damage;
@@ -48,18 +49,18 @@ pub struct NodeParts {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub incarnation: Incarnation,
-    /// The folder was made just now: make the log too. Never otherwise: a log made anew has forgotten its votes.
+    /// Whether to create the log, which is only allowed in a new directory. A recreated log has forgotten its votes.
     pub is_new: bool,
     /// The cluster as last known; `None` in a folder that founds one.
     pub kept: Option<CachedMeta>,
-    /// What callers show at every door of the cluster.
+    /// The cluster token, which every node accepts.
     pub token: String,
     /// Groups and replication of a cluster that is founded now.
     pub groups: u16,
     pub replication: u8,
     /// Where browsers reach the cluster.
     pub public_url: String,
-    /// Addresses told to others.
+    /// The addresses that are advertised to other nodes.
     pub http: String,
     pub listen: String,
     pub zone: String,
@@ -84,7 +85,7 @@ pub struct Opened {
     random: StdRng,
 }
 
-/// A node that answers calls, doors aside.
+/// A running node, without its listeners.
 pub struct Assembled {
     pub router: Router,
     pub status: Arc<NodeStatus>,
@@ -244,7 +245,7 @@ impl Assembled {
         let _ = self.running.on_fsync.set(on_fsync);
     }
 
-    /// Lets actors and threads finish what they have, then closes the engines. Doors are closed before.
+    /// Lets actors and threads finish their work, then closes the engines. Close the listeners first.
     pub fn stop(self) {
         self.router.stop();
         self.living.abort();
@@ -293,7 +294,7 @@ impl NodeParts {
             incarnation: self.incarnation,
             formats: formats::known(),
         };
-        // Gossip hears of a new address before meta can be told of it: all nodes may have moved.
+        // Gossip learns a new address before meta can record it, which matters when all nodes have moved.
         let known = Arc::downgrade(incoming);
         let book = Arc::new(move |node: NodeId| {
             let seen = gossip.get().and_then(|gossip| gossip.seen().into_iter().find(|s| s.member.node == node));
@@ -316,7 +317,10 @@ fn open_log(node_parts: &NodeParts, log_id: u64) -> Result<(Log, Recovered), sto
 
 fn report(recovered: &Recovered) {
     if let Some(torn) = &recovered.torn {
-        tracing::info!(?torn, "the log's last batch was torn by a crash and cut: nobody had been told of it");
+        tracing::info!(
+            ?torn,
+            "removed a partly written batch from the end of the log; none of it had been acknowledged"
+        );
     }
 }
 

@@ -1,4 +1,5 @@
-//! What this node is to others, and they to it: the router's calls and meta's questions over one network.
+//! Connects this node to its peers. Forwarded calls, consensus messages, snapshots and requests to the meta group all
+//! share one network.
 
 use crate::bootstrap::formation;
 use actors::peers::{PeerError, Peers};
@@ -47,7 +48,7 @@ impl Inbound for PeerHandler {
         let Some(driver) = incoming.driver.get() else { return };
         match messages(frame) {
             Some(inputs) => driver.tell(inputs),
-            None => tracing::warn!(%from, "a consensus frame does not decode"),
+            None => tracing::warn!(%from, "cannot decode a consensus frame"),
         }
     }
 
@@ -78,7 +79,7 @@ impl Inbound for PeerHandler {
         match taken {
             Ok(Ok(())) => Ok(()),
             Ok(Err(why)) => {
-                tracing::warn!(%from, %why, "a snapshot was not taken");
+                tracing::warn!(%from, %why, "rejected a snapshot");
                 Err(why.to_string())
             }
             Err(panic) => Err(panic.to_string()),
@@ -163,7 +164,7 @@ pub fn outward(network: &Network, member: &Member, runtime: tokio::runtime::Hand
                 let urgent = group == wire::ids::GroupId::META;
                 let sent = network.snapshot(node, urgent, freight).await;
                 if let Err(why) = &sent {
-                    tracing::warn!(%group, %node, %why, "a snapshot did not arrive");
+                    tracing::warn!(%group, %node, %why, "cannot send a snapshot");
                 }
                 ended(sent.is_ok());
             });

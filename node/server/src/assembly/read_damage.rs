@@ -20,7 +20,7 @@ pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: On
         if meta.borrow().nodes.len() < 2 || met.swap(true, Ordering::Relaxed) {
             return;
         }
-        tracing::error!(%error, "a read met damage; the others have what this node holds, and it ends to begin anew");
+        tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");
         let (on_fatal, fatal) = (on_fatal.clone(), Fatal::State(error.clone()));
         let end = move || {
             // tidy: sleep because the calls that met it are being asked for elsewhere, by way of this node
@@ -28,7 +28,7 @@ pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: On
             on_fatal(fatal);
         };
         if let Err(error) = std::thread::Builder::new().name("damage".into()).spawn(end) {
-            tracing::error!(%error, "it cannot end");
+            tracing::error!(%error, "cannot stop the node");
         }
     }));
 }

@@ -1,6 +1,6 @@
-//! The cluster as this node last knew it, kept in its folder: whom to look for after a restart, before anybody answers.
+//! A copy of the cluster's metadata in the data directory. After a restart it tells the node which peers to contact.
 //!
-//! Sealed under the cluster's secret, since it holds the cluster's key; written whole or not at all.
+//! The file is encrypted with the cluster secret, because it holds the cluster's key. It is replaced atomically.
 
 use cluster::meta::Meta;
 use cluster::trust::{Keyring, TrustError};
@@ -17,9 +17,9 @@ const VERSION: u8 = 2;
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct CachedMeta {
-    /// Replicas below it were never this folder's, or are lost: they are never opened here (RAFT §4).
+    /// Replicas below it were never this folder's, or are lost: they are never opened here (Raft §4).
     pub floor: ReplicaId,
-    /// What the folder held is damaged or gone, and the cluster has not been told yet.
+    /// Whether the directory's data is damaged or gone, and the cluster does not know that yet.
     pub lost: bool,
     pub meta: Meta,
 }

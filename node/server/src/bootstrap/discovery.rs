@@ -52,21 +52,24 @@ pub fn begin(
         seeds: Arc::new(seeds),
     };
     let wait = gossip::starts::record(settings.data, SystemTime::now()).unwrap_or_else(|error| {
-        tracing::warn!(%error, "the time of this start cannot be noted");
+        tracing::warn!(%error, "cannot record the time of this start");
         Duration::ZERO
     });
     if wait.is_zero() {
         let _ = gossip.set(Gossip::start(options)?);
         return Ok(());
     }
-    tracing::warn!(wait_s = wait.as_secs(), "this node was started again and again: it waits before it gossips");
+    tracing::warn!(
+        wait_s = wait.as_secs(),
+        "this node restarted several times in a row, so it waits before it starts gossip"
+    );
     let gossip = gossip.clone();
     tokio::spawn(async move {
         tokio::time::sleep_until(tokio::time::Instant::now() + wait).await;
         match Gossip::start(options) {
             Ok(started) => drop(gossip.set(started)),
             Err(error) => {
-                tracing::error!(%error, "this node does not gossip; links between nodes still tell who is there")
+                tracing::error!(%error, "cannot start gossip; failures are still detected through the connections between nodes")
             }
         }
     });

@@ -1,4 +1,5 @@
-//! One node, one life: a copied data folder must not answer beside the one it was copied from.
+//! Detects a second process that runs as this node, which happens when a data directory is copied. The two must not
+//! both serve.
 
 use crate::bootstrap::cached_meta::CachedMeta;
 use crate::bootstrap::formats;
@@ -48,7 +49,8 @@ async fn ask(address: &str, identity: &Identity, keyring: &Keyring) -> Option<St
     }
 }
 
-/// Ends this process once gossip shows another that lives under the same id: both were started while nobody was there to ask.
+/// Ends this process once gossip shows another with the same node id. The check at start misses one that was
+/// unreachable.
 pub async fn watch(data: PathBuf, gossip: Arc<OnceLock<Gossip>>) {
     let mut looks = tokio::time::interval(EVERY);
     loop {

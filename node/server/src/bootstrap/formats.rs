@@ -1,4 +1,4 @@
-//! Which formats this process says it knows: its program's.
+//! The range of formats that this process announces to its cluster, which is the range that its binary knows.
 
 use std::sync::OnceLock;
 use wire::Formats;
@@ -12,7 +12,7 @@ pub fn known() -> Formats {
     *KNOWN.get_or_init(|| {
         let played = std::env::var(PLAYED).ok().and_then(|said| said.parse().ok());
         played
-            .inspect(|played| tracing::warn!("{PLAYED}: this node says that it knows {played}"))
+            .inspect(|played| tracing::warn!("{PLAYED} is set, so this node announces {played}"))
             .unwrap_or(Formats::KNOWN)
     })
 }

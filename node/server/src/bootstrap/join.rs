@@ -1,6 +1,8 @@
-//! How an empty folder becomes a node of a cluster that is there: it asks the nodes it was told of until one says who it is.
+//! Joins an existing cluster. A node with an empty data directory asks the `--join` addresses until one of them assigns
+//! it a node id.
 //!
-//! It never makes a cluster, whatever takes how long (P20); every wait says whom it waits for, since when, and what ends it.
+//! It never creates a cluster, however long that takes (P20). While it waits, it logs for whom, since when, and what
+//! the operator can do.
 
 use crate::bootstrap::formats;
 use cluster::member::kind;
@@ -15,8 +17,10 @@ use wire::ids::{ClusterId, NodeId};
 
 const EVERY: Duration = Duration::from_millis(200);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
-/// Nobody at the addresses given is of this node's secret, or release, for so long: it is the wrong one.
+/// If every address has another secret or format for this long, this node's own must be the wrong one.
 const STRANGERS_FOR: Duration = Duration::from_secs(2);
+/// Nodes that are started together wait for each other, so a shorter wait is logged as information and not as a warning.
+const USUAL_WAIT: Duration = Duration::from_secs(20);
 const SAY_FIRST: Duration = Duration::from_secs(1);
 const SAY_EVERY: Duration = Duration::from_secs(5);
 
@@ -25,7 +29,7 @@ pub struct Joined {
     pub cluster: ClusterId,
     pub node: NodeId,
     pub meta: Meta,
-    /// What callers show at every door of it.
+    /// The cluster token, which every node accepts.
     pub token: String,
 }
 
@@ -47,8 +51,7 @@ pub async fn join(seeds: &[String], keyring: &Keyring) -> Result<Joined, Refused
         };
         joiner.strangers(waits.iter(), waits.len())?;
         joiner.say(&waits, || {
-            "waiting to be let into the cluster: start a node at one of these addresses, or give others with --join"
-                .into()
+            "waiting to join the cluster; start a node at one of these addresses, or correct --join".into()
         });
         sleep_until((Instant::now() + EVERY).into()).await;
     }
@@ -102,7 +105,7 @@ impl<'a> Joiner<'a> {
         Ok(Err(waits))
     }
 
-    /// Refuses once all of so many that were asked have been strangers for a while.
+    /// Fails once all of the `asked` nodes have had another secret or format for a while.
     pub fn strangers<'b>(&self, waits: impl Iterator<Item = &'b String>, asked: usize) -> Result<(), Refused> {
         let waits: Vec<&String> = waits.collect();
         let all = |mark: &str| waits.len() == asked && waits.iter().all(|wait| wait.contains(mark));
@@ -119,11 +122,15 @@ impl<'a> Joiner<'a> {
         Err(Refused { by: self.seeds.join(", "), why })
     }
 
-    /// Says, now and then, for whom it waits.
+    /// Logs, at intervals, which nodes it waits for.
     pub fn say(&mut self, waits: &[String], what: impl FnOnce() -> String) {
         if Instant::now() >= self.say_at {
             self.say_at = Instant::now() + SAY_EVERY;
-            tracing::warn!(since_s = self.started.elapsed().as_secs(), waits = waits.join("; "), "{}", what());
+            let (waited, waits) = (self.started.elapsed(), waits.join("; "));
+            match waited < USUAL_WAIT {
+                true => tracing::info!(since_s = waited.as_secs(), waits, "{}", what()),
+                false => tracing::warn!(since_s = waited.as_secs(), waits, "{}", what()),
+            }
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The node's token: made on first start, in a file only its owner reads (P23).
+//! The cluster token, which is the operator's. It is created at the first start, in a file that only its owner can read
+//! (P23).
 
 use rand::TryRngCore;
 use std::fs;

@@ -1,5 +1,5 @@
-//! `DIR/ballast`: room on the disk that is taken while there is enough, and given back when there is none, so that deletes,
-//! which are written down too, are always possible.
+//! The ballast file, `DIR/ballast`. It reserves disk space while there is enough, and is deleted when the disk is full.
+//! Deletes are written to the log too, so they need that space.
 
 use rustix::fs::{FallocateFlags, fallocate};
 use std::fs::{self, OpenOptions};

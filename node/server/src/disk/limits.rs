@@ -1,4 +1,5 @@
-//! How much room is little, by the size of the disk. Where a threshold lies and where it ends differ, so that nothing flaps.
+//! The thresholds of free disk space, which depend on the size of the disk. A level is left at a higher threshold than
+//! it is entered, so that it does not flap.
 
 use cluster::runtime::DiskLevel;
 

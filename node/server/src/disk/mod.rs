@@ -1,5 +1,7 @@
-//! Watches how much room the disks of the data folder have. A full disk never locks itself: what only grows is refused by
-//! name while there is still room to delete, and a ballast is kept for when even that is gone.
+//! Monitors the free space on the disks of the data directory.
+//!
+//! A full disk must never prevent its own clean-up. Writes that only add data are refused while there is still space
+//! for deletes, and a ballast file is kept for when that space is gone too.
 
 mod ballast;
 mod limits;
@@ -19,7 +21,7 @@ use storage::state::{Engine, Stats};
 
 /// How often it is looked: what can be written in between must fit into what is left when the disk counts as full.
 const EVERY: Duration = Duration::from_millis(100);
-/// While it is full, so many looks between two tries to get room out of deleted rows.
+/// How many checks pass between two compactions of deleted rows while the disk is full.
 const RECLAIM_EVERY: u32 = 30;
 /// Both engines, which may be mounts of their own.
 const PARTS: [&str; 2] = ["log", "state"];
@@ -33,8 +35,8 @@ pub fn make_way(data: &Path) {
     // The state engine's own too, which it makes anew when it is open: the folder is written to before that.
     for ballast in [Ballast::of(data, 0), Ballast::of(&data.join("state"), 0)].into_iter().filter(Ballast::is_there) {
         match ballast.give_back() {
-            Ok(()) => tracing::warn!(free = disk.free, "the disk is full: the ballast is given back"),
-            Err(error) => tracing::error!(%error, "the disk is full, and the ballast cannot be given back"),
+            Ok(()) => tracing::warn!(free = disk.free, "the disk is full, so the ballast file was deleted"),
+            Err(error) => tracing::error!(%error, "the disk is full, and the ballast file cannot be deleted"),
         }
     }
 }
@@ -94,7 +96,7 @@ impl Monitor {
     fn look(&mut self) {
         let home = match Disk::of(&self.data) {
             Ok(home) => home,
-            Err(error) => return tracing::warn!(%error, "the disk does not say how much room it has"),
+            Err(error) => return tracing::warn!(%error, "cannot read the disk's free space"),
         };
         let before = self.room.level();
         let limits = Limits::of(home.bytes, self.ballast);
@@ -121,23 +123,31 @@ impl Monitor {
         }
     }
 
-    /// The ballast is given back at the end of the disk, and made once there is room.
+    /// Deletes the ballast when the disk has no space left, and creates it once there is enough.
     fn trim(&self, limits: &Limits, ballast: &Ballast, free: u64) {
         let missing = ballast.missing();
         if limits.is_end(free) && ballast.is_there() {
             match ballast.give_back() {
-                Ok(()) => tracing::warn!(free, "the disk is at its end: the ballast is given back, for deletes"),
-                Err(error) => tracing::error!(%error, "the disk is at its end, and the ballast cannot be given back"),
+                Ok(()) => tracing::warn!(
+                    free,
+                    "the disk has no space left, so the ballast file was deleted to make space for deletes"
+                ),
+                Err(error) => {
+                    tracing::error!(%error, "the disk has no space left, and the ballast file cannot be deleted")
+                }
             }
         } else if missing > 0 && limits.has_room_for_ballast(free, missing) {
             match ballast.make() {
-                Ok(()) => tracing::info!(bytes = limits.ballast, "a ballast is set aside, for deletes on a full disk"),
-                Err(error) => tracing::debug!(%error, "no ballast can be set aside"),
+                Ok(()) => tracing::debug!(
+                    bytes = limits.ballast,
+                    "created the ballast file, which reserves space for deletes"
+                ),
+                Err(error) => tracing::debug!(%error, "cannot create the ballast file"),
             }
         }
     }
 
-    /// Deleted rows take room until they are compacted away. On a thread of its own: it may take long.
+    /// Compacts deleted rows, which take space until then. It runs on its own thread, because it can take long.
     fn reclaim(&self, free: u64) {
         if self.reclaiming.swap(true, Ordering::Relaxed) {
             return;
@@ -151,7 +161,7 @@ impl Monitor {
         };
         if let Err(error) = thread::Builder::new().name("reclaim".into()).spawn(run) {
             self.reclaiming.store(false, Ordering::Relaxed);
-            tracing::warn!(%error, "deleted rows cannot be compacted away");
+            tracing::warn!(%error, "cannot compact deleted rows");
         }
     }
 }
@@ -159,16 +169,18 @@ impl Monitor {
 fn say(before: DiskLevel, level: DiskLevel, free: u64, data: &Path) {
     let data = data.display();
     match level {
-        DiskLevel::Fine => tracing::info!(free, %data, "there is room on the disk again"),
-        DiskLevel::Low if before > DiskLevel::Low => tracing::warn!(free, %data, "the disk has room again, but little"),
-        DiskLevel::Low => tracing::warn!(free, %data, "the disk has little room left: delete something, or add a node"),
+        DiskLevel::Fine => tracing::info!(free, %data, "the disk has enough free space again"),
+        DiskLevel::Low if before > DiskLevel::Low => {
+            tracing::warn!(free, %data, "the disk accepts writes again, but is still nearly full")
+        }
+        DiskLevel::Low => tracing::warn!(free, %data, "the disk is nearly full; delete data or add a node"),
         DiskLevel::Full => tracing::error!(
             free,
             %data,
-            "the disk is full: what only grows is refused, deletes and reads go on; delete something, or add a node"
+            "the disk is full, so only reads and deletes are accepted; delete data or add a node"
         ),
         DiskLevel::Spent => {
-            tracing::error!(free, %data, "the disk is full to the end: free room on it beside this node's data")
+            tracing::error!(free, %data, "the disk has no space left; delete other files on it or enlarge it")
         }
     }
 }

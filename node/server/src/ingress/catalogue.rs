@@ -1,4 +1,4 @@
-//! The services behind the doors, compiled once: names to find them by, schemas to fit bodies to.
+//! The catalogue: every endpoint that clients can call, indexed by name, with its schemas compiled once at start.
 
 use super::Operation;
 use bytes::Bytes;
@@ -7,8 +7,8 @@ use sdk::describe::{Described, describe};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
-use wire::fit::{Fit, Origin};
 use wire::{Endpoint, Error, Format};
 
 /// One endpoint, ready to be called.
@@ -16,8 +16,8 @@ pub struct ResolvedEndpoint {
     pub endpoint: Endpoint,
     /// `wallet.credit`
     pub id: String,
-    pub request: Fit,
-    pub response: Fit,
+    pub request: Coercer,
+    pub response: Coercer,
     /// [`Endpoint::schema_hash`]: binary bodies of these types are taken.
     pub schema: u64,
 }
@@ -34,8 +34,8 @@ impl ResolvedEndpoint {
         endpoint.limits();
         ResolvedEndpoint {
             id: endpoint.id(),
-            request: Fit::of(&(endpoint.request)()),
-            response: Fit::of(&(endpoint.response)()),
+            request: Coercer::of(&(endpoint.request)()),
+            response: Coercer::of(&(endpoint.response)()),
             schema: (endpoint.schema_hash)(),
             endpoint,
         }
@@ -44,7 +44,7 @@ impl ResolvedEndpoint {
     /// A caller's JSON as the service reads it.
     pub fn body(&self, mut json: Value) -> Result<Bytes, Error> {
         wire::exact::restrict(&mut json, &self.request, Format::V4);
-        let strict = self.request.take(json, Origin::Json).map_err(|misfit| Error::from(misfit).at(&self.id))?;
+        let strict = self.request.coerce(json, Origin::Json).map_err(|error| Error::from(error).at(&self.id))?;
         (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
 
@@ -55,7 +55,7 @@ impl ResolvedEndpoint {
             let detail = format!("the reply cannot be read: {}", error.detail);
             reasons::PANICKED.refuse(detail).with_outcome(wire::Outcome::Ran).at(&self.id)
         })?;
-        Ok(self.response.show(strict))
+        Ok(self.response.render(strict))
     }
 }
 
@@ -109,7 +109,7 @@ impl Catalogue {
         self.services.keys().copied()
     }
 
-    /// The services as they are told to people, by name.
+    /// Returns the descriptions of the services, ordered by name.
     pub fn described(&self) -> &[Described] {
         &self.described
     }

@@ -1,4 +1,4 @@
-//! JSON text from outside, and what is wrong with it.
+//! Parses the JSON of requests, within limits and with clear errors, and prints the JSON of replies.
 
 use serde_json::Value;
 use wire::{Error, error::reasons};

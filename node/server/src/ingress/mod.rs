@@ -34,7 +34,7 @@ use wire::{Endpoint, Error, Kind, Outcome, Reason};
 
 /// The longest request as text, unless its endpoint takes larger ones: JSON is wordier than what it says.
 pub const TEXT_BYTES_MAX: usize = 8 << 20;
-/// How long calls under way may take once the node stops.
+/// How long the calls in flight may take once the node stops.
 pub const DRAIN: Duration = Duration::from_secs(5);
 
 /// The wrong method for a path.
@@ -46,14 +46,14 @@ pub const MEDIA: Reason = Reason { code: 415, word: "unsupported_media" };
 /// No such path.
 pub const NO_SUCH_PATH: Reason = Reason::not_found("no_such_path");
 
-/// Who answers: told to clients in the handshake.
+/// The cluster and node ids, which clients receive in the RPC handshake.
 #[derive(Clone, Copy, Debug)]
 pub struct Identity {
     pub cluster: ClusterId,
     pub node: NodeId,
 }
 
-/// Everything a door needs; one for all doors of a node.
+/// The state that all listeners of a node share.
 pub struct IngressState {
     pub identity: Identity,
     pub catalogue: Catalogue,
@@ -66,7 +66,7 @@ pub struct IngressState {
     pub mcp: Vec<String>,
 }
 
-/// What a door hands to its caller.
+/// The successful result of a call.
 pub enum IngressResponse {
     Reply(Bytes),
     /// Of rows that may be behind.
@@ -108,7 +108,7 @@ impl Items {
 }
 
 impl IngressState {
-    /// Hands the call inside. A panic on the way is an answer like any other; the caller's door watches the deadline.
+    /// Checks and dispatches a call. A panic becomes an error. The listener enforces the deadline.
     pub fn enter(
         &self,
         resolved: &Arc<ResolvedEndpoint>,
@@ -158,7 +158,7 @@ impl IngressState {
     }
 }
 
-/// The rule for a request in binary, over every door.
+/// Checks the size of a request in its binary encoding.
 pub fn check_size(endpoint: &Endpoint, bytes: usize) -> Result<(), Error> {
     match bytes > endpoint.body_bytes_max {
         true => Err(too_large(endpoint.body_bytes_max)),
@@ -177,11 +177,11 @@ pub fn too_large(bytes_max: usize) -> Error {
 }
 
 fn panicked() -> Error {
-    tracing::error!("a call panicked on its way to its service: this is a bug of the node");
+    tracing::error!("a call panicked before it reached its service; this is a bug in Commons");
     reasons::PANICKED.refuse("the node failed on the way to the service").with_outcome(Outcome::Unknown)
 }
 
-/// The door gave up waiting: what that says about the call depends on what it may have done.
+/// Returns the error for a call that the listener timed out. The outcome depends on whether it could have written.
 pub fn too_late(resolved: &ResolvedEndpoint) -> Error {
     let harmless = matches!(resolved.endpoint.kind, Kind::Query | Kind::Gather | Kind::Local);
     let outcome = if harmless { Outcome::NotRun } else { Outcome::Unknown };
@@ -190,7 +190,7 @@ pub fn too_late(resolved: &ResolvedEndpoint) -> Error {
     error.with_outcome(outcome).at(&resolved.id)
 }
 
-/// The rule for ids that callers give, over every door.
+/// Checks the form of a request id that a caller chose.
 pub fn check_request_id(id: &str) -> Result<(), Error> {
     let visible = id.bytes().all(|byte| byte.is_ascii_graphic());
     if visible && (1..=REQUEST_ID_BYTES_MAX).contains(&id.len()) {

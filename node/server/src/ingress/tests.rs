@@ -1,4 +1,4 @@
-//! What every call passes on its way in, whatever door it came through.
+//! Tests the checks that every call passes, whichever listener received it.
 
 use super::*;
 use crate::deadline::DEADLINE_DEFAULT;

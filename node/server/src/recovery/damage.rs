@@ -1,5 +1,5 @@
-//! What happens when this node's disks hold what they should not, while others have the same whole: its engines are set
-//! aside, and the cluster gives it new replicas. The old ones never vote again (P17).
+//! Recovers a node whose stored data is damaged while other nodes hold intact copies. Its engines are moved aside, and
+//! the cluster gives it new replicas. The old replicas never vote again (P17).
 
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
@@ -29,7 +29,7 @@ pub fn note(data: &Path, fatal: &Fatal) {
         _ => false,
     };
     if damaged && let Err(error) = std::fs::write(data.join(NOTE), format!("{fatal}\n")) {
-        tracing::error!(%error, "and that cannot be noted for the next start");
+        tracing::error!(%error, "cannot record the damage for the next start");
     }
 }
 
@@ -60,7 +60,7 @@ pub async fn replace(
     let aside = folder.set_aside()?;
     let identity = folder.identity().expect("it was settled").clone();
     let places: Vec<String> = aside.iter().map(|path| path.display().to_string()).collect();
-    tracing::warn!(aside = places.join(", "), "damaged engines are set aside; delete them once you need the room");
+    tracing::warn!(aside = places.join(", "), "the damaged files were set aside; delete them when you need the space");
     let ask = MetaRequest::Lost(identity.node);
     let body = wire::codec::encode(&ask).map(bytes::Bytes::from).unwrap_or_default();
     let others: Vec<String> =
@@ -90,7 +90,7 @@ pub async fn replace(
             tracing::warn!(
                 since_s = started.elapsed().as_secs(),
                 waits = waits.join("; "),
-                "waiting for a quorum of the others to replace what this node has lost: start them"
+                "waiting for a quorum of the other nodes to replace this node's lost replicas; start them"
             );
         }
         sleep_until((Instant::now() + EVERY).into()).await;

@@ -1,4 +1,5 @@
-//! `commons repair`: a cluster of one goes on without what its damaged log lost, because its operator says so (P17).
+//! `commons repair`, with which the operator lets a single-node cluster continue without the entries that its damaged
+//! log has lost (P17).
 
 use crate::error::StartError;
 use std::fmt::Write;
@@ -8,7 +9,7 @@ use storage::data_dir::DataDir;
 use storage::disk::RealDisk;
 use storage::log::{Log, Options};
 
-/// Cuts the log in `data` at its damage and tells what that may have taken. The node must not be running.
+/// Truncates the log in `data` at its damage, and reports what may be lost. The node must not be running.
 pub fn repair(data: &Path) -> Result<String, StartError> {
     let folder = DataDir::open(data, crate::bootstrap::formats::known())?;
     let Some(identity) = folder.identity() else { return Err(StartError::NoNode(data.to_path_buf())) };

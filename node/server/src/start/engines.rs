@@ -27,7 +27,7 @@ pub async fn open_or_replace(
     if let Some(reason) = damage::noted(&config.data)
         && let Some(cached) = cached.as_mut().filter(|cached| cached.meta.nodes.len() > 1)
     {
-        tracing::error!(%reason, "this node stopped because what it holds is damaged");
+        tracing::error!(%reason, "this node last stopped because its data is damaged");
         cached.lost = true;
     }
     loop {
@@ -53,7 +53,7 @@ pub async fn open_or_replace(
                 return Ok(Some((folder, opened)));
             }
             (Err(error), Some(cached)) if error.is_damage() && cached.meta.nodes.len() > 1 => {
-                tracing::error!(%error, "what this node holds is damaged; the others have it");
+                tracing::error!(%error, "this node's data is damaged and will be copied from the other nodes");
                 cached.lost = true;
             }
             (Err(error), _) => return Err(error),

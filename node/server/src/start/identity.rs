@@ -23,7 +23,7 @@ use wire::ids::{ClusterId, NodeId};
 pub fn keyring(config: &Config, settled: bool, founds: bool) -> Result<Keyring, StartError> {
     let fresh = if founds { secrets::Fresh::MayCreate } else { secrets::Fresh::MustExist };
     if let Some(given) = config.secret_file.as_ref().filter(|_| !settled) {
-        // Nobody's folder yet: what an earlier try left there may be the wrong one.
+        // The directory has no identity yet, so a secret that an earlier attempt left there may be wrong.
         secrets::save(&config.data.join(secrets::FILE), &secrets::load(given)?)?;
     }
     let secrets = secrets::init(&config.data, config.secret_file.as_deref(), fresh)?;
@@ -56,10 +56,10 @@ pub async fn establish(
         return Ok(None);
     };
     let Joined { cluster, node, meta, token } = *joined;
-    tracing::info!(%cluster, %node, "let into the cluster");
+    tracing::info!(%cluster, %node, "this node was let into the cluster");
     let (active, floor) = (meta.active, meta.topology.next_replica);
     let cached = CachedMeta { floor, lost: false, meta };
-    // One key opens every door of a cluster.
+    // All nodes of a cluster accept the same token.
     token::adopt(&config.data, &token).map_err(|e| StartError::File("the token", e))?;
     // Before the identity: whoever has one knows its cluster.
     cached_meta::save(&config.data, keyring, &cached)
@@ -68,7 +68,7 @@ pub async fn establish(
     Ok(Some(cached))
 }
 
-/// Waits, and meanwhile tells others that do how it waits.
+/// Waits for a cluster, and meanwhile answers the other waiting nodes.
 async fn wait_for_cluster(
     list: Option<List>,
     config: &Config,

@@ -92,7 +92,7 @@ pub async fn run_with(
     close(node).await;
     // The directory stays locked until the engines are closed.
     drop(folder);
-    served.map_err(|e| StartError::File("a door", e))
+    served.map_err(|e| StartError::File("a listener", e))
 }
 
 /// Does everything that can fail without the engines. Sets `config.listen` to the address that was actually bound.
@@ -157,7 +157,7 @@ async fn launch(
 
 /// Stops the actors and the engines, and then gossip unless a task still holds it.
 async fn close(node: Assembled) {
-    tracing::info!("calls are answered; closing the engines");
+    tracing::info!("all calls have finished; closing the storage engines");
     let gossip = node.status.gossip.clone();
     tokio::task::spawn_blocking(move || node.stop())
         .await
@@ -179,7 +179,7 @@ fn write_pid(data: &Path) -> std::io::Result<()> {
 fn on_fatal(data: &Path) -> OnFatal {
     let data = data.to_path_buf();
     Arc::new(move |fatal| {
-        tracing::error!(%fatal, "this node stops: going on could answer \"done\" for what is not on disk");
+        tracing::error!(%fatal, "this node is stopping, because it could otherwise acknowledge writes that are not on disk");
         damage::note(&data, &fatal);
         std::process::exit(1);
     })

@@ -1,8 +1,8 @@
-//! How many files and connections this process may have open.
+//! Raises the process's limit of open files, and computes the state engine's share of it.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Raises the limit as far as the system lets us. Shells give 1,024, which is less than one door's connections.
+/// Raises the limit as far as the system allows. Shells set 1,024, which is less than one listener's connections.
 pub fn raise() {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
     // `None` is no limit at all.
@@ -10,9 +10,9 @@ pub fn raise() {
         return;
     }
     match setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
-        Ok(()) => tracing::debug!(?current, ?maximum, "the limit of open files is raised"),
+        Ok(()) => tracing::debug!(?current, ?maximum, "raised the limit of open files"),
         Err(error) => {
-            tracing::warn!(?current, %error, "the limit of open files stays as it is: connections may be refused")
+            tracing::warn!(?current, %error, "cannot raise the limit of open files, so connections may be refused")
         }
     }
 }

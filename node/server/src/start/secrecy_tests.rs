@@ -1,4 +1,5 @@
-//! The cluster's key is in no file of a node but under the secret: from the first moment on, and behind a change of the secret.
+//! Tests that a node stores the cluster's key only encrypted with the cluster secret, both from its first start and
+//! after a rotation.
 
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;

@@ -78,21 +78,24 @@ pub async fn until_stopped(
     ingress.access.meter.report(&*ingress.dispatch, None).await;
     drop(ingress);
     if !node.network.drain(PEER_DRAIN).await {
-        tracing::warn!("other nodes' calls were still under way after {} s", PEER_DRAIN.as_secs());
+        tracing::warn!("calls from other nodes did not finish within {} s", PEER_DRAIN.as_secs());
     }
     readiness.abort();
     http_result.and(rpc_result)
 }
 
-/// Once `stop` says so: first others lead what this node leads, while all doors answer; then the doors close.
+/// After `stop`, transfers this node's leaderships while the listeners still serve, and then closes the listeners.
 async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, member: &Member) {
     stop.wait().await;
     listeners.leave();
     let since = std::time::Instant::now();
     let left = member.hand_over_all(HAND_OVER).await;
     match left {
-        0 => tracing::info!(after_ms = since.elapsed().as_millis(), "nothing is led here any more; the doors close"),
-        _ => tracing::info!(groups = left, "nobody else can lead these groups just now; the doors close"),
+        0 => tracing::info!(
+            after_ms = since.elapsed().as_millis(),
+            "nothing is led here any more; closing the listeners"
+        ),
+        _ => tracing::info!(groups = left, "no other node can take over these groups now; closing the listeners"),
     }
     listeners.stop();
 }
@@ -115,6 +118,8 @@ pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
 async fn report_readiness(ingress: Arc<IngressState>, member: Member, gossip: Arc<OnceLock<Gossip>>, ready: OnReady) {
     const LOOK: Duration = Duration::from_millis(20);
     const SAY: Duration = Duration::from_secs(5);
+    /// A healthy node may wait this long for its peers and for elections.
+    const USUAL_WAIT: Duration = Duration::from_secs(20);
     let started = std::time::Instant::now();
     let mut looks = tokio::time::interval(LOOK);
     let mut said = started;
@@ -122,7 +127,11 @@ async fn report_readiness(ingress: Arc<IngressState>, member: Member, gossip: Ar
         looks.tick().await;
         if said.elapsed() >= SAY {
             said = std::time::Instant::now();
-            tracing::warn!(since_s = started.elapsed().as_secs(), %waits, "not ready yet");
+            let waited = started.elapsed();
+            match waited < USUAL_WAIT {
+                true => tracing::info!(since_s = waited.as_secs(), %waits, "not ready yet"),
+                false => tracing::warn!(since_s = waited.as_secs(), %waits, "not ready yet"),
+            }
         }
     }
     ready(&ingress);

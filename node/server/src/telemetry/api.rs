@@ -1,4 +1,4 @@
-//! What the world sees of traces, logs and counters.
+//! The operator's endpoints for traces, logs and counters, with their request and response types.
 
 use actors::system::LIMIT;
 use schemars::JsonSchema;
@@ -14,30 +14,30 @@ actors::own_endpoints! {
     "Metrics": MetricsRequest => MetricsResponse;
 }
 
-/// Follow one call through the cluster: its spans on all nodes, the earliest first.
+/// Returns the spans of one call from all nodes, the earliest first.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TraceRequest {
-    /// the trace's id, 32 hex digits
+    /// The trace id, as 32 hex digits.
     pub id: String,
 }
 
-/// List recent traced calls, the newest first.
+/// Lists recent traced calls, the newest first.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TracesRequest {
-    /// the slow-call log instead: calls that were slow or failed, traced or not
+    /// Whether to list the slow and failed calls instead, including those that were not traced.
     pub slow: bool,
-    /// most to return; 0 = 100
+    /// The most items to return. With 0 it is 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
 }
 
-/// Spans that nodes still have in memory.
+/// The spans that the nodes still have in memory.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SpansResponse {
     pub spans: Vec<SpanInfo>,
-    /// nodes that did not answer: their part is missing
+    /// The nodes that did not answer, whose part is missing.
     pub unreachable: Vec<u64>,
 }
 
@@ -45,46 +45,47 @@ pub struct SpansResponse {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "SpanShown")]
 pub struct SpanInfo {
-    /// its trace's id
+    /// The trace id.
     pub trace: String,
-    /// its own id
+    /// The span's id.
     pub span: String,
-    /// the span it is part of; empty = none
+    /// The id of the parent span, or empty if there is none.
     pub parent: String,
-    /// where it happened
+    /// The node that recorded the span.
     pub node: u64,
-    /// the endpoint at the door; below it forward, handler, gather, query, command, queue, execute, commit, fsync
+    /// The endpoint for the top span. Below it: forward, handler, gather, query, command, queue, execute, commit or
+    /// fsync.
     pub name: String,
-    /// when it began, by its node's clock
+    /// When the span began, by its node's clock.
     pub start: Rfc3339,
-    /// how long it took, in microseconds
+    /// The duration in microseconds.
     pub duration_us: u64,
-    /// whose call
+    /// The account that made the call.
     pub account: String,
-    /// the reason it failed for; empty = it did not
+    /// The reason of the error, or empty if the step succeeded.
     pub error: String,
-    /// more about it
+    /// Further details, by name.
     pub attributes: BTreeMap<String, String>,
 }
 
-/// Read the nodes' recent log lines.
+/// Reads the recent log lines of the nodes.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct LogsRequest {
-    /// only this node's; 0 = all
+    /// Selects the lines of one node. With 0 it is all nodes.
     pub node: u64,
-    /// only this level and worse: trace, debug, info, warn, error; empty = all that the nodes log
+    /// The lowest level to return: trace, debug, info, warn or error. Empty means every level that the nodes log.
     pub level: String,
-    /// only lines about calls of this account
+    /// Selects the lines about calls of this account.
     #[schemars(length(max = 256))]
     pub account: String,
-    /// only lines with this text in their message or fields
+    /// Selects the lines with this text in their message or fields.
     #[schemars(length(max = 256))]
     pub contains: String,
-    /// most to return; 0 = 100
+    /// The most items to return. With 0 it is 100.
     #[schemars(transform = LIMIT.on())]
     pub limit: i64,
-    /// `after` of the answer before, for the lines that follow it; empty = the latest lines
+    /// The `after` of the previous response, to get the lines that follow it. Empty returns the latest lines.
     pub after: String,
 }
 
@@ -92,77 +93,77 @@ pub struct LogsRequest {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LogsResponse {
     pub lines: Vec<LogLine>,
-    /// ask again with it for what follows
+    /// The cursor with which to ask for later lines.
     pub after: String,
-    /// nodes that did not answer: their part is missing
+    /// The nodes that did not answer, whose part is missing.
     pub unreachable: Vec<u64>,
 }
 
 /// A log line.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct LogLine {
-    /// who wrote it
+    /// The node that wrote the line.
     pub node: u64,
-    /// when, by that node's clock
+    /// When the line was written, by that node's clock.
     pub at: Rfc3339,
-    /// trace, debug, info, warn or error
+    /// One of trace, debug, info, warn and error.
     pub level: String,
-    /// what happened
+    /// The message.
     pub message: String,
-    /// more about it
+    /// Further details, by name.
     pub fields: BTreeMap<String, String>,
 }
 
-/// Read every node's counters. They count from its start: two answers make a rate.
+/// Reads the counters of every node. They count from the node's start, so a rate needs two readings.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct TopRequest {}
 
-/// The nodes, by number.
+/// The nodes, ordered by id.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct TopResponse {
     pub nodes: Vec<NodeLoad>,
-    /// nodes that did not answer
+    /// The nodes that did not answer.
     pub unreachable: Vec<u64>,
 }
 
 /// What a node has done since it started.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NodeLoad {
-    /// its number
+    /// The node's id.
     pub node: u64,
-    /// milliseconds since it started
+    /// The milliseconds since the node started.
     pub uptime_ms: u64,
-    /// processor time it used; 0 where the system does not tell
+    /// The CPU time used, or 0 if the system does not report it.
     pub cpu_ms: u64,
-    /// resident memory now; 0 where the system does not tell
+    /// The current resident memory, or 0 if the system does not report it.
     pub memory_bytes: u64,
-    /// durable writes of its log
+    /// The number of fsyncs of the log.
     pub fsyncs: u64,
-    /// microseconds they took together
+    /// Their total duration in microseconds.
     pub fsync_us: u64,
-    /// commands in its mailboxes now
+    /// The commands that are waiting in the node's mailboxes.
     pub waiting: u64,
-    /// the endpoints that were called through its doors
+    /// The endpoints that were called through the node's listeners.
     pub endpoints: Vec<EndpointLoad>,
 }
 
 /// The calls of one endpoint.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct EndpointLoad {
-    /// as `wallet.Credit`
+    /// The endpoint, such as `wallet.Credit`.
     pub endpoint: String,
-    /// all that have ended
+    /// The number of finished calls.
     pub calls: u64,
-    /// of these, with a code from 400 to 499
+    /// How many of them had a status from 400 to 499.
     pub refused: u64,
-    /// of these, with a code from 500 on
+    /// How many of them had a status of 500 or more.
     pub failed: u64,
-    /// microseconds they took together
+    /// Their total duration in microseconds.
     pub duration_us: u64,
 }
 
-/// Read the metrics of the node that is asked, as `GET /metrics` does.
+/// Reads the metrics of the node that receives the call, as `GET /metrics` does.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct MetricsRequest {}
@@ -170,6 +171,6 @@ pub struct MetricsRequest {}
 /// One scrape.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct MetricsResponse {
-    /// in the OpenMetrics text format
+    /// The metrics in the OpenMetrics text format.
     pub text: String,
 }

@@ -1,6 +1,7 @@
-//! Calls as the doors see them: all are counted, some are traced, slow and failed ones are logged.
+//! Observes calls at the ingress. It counts all of them, traces some, and logs those that are slow or fail.
 //!
-//! Labels come from the program (endpoints, codes, reasons), never from callers: the number of series is bounded.
+//! Metric labels (endpoints, codes and reasons) come from the program and never from callers, so the number of series
+//! is bounded.
 
 use super::Settings;
 use super::api::EndpointLoad;
@@ -33,7 +34,7 @@ const ABANDONED_CODE: u16 = 499;
 /// Service and endpoint.
 type Name = (&'static str, &'static str);
 
-/// One for all doors of a node.
+/// The call statistics that all listeners of a node share.
 pub struct Calls {
     pub(super) tracer: Arc<Tracer>,
     /// Calls that were slow or failed. Apart from other spans, so that they stay longer.
@@ -58,7 +59,7 @@ struct Tally {
     failed: Counter,
 }
 
-/// A call under way. It is counted when dropped, so also if its caller hangs up.
+/// A call in flight. It is counted when it is dropped, so also if its caller disconnects.
 pub struct Observed {
     calls: Arc<Calls>,
     name: Name,
@@ -117,14 +118,18 @@ impl Calls {
     }
 
     pub(super) fn register(&self, registry: &mut Registry) {
-        registry.register("calls", "Calls through this node's doors that have ended", self.counts.clone());
-        registry.register("call_errors", "Calls that ended with an error; 499: the caller left", self.errors.clone());
+        registry.register("calls", "Finished calls that this node's listeners received", self.counts.clone());
+        registry.register(
+            "call_errors",
+            "Calls that ended with an error; code 499 means that the caller disconnected",
+            self.errors.clone(),
+        );
         registry.register(
             "call_duration_seconds",
-            "From door to reply; a stream until it is live",
+            "Time from admission to the reply, or to the start of a stream",
             self.durations.clone(),
         );
-        registry.register("http_responses", "Responses of the HTTP door, on any path", self.responses.clone());
+        registry.register("http_responses", "HTTP responses on any path", self.responses.clone());
     }
 
     pub(super) fn load(&self) -> Vec<EndpointLoad> {

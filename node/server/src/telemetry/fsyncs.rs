@@ -1,7 +1,8 @@
-//! The log's fsyncs: how long they take, how much each carries, and which one made a traced command durable.
+//! Records how long the log's fsyncs take, how much each one carries, and which one made a traced command durable.
 //!
-//! Entries carry no trace ids: those would be written to every disk and change the log's format. Instead each node
-//! remembers which proposals its last fsyncs carried, and a leader tells the replicas afterwards which were traced.
+//! Log entries carry no trace ids, because those would be written to every disk and would change the log's format.
+//! Instead each node remembers which proposals its recent fsyncs carried, and the leader tells its followers afterwards
+//! which proposals were traced.
 
 use super::metrics::seconds;
 use super::{ANSWER_WITHIN, Question, json};
@@ -24,12 +25,12 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use wire::frame::Trace;
 use wire::ids::NodeId;
 
-/// Some tenths of a second of the busiest log; word of a traced entry comes within milliseconds.
+/// Enough for some tenths of a second of the busiest log. A traced entry is announced within milliseconds.
 const ENTRIES_KEPT: usize = 8192;
 const EXPECTED_MAX: usize = 4096;
 /// A replica that is further behind shows no fsync in the trace.
 const EXPECTED_FOR: Duration = Duration::from_secs(10);
-/// Replicas are told at most this often.
+/// The shortest interval between two announcements to the replicas.
 const TELL_EVERY: Duration = Duration::from_millis(20);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
@@ -85,7 +86,11 @@ impl Fsyncs {
     }
 
     pub fn register(&self, registry: &mut Registry) {
-        registry.register("fsync_duration_seconds", "One write of the log with its fsync", self.duration.clone());
+        registry.register(
+            "fsync_duration_seconds",
+            "Duration of one log write, including its fsync",
+            self.duration.clone(),
+        );
         registry.register("fsync_entries", "Log entries that one fsync made durable", self.entries.clone());
         registry.register("fsync_bytes", "Bytes of entries that one fsync made durable", self.bytes.clone());
     }

@@ -1,4 +1,4 @@
-//! `_.Logs`: the last lines that each node wrote to its log, merged by time.
+//! `_.Logs`, which returns the most recent log lines of all nodes, merged by time.
 
 use super::api::{LogLine, LogsRequest, LogsResponse};
 use super::{Observer, Question, page};

@@ -1,6 +1,7 @@
-//! One scrape, in OpenMetrics. Gauges are read when it is asked for, so that none goes stale.
+//! Builds one scrape in the OpenMetrics format. Gauges are read during the scrape, so none is stale.
 //!
-//! No series is by group, account or entity: those grow without bound. `commons groups` and `commons tree` show them.
+//! No series is labelled by group, account or entity, because their number is unbounded. `commons groups` and `commons
+//! tree` show those.
 
 use super::{Observer, process};
 use crate::limiter::Counted;
@@ -87,8 +88,8 @@ impl Observer {
             ("node", status.node.to_string()),
             ("cluster_id", status.cluster.to_string()),
         ];
-        sheet.0.register("node", "Which node this is", Info::new(labels));
-        sheet.gauge("uptime_seconds", "Since this node started", self.started.elapsed().as_secs());
+        sheet.0.register("node", "The version, node id and cluster id of this node", Info::new(labels));
+        sheet.gauge("uptime_seconds", "Time since this node started", self.started.elapsed().as_secs());
         sheet.gauge("ready", "1 while /readyz answers 200", status.ready().is_ok().into());
         let led = status.handles.values().filter(|handle| handle.leading().is_some());
         sheet.gauge("groups_led", "Groups that this node leads", led.count() as u64);
@@ -101,8 +102,12 @@ impl Observer {
             "The largest difference to another node's clock",
             ConstGauge::new(offset),
         );
-        sheet.counter("spans_exported", "Spans that the OTLP collector took", self.exported.sent.get());
-        sheet.counter("spans_dropped", "Spans that never reached the OTLP collector", self.exported.dropped.get());
+        sheet.counter("spans_exported", "Spans that the OTLP collector accepted", self.exported.sent.get());
+        sheet.counter(
+            "spans_dropped",
+            "Spans that the OTLP collector rejected or never received",
+            self.exported.dropped.get(),
+        );
     }
 
     fn queues(&self, sheet: &mut Sheet) {
@@ -113,7 +118,7 @@ impl Observer {
             ("upload", Counted::Upload),
         ];
         let inside = kinds.map(|(name, kind)| (name, self.gate.inside(kind) as f64));
-        sheet.gauges("in_flight", "What the doors have let in and has not ended", "kind", inside.into());
+        sheet.gauges("in_flight", "Calls, streams, WebSockets and uploads in progress", "kind", inside.into());
         let queued = self.router.queued().into_iter().map(|(service, count)| (service, count as f64));
         sheet.gauges("mailbox_commands", "Commands that wait for their shard", "service", queued.collect());
         sheet.gauge("shards", "Shards that have an actor", self.router.active_shards().len() as u64);
@@ -128,17 +133,25 @@ impl Observer {
 
     fn storage(&self, sheet: &mut Sheet) {
         let log = *self.status.log.lock().unwrap_or_else(PoisonError::into_inner);
-        sheet.counter("log_written_bytes", "Written to the log, padding included", log.bytes);
+        sheet.counter("log_written_bytes", "Bytes written to the log, including padding", log.bytes);
         let state = self.status.engine.stats();
         sheet.gauge("state_rows", "Rows on this node, estimated", state.rows);
-        sheet.gauge("state_bytes", "Rows on disk", state.live_bytes);
-        sheet.gauge("state_unflushed_bytes", "Rows that are only in memory and in the log", state.unflushed_bytes);
-        sheet.gauge("state_cache_bytes", "Memory held for reading", state.cache_bytes);
-        sheet.gauge("state_compaction_backlog_bytes", "What compaction has to rewrite", state.compaction_backlog_bytes);
+        sheet.gauge("state_bytes", "Size of the rows on disk", state.live_bytes);
+        sheet.gauge(
+            "state_unflushed_bytes",
+            "Size of the rows that are only in memory and in the log",
+            state.unflushed_bytes,
+        );
+        sheet.gauge("state_cache_bytes", "Memory used for read caches", state.cache_bytes);
+        sheet.gauge(
+            "state_compaction_backlog_bytes",
+            "Bytes that compaction still has to rewrite",
+            state.compaction_backlog_bytes,
+        );
         let is_stalled = state.writes_stopped || state.write_rate_limit.is_some();
         sheet.gauge("state_stalled", "1 while writes are slowed or stopped for compaction", is_stalled.into());
         let room = self.status.member.room();
-        sheet.gauge("disk_free_bytes", "Free on the data folder's disk", room.free_bytes());
+        sheet.gauge("disk_free_bytes", "Free space on the data directory's disk", room.free_bytes());
         sheet.gauge("disk_low", "1 while the disk is nearly full", (room.level() == DiskLevel::Low).into());
         sheet.gauge(
             "disk_full",
@@ -151,11 +164,11 @@ impl Observer {
         let links = self.status.network.counters();
         let dropped = links.raft_dropped_full + links.raft_dropped_unreachable + links.raft_dropped_too_long;
         sheet.counter("raft_frames_sent", "Consensus frames sent to other nodes", links.raft_sent);
-        sheet.counter("raft_frames_received", "Consensus frames from other nodes", links.raft_received);
+        sheet.counter("raft_frames_received", "Consensus frames received from other nodes", links.raft_received);
         sheet.counter("raft_frames_dropped", "Consensus frames that could not be sent", dropped);
-        sheet.counter("peer_dials_failed", "Tries to connect to another node that failed", links.failed);
+        sheet.counter("peer_dials_failed", "Failed attempts to connect to another node", links.failed);
         sheet.counter("snapshots_sent", "Snapshots sent to other nodes", links.snapshots_sent);
-        sheet.counter("snapshots_received", "Snapshots from other nodes", links.snapshots_received);
+        sheet.counter("snapshots_received", "Snapshots received from other nodes", links.snapshots_received);
     }
 }
 
@@ -164,13 +177,17 @@ fn cluster(sheet: &mut Sheet, overview: &Overview) {
     let (nodes, groups) = (admin::nodes::nodes(overview).nodes, admin::groups::groups(overview).groups);
     let count = |state| (state, nodes.iter().filter(|node| node.state == state).count() as f64);
     let states = ["working", "draining", "drained", "leaving", "dead"].map(count);
-    sheet.gauges("cluster_nodes", "The cluster's nodes", "state", states.into());
+    sheet.gauges("cluster_nodes", "Nodes of the cluster, by state", "state", states.into());
     let leaderless = groups.iter().filter(|group| group.leader == 0).count();
-    sheet.gauge("cluster_leaderless_groups", "Groups that nobody leads", leaderless as u64);
+    sheet.gauge("cluster_leaderless_groups", "Groups without a leader", leaderless as u64);
     let lag = groups.iter().flat_map(|group| &group.replicas).filter(|replica| replica.role == "voter");
     let lag = lag.fold(0, |most, replica| replica.lag.max(most));
-    sheet.gauge("cluster_lag_entries", "Entries that the voter furthest behind lacks", lag as u64);
-    sheet.gauge("cluster_moves", "Replicas that come or go", admin::moves::moves(overview).moves.len() as u64);
+    sheet.gauge("cluster_lag_entries", "The largest number of entries by which a voter lags its leader", lag as u64);
+    sheet.gauge(
+        "cluster_moves",
+        "Replicas that are being added or removed",
+        admin::moves::moves(overview).moves.len() as u64,
+    );
 }
 
 /// Of the groups that this node leads, so that sums over nodes count nothing twice.
@@ -178,10 +195,10 @@ fn backlog(sheet: &mut Sheet, services: &BTreeMap<&str, Backlog>) {
     let mut by_service = |name, help, value: fn(&Backlog) -> f64| {
         sheet.gauges(name, help, "service", services.iter().map(|(service, one)| (*service, value(one))).collect());
     };
-    by_service("outbox_messages", "Messages that their senders still keep", |one| one.messages as f64);
+    by_service("outbox_messages", "Messages in outboxes that are not acknowledged yet", |one| one.messages as f64);
     by_service("outbox_age_seconds", "How long the oldest message has waited", |one| one.message_age.as_secs_f64());
     by_service("timer_delay_seconds", "How late the most overdue timer is", |one| one.timer_delay.as_secs_f64());
-    by_service("parked_messages", "Refused messages that wait for an operator, up to 100 a group", |one| {
+    by_service("parked_messages", "Dead letters that wait for an operator, up to 100 for each group", |one| {
         one.parked as f64
     });
 }
@@ -191,12 +208,12 @@ fn process(sheet: &mut Sheet) {
     if let Some(usage) = process::usage() {
         sheet.0.register("cpu_seconds", "Processor time, user and system", ConstCounter::new(usage.cpu.as_secs_f64()));
         sheet.gauge("resident_memory_bytes", "Resident memory", usage.resident_bytes);
-        sheet.gauge("threads", "Threads of the system", usage.threads);
+        sheet.gauge("threads", "Operating system threads", usage.threads);
     }
     if let Some(open) = process::open_files() {
         sheet.gauge("open_fds", "Open files and sockets", open as u64);
     }
     if let Some(most) = rustix::process::getrlimit(rustix::process::Resource::Nofile).current {
-        sheet.gauge("max_fds", "How many may be open", most);
+        sheet.gauge("max_fds", "The limit of open files and sockets", most);
     }
 }

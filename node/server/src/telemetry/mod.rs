@@ -1,7 +1,7 @@
-//! What a node has seen: metrics, traces, slow calls and log lines.
+//! Telemetry: metrics, traces, slow calls and log lines.
 //!
-//! Each node keeps its own, in bounded memory, and loses them when it stops. The node that is asked collects the others'
-//! parts. That needs no quorum: a cluster in trouble can still be looked at.
+//! Each node keeps its own in bounded memory, and loses them when it stops. The node that receives a query collects the
+//! other nodes' parts. That needs no quorum, so a failing cluster can still be inspected.
 
 pub mod api;
 mod calls;
@@ -72,9 +72,9 @@ impl Default for Settings {
 
 /// Answers operators and other nodes. Its tasks end when it is dropped.
 pub struct Observer {
-    /// For the doors to report to.
+    /// The statistics to which the listeners report.
     pub calls: Arc<Calls>,
-    /// For the doors to use.
+    /// The admission limiter that the listeners use.
     pub gate: Arc<AdmissionLimiter>,
     fsyncs: Arc<Fsyncs>,
     logs: Logs,
@@ -210,7 +210,7 @@ fn json(value: &impl Serialize) -> Bytes {
     serde_json::to_vec(value).expect("numbers and strings always encode").into()
 }
 
-/// A request's `limit`, which the door has checked.
+/// Applies the default to a request's `limit`, which the ingress has checked.
 fn page(limit: i64) -> usize {
     if limit <= 0 { actors::system::PAGE as usize } else { limit as usize }
 }

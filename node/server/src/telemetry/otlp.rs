@@ -1,7 +1,7 @@
-//! Sends spans to an OpenTelemetry collector: OTLP over HTTP, in JSON.
+//! Exports spans to an OpenTelemetry collector, as OTLP over HTTP in JSON.
 //!
-//! The exporter is one more reader of the node's spans. While the collector is away they wait there until newer ones
-//! take their place; no call ever waits for it.
+//! The exporter reads the node's ring of spans like any other reader. While the collector is unavailable, spans stay in
+//! the ring until newer ones overwrite them. No call ever waits for the collector.
 
 use super::api::SpanInfo;
 use super::spans::shown;

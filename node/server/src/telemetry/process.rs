@@ -1,4 +1,4 @@
-//! What this process uses of its machine, as Linux tells it.
+//! Reads the CPU time, memory, threads and open files of this process from Linux's `/proc`.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `_.Trace` and `_.Traces`: spans, collected from all nodes.
+//! `_.Trace` and `_.Traces`, which collect spans from all nodes.
 
 use super::api::{SpanInfo, SpansResponse, TraceRequest, TracesRequest};
 use super::{Observer, Question, page};

@@ -50,7 +50,7 @@ pub struct WeighRequest {
     pub label: String,
 }
 
-/// Not for doors.
+/// An internal endpoint, which no listener offers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SecretRequest {
     pub id: String,

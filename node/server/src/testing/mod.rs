@@ -129,7 +129,7 @@ pub fn identity() -> Identity {
     Identity { cluster: ClusterId([7; 16]), node: NodeId(1) }
 }
 
-/// Doors with a token; `edit` for what a test wants otherwise.
+/// Builds an ingress that requires a token. A test changes it in `edit`.
 pub fn ingress(dispatch: Arc<Fake>, edit: impl FnOnce(&mut IngressState)) -> Arc<IngressState> {
     let mut ingress = IngressState {
         identity: identity(),

@@ -1,13 +1,14 @@
-//! What follows from what the others of the list have said. Pure.
+//! A pure function that decides, from the answers of the other listed nodes, whether this node creates the cluster.
 //!
-//! **Why there is never a second cluster.** Only the first of the list founds, and only when all others have said twice, in the
-//! same two processes' lives, that they belong to no cluster and that it is this process which they find at the first
-//! address. So there was a moment, between the two rounds, at which nobody of the list belonged to any cluster. To become
-//! a member after that moment a node must be let in by a member, and who it asks is of the list. (An answer to a question
-//! asked *before* that moment cannot be under way: see [`super::waiting`].) So the first new member was let in by the
-//! only one that can be one without being let in: this process, in the cluster it founded.
+//! **Why there is never a second cluster.** Only the first node of the list creates one. It does so only after every
+//! other node has answered twice, with neither side restarting in between, that it belongs to no cluster and that it
+//! finds this very process at the first address. So at some moment between the two rounds, no listed node belonged to
+//! any cluster. To become a member after that moment, a node must be admitted by a member, and it asks only listed
+//! nodes. (No answer to an *earlier* request can still be in flight: see [`super::waiting`].) The first node to be
+//! admitted was therefore admitted by the only one that can be a member without admission: this process, in the cluster
+//! that it created.
 //!
-//! No clock is in this: whoever is silent is waited for, for ever.
+//! The rule uses no clock. A node that does not answer is waited for indefinitely.
 
 use super::list::List;
 use super::messages::Answer;
@@ -18,9 +19,9 @@ pub type Round = BTreeMap<String, Result<Answer, String>>;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Next {
-    /// All are here and nobody has a cluster.
+    /// Every listed node is present, and none has a cluster.
     Found,
-    /// There is a cluster: it lets this node in, or nobody does.
+    /// A cluster exists, and this node may only join that one.
     Join,
     /// For whom or what.
     Wait(Vec<String>),

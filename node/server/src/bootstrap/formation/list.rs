@@ -1,4 +1,4 @@
-//! The list of `--expect N`: N addresses, the same at every node, in one order.
+//! The address list of `--expect N`. It has N addresses, and is the same and in the same order on every node.
 
 use std::collections::BTreeSet;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! What nodes of a list ask each other while there is no cluster yet.
+//! The messages that the listed nodes exchange before their cluster exists.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;

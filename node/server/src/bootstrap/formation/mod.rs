@@ -1,7 +1,8 @@
-//! `--expect N`: N nodes that are started in any order become one cluster, and never two (P20).
+//! Cluster formation with `--expect N`: N nodes that start in any order become one cluster, and never two (P20).
 //!
-//! All get the same list. The first of it, in the order of the strings, founds; the others join it as they would join any
-//! cluster. [`decide`] has the rule and why it holds, [`waiting`] what a node without a cluster answers, this file the loop.
+//! Every node gets the same address list. The first node in string order creates the cluster, and the others join it as
+//! they would join any cluster. [`decide`] holds the rule and its proof, [`waiting`] answers other nodes meanwhile, and
+//! this file holds the loop.
 
 mod decide;
 mod list;

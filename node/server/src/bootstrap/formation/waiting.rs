@@ -1,9 +1,10 @@
-//! What a node without a cluster answers on its port.
+//! Answers the other listed nodes while this node belongs to no cluster.
 //!
-//! The answer "I belong to no cluster" to the first of the list, which may found on it, is given only while no question of
-//! this node's own is under way: an answer that lets it in may already be on its way to it otherwise, and it would join
-//! that cluster after having said that it joins none. [`Turn`] is held while this node asks. Answers to others need no
-//! turn, for nobody founds on them; and the first itself is never asked by a first, so nobody waits in a circle.
+//! The first node of the list may create a cluster on the strength of the answer "I belong to no cluster". That answer
+//! is therefore given only while this node has no join request in flight. Otherwise an admission could already be on
+//! its way, and the node would join a cluster after saying that it had none. [`Turn`] is the lock that is held during a
+//! join request. Answers to the other nodes need no lock, because no cluster is created on them. The first node is
+//! never asked by a first node, so there is no deadlock.
 
 use super::list::{List, shown};
 use super::messages::{Answer, Ask};
@@ -25,7 +26,7 @@ const REMEMBERED: usize = 64;
 /// Held while this node asks.
 #[derive(Default)]
 pub struct Turn {
-    /// Somebody has let it in, or it founds: it is nobody's no more.
+    /// The node has been admitted to a cluster or is creating one.
     pub over: bool,
     /// The process that it last found at the first address of the list.
     pub first: Option<u64>,
@@ -57,7 +58,7 @@ impl Waiting {
                     from = ask.from,
                     theirs,
                     ours,
-                    "a node was started with another list, and is refused: all nodes need the same --expect and --join"
+                    "refused a node that was started with another list; all nodes need the same --expect and --join"
                 );
             }
             return Answer::Refused(format!(

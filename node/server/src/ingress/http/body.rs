@@ -1,4 +1,4 @@
-//! Reading a request's body: bounded in size and time, and told what is wrong with it.
+//! Reads and parses a request body, within limits of size and time.
 
 use super::encoding::Decoder;
 use super::{multipart, query};
@@ -35,7 +35,7 @@ pub async fn read(headers: &HeaderMap, body: Body, endpoint: &Endpoint, arriving
     match media {
         _ if bytes.is_empty() => Ok(Given::Nothing),
         Media::Multipart => multipart::parse(headers, bytes.into(), &(endpoint.request)()).await.map(Given::Form),
-        // curl -d says "form" whatever it sends: JSON tells itself by its first letter.
+        // `curl -d` declares a form whatever it sends, so JSON is recognised by its first character.
         Media::Form => match json::text(&bytes)? {
             text if without_blanks(text).is_empty() || without_blanks(text).starts_with('{') => parse(text),
             text => query::parse(text).map(Given::Form),

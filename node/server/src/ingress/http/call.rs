@@ -1,4 +1,4 @@
-//! A call over HTTP, from its path to its reply.
+//! Handles a call over HTTP, from resolving its path to building its response.
 
 use super::body::{self, Given};
 use super::connection_guard::ConnectionGuard;
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::timeout_at;
-use wire::fit::{Fit, Misfit, Origin, merge};
+use wire::coerce::{Coercer, CoercionError, Origin, merge};
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
@@ -198,20 +198,20 @@ impl Admitted {
     pub fn prepare(self, given: Given, arrived: Instant) -> Result<Prepared, Error> {
         let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
         let newest = operation.newest();
-        let request = compose(&newest.request, query, given).map_err(|misfit| Error::from(misfit).at(&newest.id))?;
+        let request = compose(&newest.request, query, given).map_err(|error| Error::from(error).at(&newest.id))?;
         let (resolved, body) = operation.select(request, active)?;
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
     }
 }
 
 /// Merges the query and the body into one JSON object. A field of the body overrides the same field of the query.
-fn compose(schema: &Fit, query: Option<Value>, given: Given) -> Result<Value, Misfit> {
-    let query = query.map(|query| schema.take_part(query, Origin::Text)).transpose()?;
+fn compose(schema: &Coercer, query: Option<Value>, given: Given) -> Result<Value, CoercionError> {
+    let query = query.map(|query| schema.coerce_partial(query, Origin::Text)).transpose()?;
     let body = match given {
         Given::Nothing => json!({}),
         Given::Json(body) if query.is_none() => body,
-        Given::Json(body) => schema.take_part(body, Origin::Json)?,
-        Given::Form(body) => schema.take_part(body, Origin::Text)?,
+        Given::Json(body) => schema.coerce_partial(body, Origin::Json)?,
+        Given::Form(body) => schema.coerce_partial(body, Origin::Text)?,
     };
     Ok(match query {
         Some(query) => merge(query, body),

@@ -1,4 +1,5 @@
-//! Replies in zstd or gzip, for who asks. Only text that is whole: streams would be held up, and ranges count plain bytes.
+//! Compresses responses with zstd or gzip if the client accepts that. Only complete text bodies are compressed, because
+//! compression would delay the items of a stream, and ranges count uncompressed bytes.
 
 use super::reply;
 use axum::body::HttpBody;
@@ -22,7 +23,7 @@ pub enum Coding {
     Zstd,
 }
 
-/// One for all connections of a door.
+/// The compressor that all connections of a listener share.
 pub struct Compressor {
     permits: Arc<Semaphore>,
 }

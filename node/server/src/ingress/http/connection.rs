@@ -1,4 +1,4 @@
-//! Connections: how many, how slow, and how they end.
+//! Accepts HTTP connections, limits their number and idle time, and drains them at shutdown.
 
 use super::connection_guard::ConnectionGuard;
 use super::middleware::Middleware;
@@ -40,7 +40,7 @@ impl Default for Limits {
     }
 }
 
-/// How many at a time are told that there is no room; the rest of a flood is hung up on.
+/// How many excess connections at a time get an error response. The rest of a flood is just closed.
 const TURNED_AWAY_MAX: usize = 64;
 /// What we sent and the peer's machine never acknowledged: that peer is gone.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
@@ -79,7 +79,7 @@ pub async fn serve(
             }
         };
         let Ok(permit) = capacity.clone().try_acquire_owned() else {
-            tracing::warn!(%peer, limit = limits.connections, "too many HTTP connections: one is turned away");
+            tracing::warn!(%peer, limit = limits.connections, "refused an HTTP connection because too many are open");
             // Over TLS, to say so would cost a handshake.
             if tls.is_none()
                 && let Ok(turn) = turned_away.clone().try_acquire_owned()
@@ -109,7 +109,7 @@ pub async fn serve(
         let _ = capacity.acquire_many(u32::try_from(limits.connections).unwrap_or(u32::MAX)).await;
     };
     if timeout(DRAIN, ended).await.is_err() {
-        tracing::warn!("HTTP calls were still under way after {} s: their connections are cut", DRAIN.as_secs());
+        tracing::warn!("closing HTTP connections whose calls did not finish within {} s", DRAIN.as_secs());
     }
     Ok(())
 }
@@ -118,7 +118,7 @@ pub async fn serve(
 trait Duplex: AsyncRead + AsyncWrite + Unpin + Send {}
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> Duplex for S {}
 
-/// Shakes hands, where the door speaks TLS.
+/// Performs the TLS handshake, if the listener uses TLS.
 async fn open(
     stream: TcpStream,
     tls: Option<TlsAcceptor>,
@@ -137,7 +137,7 @@ async fn open(
 fn prepare(stream: &TcpStream) {
     let socket = socket2::SockRef::from(stream);
     let probe = socket2::TcpKeepalive::new().with_time(UNACKNOWLEDGED_MAX).with_interval(Duration::from_secs(10));
-    // A peer that is gone already makes these fail; the first read tells.
+    // These fail if the peer has already disconnected, which the first read then reports.
     let _ = stream.set_nodelay(true);
     let _ = socket.set_tcp_keepalive(&probe.with_retries(3));
     let _ = socket.set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX));
@@ -167,7 +167,7 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
             let (guard, version, middleware) = (guard.clone(), request.version(), middleware.clone());
             async move {
                 let mut reply = middleware.answer(request.map(axum::body::Body::new)).await;
-                // Its next request goes to another node, before this one's door is closed. HTTP/2 is told by GOAWAY.
+                // The client's next request goes to another node before this listener closes. HTTP/2 uses GOAWAY.
                 let upgrades = reply.status() == hyper::StatusCode::SWITCHING_PROTOCOLS;
                 if version <= hyper::Version::HTTP_11 && !upgrades && guard.is_leaving() {
                     reply.headers_mut().insert(hyper::header::CONNECTION, CLOSE);
@@ -190,7 +190,7 @@ pub async fn connection<S: AsyncRead + AsyncWrite + Unpin + Send + 'static>(
         Some(ended) => ended,
         None if begun.load(Ordering::Relaxed) => served.await,
         None => {
-            tracing::debug!(%peer, "no HTTP request came: the connection is closed");
+            tracing::debug!(%peer, "closed a connection that sent no HTTP request");
             return;
         }
     };

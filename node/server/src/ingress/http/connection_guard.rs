@@ -1,4 +1,5 @@
-//! What a stream or a WebSocket keeps of its connection, which it may outlive.
+//! The connection slot and shutdown signal that a stream or WebSocket holds, because it can outlive the task that
+//! serves its connection.
 
 use crate::shutdown::Stop;
 use std::sync::Arc;
@@ -8,7 +9,7 @@ use tokio::sync::OwnedSemaphorePermit;
 /// Who takes nothing for so long is cut off: somebody else waits for the place.
 pub const TAKES_WITHIN: Duration = Duration::from_secs(60);
 
-/// Its place among the connections, and the word that the node stops. Put into each request by the connection.
+/// A connection's slot and the shutdown signal. The connection puts one into each request.
 #[derive(Clone)]
 pub struct ConnectionGuard {
     stop: Stop,
@@ -26,7 +27,7 @@ impl ConnectionGuard {
     }
 }
 
-/// Returns once the node stops; never where nobody says so (a door without its socket).
+/// Returns once the node stops. Without a guard, as in tests without a socket, it never returns.
 pub async fn stopped(guard: &mut Option<ConnectionGuard>) {
     match guard {
         Some(guard) => guard.stop.wait().await,

@@ -1,4 +1,5 @@
-//! `Content-Encoding`: bodies unpacked as they arrive, never beyond their limit. A gzip bomb ends where a long body does.
+//! Decompresses a request body as it arrives (`Content-Encoding`). The size limit applies to the output, so a gzip bomb
+//! is refused like any other large body.
 
 use crate::ingress::{MEDIA, too_large};
 use axum::http::{HeaderMap, header};

@@ -1,4 +1,4 @@
-//! `/publicapi/explore/…`: the catalogue as M3O's clients browse it. No key is asked.
+//! Serves `/publicapi/explore/…`, the catalogue in the form that M3O's clients browse. It needs no token.
 
 mod documents;
 
@@ -17,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, LazyLock};
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::fit::{Fit, Origin, merge};
+use wire::coerce::{Coercer, Origin, merge};
 use wire::{Error, error::reasons};
 
 /// More than a search has to say; whoever sends it showed no key.
@@ -26,10 +26,10 @@ const BODY_BYTES_MAX: usize = 16 << 10;
 const ARRIVES_WITHIN: Duration = Duration::from_secs(10);
 
 /// What any of the five may be asked.
-static ASKED: LazyLock<Fit> = LazyLock::new(|| {
+static ASKED: LazyLock<Coercer> = LazyLock::new(|| {
     let count = json!({"type": "integer", "format": "int64"});
     let text = json!({"type": "string"});
-    Fit::of(&json!({
+    Coercer::of(&json!({
         "type": "object",
         "properties": {
             "limit": count, "offset": count, "name": text, "search_term": text,
@@ -55,19 +55,19 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, what: call::Named,
 
 /// Query parameters below the body's fields; both may be missing.
 async fn read(parts: &Parts, body: Body) -> Result<Value, Error> {
-    let under = ASKED.take_part(query::parse(parts.uri.query().unwrap_or_default())?, Origin::Text)?;
+    let under = ASKED.coerce_partial(query::parse(parts.uri.query().unwrap_or_default())?, Origin::Text)?;
     if parts.method == Method::GET {
-        return Ok(ASKED.take(under, Origin::Json)?);
+        return Ok(ASKED.coerce(under, Origin::Json)?);
     }
     let bytes = small_body(body).await?;
     let media = parts.headers.get(header::CONTENT_TYPE).and_then(|media| media.to_str().ok()).unwrap_or_default();
     // curl -d says "form" whatever it sends.
     let is_form = media.starts_with("application/x-www-form-urlencoded") && !bytes.trim_ascii_start().starts_with(b"{");
     let over = match is_form {
-        true => ASKED.take_part(query::parse(text::text(&bytes)?)?, Origin::Text)?,
-        false => ASKED.take_part(text::body(&bytes)?, Origin::Json)?,
+        true => ASKED.coerce_partial(query::parse(text::text(&bytes)?)?, Origin::Text)?,
+        false => ASKED.coerce_partial(text::body(&bytes)?, Origin::Json)?,
     };
-    Ok(ASKED.take(merge(under, over), Origin::Json)?)
+    Ok(ASKED.coerce(merge(under, over), Origin::Json)?)
 }
 
 /// The body of a caller who showed no key.

@@ -1,8 +1,10 @@
-//! The files of `file` as plain bytes: `PUT`, `GET`, `HEAD` and `DELETE` of `/v1/file/PROJECT/PATH`, of any size.
+//! Serves the files of the `file` service as plain bytes of any size: `PUT`, `GET`, `HEAD` and `DELETE` of
+//! `/v1/file/PROJECT/PATH`.
 //!
-//! A `PUT` that breaks off can go on: under its `Idempotency-Key`, `HEAD` tells how much has arrived (`Upload-Offset`), and another
-//! `PUT` that says the same sends the rest (the names are those of draft-ietf-httpbis-resumable-upload). A `GET` goes on with
-//! `Range` and `If-Range`; `If-Match` and `If-None-Match` hold for both.
+//! An interrupted `PUT` that has an `Idempotency-Key` can be resumed. `HEAD` with the same key returns `Upload-Offset`,
+//! and another `PUT` with that header sends the rest. The header names are those of
+//! draft-ietf-httpbis-resumable-upload. A `GET` is resumed with `Range` and `If-Range`. `If-Match` and `If-None-Match`
+//! apply to reads and writes.
 
 mod conditions;
 pub mod get;

@@ -1,7 +1,7 @@
-//! The opening of a WebSocket: over HTTP/1.1 (RFC 6455) and as an extended CONNECT of HTTP/2 (RFC 8441).
+//! The WebSocket handshake, over HTTP/1.1 (RFC 6455) and as an extended CONNECT of HTTP/2 (RFC 8441).
 //!
-//! A request that speaks the protocol is always accepted. What is wrong with the call in it, a bad key included, is said
-//! over the socket: the M3O client for JavaScript has nobody listening for errors before the socket is open.
+//! A valid handshake is always accepted. Errors of the call itself, including a bad token, are sent over the socket,
+//! because M3O's JavaScript client does not listen for errors until the socket is open.
 
 use super::body::Given;
 use super::call::Admitted;
@@ -79,7 +79,7 @@ pub fn accept(ingress: Arc<IngressState>, mut parts: Parts, admitted: Result<Adm
                 let socket = WebSocketStream::from_raw_socket(connection, Role::Server, Some(config)).await;
                 socket::serve(&ingress, socket, admitted, credential, guard).await;
             }
-            Err(error) => tracing::debug!(%error, "a connection ended before it was a WebSocket"),
+            Err(error) => tracing::debug!(%error, "a connection ended during its upgrade to a WebSocket"),
         }
     });
     response

@@ -1,4 +1,4 @@
-//! What a caller says in headers.
+//! Parses the request headers of a call, and sets the response headers that correspond to them.
 
 use crate::ingress::check_request_id;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, header};

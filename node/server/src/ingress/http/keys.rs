@@ -1,4 +1,4 @@
-//! M3O's routes for keys, `/v1/api/…`: endpoints of `account` under other names.
+//! Serves M3O's routes for API keys, `/v1/api/…`, by translating them to endpoints of `account`.
 
 use super::{call, headers, origin, reply};
 use crate::accounts::SERVICE;

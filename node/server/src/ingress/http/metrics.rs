@@ -1,4 +1,4 @@
-//! `GET /metrics`: the endpoint `_.Metrics` as plain text, for whoever may call that.
+//! Serves `GET /metrics`, which is the endpoint `_.Metrics` as plain text and needs the same scope.
 
 use super::body::Given;
 use super::call::{self, Admitted};

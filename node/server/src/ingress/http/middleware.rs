@@ -1,6 +1,7 @@
-//! What every request passes, whoever answers it: CORS, the count, compression.
+//! The steps that apply to every request: CORS, notes about the token, counting and compression.
 //!
-//! Plain calls, not axum's layers: each of those boxes the request anew, and four cost a tenth of a write.
+//! They are plain function calls and not axum layers. Each layer boxes the request again, and four layers cost a tenth
+//! of a write.
 
 use super::compress::Compressor;
 use super::public_routes::{PublicRouter, Routes};

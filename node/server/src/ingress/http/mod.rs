@@ -1,31 +1,37 @@
-//! The HTTP door: `POST /v1/{service}/{Endpoint}`, WebSockets, health, status. HTTP/1.1 and 2 on one port.
+//! The HTTP listener. It serves calls, WebSockets, files, health checks and the console, over HTTP/1.1 and HTTP/2 on
+//! one port.
 //!
-//! | path | key | answer |
+//! | path | token | response |
 //! |---|---|---|
-//! | `/v1/{service}/{Endpoint}`, `/v1/{service}/{Service}/{Endpoint}` | yes | the endpoint's reply, or the error object; a stream as a line an item |
-//! | the same as WebSocket (GET with `Upgrade`, CONNECT on HTTP/2) | yes | the first text frame is the request, each item a text frame |
-//! | `PUT`, `GET`, `HEAD`, `DELETE /v1/file/PROJECT/PATH` | yes | a file's bytes, of any size: see [`files`] |
-//! | `GET /v1/_/outcome/{request id}` | yes | what became of the calls under it (P6): `?fence=1` makes it final |
-//! | `GET /healthz` | no | 200 while the process lives |
-//! | `GET /readyz` | no | 200 once calls are answered, else 503 and what it waits for |
+//! | `/v1/{service}/{Endpoint}`, `/v1/{service}/{Service}/{Endpoint}` | yes | the reply or the error; for a stream, one line for each item |
+//! | the same as a WebSocket (GET with `Upgrade`, CONNECT on HTTP/2) | yes | one text frame for each item; the client's first text frame is the request |
+//! | `PUT`, `GET`, `HEAD`, `DELETE /v1/file/PROJECT/PATH` | yes | a file's bytes, of any size: see `files` |
+//! | `GET /v1/_/outcome/{request id}` | yes | what became of the calls with this id (P6); `?fence=1` makes that final |
+//! | `GET /healthz` | no | 200 while the process runs |
+//! | `GET /readyz` | no | 200 once calls are served, otherwise 503 and what the node waits for |
 //! | `GET /status` | yes | the cluster as this node sees it |
 //! | `POST /mcp` | yes | endpoints as tools for agents, if the node was started with `--mcp` |
 //! | `GET /metrics` | yes | this node's metrics in OpenMetrics |
-//! | `GET /` | no | `{"version": "…"}`; browsers get the console |
-//! | `/console/…` | no | its files, and the descriptions of services that it shows |
+//! | `GET /` | no | `{"version": "…"}`, or the console for a browser |
+//! | `/console/…` | no | the console's files, and the service descriptions that it shows |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
-//! | `/u/…`, `/files/…`, `/space/…` and the like | no | the services' public routes: see [`public_routes`] |
-//! | any `OPTIONS` | no | 200 with nothing in it |
+//! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
+//! | any `OPTIONS` | no | an empty 200 |
 //!
-//! Bodies: JSON, `application/x-www-form-urlencoded`, `multipart/form-data` (10 MiB), as they are or in gzip or deflate.
-//! 8 MiB as text and 1 MiB in binary, unless the endpoint takes more; they arrive within 30 s.
+//! A body is JSON, `application/x-www-form-urlencoded` or `multipart/form-data`, and may be compressed with gzip or
+//! deflate. It must arrive within 30 s. Unless the endpoint allows more, it holds at most 8 MiB as text (10 MiB as
+//! multipart) and 1 MiB once it is encoded in binary.
 //!
-//! Headers of a call: `Authorization: Bearer KEY` (or Basic, with the key as password; a browser's WebSocket has it in
-//! `Sec-WebSocket-Protocol`); `Idempotency-Key`, under which it is done once; `Commons-Timeout-Ms`, how long it may take
-//! (10,000 when not said, 60,000 at most; the form is Connect's `Connect-Timeout-Ms`); `Commons-Stale-Ok: true`, a read may
-//! be of this node's rows as they are, and then its reply may bear `Commons-Stale: true` (P22). Headers of an error:
-//! `Commons-Outcome`, `Commons-Source`, `Retry-After`.
+//! | request header | meaning |
+//! |---|---|
+//! | `Authorization` | `Bearer TOKEN`, or Basic with the token as password; a browser's WebSocket uses `Sec-WebSocket-Protocol` |
+//! | `Idempotency-Key` | the request id, under which the call runs once |
+//! | `Commons-Timeout-Ms` | the time limit, like Connect's `Connect-Timeout-Ms`; 10,000 by default and 60,000 at most |
+//! | `Commons-Stale-Ok: true` | a read may use this node's rows as they are, and is then marked `Commons-Stale: true` (P22) |
+//! | `Commons-Strict: true` | unknown fields are refused, instead of being listed in `Commons-Ignored-Fields` |
+//!
+//! An error has the headers `Commons-Outcome` and `Commons-Source`, and `Retry-After` if a retry may help.
 
 mod body;
 mod call;
@@ -66,7 +72,7 @@ use std::io;
 use std::sync::Arc;
 use tokio::net::TcpListener;
 
-/// Serves until `stop`, then lets calls under way finish.
+/// Serves until `stop`, then lets the calls in flight finish.
 pub async fn serve(
     listener: TcpListener,
     ingress: Arc<IngressState>,

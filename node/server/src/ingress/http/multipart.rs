@@ -1,4 +1,5 @@
-//! `multipart/form-data`: text parts as strings, files as base64, which is how JSON has bytes.
+//! Parses `multipart/form-data` into an object of strings. [`crate::upload`] decides whether a file becomes text or
+//! base64.
 
 use super::query::Pairs;
 use crate::upload;

@@ -1,4 +1,4 @@
-//! `GET /openapi.json`: the document of `services/openapi.json`, for the address that was asked.
+//! Serves `GET /openapi.json`, which is the document in `services/openapi.json` with the requested host as its server.
 
 use super::{public, reply};
 use crate::VERSION;
@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// Stands for the address until somebody asks.
 const SERVER: &str = "http://the-address-asked.invalid";
 
-/// Written once: with all services it is megabytes, and nobody shows a key.
+/// The document is serialised once, because it has megabytes and is served without a token.
 pub fn route(ingress: &IngressState) -> MethodRouter<Arc<IngressState>> {
     let key = if public::is_keyless(ingress) { Key::Optional } else { Key::Needed };
     let options = Options { server: SERVER.into(), key, ..Options::default() };

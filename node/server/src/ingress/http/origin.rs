@@ -1,4 +1,5 @@
-//! Who enters over HTTP; and where no key is asked (dev mode), that no web page from elsewhere drives the node (P21).
+//! Authenticates HTTP requests. For requests without a token in dev mode, it also checks that they do not come from a
+//! foreign web page (P21).
 
 use super::routes::Peer;
 use super::{handshake, headers};

@@ -1,4 +1,5 @@
-//! `GET /v1/_/outcome/{id}`: what became of the calls under a request id (P6); `?fence=1&service=wallet`.
+//! Serves `GET /v1/_/outcome/{id}`, which reports what became of the calls with a request id (P6). It takes the fields
+//! of `_.Outcome` as query parameters, such as `?fence=1&service=wallet`.
 
 use super::{call, reply};
 use crate::ingress::IngressState;

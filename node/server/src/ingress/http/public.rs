@@ -1,4 +1,5 @@
-//! What anybody may read without a key: the catalogue, the OpenAPI document, the page.
+//! The checks and addresses shared by the pages that need no token: the catalogue, the OpenAPI document and the
+//! console.
 
 use super::{headers, origin};
 use crate::ingress::IngressState;
@@ -6,7 +7,7 @@ use axum::http::{HeaderName, HeaderValue, header, request::Parts, uri::Authority
 use wire::Error;
 
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
-/// Taken when the caller's own word for the address is none.
+/// The address to use if the request names no valid host.
 pub const HERE: &str = "localhost:8080";
 
 /// Everybody is let in but a foreign page that reads a developer's node (P21): no key is asked, and a wrong one is no way round.
@@ -31,7 +32,7 @@ pub fn host(parts: &Parts) -> String {
     given.filter(plain).unwrap_or(HERE).to_string()
 }
 
-/// In each request of a door that speaks TLS.
+/// Marks each request that arrived over TLS.
 #[derive(Clone, Copy)]
 pub struct OverTls;
 

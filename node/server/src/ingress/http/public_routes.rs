@@ -1,6 +1,7 @@
-//! The services' public routes ([`sdk::public`]): no key is asked, and none is looked at.
+//! Serves the public routes of services ([`sdk::public`]). They need no token, and ignore one that is sent.
 //!
-//! A route answers below `/NAME/` of any host, and at the root of `NAME.` + the public URL's host, where nothing else does.
+//! A route is served below `/NAME/` on any host. It is also served at the root of the subdomain `NAME` of the public
+//! URL's host, where nothing else is served.
 
 mod get;
 mod put;
@@ -17,7 +18,7 @@ use axum::http::{HeaderValue, Method, header, request::Parts};
 use axum::response::Response;
 use sdk::Service;
 use sdk::fetch::{Host, Url};
-use sdk::public::{NO_SUCH_LINK, Routed, Served, Site, Visit};
+use sdk::public::{NO_SUCH_LINK, PublicRequest, Routed, Served, Site};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -27,7 +28,7 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, Source};
 
-/// Pieces that wait for their readers. Apart from the gate's bounds: strangers who read slowly take no caller's place.
+/// The most pieces that wait for readers. It is separate from admission, so slow visitors displace no call.
 const PIECES_HELD_MAX: usize = 1024;
 
 /// All public routes of a node.
@@ -59,11 +60,11 @@ struct Found {
 }
 
 /// Somebody whose address was good.
-struct PublicRequest {
+struct RouteCall {
     ingress: Arc<IngressState>,
     found: Found,
     account: Arc<str>,
-    visit: Visit,
+    visit: PublicRequest,
 }
 
 impl Routes {
@@ -123,12 +124,12 @@ async fn answer(
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {
         let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()))?;
-        let mut public_request = PublicRequest { ingress, found, account, visit };
-        public_request.visit.is_head = parts.method == Method::HEAD;
+        let mut route_call = RouteCall { ingress, found, account, visit };
+        route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {
-            (&Method::GET | &Method::HEAD, false) => get::get(public_request, &parts, &routes.held).await,
-            (&Method::PUT, true) => put::put(public_request, &parts, &mut body).await,
-            (&Method::HEAD, true) => put::how_far(public_request).await,
+            (&Method::GET | &Method::HEAD, false) => get::get(route_call, &parts, &routes.held).await,
+            (&Method::PUT, true) => put::put(route_call, &parts, &mut body).await,
+            (&Method::HEAD, true) => put::how_far(route_call).await,
             (method, _) => Err(METHOD.refuse(format!("{method} is not for this link: use {allowed}"))),
         }
     };
@@ -143,12 +144,12 @@ async fn answer(
     response
 }
 
-impl PublicRequest {
+impl RouteCall {
     /// Asks the route's endpoint once, as the account that made the link.
     async fn ask(&self, request_id: RequestId) -> Result<Served, Error> {
         let caller = self.ingress.access.visitor(&self.account).await.map_err(for_strangers)?;
         let body = (self.found.routed.request)(&self.visit)?.into();
-        // Strangers do not say what is traced.
+        // Anonymous visitors cannot ask for tracing.
         let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
         let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
         match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_strangers)? {
@@ -157,7 +158,7 @@ impl PublicRequest {
         }
     }
 
-    /// Asks again while the cluster says "not now": a transfer that is under way outlasts an election.
+    /// Retries temporary errors of the cluster, so that a transfer outlasts an election.
     async fn insist(&self, request_id: RequestId) -> Result<Served, Error> {
         let deadline = Instant::now() + files::PART_WITHIN;
         loop {
@@ -181,7 +182,7 @@ fn for_strangers(error: Error) -> Error {
     if is_about_the_request { error } else { Error { detail: error.status().into(), ..error } }
 }
 
-/// A service's word as a header.
+/// Converts a service's text into a header value.
 fn value(text: &str) -> Result<HeaderValue, Error> {
     HeaderValue::from_str(text).map_err(|_| reasons::PANICKED.refuse("the service's answer fits into no header"))
 }

@@ -1,4 +1,4 @@
-//! `a=1&b.c=two`: query parameters and forms as an object of texts.
+//! Parses query strings and forms, such as `a=1&b.c=two`, into an object of strings.
 
 use serde_json::{Map, Value};
 use wire::{Error, error::reasons};

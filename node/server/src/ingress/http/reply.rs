@@ -1,4 +1,4 @@
-//! Replies and errors as HTTP has them.
+//! Builds HTTP responses from replies and errors.
 
 use crate::hint::{self, Credential};
 use axum::body::Body;
@@ -18,13 +18,13 @@ pub fn json(status: StatusCode, value: &Value) -> Response {
     response
 }
 
-/// For a reply that may hold a secret: no cache keeps it, nor is it compressed, since its length would tell of it (BREACH).
+/// Marks a reply that may hold a secret. It is not cached, and not compressed, because its length would leak (BREACH).
 pub fn sensitive(mut response: Response) -> Response {
     response.headers_mut().insert(header::CACHE_CONTROL, HeaderValue::from_static("no-store, no-transform"));
     response
 }
 
-/// The error object; headers tell outcome and source to those who do not read it.
+/// Builds an error response. Its headers repeat the outcome and source for clients that do not read the body.
 pub fn error(error: &Error) -> Response {
     // A code that is no HTTP status is a mistake of its service, not of the caller.
     let status = StatusCode::from_u16(error.code).ok().filter(|code| code.as_u16() >= 400);

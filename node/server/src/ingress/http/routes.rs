@@ -1,4 +1,4 @@
-//! Which path leads where.
+//! Maps the node's own paths to their handlers.
 
 use super::{call, console, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, ResolvedEndpoint};

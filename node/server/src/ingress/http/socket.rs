@@ -1,6 +1,8 @@
-//! A call over a WebSocket: the first text frame is the request, each item a text frame, the end a close frame.
+//! Runs a call over a WebSocket. The client's first text frame is the request, each item is sent as a text frame, and a
+//! close frame ends the call.
 //!
-//! Nothing else is ever sent as text: unmodified clients hand every text frame to their user.
+//! Apart from a final error, nothing else is sent as text, because M3O's clients pass every text frame to the
+//! application.
 
 use super::body::{self, Given};
 use super::call::{self, Admitted};
@@ -33,7 +35,7 @@ const LINGER: Duration = Duration::from_secs(2);
 enum End {
     /// Everything was said.
     Done,
-    /// The error is the last word.
+    /// The error is sent as the last text frame.
     Failed(Error),
     /// The node stops.
     Stopping,

@@ -1,4 +1,4 @@
-//! A stream over plain HTTP: chunked, one JSON object a line.
+//! Sends a stream as a chunked HTTP response, with one JSON object on each line.
 
 use super::connection_guard::{ConnectionGuard, TAKES_WITHIN, stopped};
 use super::reply;

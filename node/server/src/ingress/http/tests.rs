@@ -1,4 +1,4 @@
-//! The door without a socket: what comes in, what goes out, what is refused.
+//! Tests the HTTP listener without a socket: what it accepts, returns and refuses.
 
 use super::Peer;
 use super::middleware::Middleware;

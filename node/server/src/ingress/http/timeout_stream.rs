@@ -1,4 +1,4 @@
-//! A connection that waits only so long for a peer that neither reads nor begins to speak.
+//! A connection wrapper that times out if the peer stops reading or never sends its first bytes.
 
 use std::io;
 use std::pin::Pin;
@@ -78,7 +78,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for TimeoutStream<S> {
     }
 
     fn poll_shutdown(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        // TLS has a last word to send.
+        // TLS still has to send its closing alert.
         let closed = Pin::new(&mut self.stream).poll_shutdown(cx);
         self.watch(cx, closed)
     }

@@ -1,5 +1,7 @@
-//! TLS at the HTTP door, with the operator's certificate. Its files are read again every second, so a renewal needs neither a
-//! restart nor a signal; until both fit together, the pair before them is shown.
+//! TLS for the HTTP listener, with the operator's certificate.
+//!
+//! The certificate and key files are read again every second, so a renewal needs neither a restart nor a signal. Until
+//! the two new files match, the previous pair is served.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -53,7 +55,7 @@ async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<TlsAccep
                 latest.send_replace(acceptor);
                 tracing::info!("the TLS certificate was reloaded");
             }
-            Err(why) => tracing::warn!(why, "the TLS certificate stays as it was"),
+            Err(why) => tracing::warn!(why, "cannot reload the TLS certificate; the previous one stays in use"),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Who comes: the first bytes tell TLS from plain frames, and TLS tells nodes from clients.
+//! Classifies a new connection. Its first bytes distinguish TLS from plain frames, and the TLS handshake distinguishes
+//! nodes from clients.
 
 use super::Trust;
 use bytes::BytesMut;
@@ -14,17 +15,17 @@ use tokio_rustls::server::TlsStream;
 /// A TLS alert, "no application protocol" (RFC 7301), as it is sent before there are keys.
 const NO_PROTOCOL: &[u8] = &[21, 3, 3, 0, 2, 2, 120];
 
-/// Who it is, as far as TLS can tell.
+/// The kind of peer on a new connection.
 pub enum Arrived {
     /// A client of this machine, and what it has said so far.
     Plain(TcpStream, BytesMut),
-    /// Plain frames from another machine: to be told that they do not pass.
+    /// Plain frames from another machine, which are refused with an explanation.
     Exposed(TcpStream),
     /// A client that trusts our certificate.
     Client(TlsStream<TcpStream>),
     /// Another node: it holds the cluster's secret.
     Node(TlsStream<TcpStream>),
-    /// It left without a word: a port scan or a health check.
+    /// The peer disconnected early, as a port scan or a health check does.
     Gone,
 }
 
@@ -37,7 +38,7 @@ pub async fn arrive(mut stream: TcpStream, peer: SocketAddr, trust: &Trust) -> R
         }
         match stream.read_buf(&mut input).await {
             Ok(0) if input.is_empty() => return Ok(Arrived::Gone),
-            Ok(0) => return Err("it left in the middle of its hello".into()),
+            Ok(0) => return Err("the client disconnected in the middle of its hello".into()),
             Err(_) if input.is_empty() => return Ok(Arrived::Gone),
             Err(gone) => return Err(gone.to_string()),
             Ok(_) => {}
@@ -69,7 +70,7 @@ async fn secure(mut stream: TcpStream, input: BytesMut, trust: &Trust) -> Result
         trust.keyring.server_for(offered).filter(|(spoken, _)| *spoken == Protocol::Rpc || trust.nodes.is_some());
     let Some((spoken, config)) = speaks else {
         let _ = stream.write_all(NO_PROTOCOL).await;
-        return Err("its TLS names no protocol of ours (ALPN commons-rpc/1)".into());
+        return Err("the TLS handshake offers no supported protocol (ALPN commons-rpc/1)".into());
     };
     let handshake = StartHandshake::from_parts(accepted, stream).into_stream(config).await;
     match (spoken, handshake) {
@@ -80,9 +81,9 @@ async fn secure(mut stream: TcpStream, input: BytesMut, trust: &Trust) -> Result
             tracing::debug!(%why, "a peer closed its connection during the TLS handshake");
             Ok(Arrived::Gone)
         }
-        (Protocol::Rpc, Err(why)) => Err(format!("no TLS with this client: {why}")),
+        (Protocol::Rpc, Err(why)) => Err(format!("the TLS handshake with a client failed: {why}")),
         (Protocol::Node, Err(why)) => Err(format!(
-            "it comes as a node and is none of this cluster ({why}): nodes of one cluster have the same secret, `commons secret show`"
+            "the peer is not a node of this cluster ({why}); all nodes need the secret that `commons secret show` prints"
         )),
     }
 }

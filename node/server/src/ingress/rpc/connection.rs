@@ -1,4 +1,5 @@
-//! One connection: one task that reads, runs its calls and writes. Replies that are ready together leave in one write.
+//! Serves one RPC connection. A single task reads frames, runs the calls and writes the replies. Replies that are ready
+//! together are sent in one write.
 
 use super::flow::{Done, Flow, Step};
 use super::socket::{Socket, push};
@@ -27,7 +28,7 @@ use wire::frame::{FRAME_BYTES_MAX, Frame, HEADER_BYTES, Kind};
 use wire::rpc::{Body, Call, Credit, Reply, RequestId};
 use wire::{Error, Outcome};
 
-/// How often late calls and stuck peers are looked for while there is anything under way.
+/// How often late calls and stuck peers are looked for while the connection is busy.
 const LOOK: Duration = Duration::from_millis(100);
 /// A client that was told to go elsewhere hangs up when it has its answers. Hung up on at once, it could lose what it sent
 /// and what was sent to it.
@@ -156,7 +157,7 @@ impl Connection {
     fn left(&self) -> Result<(), String> {
         match self.input.is_empty() {
             true => Ok(()),
-            false => Err("it left in the middle of a frame".into()),
+            false => Err("the client disconnected in the middle of a frame".into()),
         }
     }
 
@@ -343,16 +344,16 @@ impl Connection {
         }
         let overdue = |since: Option<Instant>| since.is_some_and(|at| now.duration_since(at) > self.limits.patience);
         if overdue(self.stuck_since) {
-            return Err("it does not read its replies".into());
+            return Err("the client does not read its replies".into());
         }
         if overdue(self.partial_since) {
-            return Err("it stopped in the middle of a frame".into());
+            return Err("the client stalled in the middle of a frame".into());
         }
         if self.is_writing() {
             self.stuck_since.get_or_insert(now);
         }
         if self.stopping.is_some_and(|since| now.duration_since(since) > DRAIN) {
-            return Err("calls were still under way when the node stopped".into());
+            return Err("calls were still in flight when the node stopped".into());
         }
         Ok(())
     }
@@ -385,7 +386,7 @@ impl Connection {
             }
             Ok(bytes) => Frame::new(kind, stream, bytes).encode(&mut self.out),
             // Replies are values that were decoded from this codec a moment ago.
-            Err(why) => tracing::error!(%why, "a reply does not encode: its caller runs into its time limit"),
+            Err(why) => tracing::error!(%why, "cannot encode a reply, so its call will time out"),
         }
     }
 }

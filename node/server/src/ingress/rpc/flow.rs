@@ -1,4 +1,4 @@
-//! What runs for a call, and how many items its reader takes.
+//! The pending step of a call, and the credit-based flow control of a stream.
 
 use crate::ingress::{IngressResponse, Items};
 use bytes::Bytes;
@@ -18,7 +18,7 @@ pub enum Done {
     Item(Option<Result<Bytes, Error>>, Items),
 }
 
-/// Bytes of items that may be under way to a reader, but for the first one.
+/// The most bytes of items in flight to a reader. The first item may be larger.
 const WINDOW_BYTES: usize = 1 << 20;
 
 /// A reader's credit: in items as it says, in bytes as we think right. An item is asked for only when it may be sent.
@@ -46,7 +46,7 @@ impl Flow {
         self.parked = Some(items);
     }
 
-    /// The reader has more room: behind the first time, for what it has taken.
+    /// Adds credit. Every grant after the first one acknowledges items that the reader has taken.
     pub fn more(&mut self, items: u32) {
         self.credit = self.credit.saturating_add(items);
         if !std::mem::replace(&mut self.opened, true) {

@@ -1,4 +1,4 @@
-//! The handshake: who is there, and whether it may come in.
+//! The RPC handshake, which authenticates the client.
 
 use super::socket::Socket;
 use crate::VERSION;
@@ -16,7 +16,7 @@ use wire::frame::{Frame, Kind};
 use wire::rpc::{Hello, Welcome};
 use wire::{Error, Outcome, Reason};
 
-/// Nobody without a token makes us hold more than this.
+/// The most bytes that are buffered for an unauthenticated client.
 const HELLO_BYTES_MAX: usize = 4 << 10;
 
 /// This node belongs to another cluster than the client wants.
@@ -25,7 +25,7 @@ const OTHER_CLUSTER: Reason = Reason::conflict("other_cluster");
 /// Frames of other machines could be read, and the token in them, on the way.
 const TLS_NEEDED: Reason = Reason::forbidden("tls_needed");
 
-/// Lets the client in, or tells it why not and gives the reason for the log.
+/// Authenticates the client. A refusal is sent to the client and returned for the log.
 pub async fn receive(
     stream: &mut impl Socket,
     input: &mut BytesMut,
@@ -35,14 +35,14 @@ pub async fn receive(
 ) -> Result<Option<Caller>, String> {
     let frame = match timeout_at(deadline, first_frame(stream, input)).await {
         Ok(frame) => frame?,
-        Err(_) => return Err("no hello came in time".into()),
+        Err(_) => return Err("the peer sent no hello in time".into()),
     };
-    // Closed without a word: a port scan or a health check.
+    // A port scan or a health check disconnects without sending anything.
     let Some(frame) = frame else { return Ok(None) };
     let hello: Hello = match (frame.kind, codec::decode(&frame.payload)) {
         (Kind::Hello, Ok(hello)) => hello,
-        (Kind::Hello, Err(why)) => return Err(format!("its hello does not decode: {why}")),
-        (kind, _) => return Err(format!("it began with {kind:?} instead of a hello")),
+        (Kind::Hello, Err(why)) => return Err(format!("cannot decode the client's hello: {why}")),
+        (kind, _) => return Err(format!("the client began with {kind:?} instead of a hello")),
     };
     match admit(&hello, peer, ingress).await {
         Ok(caller) => {
@@ -50,7 +50,7 @@ pub async fn receive(
             let welcome = Welcome { cluster, node, version: VERSION.to_string() };
             let payload = codec::encode(&welcome).map_err(|why| why.to_string())?;
             send(stream, Frame::new(Kind::Welcome, 0, payload)).await.map_err(|gone| gone.to_string())?;
-            tracing::debug!(%peer, agent = hello.agent, "a client came in");
+            tracing::debug!(%peer, agent = hello.agent, "a client connected");
             Ok(Some(caller))
         }
         Err(refused) => {
@@ -78,14 +78,14 @@ async fn first_frame(stream: &mut impl Socket, input: &mut BytesMut) -> Result<O
     loop {
         let claimed = input.first_chunk::<4>().map(|bytes| u32::from_le_bytes(*bytes) as usize);
         if claimed.is_some_and(|length| length > HELLO_BYTES_MAX) {
-            return Err("it does not speak our protocol".into());
+            return Err("the peer does not speak the RPC protocol".into());
         }
         if let Some(frame) = Frame::decode(input).map_err(|why| why.to_string())? {
             return Ok(Some(frame));
         }
         match stream.read_buf(input).await {
             Ok(0) if input.is_empty() => return Ok(None),
-            Ok(0) => return Err("it left in the middle of its hello".into()),
+            Ok(0) => return Err("the client disconnected in the middle of its hello".into()),
             Ok(_) => {}
             Err(gone) if input.is_empty() && gone.kind() == io::ErrorKind::ConnectionReset => return Ok(None),
             Err(gone) => return Err(gone.to_string()),

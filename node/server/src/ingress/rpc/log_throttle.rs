@@ -1,4 +1,4 @@
-//! Who was turned away just now: whoever comes again and again is in the log once a minute.
+//! Limits the logging of rejected connections to one line a minute for each address.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ const HOSTS_MAX: usize = 256;
 pub struct LogThrottle(Mutex<BTreeMap<IpAddr, Instant>>);
 
 impl LogThrottle {
-    /// Is it time for a word about this host?
+    /// Returns whether this host may be logged again.
     pub fn is_due(&self, host: IpAddr, now: Instant) -> bool {
         let mut last_logged = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if last_logged.get(&host).is_some_and(|at| now.saturating_duration_since(*at) < QUIET) {

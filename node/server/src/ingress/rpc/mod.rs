@@ -1,8 +1,8 @@
-//! The RPC door: frames of [`wire::frame`] over TCP, for the Rust client and the command line; and the port where other
-//! nodes knock. Between machines all of it is TLS; on one machine clients may do without.
+//! The RPC listener, which carries the frames of [`wire::frame`] over TCP for the Rust client and the CLI. Other nodes
+//! connect to the same port. Connections between machines use TLS, and clients on the same machine may omit it.
 //!
-//! A client says `Hello` and gets `Welcome`; then calls go in and replies come out in any order, many at a time. Streams
-//! send as many items as they have credit. Whoever says nonsense is disconnected with a line in the log.
+//! A client sends `Hello` and receives `Welcome`. Many calls can then be in flight, and replies arrive in any order. A
+//! stream sends as many items as it has credit for. A client that breaks the protocol is disconnected and logged.
 
 mod arrive;
 mod connection;
@@ -38,7 +38,7 @@ use tokio_rustls::server::TlsStream;
 /// Takes the connection of another node, until it ends.
 pub type Nodes = Arc<dyn Fn(TlsStream<TcpStream>, SocketAddr) -> BoxFuture<'static, ()> + Send + Sync>;
 
-/// Whom the door trusts.
+/// The keys with which the listener authenticates itself and other nodes.
 #[derive(Clone)]
 pub struct Trust {
     pub keyring: Keyring,
@@ -46,7 +46,7 @@ pub struct Trust {
     pub nodes: Option<Nodes>,
 }
 
-/// What the door takes from one client.
+/// The limits of the RPC listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
@@ -56,9 +56,9 @@ pub struct Limits {
     pub hello_within: Duration,
     /// From a frame's first byte to its last; a reader that takes nothing.
     pub patience: Duration,
-    /// Nothing said and nothing under way: the connection is closed. A client's session ends then as well (P5).
+    /// How long a connection may be idle before it is closed. The client's session then ends too (P5).
     pub idle: Duration,
-    /// Calls under way on one connection, and the bytes of their requests.
+    /// The most calls in flight on one connection, and the most bytes of their requests.
     pub calls: usize,
     pub bytes: usize,
     /// Replies not taken yet, in bytes: beyond it nothing more is read, and streams pause.
@@ -80,7 +80,7 @@ impl Default for Limits {
     }
 }
 
-/// Serves until `stop`, then lets calls under way finish. Plain frames only: for tests and benchmarks.
+/// Serves plain frames until `stop`, then lets the calls in flight finish. It is meant for tests and benchmarks.
 pub async fn serve(listener: TcpListener, ingress: Arc<IngressState>, stop: Stop) -> io::Result<()> {
     serve_within(listener, ingress, Limits::default(), stop).await
 }
@@ -128,14 +128,14 @@ pub async fn serve_with(
             }
         };
         if let Err(error) = prepare(&stream) {
-            tracing::debug!(%peer, %error, "a connection was gone before it began");
+            tracing::debug!(%peer, %error, "a connection closed before it was set up");
             continue;
         }
         let slot = match (capacity.clone().try_acquire_owned(), spare.clone().try_acquire_owned()) {
             (Ok(slot), _) => ConnectionSlot::Client(slot),
             (_, Ok(slot)) => ConnectionSlot::Spare(slot),
             _ => {
-                tracing::warn!(%peer, limit = limits.connections, "too many RPC connections: one is turned away");
+                tracing::warn!(%peer, limit = limits.connections, "refused an RPC connection because too many are open");
                 connections.spawn(hello::turn_away(stream));
                 continue;
             }
@@ -182,11 +182,11 @@ impl Listener {
         let arrived = tokio::select! {
             biased;
             () = stop.wait() => return Ok(()),
-            arrived = timeout_at(deadline, arrive(stream, peer, trust)) => arrived.map_err(|_| "no hello came in time")?,
+            arrived = timeout_at(deadline, arrive(stream, peer, trust)) => arrived.map_err(|_| "the peer sent no hello in time")?,
         };
         let arrived = match arrived {
             Err(why) if !self.throttle.is_due(peer.ip(), std::time::Instant::now()) => {
-                tracing::debug!(%peer, why, "turned away again");
+                tracing::debug!(%peer, why, "rejected another connection from this address");
                 return Ok(());
             }
             arrived => arrived?,
@@ -196,7 +196,7 @@ impl Listener {
             Arrived::Client(stream) => self.client(stream, BytesMut::new(), peer, slot, deadline, stop).await,
             Arrived::Exposed(stream) => {
                 hello::ask_for_tls(stream).await;
-                Err("it speaks without TLS and is not on this machine".into())
+                Err("a client on another machine connected without TLS".into())
             }
             Arrived::Node(stream) => {
                 if let Some(nodes) = &trust.nodes {

@@ -1,4 +1,4 @@
-//! A connection to a client, plain or TLS.
+//! Abstracts over a client's connection, which is plain TCP or TLS.
 
 use bytes::BytesMut;
 use std::io;

@@ -1,4 +1,5 @@
-//! `_`: what the node itself answers over RPC, in JSON. `_.Outcome` is the runtime's, and called like any service's endpoint.
+//! The JSON-only endpoints of `_` that the RPC listener answers itself. The others, such as `_.Outcome`, are dispatched
+//! like the endpoints of any service.
 
 use crate::accounts::Caller;
 use crate::ingress::IngressState;

@@ -1,4 +1,4 @@
-//! The calls of one connection that are under way.
+//! The table of the calls that are in flight on one connection.
 
 use super::flow::Flow;
 use crate::ingress::ResolvedEndpoint;
@@ -14,11 +14,11 @@ pub enum Codec {
     Json,
 }
 
-/// A call under way.
+/// A call in flight.
 pub struct Live {
     pub resolved: Arc<ResolvedEndpoint>,
     pub codec: Codec,
-    /// When the door gives up on it; a stream that is live has none.
+    /// When the listener times the call out. A stream that has started has no such time.
     pub given_up: Option<Instant>,
     pub flow: Flow,
     /// Ends what runs for it.
@@ -43,7 +43,7 @@ impl Table {
         self.live.is_empty()
     }
 
-    /// Bytes of all requests under way.
+    /// Returns the bytes of all requests in flight.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
@@ -69,7 +69,7 @@ impl Table {
         Some(live)
     }
 
-    /// Those on which the door gives up now.
+    /// Returns the calls that have timed out.
     pub fn late(&self, now: Instant) -> Vec<u64> {
         let late = self.live.iter().filter(|(_, live)| live.given_up.is_some_and(|at| at <= now));
         late.map(|(&stream, _)| stream).collect()

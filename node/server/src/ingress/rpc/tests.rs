@@ -1,4 +1,4 @@
-//! The door and the client over loopback, on a runtime that does as it is told.
+//! Tests the RPC listener and the Rust client over loopback, in front of a scripted runtime.
 
 use super::{Limits, serve_within};
 use crate::ingress::IngressState;

@@ -1,4 +1,5 @@
-//! The port of a node that belongs to no cluster yet: other nodes may ask how it waits, clients are told to come later.
+//! Serves the RPC port of a node that belongs to no cluster yet. Other nodes can ask for its state, and clients are
+//! told to retry later.
 
 use super::arrive::{Arrived, arrive};
 use super::hello::turn_away_waiting;
@@ -38,7 +39,7 @@ pub async fn serve_waiting(listener: &TcpListener, trust: &Trust) -> Infallible 
                 Ok(Ok(Arrived::Client(stream))) => turn_away_waiting(stream).await,
                 Ok(Ok(Arrived::Plain(stream, _) | Arrived::Exposed(stream))) => turn_away_waiting(stream).await,
                 Ok(Ok(Arrived::Gone)) | Err(_) => {}
-                Ok(Err(why)) => tracing::debug!(%peer, why, "turned away"),
+                Ok(Err(why)) => tracing::debug!(%peer, why, "rejected a connection"),
             }
         });
     }

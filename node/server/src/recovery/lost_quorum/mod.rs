@@ -1,9 +1,9 @@
-//! `commons recover --lost-quorum`: one node goes on alone with what it holds, because its operator says that the others never
-//! come back (P19).
+//! `commons recover --lost-quorum`, with which one node continues alone with the data that it holds, after the operator
+//! has declared the other nodes lost (P19).
 //!
-//! It becomes another node of another cluster: new secret, new cluster id, a node number and replica ids that were never used.
-//! So whatever of the old cluster turns up again is a stranger to it. The new folder is built inside the old one and put in
-//! its place by one rename ([`storage::data_dir::Draft`]); the old one is kept beside it.
+//! The node becomes a new node of a new cluster, with a new secret, a new cluster id, and node and replica ids that
+//! were never used. Any node of the old cluster that returns is therefore rejected. The new data directory is built
+//! inside the old one and takes its place by one rename ([`storage::data_dir::Draft`]). The old one is kept next to it.
 
 mod others;
 mod quorum;
@@ -258,7 +258,7 @@ fn lanes(copied: &[CopiedReplica]) -> Result<Mended, RecoverError> {
     if mended.lost > 0 {
         tracing::warn!(
             messages = mended.lost,
-            "what these messages between entities did is lost with their receivers' newest rows"
+            "the effects of these messages were lost together with their receivers' newest rows"
         );
     }
     Ok(mended)

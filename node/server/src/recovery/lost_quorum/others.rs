@@ -1,4 +1,4 @@
-//! Who of the cluster is still there.
+//! Probes which other nodes of the cluster are still running.
 
 use crate::bootstrap::formats;
 use cluster::member::kind;
@@ -19,7 +19,7 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(3);
 const TRIES: usize = 3;
 const EVERY: Duration = Duration::from_millis(700);
 
-/// A node, and what was heard of it.
+/// A node and the result of probing it.
 #[derive(Clone, Debug)]
 pub struct Other {
     pub node: NodeId,
@@ -33,7 +33,7 @@ pub enum Reachability {
     Answers,
     /// Somebody is there who holds another secret.
     Stranger(String),
-    /// Nobody, or somebody of another cluster.
+    /// Nothing answered, or a node of another cluster did.
     Silent(String),
 }
 
@@ -43,7 +43,7 @@ impl fmt::Display for Other {
     }
 }
 
-/// Asks all nodes that meta knows but this one, and those that a newer meta knows which is heard of on the way.
+/// Probes every other node that meta lists, including those in newer metadata that the probes return.
 pub async fn ask(mut meta: Meta, me: &Identity, keyring: &Keyring) -> (Meta, Vec<Other>) {
     let mut reachability: Vec<Other> = Vec::new();
     loop {

@@ -1,4 +1,4 @@
-//! Whether a cluster could go on with those of its nodes that are there.
+//! Decides whether the nodes that are still running are enough for the cluster to continue.
 
 use cluster::consensus::Conf;
 use cluster::meta::Meta;

@@ -1,4 +1,4 @@
-//! The three documents of a service that M3O's catalogue carries as JSON in a string.
+//! Builds the three documents that M3O's catalogue has for each service. Each is JSON inside a string.
 
 use crate::VERSION;
 use sdk::describe::openapi::{Key, Options, Paths, document};

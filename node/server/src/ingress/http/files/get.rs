@@ -1,4 +1,4 @@
-//! A file that goes out, or a part of it.
+//! Downloads a file or a range of it.
 
 use super::range::{self, Wanted};
 use super::{Conditions, FileTarget, PART_WITHIN, empty, tag};
@@ -38,7 +38,7 @@ pub(super) async fn version(ingress: &IngressState, target: &FileTarget) -> Resu
 
 async fn answer(ingress: &IngressState, target: &FileTarget, parts: &Parts) -> Result<Response, Error> {
     let header = |name| parts.headers.get(name).and_then(|value| value.to_str().ok());
-    // One byte tells length and version.
+    // Reading one byte gives the file's length and version.
     let (about, _) = open(ingress, target, (0, 1), 0).await?;
     let etag = tag(about.version);
     let conditions = Conditions::of(&parts.headers);
@@ -140,7 +140,7 @@ async fn carry(first: DownloadResponse, mut items: Items, out: mpsc::Sender<io::
 
 type Left = (mpsc::Receiver<io::Result<Bytes>>, u64);
 
-/// hyper's side. An error cuts the answer off: its length was told, so nobody takes it for whole.
+/// Yields the next piece to hyper. An error cuts the body short, which the client notices from its length.
 pub async fn next((mut pieces, left): Left) -> Option<(io::Result<Bytes>, Left)> {
     match pieces.recv().await {
         Some(piece) => {

@@ -1,4 +1,4 @@
-//! A file that comes in: part by part, never whole in memory.
+//! Uploads a file in pieces, so that it is never in memory as a whole. A compressed body is stored decompressed.
 
 use super::{Conditions, FileTarget, UPLOAD_COMPLETE, UPLOAD_OFFSET, bad, empty, number};
 use crate::ingress::http::encoding::Decoder;
@@ -29,7 +29,7 @@ const DRAINS_FOR: Duration = Duration::from_secs(2);
 const PACKED_STEP_BYTES: usize = 1 << 10;
 const UNPACKED_STEP_BYTES_MAX: usize = 4 << 20;
 
-/// An upload under way.
+/// An upload in progress.
 struct Upload {
     ingress: Arc<IngressState>,
     target: Arc<FileTarget>,
@@ -82,7 +82,7 @@ async fn take(
     let _permit = ingress.gate.enter(Counted::Upload, 0).map_err(|error| error.at("file.upload"))?;
     let (name, is_named) = match upload {
         RequestId::Caller(name) => (name, true),
-        // With a space nobody is told later what became of it.
+        // The service keeps no result for a name that starts with a space.
         _ => (format!(" {:032x}", rand::random::<u128>()), false),
     };
     let conditions = Conditions::of(&parts.headers);
@@ -257,7 +257,7 @@ impl Upload {
 }
 
 impl Drop for Upload {
-    /// Nobody will go on with one that has no name.
+    /// Discards an unfinished upload that has no name, because it cannot be resumed.
     fn drop(&mut self) {
         if self.is_named || !self.is_begun {
             return;

@@ -1,4 +1,4 @@
-//! `Range` of RFC 9110 §14.2, one range at a time.
+//! Parses the `Range` header (RFC 9110, section 14.2). Only a single range is supported.
 
 /// What is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! The door over the service itself, whose rows lie in a sandbox.
+//! Tests the file routes against the real `file` service in a sandbox.
 
 use crate::ingress::http::Peer;
 use crate::ingress::http::middleware::Middleware;

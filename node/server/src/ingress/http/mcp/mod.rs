@@ -1,8 +1,8 @@
-//! `POST /mcp`: the catalogue's endpoints as tools for agents (Model Context Protocol, streamable HTTP).
+//! Serves `POST /mcp`, which offers endpoints as tools for agents (Model Context Protocol, streamable HTTP).
 //!
-//! Off unless the node is started with `--mcp SCOPES`. There are no sessions: any node answers any request, with one JSON
-//! reply. Clients of revisions that begin with `initialize` are answered too. Absent: OAuth (a token is sent as ever),
-//! resources, prompts, and streams as tools.
+//! It is off unless the node is started with `--mcp SCOPES`. There are no sessions, so any node answers any request,
+//! with one JSON response. Clients of the older revisions, which begin with `initialize`, are served too. OAuth,
+//! resources, prompts and streaming tools are not supported. A client sends an ordinary token.
 
 mod tools;
 

@@ -1,4 +1,5 @@
-//! Endpoints as tools, named `wallet_Credit`. A tool's call is an HTTP call like any other from the key check on.
+//! Presents endpoints as MCP tools, with names such as `wallet_Credit`. From the token check onwards, a tool call takes
+//! the same path as any HTTP call.
 
 use crate::accounts::{Caller, scope};
 use crate::ingress::http::body::Given;

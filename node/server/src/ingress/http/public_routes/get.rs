@@ -1,6 +1,6 @@
-//! A redirect, or content: whole, a range of it, or the word that the visitor has it already.
+//! Answers `GET` on a public route with a redirect, the content, a range of it, or 304 Not Modified.
 
-use super::{PublicRequest, sandboxing, value};
+use super::{RouteCall, sandboxing, value};
 use crate::ingress::http::connection_guard::TAKES_WITHIN;
 use crate::ingress::http::files::empty;
 use crate::ingress::http::files::get::{NO_SUCH_RANGE, next};
@@ -24,9 +24,9 @@ const CHANGED: Reason = Reason { code: 412, word: "content_changed" };
 /// What hyper is given at a time: it keeps that for as long as a reader who takes nothing stays.
 const HANDED_BYTES_MAX: usize = 32 << 10;
 
-pub async fn get(mut public_request: PublicRequest, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
+pub async fn get(mut route_call: RouteCall, parts: &Parts, held: &Arc<Semaphore>) -> Result<Response, Error> {
     // Once only: a visit may count, or use something up.
-    let served = public_request.ask(RequestId::None).await?;
+    let served = route_call.ask(RequestId::None).await?;
     if !served.location.is_empty() {
         return redirect(&served.location);
     }
@@ -34,13 +34,13 @@ pub async fn get(mut public_request: PublicRequest, parts: &Parts, held: &Arc<Se
     if said(parts, header::IF_MATCH).is_some_and(|tags| !names(tags, &etag)) {
         return Err(CHANGED.refuse("If-Match: the content has another ETag by now"));
     }
-    let mut response = described(&public_request, &served, &etag)?;
+    let mut response = described(&route_call, &served, &etag)?;
     if said(parts, header::IF_NONE_MATCH).is_some_and(|tags| names(&tags.replace("W/", ""), &etag)) {
         *response.status_mut() = StatusCode::NOT_MODIFIED;
         response.headers_mut().insert(header::CONTENT_LENGTH, served.size.into());
         return Ok(response);
     }
-    let goes_on = !public_request.visit.is_head && said(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
+    let goes_on = !route_call.visit.is_head && said(parts, header::IF_RANGE).is_none_or(|tag| tag == etag);
     let span = match range::parse(said(parts, header::RANGE).filter(|_| goes_on), served.size) {
         Wanted::All => 0..served.size,
         Wanted::Nothing => return no_such_range(served.size),
@@ -52,9 +52,9 @@ pub async fn get(mut public_request: PublicRequest, parts: &Parts, held: &Arc<Se
         }
     };
     response.headers_mut().insert(header::CONTENT_LENGTH, (span.end - span.start).into());
-    if !public_request.visit.is_head {
-        public_request.visit.etag.clone_from(&served.etag);
-        *response.body_mut() = body(public_request, served, span, held)?;
+    if !route_call.visit.is_head {
+        route_call.visit.etag.clone_from(&served.etag);
+        *response.body_mut() = body(route_call, served, span, held)?;
     }
     Ok(response)
 }
@@ -80,14 +80,14 @@ fn no_such_range(size: u64) -> Result<Response, Error> {
     Ok(response)
 }
 
-fn described(public_request: &PublicRequest, served: &Served, etag: &str) -> Result<Response, Error> {
+fn described(route_call: &RouteCall, served: &Served, etag: &str) -> Result<Response, Error> {
     let cached = match served.max_age {
         // A cache would answer after the link has expired.
-        _ if public_request.found.routed.route.is_signed() => "private, no-cache".into(),
+        _ if route_call.found.routed.route.is_signed() => "private, no-cache".into(),
         0 => "private, no-cache".into(),
         secs => format!("public, max-age={secs}{}", if served.immutable { ", immutable" } else { "" }),
     };
-    let (content_type, disposition) = sandboxing::describe(&served.content_type, public_request.found.origin);
+    let (content_type, disposition) = sandboxing::describe(&served.content_type, route_call.found.origin);
     let mut response = empty(StatusCode::OK);
     response.headers_mut().extend([
         (header::ETAG, value(etag)?),
@@ -99,7 +99,7 @@ fn described(public_request: &PublicRequest, served: &Served, etag: &str) -> Res
     Ok(response)
 }
 
-fn body(public_request: PublicRequest, first: Served, span: Range<u64>, held: &Arc<Semaphore>) -> Result<Body, Error> {
+fn body(route_call: RouteCall, first: Served, span: Range<u64>, held: &Arc<Semaphore>) -> Result<Body, Error> {
     let length = span.end - span.start;
     if leading_bytes(&first, &span).len() as u64 == length {
         return Ok(leading_bytes(&first, &span).to_vec().into());
@@ -108,9 +108,9 @@ fn body(public_request: PublicRequest, first: Served, span: Range<u64>, held: &A
     let permit = permit.map_err(|_| limiter::full("too many downloads are under way on this node".into()))?;
     let (out, carried) = mpsc::channel(1);
     tokio::spawn(async move {
-        // A body that ends early is cut off, and its length was told: nobody takes it for whole.
-        if let Err(why) = carry(public_request, first, span, &out).await {
-            tracing::debug!(%why, "a public download broke off");
+        // The length was declared, so a client notices a body that ends early.
+        if let Err(why) = carry(route_call, first, span, &out).await {
+            tracing::debug!(%why, "a public download was interrupted");
         }
         drop(permit);
     });
@@ -118,18 +118,18 @@ fn body(public_request: PublicRequest, first: Served, span: Range<u64>, held: &A
 }
 
 async fn carry(
-    mut public_request: PublicRequest,
+    mut route_call: RouteCall,
     mut piece: Served,
     mut span: Range<u64>,
     out: &mpsc::Sender<io::Result<Bytes>>,
 ) -> io::Result<()> {
     while !span.is_empty() {
         if leading_bytes(&piece, &span).is_empty() {
-            public_request.visit.at = span.start as i64;
-            piece = public_request.insist(RequestId::None).await.map_err(io::Error::other)?;
+            route_call.visit.at = span.start as i64;
+            piece = route_call.insist(RequestId::None).await.map_err(io::Error::other)?;
         }
         let bytes = Bytes::copy_from_slice(leading_bytes(&piece, &span));
-        if piece.etag != public_request.visit.etag || bytes.is_empty() {
+        if piece.etag != route_call.visit.etag || bytes.is_empty() {
             return Err(io::Error::other("the content changed meanwhile"));
         }
         span.start += bytes.len() as u64;

@@ -1,6 +1,7 @@
-//! A signed upload: piece by piece, in one `PUT` or in several (the headers are those of [`files`](crate::ingress::http::files)).
+//! Accepts an upload to a signed URL, in one `PUT` or in several. It uses the same headers as
+//! [`files`](crate::ingress::http::files).
 
-use super::{PublicRequest, value};
+use super::{RouteCall, value};
 use crate::ingress::http::files::put::Pieces;
 use crate::ingress::http::files::{UPLOAD_COMPLETE, UPLOAD_OFFSET, empty, number};
 use crate::limiter::Counted;
@@ -13,27 +14,27 @@ use wire::Error;
 use wire::error::reasons::BAD_BODY;
 use wire::rpc::RequestId;
 
-pub async fn put(mut public_request: PublicRequest, parts: &Parts, body: &mut Body) -> Result<Response, Error> {
+pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> Result<Response, Error> {
     let length = number(parts, header::CONTENT_LENGTH)?;
     let completes = completes(parts, length)?;
-    let _permit = public_request.ingress.gate.enter(Counted::Upload, 0)?;
+    let _permit = route_call.ingress.gate.enter(Counted::Upload, 0)?;
     // Before the body is asked for: who waits for `100 Continue` sends nothing in vain.
-    public_request.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
-    public_request.ask(RequestId::None).await?;
+    route_call.visit.at = number(parts, UPLOAD_OFFSET)?.unwrap_or(0);
+    route_call.ask(RequestId::None).await?;
     let mut pieces = Pieces::of(body, parts, length)?;
     loop {
         let (content, ends) = pieces.next().await?;
-        (public_request.visit.content, public_request.visit.is_last) = (content, ends && completes);
+        (route_call.visit.content, route_call.visit.is_last) = (content, ends && completes);
         // Any other piece may come twice. With a space the id is no caller's.
-        let id = match public_request.visit.is_last {
+        let id = match route_call.visit.is_last {
             true => RequestId::Caller(format!(" {:032x}", rand::random::<u128>())),
             false => RequestId::None,
         };
-        let served = public_request.insist(id).await?;
+        let served = route_call.insist(id).await?;
         if ends {
             return progress(&served);
         }
-        public_request.visit.at += PIECE_BYTES as i64;
+        route_call.visit.at += PIECE_BYTES as i64;
     }
 }
 
@@ -56,8 +57,8 @@ fn completes(parts: &Parts, length: Option<i64>) -> Result<bool, Error> {
     }
 }
 
-pub async fn how_far(public_request: PublicRequest) -> Result<Response, Error> {
-    progress(&public_request.ask(RequestId::None).await?)
+pub async fn how_far(route_call: RouteCall) -> Result<Response, Error> {
+    progress(&route_call.ask(RequestId::None).await?)
 }
 
 /// Only what is complete has a tag.

@@ -1,7 +1,9 @@
-//! Users' content never acts for the node's origin, where the console keeps its key: whatever a service says it is.
+//! Keeps users' content from acting as the node's origin, where the console stores its token. This holds whatever
+//! content type a service declares.
 //!
-//! Opened by itself it is sandboxed: no script, no form, an origin of its own. And on the node's origin nothing is called a script,
-//! which `script-src 'self'` would let into a page, and no document is shown that could pass for one of the node's.
+//! Content that is opened directly is sandboxed: it runs no script, submits no form and has an origin of its own. On
+//! the node's origin, nothing is served with a script type, which `script-src 'self'` would let into a page, and no
+//! document is displayed that could pass for one of the node's pages.
 
 use super::Origin;
 use axum::http::{HeaderMap, HeaderValue, header};

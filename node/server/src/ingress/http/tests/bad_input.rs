@@ -1,4 +1,4 @@
-//! Each row of bad input: a typed error that names field and rule, and nothing inside is touched.
+//! Tests that each kind of bad input gets an error that names the field and the rule, and never reaches a service.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What a request's body may look like, how large it may be, and how slow.
+//! Tests the formats of request bodies, and their limits of size and time.
 
 use super::*;
 use std::io::Write;

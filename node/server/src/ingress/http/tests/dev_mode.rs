@@ -1,4 +1,4 @@
-//! P21: without a key, only this machine's own programs and pages drive the node.
+//! Tests that only programs and pages of this machine can call the node without a token (P21).
 
 use super::*;
 

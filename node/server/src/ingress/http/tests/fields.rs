@@ -138,7 +138,7 @@ async fn a_tool_call_follows_the_same_rules() {
 async fn the_newest_mcp_revision_needs_its_metadata_and_may_encode_the_name() {
     let ingress = shop(Fake::echo(), Format::V4);
     let version = json!({"io.modelcontextprotocol/protocolVersion": "2026-07-28"});
-    let whole = wire::fit::merge(version.clone(), json!({"io.modelcontextprotocol/clientCapabilities": {}}));
+    let whole = wire::coerce::merge(version.clone(), json!({"io.modelcontextprotocol/clientCapabilities": {}}));
     for (name, meta, status, code) in [
         ("shop_Order", &whole, 200, Value::Null),
         ("=?base64?c2hvcF9PcmRlcg==?=", &whole, 200, Value::Null),

@@ -1,4 +1,4 @@
-//! HTTP/2 with prior knowledge, on the same port: calls, streams, WebSockets, and clients that misbehave.
+//! Tests HTTP/2 with prior knowledge on the HTTP port: calls, streams, WebSockets and misbehaving clients.
 
 use super::web_sockets::{Held, pipe};
 use super::*;

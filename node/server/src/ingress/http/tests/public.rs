@@ -1,4 +1,4 @@
-//! What is shown without a key: the page, the OpenAPI document, the catalogue of M3O's clients.
+//! Tests the pages that need no token: the console, the OpenAPI document and M3O's catalogue.
 
 use super::*;
 use crate::ingress::Catalogue;

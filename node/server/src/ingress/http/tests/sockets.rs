@@ -1,4 +1,4 @@
-//! What only a socket shows: time-outs, limits, stopping.
+//! Tests the behaviour that needs a real socket: timeouts, connection limits and shutdown.
 
 use super::*;
 use crate::ingress::http::connection::{Limits, serve};

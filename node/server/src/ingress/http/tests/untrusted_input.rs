@@ -1,4 +1,4 @@
-//! Whatever is sent, at random or crooked on purpose: an answer that the contract has, and no panic.
+//! Tests that random and malformed requests get a documented response and cause no panic.
 
 use super::web_sockets::pipe;
 use super::*;
@@ -36,7 +36,7 @@ fn is_an_answer(reply: &Reply) -> TestCaseResult {
     Ok(())
 }
 
-/// Pieces of what doors read, in any order, and noise.
+/// Fragments of valid requests in any order, mixed with noise.
 fn crooked() -> impl Strategy<Value = Vec<u8>> {
     let resolved = proptest::sample::select(vec![
         &b"{"[..],

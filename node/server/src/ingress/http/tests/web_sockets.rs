@@ -1,4 +1,4 @@
-//! Calls over WebSockets, through hyper, on pipes instead of sockets: so that time can be paused.
+//! Tests calls over WebSockets. They run through hyper on in-memory pipes, so that time can be paused.
 
 use super::*;
 use crate::ingress::http::connection::{Limits, connection};
@@ -27,7 +27,7 @@ pub struct Held {
     _graceful: GracefulShutdown,
 }
 
-/// One end of a connection to the door.
+/// The client's end of a connection to the listener.
 pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, Held) {
     let (ours, theirs) = tokio::io::duplex(bytes);
     let (stopper, stop) = shutdown::channel();
@@ -319,7 +319,7 @@ async fn a_request_that_is_too_long_or_no_text_is_told() {
     let rows = [
         (token.as_str(), (8 << 20) + 1, "too_large", CloseCode::Size),
         (token.as_str(), (1 << 20) + 1, "too_large", CloseCode::Size),
-        // A stranger is not read to the end.
+        // The request of an unauthenticated client is not read to its end.
         ("Bearer cmn_wrong", (64 << 10) + 1, "too_large", CloseCode::Size),
     ];
     for (key, length, reason, code) in rows {

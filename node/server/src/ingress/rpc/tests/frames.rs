@@ -1,4 +1,4 @@
-//! What a peer may send that our client would not.
+//! Tests frames that a peer can send although the Rust client never would.
 
 use super::*;
 use bytes::BytesMut;

@@ -1,4 +1,4 @@
-//! A wire between client and node that a test can cut.
+//! A TCP proxy between client and node, whose connections a test can cut.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! Retries: only when they cannot do a thing twice, and under the id of the first try.
+//! Tests that the client retries only when nothing can run twice, and with the request id of the first attempt.
 
 use super::proxy::Proxy;
 use super::*;

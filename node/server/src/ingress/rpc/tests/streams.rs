@@ -1,4 +1,4 @@
-//! Streams: in order, as fast as they are read, and gone with their reader.
+//! Tests that streams keep their order, follow the reader's pace and end when the reader leaves.
 
 use super::*;
 use actors::call::{Answer, Call, Dispatch, Pending};

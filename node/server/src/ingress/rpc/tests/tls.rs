@@ -1,4 +1,4 @@
-//! TLS at the door: clients that know the cluster, nodes that belong to it, and everybody else.
+//! Tests TLS on the RPC port with clients that trust the cluster, with its own nodes, and with unknown peers.
 
 use super::*;
 use crate::ingress::rpc::{Nodes, Trust, serve_with};
