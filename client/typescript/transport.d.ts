@@ -29,6 +29,8 @@ export class CommonsError extends Error {
   readonly outcome: "not_run" | "ran" | "unknown";
   /** Who says so. */
   readonly source: "service" | "cluster" | "client";
+  /** The likely cause and its remedy, if the node gave one. The wording may change. */
+  readonly hint: string | undefined;
   /** When trying again may help; 0 if the node did not say. */
   readonly retryAfterMs: number;
   /** The key that the call was sent with. */

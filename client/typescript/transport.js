@@ -6,9 +6,9 @@ const LONGEST_PAUSE_MS = 2000;
 export class CommonsError extends Error {
   name = "CommonsError";
 
-  constructor({ detail, code, reason, outcome, source, retry_after_ms: retryAfterMs = 0 }, options) {
+  constructor({ detail, code, reason, outcome, source, hint, retry_after_ms: retryAfterMs = 0 }, options) {
     super(detail, options);
-    Object.assign(this, { code, reason, outcome, source, retryAfterMs });
+    Object.assign(this, { code, reason, outcome, source, hint, retryAfterMs });
   }
 }
 

@@ -38,7 +38,7 @@ async function show(reason = "") {
   leaving?.abort();
   const { signal } = (leaving = new AbortController());
   document.querySelectorAll("dialog").forEach((dialog) => dialog.close());
-  const content = await render(signal, reason).catch((error) => [heading("This page cannot be shown", ""), notice("bad", error.message)]);
+  const content = await render(signal, reason).catch((error) => [heading("This page cannot be shown", ""), notice("bad", error.message, error.body?.hint)]);
   if (signal.aborted) return;
   const isFirst = !main.hasChildNodes();
   const title = fill(main, content).querySelector("h1");
@@ -62,7 +62,7 @@ async function render(signal, reason) {
   const page = PAGES.get(current());
   if (!page) throw new Error(`There is no page called “${name}”.`);
   if (reason || (!mayCall && page !== services)) return signIn(reason);
-  if (!isOffered(current())) throw new Error("It needs a token with the scope `admin`.");
+  if (!isOffered(current())) throw new Error("This page needs a token with the scope `admin`.");
   return page({ signal, catalogue, caller, path: path.map(decodeURIComponent) });
 }
 

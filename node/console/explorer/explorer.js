@@ -1,9 +1,10 @@
 // Try an endpoint: the request, the response, and the same call as code.
 
-import { fill, h } from "../lib/dom.js";
-import { button, card, choice, field, form, notice, select } from "../lib/widgets.js";
+import { fill, h, prose } from "../lib/dom.js";
+import { button, card, choice, dialog, field, form, notice, select } from "../lib/widgets.js";
 import { signInDialog } from "../pages/sign-in.js";
 import { formEditor, jsonEditor } from "./form.js";
+import { meaning } from "./reference.js";
 import { responseCard } from "./response.js";
 import { isStream, snippets } from "./snippets.js";
 
@@ -29,14 +30,15 @@ export function explorer(context, service, endpoint) {
   }
 
   function load(example) {
-    edit(example?.request ?? {});
+    edit((!endpoint.destructive && example?.request) || {});
     response.showExample(example);
   }
 
   function submit() {
     if (!context.caller) return signInDialog();
     const request = read();
-    if (request) response.send(request);
+    if (request && endpoint.destructive) confirmSend(context, service, endpoint, request, () => void response.send(request));
+    else if (request) response.send(request);
   }
 
   const modes = choice("Edit as", ["Form", "JSON"], mode, (chosen) => {
@@ -56,9 +58,10 @@ export function explorer(context, service, endpoint) {
     code.update();
   };
   const request = form("stack.padded", submit,
-    titles.length > 1 && field("Example", select(titles, { onchange: ({ target }) => load(endpoint.examples[target.value]) })),
+    endpoint.destructive && notice("warn", "This call can delete data.", "The form starts empty, and you will be asked to confirm."),
+    !endpoint.destructive && titles.length > 1 && field("Example", select(titles, { onchange: ({ target }) => load(endpoint.examples[target.value]) })),
     fields,
-    h("div.send", problem, h("div.row", h("button.primary", action), button("Clear", clear), h("small", "Calls are real; examples build on each other."))),
+    h("div.send", problem, h("div.row", h("button.primary", action), button("Clear", clear), h("small", "Calls act on real data. Some examples need earlier ones."))),
   );
   request.oninput = code.update;
   request.onkeydown = (event) => {
@@ -67,4 +70,19 @@ export function explorer(context, service, endpoint) {
     submit();
   };
   return h("div.columns", card("Request", request, modes), h("div.stack", response.element, code.element));
+}
+
+/** Asks before a destructive call. Empty fields are listed too, because they may stand for a default target or for everything. */
+function confirmSend({ caller }, service, endpoint, request, submit) {
+  const name = `${service.name}.${endpoint.name}`;
+  const given = ([key, value]) => h("p", h("strong", key), ": ", h("code", JSON.stringify(value)));
+  const isGiven = (one) => Object.entries(request).some(([key, value]) => key === one.name && value !== "" && value !== null);
+  const omitted = (one) => h("p.muted", h("strong", one.name), " is not set. ", prose(meaning(one)));
+  dialog({
+    title: `Send ${name}?`, action: endpoint.name, danger: true, submit,
+    content: [
+      h("p", prose(`${endpoint.summary} This acts on the account \`${caller.account}\` and cannot be undone.`)),
+      h("div.affected", Object.entries(request).map(given), endpoint.fields.filter((one) => !isGiven(one)).map(omitted)),
+    ],
+  });
 }

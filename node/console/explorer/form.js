@@ -28,7 +28,7 @@ export function jsonEditor(request) {
 function objectEditor(root, schema, fields, values) {
   const editors = fields.map((one) => [one.name, fieldEditor(root, resolve(root, schema.properties[one.name]), one, values?.[one.name])]);
   return {
-    element: h("div.fields", editors.length ? editors.map(([, { element }]) => element) : h("p.muted", "It takes no fields.")),
+    element: h("div.fields", editors.length ? editors.map(([, { element }]) => element) : h("p.muted", "This endpoint has no request fields.")),
     read: () => Object.fromEntries(editors.map(([name, { read }]) => [name, read()]).filter(([, value]) => value !== undefined)),
   };
 }

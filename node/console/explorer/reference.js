@@ -10,7 +10,7 @@ export function reference(endpoint) {
     // The form explains a request's own fields; what is inside lists is explained only here.
     endpoint.fields.some((field) => field.fields) && fields("Request fields", endpoint.fields, ""),
     fields("Response fields", endpoint.reply_fields, endpoint.reply),
-    errors.length > 0 && card("Errors of its own", h("div.row.padded", errors)),
+    errors.length > 0 && card("Errors specific to this endpoint", h("div.row.padded", errors)),
   ];
 }
 
@@ -18,8 +18,8 @@ export function reference(endpoint) {
 export const meaning = ({ doc, limits = [] }) => [capital(doc), ...limits].filter(Boolean).join(" · ");
 
 function fields(label, list, note) {
-  const columns = [["Field", (row) => h("code", row.path)], ["Type", (row) => row.type], ["Meaning", (row) => prose(meaning(row)), "wrap.wide"]];
-  return card(label, table({ label, rows: flatten(list, ""), columns, none: "An empty object." }), h("small", prose(note)));
+  const columns = [["Field", (row) => h("code", row.path)], ["Type", (row) => row.type], ["Description", (row) => prose(meaning(row)), "wrap.wide"]];
+  return card(label, table({ label, rows: flatten(list, ""), columns, none: "The response is an empty object." }), h("small", prose(note)));
 }
 
 function flatten(list, prefix) {

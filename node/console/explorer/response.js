@@ -26,7 +26,7 @@ export function responseCard(context, service, endpoint) {
   function showExample(example) {
     running?.abort();
     if (example) show(badge("example"), codeBlock(json(example.response)));
-    else show(null, empty("Nothing was sent yet."));
+    else show(null, empty("No request has been sent yet."));
   }
 
   async function sendRequest(body) {
@@ -39,13 +39,13 @@ export function responseCard(context, service, endpoint) {
     const headers = { traceparent: `00-${trace}-${randomHex(8)}-01`, ...(mayWrite && { "Idempotency-Key": unsettled.key }) };
     const traceLink = context.caller.scopes.includes("admin") && h("a", { href: href("traces", trace) }, "Trace");
     const facts = () => [h("small", micros((performance.now() - began) * 1000)), traceLink];
-    show(badge("sending"), empty("Waiting for the answer…"));
+    show(badge("sending"), empty("Waiting for the response…"));
     try {
       const response = await send(`/v1/${service.name}/${endpoint.name}`, { body, headers, signal });
       if (isStream(endpoint)) return await follow(response, signal);
       const reply = parseExact(await response.text());
       unsettled = null;
-      show([badge("200 OK", "good"), facts()], Object.entries(reply).map(picture), codeBlock(json(reply)));
+      show([badge("200 OK", "good"), facts()], ignored(response), Object.entries(reply).map(picture), codeBlock(json(reply)));
     } catch (error) {
       if (signal.aborted) return;
       showError(error, facts());
@@ -56,9 +56,9 @@ export function responseCard(context, service, endpoint) {
   function showError({ code, message, body }, facts) {
     // "Not run" speaks of this try only: one before it may have.
     if (body?.source === "service" || (body?.outcome === "not_run" && unsettled.tries === 1)) unsettled = null;
-    const advice = mayWrite && unsettled && "It may have run. Send it again unchanged, and it counts once.";
-    const state = code ? [badge(`${code} ${body.status ?? ""}`, "bad"), facts] : badge("no answer", "bad");
-    show(state, notice("bad", message, advice), code > 0 && codeBlock(json(body)));
+    const advice = mayWrite && unsettled && "It may have run. You can send it again unchanged; it will not run twice.";
+    const state = code ? [badge(`${code} ${body.status ?? ""}`, "bad"), facts] : badge("no response", "bad");
+    show(state, notice("bad", message, [body?.hint, advice].filter(Boolean).join(" ")), code > 0 && codeBlock(json(body)));
   }
 
   async function follow(response, signal) {
@@ -68,7 +68,7 @@ export function responseCard(context, service, endpoint) {
       running.abort();
       end("stopped");
     });
-    show([badge("live", "good"), counter, stop], list);
+    show([badge("live", "good"), counter, stop], ignored(response), list);
     element.scrollIntoView({ block: "nearest" });
     let [seen, last] = [0, null];
     try {
@@ -89,6 +89,11 @@ export function responseCard(context, service, endpoint) {
   }
 
   return { element, showExample, send: sendRequest };
+}
+
+function ignored(response) {
+  const fields = response.headers.get("Commons-Ignored-Fields");
+  return fields && notice("warn", `Unknown fields were ignored: ${fields}`, "Check their spelling.");
 }
 
 function picture([name, value]) {

@@ -31,10 +31,10 @@ export async function send(path, { body, signal, headers, token = session.token 
     credentials: "omit",
     signal,
   }).catch(() => {
-    throw new ApiError({ code: 0, detail: `The node at ${location.host} does not answer.`, outcome: "unknown" });
+    throw new ApiError({ code: 0, detail: `The node at ${location.host} is not responding.`, outcome: "unknown" });
   });
   if (response.ok) return response;
-  const fallback = { code: response.status, detail: `The answer was HTTP ${response.status}.`, outcome: "unknown" };
+  const fallback = { code: response.status, detail: `The server returned HTTP ${response.status}.`, outcome: "unknown" };
   const error = await response.json().catch(() => fallback);
   // A service's own 401, such as a user's wrong password, says nothing about our token.
   if (error.code === 401 && error.source === "cluster" && token && token === session.token) {

@@ -32,7 +32,7 @@ export function live(page, everyMs, render) {
   function show({ value, reason: error }) {
     element.removeAttribute("aria-busy");
     content.classList.toggle("stale", Boolean(error));
-    patch(problem, error && notice("bad", error.message, shownAt && `Showing the state of ${clock(shownAt)}.`));
+    patch(problem, error && notice("bad", error.message, [error.body?.hint, shownAt && `Showing data from ${clock(shownAt)}.`].filter(Boolean).join(" ")));
     if (!error) shownAt = new Date();
     if (!error || !shownAt) patch(content, value);
     if (error && !error.body) console.error(error);

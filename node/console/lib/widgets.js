@@ -102,8 +102,8 @@ export function dialog({ title, content, action, danger, submit }) {
       await submit(values);
       element.close();
     } catch (error) {
-      const advice = error.body?.outcome === "unknown" && "It may have taken effect all the same.";
-      fill(problem, notice("bad", error.message, advice));
+      const advice = error.body?.outcome === "unknown" && "The change may still have taken effect.";
+      fill(problem, notice("bad", error.message, [error.body?.hint, advice].filter(Boolean).join(" ")));
       confirm.disabled = false;
       confirm.focus();
     }

@@ -8,7 +8,7 @@ import { badge, button, card, dialog, field, heading, input, select, table } fro
 import { tokenCard } from "./tokens.js";
 
 const state = (row) => {
-  if (row.deleted) return badge("not all erased: delete it again", "warn");
+  if (row.deleted) return badge("partly erased; delete it again", "warn");
   return row.suspended ? badge("suspended", "warn") : badge("active", "good");
 };
 
@@ -23,14 +23,14 @@ export function accounts(context) {
   ];
   const list = paged(context.signal, "account/List", {}, ({ accounts: rows }) =>
     table({ label: "Accounts", rows, columns, key: (row) => row.account, none: "No account has been created yet." }));
-  return [heading("Accounts", "Each has its own data, tokens and limits.", button("New account", create, "primary")), h("div.card", list)];
+  return [heading("Accounts", "Each account has its own data, tokens and limits.", button("New account", create, "primary")), h("div.card", list)];
 }
 
 function create() {
   dialog({
     title: "New account", action: "Create",
     content: [
-      field("Name", input({ name: "account", required: true }), "Up to 32 small letters, digits and hyphens."),
+      field("Name", input({ name: "account", required: true }), "Up to 32 lowercase letters, digits and hyphens."),
       field("Description", input({ name: "description" })),
     ],
     submit: async (values) => location.assign(href("accounts", (await call("account/Create", values)).account)),
@@ -45,7 +45,7 @@ function accountPage({ signal, catalogue }, account) {
     const action = row.suspended ? "Resume" : "Suspend";
     const toggle = () => dialog({
       title: `${action} ${account}?`, action,
-      content: h("p", "While an account is suspended, its tokens and links to its files are refused. Its data stays; short links and schedules go on."),
+      content: h("p", "While an account is suspended, its tokens and links to its files are refused. Its data, short links and schedules are unaffected."),
       submit: () => update({ suspended: !row.suspended }),
     });
     return [
@@ -60,11 +60,11 @@ function quotas({ quotas: rows, stored }, edit) {
   const limit = (value) => (Number(value) ? count(value) : "–");
   const used = ({ service }) => sum(stored.filter((part) => !service || part.service === service), "bytes");
   return table({
-    label: "Quotas", rows, key: (row) => row.service, none: "It has no limits.",
+    label: "Quotas", rows, key: (row) => row.service, none: "This account has no limits.",
     columns: [
-      ["Service", (row) => row.service || "All together"],
+      ["Service", (row) => row.service || "All services"],
       ["Calls/s", (row) => limit(row.calls_per_second), "number"],
-      ["Calls at once", (row) => limit(row.in_flight), "number"],
+      ["Concurrent calls", (row) => limit(row.in_flight), "number"],
       ["Storage", (row) => (Number(row.bytes) ? `${bytes(used(row))} of ${bytes(row.bytes)}` : "–"), "number"],
       ["Actions", (row) => button("Edit", () => edit(row)), "actions"],
     ],
@@ -77,10 +77,10 @@ function editQuota(catalogue, quota, update) {
   dialog({
     title: "Set a quota", action: "Save",
     content: [
-      h("p.muted", "It replaces the quota that the service has. 0 means no limit."),
-      field("Service", select(names.map((name) => [name, name || "All together"]), { name: "service" })),
+      h("p.muted", "This replaces the current quota for the service. 0 means no limit."),
+      field("Service", select(names.map((name) => [name, name || "All services"]), { name: "service" })),
       limit("Calls per second", "calls_per_second"),
-      limit("Calls at once, on each node", "in_flight"),
+      limit("Concurrent calls per node", "in_flight"),
       limit("Bytes stored", "bytes"),
     ],
     submit: (values) => update({ quotas: [values] }),
@@ -91,7 +91,7 @@ function erase(account) {
   dialog({
     title: `Delete ${account}?`, action: "Delete", danger: true,
     content: [
-      h("p", "All of its data is erased, and its name is never given again. This cannot be undone."),
+      h("p", "All of its data is erased, and its name cannot be used again. This cannot be undone."),
       field(`Type ${account} to confirm`, input({ required: true, pattern: account })),
     ],
     submit: () => call("account/Delete", { account }).then(() => location.assign(href("accounts"))),
@@ -105,6 +105,6 @@ export function audit({ signal }) {
     ["Action", (row) => h("strong", row.action)],
     ["Detail", (row) => row.detail, "wrap.wide"],
   ];
-  const list = paged(signal, "account/Audit", {}, ({ entries: rows }) => table({ label: "Audit log", rows, columns, none: "Nothing yet." }));
-  return [heading("Audit log", "What was done to accounts, tokens and nodes, the newest first."), h("div.card", list)];
+  const list = paged(signal, "account/Audit", {}, ({ entries: rows }) => table({ label: "Audit log", rows, columns, none: "No entries yet." }));
+  return [heading("Audit log", "Changes to accounts, tokens and nodes, newest first."), h("div.card", list)];
 }

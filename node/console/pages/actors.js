@@ -12,18 +12,18 @@ export function actors({ signal }) {
   const view = live(signal, 2000, async (signal) => {
     const { node, services, hottest } = await call("_/Tree", {}, signal);
     const awake = services.filter(({ shards }) => shards.length);
-    const tree = awake.length ? h("ul.tree.padded", awake.map(supervisor)) : empty("No actor is awake: they start with their first command.");
+    const tree = awake.length ? h("ul.tree.padded", awake.map(supervisor)) : empty("No actors are running. An actor starts with its first command.");
     const idle = h("small", `${plural(services.length - awake.length, "service")} idle`);
-    return h("div.columns", card(`Tree of ${nodeName(node)}`, tree, idle), card("Hot entities", hot(hottest)));
+    return h("div.columns", card(`Actors on ${nodeName(node)}`, tree, idle), card("Busiest entities", hot(hottest)));
   });
-  return [heading("Actors", "A service has a supervisor, and an actor for each group that this node leads."), view];
+  return [heading("Actors", "Each service has a supervisor, and one actor for each Raft group that this node leads."), view];
 }
 
 const supervisor = ({ service, shards }) => h("li", h("strong", service), h("ul", shards.map(shard)));
 
 function shard({ group, state, waiting, failures, why, resting }) {
   const quarantined = ({ account, entity, panics, rests_ms }) =>
-    h("li", h("code", entity), ` of ${account} rests for ${micros(rests_ms * 1000)} after ${plural(panics, "panic")}`);
+    h("li", h("code", entity), ` of ${account} is quarantined for ${micros(rests_ms * 1000)} after ${plural(panics, "panic")}`);
   return h("li",
     h("div.row", groupName(group), badge(...(STATES[state] ?? [state])), h("small", `${count(waiting)} waiting`)),
     failures > 0 && h("p", badge(plural(failures, "failure"), "bad"), " ", why),
@@ -33,7 +33,7 @@ function shard({ group, state, waiting, failures, why, resting }) {
 
 function hot(rows) {
   return table({
-    label: "Hot entities", rows, none: "Nothing is busy on this node just now.",
+    label: "Busiest entities", rows, none: "No entities are busy on this node.",
     columns: [
       ["Entity", (row) => h("code", row.entity), "wrap"],
       ["Service", (row) => row.service],

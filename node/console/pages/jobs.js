@@ -19,7 +19,7 @@ const JOB = [
   ["Attempts", (row) => count(row.attempts), "number"],
   ["Error", (row) => row.error || "–", "wrap"],
 ];
-const TIMER = [...OWNER, ["Runs", (row) => row.endpoint], ["Due", (row) => moment(row.due)]];
+const TIMER = [...OWNER, ["Endpoint", (row) => row.endpoint], ["Due", (row) => moment(row.due)]];
 const LANE = [
   ["From", (row) => `${row.from} in ${groupName(row.group)}`],
   ["To", (row) => `${row.to} in ${groupName(row.to_group)}`],
@@ -34,9 +34,9 @@ export function jobs({ signal }) {
     return card(label, paged(signal, `_/${label}`, { limit: 20 }, render));
   };
   return [
-    heading("Jobs", "Work that goes on after its call was answered."),
-    list("Jobs", "jobs", JOB, "No job is waiting, running or has failed."),
-    list("Timers", "timers", TIMER, "No timer is set."),
+    heading("Jobs", "Background jobs, timers, and undelivered messages between services."),
+    list("Jobs", "jobs", JOB, "No jobs are waiting, running or failed."),
+    list("Timers", "timers", TIMER, "No timers are set."),
     list("Outbox", "lanes", LANE, "Every message between services has been delivered."),
   ];
 }

@@ -22,7 +22,7 @@ export function logs({ signal }) {
     const { lines, after, unreachable } = await call("_/Logs", { ...request, limit: LINES_MAX }, signal);
     request.after = after;
     rows = [...lines.reverse(), ...rows].slice(0, LINES_MAX);
-    return [incomplete(unreachable), h("div.card", table({ label: "Log lines", rows, columns: COLUMNS, none: "No such line lately." }))];
+    return [incomplete(unreachable), h("div.card", table({ label: "Log lines", rows, columns: COLUMNS, none: "No recent log lines match." }))];
   });
   const restart = (values) => {
     [request, rows] = [values, []];
@@ -33,5 +33,5 @@ export function logs({ signal }) {
     input({ name: "contains", "aria-label": "Containing", placeholder: "Containing…" }),
     h("button", "Filter"),
   );
-  return [heading("Logs", "Of all nodes, the newest first.", filter), list];
+  return [heading("Logs", "Log lines from all nodes, newest first.", filter), list];
 }

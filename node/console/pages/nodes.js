@@ -8,9 +8,9 @@ import { badge, button, card, dialog, field, heading, input, table } from "../li
 
 const TONES = { working: "good", dead: "bad", draining: "warn", leaving: "warn" };
 const DUTIES = {
-  Drain: "Its replicas move to the other nodes. Once it holds nothing it can be stopped.",
-  Undrain: "It takes replicas and leads groups again.",
-  Remove: "Its replicas move to the other nodes, and it is never let in again. This cannot be undone.",
+  Drain: "Its replicas move to the other nodes. When it has none left, you can stop it.",
+  Undrain: "The node can hold replicas and lead groups again.",
+  Remove: "Its replicas move to the other nodes, and it cannot rejoin the cluster. This cannot be undone.",
 };
 
 export function nodes({ signal }) {
@@ -18,7 +18,7 @@ export function nodes({ signal }) {
     const [{ nodes }, { moves }, { groups }] = await Promise.all(["Nodes", "Moves", "Groups"].map((name) => call(`_/${name}`, {}, signal)));
     return [card("Members", members(nodes)), card("Moves", moving(moves)), card("Groups", replicas(groups, nodes))];
   });
-  return [heading("Nodes", "Who holds what, and what is on its way."), view];
+  return [heading("Nodes", "The cluster’s nodes, the replicas that are moving between them, and the Raft groups."), view];
 }
 
 function members(rows) {
@@ -31,9 +31,9 @@ function members(rows) {
       ["Address", (row) => row.listen],
       ["Zone", (row) => row.zone || "–"],
       ["Version", (row) => row.version],
-      ["Leads", (row) => row.leads, "number"],
+      ["Groups led", (row) => row.leads, "number"],
       ["Replicas", (row) => row.replicas, "number"],
-      ["Leaving", (row) => row.leaving, "number"],
+      ["Moving off", (row) => row.leaving, "number"],
       ["Actions", (row) => duties(row).map((duty) => button(duty, () => ask(duty, row.node))), "actions"],
     ],
   });
@@ -48,19 +48,19 @@ function ask(duty, node) {
       danger && field(`Type ${name} to confirm`, input({ required: true, pattern: name })),
       duty !== "Undrain" && field("Force, even if groups are left with fewer replicas", input({ type: "checkbox", name: "force" })),
     ],
-    submit: ({ force }) => call(`_/${duty}`, { node, force: Boolean(force) }),
+    submit: ({ force }) => call(`_/${duty}`, { node, ...(force && { force: true }) }),
   });
 }
 
 function moving(rows) {
   return table({
-    label: "Moves", rows, none: "Every replica is where it should be.",
+    label: "Moves", rows, none: "No replicas are moving.",
     columns: [
       ["Group", (row) => groupName(row.group)],
       ["Node", (row) => nodeName(row.node)],
       ["Step", (row) => badge(row.step, "info")],
       ["Progress", (row) => h("progress", { max: 100, value: row.percent >= 0 && row.percent, "aria-label": row.step })],
-      ["Waits for", (row) => row.waits_for || "–", "wrap"],
+      ["Waiting for", (row) => row.waits_for || "–", "wrap"],
     ],
   });
 }

@@ -14,7 +14,7 @@ const TRAFFIC_POINTS = 31;
 
 export function overview({ signal }) {
   return [
-    heading("Overview", `Live, as ${location.host} sees it.`, h("a.button.primary", { href: href("services") }, "Try a service")),
+    heading("Overview", `The live state of the cluster, as seen from ${location.host}.`, h("a.button.primary", { href: href("services") }, "Try a service")),
     live(signal, MAP_EVERY_MS, async (signal) => cluster(await get("/status", signal))),
     live(signal, 5000, async (signal) => (await call("_/Doctor", {}, signal)).findings.map(finding)),
     live(signal, TRAFFIC_EVERY_MS, traffic()),
@@ -25,7 +25,7 @@ const finding = ({ severity, what, mend }) => notice(severity === "error" ? "bad
 
 function health(status, node) {
   if (node.state === "dead") return { text: "Down", tone: "bad" };
-  if (node.id !== status.node && !status.heard.includes(node.listen)) return { text: "Silent", tone: "warn" };
+  if (node.id !== status.node && !status.heard.includes(node.listen)) return { text: "Not responding", tone: "warn" };
   return node.disk === "full" ? { text: "Disk full", tone: "warn", up: true } : { text: "Up", tone: "good", up: true };
 }
 
@@ -48,11 +48,11 @@ function figures(status) {
   const held = groups.filter((group) => group.nodes.includes(status.node));
   const leaderless = held.filter((group) => !group.leader || missing.includes(group.leader)).length;
   const led = held.length === groups.length ? "All have a leader" : `${held.length} on this node`;
-  const answering = missing.length ? [`No word from ${missing.map(nodeName).join(", ")}`, "bad"] : ["All answering", "good"];
+  const answering = missing.length ? [`No response from ${missing.map(nodeName).join(", ")}`, "bad"] : ["All responding", "good"];
   return [
     h("div", { role: "status" }, stat("Nodes up", `${nodes.length - missing.length} of ${nodes.length}`, ...answering)),
     stat("Groups", groups.length, ...(leaderless ? [`${leaderless} without a leader`, "bad"] : [led, "good"])),
-    stat("Can lose", plural(spare, "node"), ...(spare ? ["And keep serving", "good"] : ["No node to spare", "warn"])),
+    stat("Fault tolerance", plural(spare, "node"), ...(spare ? ["Can fail without an outage", "good"] : ["A failure would cause an outage", "warn"])),
     stat("Free disk", bytes(disk.free_bytes), `On ${nodeName(status.node)}`, { low: "warn", full: "bad" }[disk.level] ?? "good"),
   ];
 }
@@ -65,7 +65,7 @@ function nodeTile(status, node) {
   return h(`li.${up ? "" : "down"}`, { "data-key": nodeName(node.id) },
     h("div.row", h("h3", nodeName(node.id)), h("span.muted.grow", node.listen), badge(text, tone)),
     h("div.cells", { role: "img", "aria-label": `Leads ${leads.join(", ") || "nothing"}` }, status.groups.map(cell)),
-    h("small", [`Leads ${leads.length}`, `holds ${node.replicas}`, node.zone, node.id === status.node && "this node"].filter(Boolean).join(" · ")),
+    h("small", [`Leads ${plural(leads.length, "group")}`, plural(node.replicas, "replica"), node.zone, node.id === status.node && "this node"].filter(Boolean).join(" · ")),
   );
 }
 
@@ -74,7 +74,7 @@ function traffic() {
   let before = [];
   const blank = (_, index) => ({ label: clock(Date.now() - (TRAFFIC_POINTS - index) * TRAFFIC_EVERY_MS) });
   let points = Array.from({ length: TRAFFIC_POINTS }, blank);
-  const series = [["done", "Done", "good"], ["refused", "Refused", "warn"], ["failed", "Failed", "bad"]];
+  const series = [["done", "Succeeded", "good"], ["refused", "Refused", "warn"], ["failed", "Failed", "bad"]];
   return async (signal) => {
     const { nodes } = await call("_/Top", {}, signal);
     points = [...points.slice(1), { label: clock(Date.now()), ...rates(before, nodes) }];

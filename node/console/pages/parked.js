@@ -7,8 +7,8 @@ import { paged } from "../lib/live.js";
 import { button, codeBlock, dialog, heading, json, table } from "../lib/widgets.js";
 
 const ACTIONS = {
-  Retry: "It is sent once more. If it is refused again, it comes back here.",
-  Drop: "What it asks for will never happen. This cannot be undone.",
+  Retry: "The message is sent once more. If it is refused, it is parked again.",
+  Drop: "The message is deleted and will never be processed. This cannot be undone.",
 };
 
 export function parked({ signal }) {
@@ -22,10 +22,10 @@ export function parked({ signal }) {
     ["Message", (row) => `${row.from} → ${row.to}`],
     ["Entity", (row) => h("code", row.entity), "wrap"],
     ["Account", (row) => row.account],
-    ["Why", (row) => row.why?.detail, "wrap"],
+    ["Reason", (row) => row.why?.detail, "wrap"],
     ["Actions", (row) => Object.keys(ACTIONS).map((action) => button(action, () => ask(action, row))), "actions"],
   ];
   const list = paged(signal, "_/Parked", {}, ({ messages: rows }) =>
-    table({ label: "Parked messages", rows, columns, key: (row) => row.id, none: "Nothing is parked." }));
-  return [heading("Parked messages", "Refused by their receiver with nobody to tell. Send them again, or drop them."), h("div.card", list)];
+    table({ label: "Parked messages", rows, columns, key: (row) => row.id, none: "No messages are parked." }));
+  return [heading("Parked messages", "Messages between services that the receiver refused and the sender does not handle. Retry or drop them."), h("div.card", list)];
 }

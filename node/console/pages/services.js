@@ -89,7 +89,7 @@ function introduction(service, endpoint) {
     ),
     h("p", prose(endpoint.summary)),
     endpoint.doc && endpoint.doc.split("\n\n").map((paragraph) => h("p.muted", prose(paragraph))),
-    endpoint.not_yet && notice("warn", "Not built yet.", endpoint.not_yet),
+    endpoint.not_yet && notice("warn", "Not implemented yet.", endpoint.not_yet),
   );
 }
 
@@ -101,7 +101,7 @@ export async function streams(context) {
   const onchange = ({ target }) => location.assign(href("streams", ...target.value.split("/")));
   const picker = select(all.map((name) => [name, name]), { value, "aria-label": "Stream", onchange });
   return [
-    heading("Streams", "Follow a topic, a channel or a chat as it happens.", picker),
+    heading("Streams", "Watch a topic, a channel or a chat live.", picker),
     introduction(service, { ...endpoint, doc: "" }),
     // An example may join a consumer group, and who only looks on must take nobody's events.
     explorer(context, service, { ...endpoint, examples: [] }),

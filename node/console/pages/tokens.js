@@ -7,17 +7,17 @@ import { live } from "../lib/live.js";
 import { badge, button, card, codeBlock, copyButton, dialog, field, heading, input, select, table } from "../lib/widgets.js";
 
 const DAY = 86_400;
-const LIFETIMES = [[3600, "In an hour"], [DAY, "In a day"], [30 * DAY, "In 30 days"], [365 * DAY, "In a year"], [0, "When mine does, if ever"]];
+const LIFETIMES = [[3600, "In an hour"], [DAY, "In a day"], [30 * DAY, "In 30 days"], [365 * DAY, "In a year"], [0, "When my token expires, if it does"]];
 const SCOPES = "Separated by spaces: `wallet:read`, `wallet:Debit`, `wallet:*`, `*:read`, `*` for every service, `account:*` for tokens, `admin`.";
 
 export function tokens({ signal, caller }) {
-  return [heading("Tokens", `Keys to the account \`${caller.account}\`. Give each program its own.`), tokenCard(signal, caller.account)];
+  return [heading("Tokens", `Access tokens of the account \`${caller.account}\`. Give each program its own token.`), tokenCard(signal, caller.account)];
 }
 
 export function tokenCard(signal, account) {
   const revoke = ({ id, description }) => dialog({
     title: `Revoke ${description || id}?`, action: "Revoke", danger: true,
-    content: h("p", "Within a second no node accepts it, and its streams end. This cannot be undone."),
+    content: h("p", "Within a second, every node refuses the token and closes its streams. This cannot be undone."),
     submit: () => call("account/RevokeToken", { account, id }).then(list.refresh),
   });
   const columns = [
@@ -29,7 +29,7 @@ export function tokenCard(signal, account) {
   ];
   const list = live(signal, 5000, async (signal) => {
     const { tokens: rows } = await call("account/ListTokens", { account }, signal);
-    return table({ label: "Tokens", rows, columns, key: (row) => row.id, none: "It has no tokens." });
+    return table({ label: "Tokens", rows, columns, key: (row) => row.id, none: "This account has no tokens." });
   });
   return card("Active tokens", list, button("New token", () => create(account, list.refresh), "primary"));
 }
@@ -38,7 +38,7 @@ function create(account, created) {
   dialog({
     title: `New token for ${account}`, action: "Create",
     content: [
-      field("Description", input({ name: "description", placeholder: "What will use it" })),
+      field("Description", input({ name: "description", placeholder: "What the token is for" })),
       field("Scopes", input({ name: "scopes", value: "*:read", required: true }), SCOPES),
       field("Expires", select(LIFETIMES, { name: "ttl", value: 30 * DAY })),
     ],

@@ -9,13 +9,13 @@ import { badge, card, choice, form, heading, input, notice, table } from "../lib
 export function traces({ signal, path: [id] }) {
   const box = input({ name: "id", "aria-label": "Trace id", placeholder: "Trace id", required: true, pattern: "[0-9a-fA-F]{32}", title: "32 hex digits" });
   const search = form("row", ({ id }) => location.assign(href("traces", id.toLowerCase())), box, h("button", "Find"));
-  if (!id) return [heading("Traces", "Slow calls, and calls sent with a `traceparent` header, as those you try here are.", search), recent(signal)];
+  if (!id) return [heading("Traces", "Slow calls, and calls sent with a `traceparent` header. Calls from the Services page have one.", search), recent(signal)];
   return [heading("Trace", id, search), live(signal, 5000, async (signal) => waterfall(await call("_/Trace", { id }, signal)))];
 }
 
 /** Says whose part of an answer is missing. */
 export function incomplete(nodes) {
-  return h("div", nodes.length > 0 && notice("warn", `No answer from ${nodes.map(nodeName).join(", ")}: something may be missing here.`));
+  return h("div", nodes.length > 0 && notice("warn", `No response from ${nodes.map(nodeName).join(", ")}, so these results may be incomplete.`));
 }
 
 function recent(signal) {
@@ -26,11 +26,11 @@ function recent(signal) {
     ["Account", (row) => row.account],
     ["Node", (row) => nodeName(row.node)],
     ["Started", (row) => moment(row.start)],
-    ["Took", (row) => micros(row.duration_us), "number"],
+    ["Duration", (row) => micros(row.duration_us), "number"],
   ];
   const list = live(signal, 3000, async (signal) => {
     const { spans: rows, unreachable } = await call("_/Traces", { slow, limit: 50 }, signal);
-    return [incomplete(unreachable), table({ label: "Recent calls", rows, columns, key: (row) => row.span, none: "No such call lately." })];
+    return [incomplete(unreachable), table({ label: "Recent calls", rows, columns, key: (row) => row.span, none: "No recent calls match." })];
   });
   return card("Recent calls", list, choice("Show", ["All", "Slow"], "All", (chosen) => {
     slow = chosen === "Slow";
@@ -66,9 +66,9 @@ function waterfall({ spans, unreachable }) {
   const columns = [
     ["Span", (span) => indented(span.depth, [h("strong", span.name), " ", span.error && badge(span.error, "bad"), " ", details(span)]), "wrap"],
     ["Node", (span) => nodeName(span.node)],
-    ["Took", (span) => micros(span.duration_us), "number"],
+    ["Duration", (span) => micros(span.duration_us), "number"],
     ["Timeline", bar, "timeline"],
   ];
   const title = `${plural(spans.length, "span")} in ${micros(total)}`;
-  return [incomplete(unreachable), card(title, table({ label: "Spans", rows: nested(spans), columns, none: "Nothing is kept of it." }))];
+  return [incomplete(unreachable), card(title, table({ label: "Spans", rows: nested(spans), columns, none: "No spans are stored for this trace." }))];
 }

@@ -8,7 +8,7 @@ import { live } from "../lib/live.js";
 import { card, choice, heading, stat, table } from "../lib/widgets.js";
 
 const DAY_MS = 86_400_000;
-const SERIES = [["done", "Done", "good"], ["errors", "Errors", "bad"]];
+const SERIES = [["done", "Succeeded", "good"], ["errors", "Errors", "bad"]];
 
 export function usage({ signal, caller, path: [account = caller.account] }) {
   let days = 30;
@@ -53,6 +53,6 @@ function report(rows, days) {
       stat("Endpoints", endpoints.length, "In use"),
     ),
     card("Calls per day", chart({ label: "Calls per day", points, series: SERIES })),
-    card("By endpoint", table({ label: "Calls by endpoint", rows: endpoints.sort((a, b) => b.calls - a.calls), columns, none: "No calls in this time." })),
+    card("By endpoint", table({ label: "Calls by endpoint", rows: endpoints.sort((a, b) => b.calls - a.calls), columns, none: "No calls in this period." })),
   ];
 }

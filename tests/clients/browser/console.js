@@ -40,6 +40,9 @@ async function firstVisit() {
   refusals.push(/^401 .*Whoami/);
   await signIn("cmn_wrong");
   await see("This token is not accepted");
+  const { hint } = await (await post("account/Whoami", {}, "cmn_wrong")).json();
+  assert.ok(hint);
+  await see(hint.replaceAll("`", ""));
   await signIn(token);
   await see("3 of 3");
   assert.ok(!JSON.stringify(await page.context().storageState()).includes(token), "the token outlives its tab");
@@ -92,6 +95,37 @@ async function aLostAnswerCountsOnce() {
   await see('"balance": "9007199254740997"');
 }
 
+async function deletingAsksFirst() {
+  const count = async (table) => Number((await api("db/Count", { table })).count);
+  for (const table of ["users", "drafts"]) await api("db/Create", { table, record: { id: "1" } });
+  await page.goto(`${address}/#/services/db/Truncate`);
+  await see("This call can delete data");
+  assert.equal(await page.locator("[name=table]").inputValue(), "");
+  await press("Send");
+  await page.getByRole("dialog").getByText("table is not set").waitFor();
+  await confirm("Cancel");
+  await type("table", "drafts");
+  await page.keyboard.press("Control+Enter");
+  await page.getByRole("dialog").getByText('table: "drafts"').waitFor();
+  await inspect(page, "confirm");
+  await page.keyboard.press("Enter");
+  await page.getByRole("dialog").waitFor({ state: "detached" });
+  assert.equal(await count("drafts"), 1, "Enter cancels");
+  await press("Send");
+  await confirm("Truncate");
+  await see("200 OK");
+  assert.deepEqual([await count("drafts"), await count("users")], [0, 1]);
+}
+
+async function ignoredFieldsAreShown() {
+  await page.goto(`${address}/#/services/helloworld/Call`);
+  await see("/v1/helloworld/Call");
+  await page.getByRole("radio", { name: "JSON" }).check();
+  await page.getByLabel("Request as JSON").fill(`{"name": "Ann", "colour": "red"}`);
+  await press("Send");
+  await see("Unknown fields were ignored: colour");
+}
+
 async function traceTheCall() {
   await open("Trace");
   await row("wallet.Credit").waitFor();
@@ -135,7 +169,7 @@ async function accountTokenRevoke() {
 
   await press("Sign out");
   await signIn(secret);
-  await see("It needs a token with the scope");
+  await see("This page needs a token with the scope");
   assert.equal((await post("wallet/Balance", {}, secret)).status, 200);
   await open("Usage");
   await row("wallet.Balance").waitFor();
@@ -153,7 +187,7 @@ async function accountTokenRevoke() {
 async function operatorsPages() {
   await api("cron/Schedule", { id: "report", name: "report", interval: "0 0 29 2 *", callback: "https://example.com/" });
   await api("cache/Set", { key: "a", value: "b" });
-  const pages = { Actors: "Tree of n1", Audit: "account.RevokeToken", Accounts: "The shop", Jobs: "report", Traces: "wallet.Credit" };
+  const pages = { Actors: "Actors on n1", Audit: "account.RevokeToken", Accounts: "The shop", Jobs: "report", Traces: "wallet.Credit" };
   for (const [name, text] of Object.entries(pages)) {
     await open(name);
     await see(text);
@@ -164,7 +198,7 @@ async function operatorsPages() {
   await inspect(page, "logs");
   await type("contains", "nobody logs this");
   await press("Filter");
-  await see("No such line");
+  await see("No recent log lines match");
 }
 
 async function suspendAndDelete() {
@@ -191,7 +225,7 @@ async function retryAParkedMessage() {
   await page.unroute("**/_/Parked");
   const [answer] = await Promise.all([page.waitForResponse("**/_/RetryParked"), confirm("Retry")]);
   assert.deepEqual((await answer.json()).gone, [message.id]);
-  await see("Nothing is parked");
+  await see("No messages are parked");
 }
 
 async function aKilledNodeIsSeen() {
@@ -202,17 +236,17 @@ async function aKilledNodeIsSeen() {
   const killed = performance.now();
   await page.waitForFunction(() => document.querySelector(".down[data-key=n3]"));
   console.log(`a killed node was on the screen after ${Math.round(performance.now() - killed)} ms`);
-  await see("No node to spare");
+  await see("A failure would cause an outage");
   await inspect(page, "node-down");
 }
 
 async function oldNewsIsMarked() {
   refusals.push(/ERR_FAILED .*status/);
   await page.route("**/status", (route) => route.abort());
-  await see("does not answer");
-  await see("Showing the state of");
+  await see("is not responding");
+  await see("Showing data from");
   await page.unroute("**/status");
-  await page.getByText("does not answer").waitFor({ state: "detached" });
+  await page.getByText("is not responding").waitFor({ state: "detached" });
 }
 
 async function drainAndUndrain() {
@@ -224,7 +258,7 @@ async function drainAndUndrain() {
   await confirm("Undrain");
   await row("n3").getByText("working").waitFor();
   await open("Overview");
-  await see("And keep serving");
+  await see("Can fail without an outage");
 }
 
 async function removeIt() {
@@ -252,7 +286,8 @@ async function onAPhone() {
 }
 
 const STEPS = [
-  firstVisit, findAndCallByKeyboard, copiedCodeRuns, aLostAnswerCountsOnce, traceTheCall, tailAStream, accountTokenRevoke,
+  firstVisit, findAndCallByKeyboard, copiedCodeRuns, aLostAnswerCountsOnce, traceTheCall,
+  deletingAsksFirst, ignoredFieldsAreShown, tailAStream, accountTokenRevoke,
   operatorsPages, suspendAndDelete, retryAParkedMessage, drainAndUndrain, oldNewsIsMarked, aKilledNodeIsSeen, removeIt, onAPhone,
 ];
 

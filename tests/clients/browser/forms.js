@@ -31,7 +31,7 @@ function assertSame(path, given, read, unsaid) {
 
 withPage(async (page) => {
   await page.goto(address);
-  await page.getByText("All answering").waitFor();
+  await page.getByText("All responding").waitFor();
 
   const trips = JSON.parse(await page.evaluate(roundTrips));
   assert.ok(trips.length > 100);

@@ -1,10 +1,13 @@
-//! `GET /`: the version for programs, the web console for browsers. `/console/…`: its files, and what it reads about services.
+//! This module serves the web console. `GET /` returns its page to browsers and the version to other clients.
+//! `/console/…` returns its files and the service descriptions that it shows.
 //!
-//! The console (`node/console/`) is a client of the JSON API like any other. Nothing here asks for a key or knows any account's data.
+//! The console (`node/console/`) is an ordinary client of the JSON API. These routes need no token and return no
+//! account's data.
 
 mod accept;
 mod assets;
 mod catalogue;
+mod destructive;
 
 use super::{public, reply};
 use crate::VERSION;
@@ -18,7 +21,7 @@ use axum::routing::{get, post};
 use serde_json::json;
 use std::sync::Arc;
 
-/// Only the node's own files run, they talk to nobody else, and the browser refuses to make markup or code of any string.
+/// The page may load only the node's files, connect only to the node, and never turn a string into markup or code.
 const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' data:; \
     base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'; trusted-types 'none'";
 
@@ -30,7 +33,7 @@ const HEADERS: [(&str, &str); 5] = [
     ("cross-origin-opener-policy", "same-origin"),
 ];
 
-/// All of its paths.
+/// Returns the console's routes.
 pub fn routes(ingress: &Arc<IngressState>) -> Router<Arc<IngressState>> {
     Router::new()
         .route("/", get(root))
@@ -43,7 +46,7 @@ pub fn routes(ingress: &Arc<IngressState>) -> Router<Arc<IngressState>> {
 
 async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next: Next) -> Response {
     let (mut parts, body) = request.into_parts();
-    // A link from elsewhere may lead here; what is opened so cannot be read by the page that had the link.
+    // Another site may link to the console, because the linking page cannot read what the browser opens.
     if is_opened(&parts.headers) {
         parts.headers.remove("sec-fetch-site");
     }
@@ -57,7 +60,7 @@ async fn guard(State(ingress): State<Arc<IngressState>>, request: Request, next:
     response
 }
 
-/// Somebody opened it in a window of its own.
+/// Returns whether the request is a top-level navigation.
 fn is_opened(headers: &HeaderMap) -> bool {
     let says = |name: &str, what: &str| headers.get(name).is_some_and(|value| value == what);
     says("sec-fetch-mode", "navigate") && says("sec-fetch-dest", "document")

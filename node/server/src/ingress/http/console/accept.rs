@@ -1,4 +1,4 @@
-//! Does a caller want a page, or JSON?
+//! This module reads the `Accept` header to decide whether a client wants HTML or JSON.
 
 use axum::http::{HeaderMap, header};
 

@@ -1,6 +1,7 @@
-//! What the console reads about services: the descriptions that `/openapi.json` is made from, one service at a time, for the whole
-//! document is megabytes.
+//! This module serves the service descriptions that the console shows. `/openapi.json` is made from the same
+//! descriptions, but is several megabytes long, so the console loads one service at a time.
 
+use super::destructive::is_destructive;
 use crate::VERSION;
 use crate::ingress::catalogue::did_you_mean;
 use crate::ingress::http::{call, explore, public, reply};
@@ -15,7 +16,7 @@ use std::sync::Arc;
 use wire::fit::{Fit, Origin};
 use wire::{Error, error::reasons};
 
-/// Enough of every service to search in.
+/// Lists every service with enough detail for the console's search.
 pub async fn index(State(ingress): State<Arc<IngressState>>) -> Response {
     let services: Vec<Value> = ingress.catalogue.described().iter().map(listed).collect();
     answer(Ok(json!({"version": VERSION, "keyless": public::is_keyless(&ingress), "services": services})))
@@ -32,12 +33,22 @@ fn listed(service: &Described) -> Value {
     })
 }
 
-/// All about one.
+/// Describes one service in full.
 pub async fn service(State(ingress): State<Arc<IngressState>>, name: call::Named) -> Response {
-    answer(name.map_err(|wrong| call::no_path(&wrong)).and_then(|Path(name)| Ok(json!(find(&ingress, &name)?))))
+    answer(name.map_err(|wrong| call::no_path(&wrong)).and_then(|Path(name)| in_full(&ingress, &name)))
 }
 
-/// The request in the body as curl, CLI and Rust. Nothing is called.
+fn in_full(ingress: &IngressState, name: &str) -> Result<Value, Error> {
+    let service = find(ingress, name)?;
+    let mut full = json!(service);
+    for (at, described) in service.endpoints.iter().enumerate() {
+        let endpoint = &ingress.catalogue.find(name, &described.name)?.endpoint;
+        full["endpoints"][at]["destructive"] = is_destructive(endpoint, described).into();
+    }
+    Ok(full)
+}
+
+/// Writes the request in the body as a curl command, a CLI command and Rust code. Nothing is called.
 pub async fn snippets(
     State(ingress): State<Arc<IngressState>>,
     names: Result<Path<(String, String)>, PathRejection>,
@@ -54,7 +65,7 @@ pub async fn snippets(
 
 fn write(service: &str, endpoint: &DescribedEndpoint, typed: Value) -> Value {
     let fit = Fit::of(&endpoint.request);
-    // What is half typed is shown as it is: sending it says what is wrong.
+    // An invalid request is shown unchanged. The user learns what is wrong by sending it.
     let request = fit.take_part(typed.clone(), Origin::Json).unwrap_or(typed);
     json!({
         "curl": shell::curl(service, &endpoint.name, &request),

@@ -1,0 +1,52 @@
+//! This module decides which endpoints are *destructive*, meaning that they can delete data. The console leaves their
+//! forms empty and asks for confirmation before it sends them.
+
+use sdk::describe::{DescribedEndpoint, Field};
+use wire::Endpoint;
+
+const VERBS: [&str; 14] = [
+    "cancel", "clear", "delete", "destroy", "drop", "erase", "flush", "forget", "pop", "prune", "purge", "remove",
+    "revoke", "truncate",
+];
+
+/// Returns whether the endpoint is declared `frees`, is named with a verb such as `Remove`, or takes such a verb as an
+/// operation, as `db.Batch` does.
+pub fn is_destructive(endpoint: &Endpoint, described: &DescribedEndpoint) -> bool {
+    let starts = endpoint.name.match_indices(char::is_uppercase).map(|(at, _)| &endpoint.name[at..]);
+    let mut words = starts.map(|rest| &rest[..rest[1..].find(char::is_uppercase).map_or(rest.len(), |end| end + 1)]);
+    !endpoint.reads && (endpoint.frees || words.any(is_verb) || offers_deletion(&described.fields))
+}
+
+fn offers_deletion(fields: &[Field]) -> bool {
+    fields.iter().any(|field| {
+        let choices = field.kind.split_once("one of ").map_or("", |(_, choices)| choices);
+        choices.split(", ").any(is_verb) || offers_deletion(&field.fields)
+    })
+}
+
+fn is_verb(word: &str) -> bool {
+    VERBS.iter().any(|verb| verb.eq_ignore_ascii_case(word))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn endpoints_that_can_delete_are_found_by_declaration_name_and_operation() {
+        let mut found = vec![];
+        for service in services::all() {
+            for described in sdk::describe::describe(std::slice::from_ref(&service)).remove(0).endpoints {
+                if is_destructive(service.versions(&described.name).unwrap().released(), &described) {
+                    found.push(format!("{}.{}", service.name(), described.name));
+                }
+            }
+        }
+        for name in ["db.Truncate", "db.DropTable", "db.Batch", "lists.Remove", "lists.Pop", "user.LogoutAll"] {
+            assert!(found.contains(&name.into()), "{name} is not in {found:?}");
+        }
+        for name in ["db.Read", "db.Create", "wallet.Credit", "cache.Set", "image.Resize"] {
+            assert!(!found.contains(&name.into()), "{name} is in {found:?}");
+        }
+    }
+}
