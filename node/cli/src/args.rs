@@ -1,20 +1,31 @@
-//! What may be typed.
+//! This module defines the commands and flags. clap prints their doc comments as the help text.
 
 use super::connect::ConnectArgs;
 use super::output::Format;
-use actors::parked::{PAGE, PAGE_MAX, ParkedRequest};
+use actors::system::parked::ParkedRequest;
+use actors::system::{PAGE, PAGE_MAX};
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use node_egress::Reach;
+use node_server::ingress::http::parse_origin;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 
-/// Real-world micro services on a cluster that forms itself.
+const CALL_EXAMPLES: &str = "\
+Examples:
+  commons call wallet Credit --amount 5 --reference tip
+  commons call wallet Credit '{\"amount\": 5, \"reference\": \"tip\"}'
+  commons call image Upload --name photo.jpg --file @photo.jpg
+
+--FIELD @FILE reads a value from a file. For a text field, FILE must exist and
+contain a dot or a slash, so @ada stays text. --FIELD=@text is always text.";
+
+/// Ready-made backend services in one binary, on a cluster that forms itself.
 #[derive(Parser)]
 #[command(name = "commons", version, arg_required_else_help = true)]
 pub struct Cli {
     #[command(flatten)]
     pub target: ConnectArgs,
-    /// How to print what was asked for
+    /// The output format
     #[arg(short, long, global = true, value_name = "FORMAT")]
     pub output: Option<Format>,
     #[command(subcommand)]
@@ -23,67 +34,70 @@ pub struct Cli {
 
 #[derive(Subcommand)]
 pub enum Command {
-    /// Run a node; alone it is a whole cluster
+    /// Run a node; a single node is a complete cluster
     Start(Box<Start>),
-    /// Run nodes on this machine, restarted when they die, gone with this command
+    /// Run a development cluster on this machine
     Dev(Dev),
-    /// Call an endpoint: commons call wallet Credit --amount 5 --reference tip
+    /// Call an endpoint
+    #[command(after_help = CALL_EXAMPLES)]
     Call(Call),
     /// List the services
     Services,
-    /// Show a service's endpoints, or an endpoint's fields and an example
+    /// Show a service's endpoints, or an endpoint's fields and examples
     Describe(Describe),
-    /// What became of the calls under a request id: commons outcome order-17 --fence
+    /// Show what happened to the calls made with a request id
     Outcome(Outcome),
-    /// Accounts: make, limit, suspend and erase them; their usage; the audit log
+    /// Manage accounts and quotas; show usage and the audit log
     #[command(subcommand)]
     Account(super::operate::AccountVerb),
-    /// Tokens of an account: make, list and revoke them
+    /// Create, list and revoke an account's tokens
     Token(super::operate::Tokens),
-    /// Show the cluster as a node sees it
+    /// Show a summary of the cluster, as one node sees it
     Status,
-    /// List the nodes, and how they are
+    /// List the nodes and their states
     Nodes,
-    /// List the groups, who leads them, and their replicas
+    /// List the Raft groups with their leaders and replicas
     Groups,
-    /// Show what placement would move now, or if nodes came and went
+    /// Show which replicas would move if nodes were added or removed
     Plan(PlanArgs),
-    /// List the replicas that are on their way, and what they wait for
+    /// List the replicas that are moving, and what they are waiting for
     Moves,
-    /// Let a node hold nothing: what it has moves to others; then it can be stopped
+    /// Move all replicas off a node, so that it can be stopped
     Drain(DutyArgs),
-    /// Let a drained node work again
+    /// Let a drained node hold replicas again
     Undrain {
-        /// Its number: n3, or 3
+        /// The node, such as n3 or 3
         #[arg(id = "of", value_name = "NODE", value_parser = node)]
         node: u64,
     },
-    /// Let a node leave for good, dead or alive
+    /// Remove a running or dead node from the cluster permanently
     Remove(DutyArgs),
-    /// Messages that were refused with nobody to tell: list them, send them again, drop them
+    /// List, retry or drop messages that their receiver refused
     Parked(Parked),
     #[command(flatten)]
     Watch(super::watch::Watch),
-    /// Show a node's actors: what failed, what rests, and its busiest entities
+    /// Show a node's actors, their failures and its busiest entities
     Tree,
-    /// Look for what is wrong, and what mends it; exit code 1 if something is
+    /// Find problems and suggest fixes; exit with 1 on errors
     Doctor,
-    /// The cluster's secret, and the certificate its clients trust
+    /// Manage the cluster secret and print the CA certificate
     #[command(subcommand)]
     Secret(Secret),
-    /// Write all that an account holds to a folder: commons export --account local DIR
+    /// Write all of an account's data to a directory
     Export(super::account_data::Export),
-    /// Read such a folder into an account that holds nothing, of this cluster or any other
+    /// Load an export into an empty account, on any cluster
     Import(super::account_data::Import),
-    /// After damage to a lone node's log: cut it, and say what is lost
+    /// Truncate a single node's damaged log, and report what is lost
     Repair(Repair),
-    /// After most nodes are lost for good: one that is left goes on alone, as a new cluster; says first what is lost
+    /// Make a new cluster from one survivor after most nodes are lost
     Recover(Recover),
-    /// Keep several clusters by name, and choose among them
+    /// Save connection settings by name, and switch between them
     #[command(subcommand)]
     Context(super::context::Verb),
-    /// Print a shell's script for completion: source <(commons completion bash)
+    /// Print a shell completion script
+    #[command(after_help = "Example:\n  source <(commons completion bash)")]
     Completion {
+        /// The shell to print the script for
         #[arg(value_parser = super::complete::SHELLS)]
         shell: String,
     },
@@ -92,7 +106,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// How it prints when nobody says: replies are for programs, the rest is for people.
+    /// Returns the default output format: JSON for the replies of calls, and text for everything else.
     pub fn format(&self) -> Format {
         if matches!(self, Command::Call(_) | Command::Outcome(_)) { Format::Json } else { Format::Table }
     }
@@ -100,23 +114,23 @@ impl Command {
 
 #[derive(Args)]
 pub struct PlanArgs {
-    /// As if this node were drained or removed; may be given several times
+    /// Plan as if this node were drained or removed; may be repeated
     #[arg(long, value_name = "NODE", value_parser = node)]
     pub without: Vec<u64>,
-    /// As if so many nodes more were there
+    /// Plan as if this many nodes were added
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=64))]
     pub add: u32,
 }
 
 #[derive(Args)]
 pub struct DutyArgs {
-    /// Its number: n3, or 3
+    /// The node, such as n3 or 3
     #[arg(id = "of", value_name = "NODE", value_parser = node)]
     pub node: u64,
-    /// Though fewer nodes are left than a group has replicas
+    /// Proceed even if fewer nodes remain than each group has replicas
     #[arg(long)]
     pub force: bool,
-    /// Say what is wanted and return; it goes on by itself
+    /// Return at once; the cluster continues in the background
     #[arg(long)]
     pub no_wait: bool,
 }
@@ -132,13 +146,13 @@ pub struct Parked {
 
 #[derive(Subcommand)]
 pub enum ParkedVerb {
-    /// List them, by receiving service, account and time
+    /// List parked messages, ordered by receiving service, account and time
     List(ParkedPage),
-    /// Send them again, each once: as new messages, which may be refused and parked again
+    /// Send parked messages once more; one that is refused is parked again
     Retry(Retried),
-    /// Forget them: what they asked for never happens
+    /// Delete parked messages, so that they are never processed
     Drop {
-        /// Their names, as `commons parked` lists them
+        /// The message ids, as listed by `commons parked`
         #[arg(required = true, value_name = "ID")]
         ids: Vec<String>,
     },
@@ -146,10 +160,10 @@ pub enum ParkedVerb {
 
 #[derive(Args)]
 pub struct Filter {
-    /// Only those that this service refused
+    /// Only messages that this service refused
     #[arg(long, value_name = "SERVICE", default_value = "")]
     pub service: String,
-    /// Only those of this account
+    /// Only messages of this account
     #[arg(long, value_name = "ACCOUNT", default_value = "")]
     pub account: String,
 }
@@ -158,20 +172,21 @@ pub struct Filter {
 pub struct ParkedPage {
     #[command(flatten)]
     pub filter: Filter,
-    /// How many at most
-    #[arg(long, value_name = "N", default_value_t = PAGE, value_parser = clap::value_parser!(u32).range(1..=i64::from(PAGE_MAX)))]
+    /// The maximum number of messages to list
+    #[arg(long, value_name = "N", default_value_t = PAGE)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=i64::from(PAGE_MAX)))]
     pub limit: u32,
-    /// Where the page before ended
+    /// Continue from this cursor, which the previous page printed
     #[arg(long, value_name = "CURSOR", default_value = "")]
     pub cursor: String,
 }
 
 #[derive(Args)]
 pub struct Retried {
-    /// Their names, as `commons parked` lists them
+    /// The message ids, as listed by `commons parked`
     #[arg(required_unless_present = "all", value_name = "ID")]
     pub ids: Vec<String>,
-    /// All that are parked now
+    /// Retry every message that is parked now
     #[arg(long, conflicts_with = "ids")]
     pub all: bool,
     #[command(flatten)]
@@ -193,138 +208,149 @@ impl ParkedPage {
 
 #[derive(Args)]
 pub struct Outcome {
-    /// The id: what --request-id or Idempotency-Key said
+    /// The request id that was sent as --request-id or Idempotency-Key
     pub id: String,
-    /// Forbid the id to all calls that have not run by now, so that the answer is final
+    /// Refuse every call with this id that has not run yet, so that the answer is final
     #[arg(long)]
     pub fence: bool,
-    /// Only what this service did under it
+    /// Only calls to this service
     #[arg(long, value_name = "SERVICE", default_value = "")]
     pub service: String,
 }
 
 #[derive(Args)]
 pub struct Start {
-    /// Where this node keeps everything
+    /// The node's data directory
     #[arg(long, value_name = "DIR", default_value = "commons-data")]
     pub data: PathBuf,
-    /// Where HTTP is answered
+    /// The address for HTTP requests
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:8080", value_parser = address)]
     pub http: SocketAddr,
-    /// Where nodes and Rust clients are answered
+    /// The address for other nodes, Rust clients and this command line
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7070", value_parser = address)]
     pub listen: SocketAddr,
-    /// Where others reach --listen, if not there
+    /// The address at which others reach this node, if it differs from --listen
     #[arg(long, value_name = "ADDR")]
     pub advertise: Option<String>,
-    /// Where browsers reach the cluster, as https://example.com: what links to it begin with. This node's --http when not given
+    /// The base URL of links to the cluster, such as https://example.com [default: the --http address]
     #[arg(long, value_name = "URL", value_parser = public_url)]
     pub public_url: Option<String>,
-    /// Answer HTTPS at --http with this certificate chain (PEM); it is read again whenever it changes
+    /// Serve HTTPS at --http with this certificate chain (PEM), which is reloaded when it changes
     #[arg(long, value_name = "FILE", requires = "tls_key")]
     pub tls_cert: Option<PathBuf>,
     /// The private key of --tls-cert (PEM)
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// A node of the cluster to join; may be given several times. A folder that is a node's already ignores it
+    /// Join the cluster of the node at this address; may be repeated. Ignored once the node is a member
     #[arg(long, value_name = "ADDR")]
     pub join: Vec<String>,
-    /// Found a cluster of this many nodes once all are there: each is started with the same --join for all of them, its own
-    /// address among them, and the same --secret-file. A folder that is a node's already ignores it
+    /// Create a cluster when this many nodes have started. Give each the same --secret-file and the same --join list,
+    /// which includes its own address. Ignored once the node is a member
     #[arg(long, value_name = "N")]
     pub expect: Option<u16>,
-    /// The file with the cluster's secret
+    /// The file that holds the cluster secret
     #[arg(long, value_name = "FILE")]
     pub secret_file: Option<PathBuf>,
-    /// Which failure zone this node is in
+    /// The node's failure zone, such as a rack or an availability zone
     #[arg(long, value_name = "ZONE")]
     pub zone: Option<String>,
-    /// Its share of all replicas against other nodes' shares
+    /// The node's share of the replicas, relative to the weights of the other nodes
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1000))]
     pub weight: u32,
-    /// Run handlers and jobs of these services only; none: keep rows and nothing else. All when not given
+    /// Run the handlers and jobs of these services only; with `none` the node only stores data [default: all]
     #[arg(long, value_name = "NAMES", value_delimiter = ',')]
     pub services: Vec<String>,
-    /// Which servers its services may call on behalf of callers; public when not given
+    /// Which servers the services may send requests to [default: public]
     #[arg(long, value_name = "REACH")]
     pub outbound: Option<Reach>,
     #[command(flatten)]
     pub mail: super::mail::MailFlags,
-    /// Room kept for deletes on a full disk, as 256MiB; 1 % of the disk when not given, 64 to 256 MiB, less on a small disk
+    /// Disk space reserved so that deletes work on a full disk, such as 256MiB [default: 1 % of the disk, from 64 to
+    /// 256 MiB, and less on a small disk]
     #[arg(long, value_name = "SIZE", value_parser = size)]
     pub ballast: Option<u64>,
-    /// What this node sends a second for joins and drains: more ends them sooner and slows calls. Lost copies are replaced faster
+    /// How much data this node sends per second for joins and drains. A higher rate finishes them sooner but slows
+    /// calls. Lost replicas are replaced at a higher rate
     #[arg(long, value_name = "SIZE", value_parser = size, default_value = "5MiB", env = "COMMONS_MOVE_RATE")]
     pub move_rate: u64,
-    /// How many groups a new cluster has; fixed from then on
+    /// The number of Raft groups in a new cluster; it cannot be changed later
     #[arg(long, value_name = "N", default_value_t = 16, value_parser = clap::value_parser!(u16).range(1..=1024))]
     pub groups: u16,
-    /// Replicas of each group in a new cluster, once it has as many nodes
+    /// The number of replicas of each group in a new cluster, once it has enough nodes
     #[arg(long, value_name = "N", default_value_t = 3, value_parser = clap::value_parser!(u8).range(1..=7))]
     pub replication: u8,
-    /// How log lines look
+    /// The format of log lines
     #[arg(long, value_name = "FORMAT", default_value = "text")]
     pub log_format: LogFormat,
     #[command(flatten)]
     pub observe: Box<node_server::telemetry::Settings>,
-    /// Offer the endpoints within these scopes to agents, as MCP tools at /mcp: cache,wallet:read
+    /// Offer the endpoints in these scopes as MCP tools at /mcp, such as cache,wallet:read
     #[arg(long, env = "COMMONS_MCP", value_name = "SCOPES", value_delimiter = ',', value_parser = mcp_scope)]
     pub mcp: Vec<String>,
-    /// Answer callers of this machine without a token
+    /// Allow web pages of this origin to call the API, such as https://app.example.com; may be repeated
+    #[arg(long, env = "COMMONS_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',', value_parser = parse_origin)]
+    pub cors_origin: Vec<String>,
+    /// Accept calls from this machine without a token
     #[arg(long, hide = true)]
     pub dev: bool,
-    /// Stop when stdin ends: whoever holds its other end is gone
+    /// Require a token in spite of --dev
+    #[arg(long, hide = true, requires = "dev")]
+    pub require_token: bool,
+    /// Stop when stdin closes, which means that the parent process has exited
     #[arg(long, hide = true)]
     pub with_parent: bool,
 }
 
 #[derive(Args)]
 pub struct Dev {
-    /// How many nodes
+    /// The number of nodes
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u16).range(1..=16))]
     pub nodes: u16,
-    /// Their folders are node-1, node-2 … in here
+    /// The directory that holds the nodes' data directories: node-1, node-2 and so on
     #[arg(long, value_name = "DIR", default_value = "commons-dev")]
     pub data: PathBuf,
-    /// Where the first node answers HTTP; the others on the next ports
+    /// The first node's HTTP address; the other nodes use the following ports
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:8080", value_parser = address)]
     pub http: SocketAddr,
-    /// Where the first node answers nodes and Rust clients
+    /// The first node's address for other nodes, Rust clients and this command line
     #[arg(long, value_name = "ADDR", default_value = "127.0.0.1:7070", value_parser = address)]
     pub listen: SocketAddr,
-    /// Which servers the nodes' services may call on behalf of callers
+    /// Which servers the services may send requests to
     #[arg(long, value_name = "REACH", default_value = "private")]
     pub outbound: Reach,
+    /// Require a token for every call, as in production; the operator's token is in DIR/node-1/token
+    #[arg(long)]
+    pub require_token: bool,
 }
 
 #[derive(Subcommand)]
 pub enum Secret {
-    /// Print a new secret, for the --secret-file of nodes that are to form a cluster with --expect
+    /// Print a new secret, for the --secret-file of nodes that start with --expect
     New,
-    /// Print the secret: whoever has it can be a node of the cluster
+    /// Print the secret; anyone who has it can join the cluster as a node
     Show {
-        /// The folder of a node
+        /// The data directory of a node
         #[arg(long, value_name = "DIR", default_value = "commons-data")]
         data: PathBuf,
     },
-    /// Print the CA certificate, which clients on other machines need: --ca FILE, COMMONS_CA
+    /// Print the CA certificate, which clients on other machines pass as --ca or COMMONS_CA
     Ca {
-        /// The folder of a node
+        /// The data directory of a node
         #[arg(long, value_name = "DIR", default_value = "commons-data")]
         data: PathBuf,
     },
-    /// Change the secret while the cluster runs: all nodes take a new one, the old one is accepted for a while
+    /// Change the secret of a running cluster; the old one stays valid for --window hours
     Rotate {
-        /// The folder of a node
+        /// The data directory of a node
         #[arg(long, value_name = "DIR", default_value = "commons-data")]
         data: PathBuf,
-        /// How long the old one, and the certificate clients have, are good for
+        /// How long the old secret and its CA certificate stay valid
         #[arg(long, value_name = "HOURS", default_value_t = 24)]
         window: u32,
     },
-    /// Give a stopped node the secret that stdin holds: commons secret show | ssh OTHER commons secret set
+    /// Set a stopped node's secret from stdin: commons secret show | ssh OTHER commons secret set
     Set {
-        /// The folder of the node, which is started afterwards
+        /// The data directory of the stopped node
         #[arg(long, value_name = "DIR", default_value = "commons-data")]
         data: PathBuf,
     },
@@ -332,49 +358,56 @@ pub enum Secret {
 
 #[derive(Args)]
 pub struct Repair {
-    /// The folder of the node, which must not be running
+    /// The data directory of the node, which must be stopped
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
 }
 
 #[derive(Args)]
 pub struct Recover {
-    /// The others are lost for good: they are never started again
+    /// Confirm that the other nodes are lost and will never be started again
     #[arg(long, required = true)]
     pub lost_quorum: bool,
-    /// The folder of the node that goes on, which must not be running
+    /// The data directory of the surviving node, which must be stopped
     #[arg(long, value_name = "DIR")]
     pub data: PathBuf,
-    /// Do it; without, it is only said what would be done and what is lost
+    /// Carry out the recovery; without this flag, only print the plan and what would be lost
     #[arg(long)]
     pub yes: bool,
 }
 
 #[derive(Args)]
 pub struct Call {
-    /// Do it once under this id; the same id again gets the same reply
+    /// An idempotency key: repeating the call with the same id returns the first reply
     #[arg(long, value_name = "ID")]
     pub request_id: Option<String>,
-    /// How long it may take, in milliseconds
+    /// The time limit of the call, in milliseconds
     #[arg(long, value_name = "MS")]
     pub timeout: Option<u64>,
-    /// A read takes what the node has, though it may be behind; stderr says so when it may
+    /// Let a read return the node's local data, with a warning on stderr if it may be out of date
     #[arg(long)]
     pub stale_ok: bool,
-    /// Have it traced; stderr says how to see the trace
+    /// Trace the call, and print the command that shows the trace on stderr
     #[arg(long)]
     pub trace: bool,
+    /// Refuse the request if it has any unknown field, instead of ignoring the harmless ones
+    #[arg(long)]
+    pub strict: bool,
+    /// The service, such as wallet
     pub service: String,
+    /// The endpoint, such as Credit
     pub endpoint: String,
-    /// --field value …, or a JSON object, or - to read one from stdin. The options above may stand here too, where no
-    /// field has their name; --help shows the fields
+    /// The request: --field value …, a JSON object, or - to read JSON from stdin. Options may also go here unless a
+    /// field has the same name. --help after the endpoint lists its fields
     #[arg(trailing_var_arg = true, allow_hyphen_values = true, value_name = "FIELDS")]
     pub rest: Vec<String>,
 }
 
 #[derive(Args)]
 pub struct Describe {
+    /// The service, such as wallet
     pub service: String,
+    /// The endpoint, such as Credit; without it, list the service's endpoints
     pub endpoint: Option<String>,
 }
 
@@ -384,13 +417,13 @@ pub enum LogFormat {
     Json,
 }
 
-/// `n3`, `3`.
+/// Parses a node id, such as `n3` or `3`.
 pub fn node(text: &str) -> Result<u64, String> {
     let number = text.strip_prefix('n').unwrap_or(text).parse::<u64>().ok().filter(|node| *node > 0);
-    number.ok_or_else(|| "a node is called n3, or 3; `commons nodes` lists them".into())
+    number.ok_or_else(|| "expected a node such as n3 or 3; `commons nodes` lists them".into())
 }
 
-/// `127.0.0.1:8080`, `[::1]:8080`, `localhost:8080`.
+/// Resolves an address, such as `127.0.0.1:8080`, `[::1]:8080` or `localhost:8080`.
 fn address(text: &str) -> Result<SocketAddr, String> {
     let mut found = text.to_socket_addrs().map_err(|why| format!("{why}; an address looks like 127.0.0.1:8080"))?;
     found.next().ok_or_else(|| "this name has no address".into())
@@ -401,7 +434,7 @@ fn public_url(text: &str) -> Result<String, String> {
     let scheme = if url.https { "https" } else { "http" };
     match url.path.as_str() {
         "/" => Ok(format!("{scheme}://{}", url.authority())),
-        _ => Err("must have no path: links get their own".into()),
+        _ => Err("the URL must not have a path".into()),
     }
 }
 
@@ -432,7 +465,8 @@ mod tests {
     fn the_contract_is_understood() {
         Cli::command().debug_assert();
         let parse = |line: &str| Cli::try_parse_from(line.split(' ')).map(|cli| cli.command);
-        let start = "commons start --data d --http [::1]:0 --listen 127.0.0.1:0 --advertise a:1 --public-url https://x.org/ --join b:1 --join c:1 \
+        let start = "commons start --data d --http [::1]:0 --listen 127.0.0.1:0 --advertise a:1 \
+                     --public-url https://x.org/ --join b:1 --join c:1 \
                      --expect 3 --secret-file s --zone z --outbound off --groups 1024 --log-format json";
         let Ok(Command::Start(start)) = parse(start) else { panic!() };
         assert_eq!((start.join.len(), start.groups, start.http.is_ipv6()), (2, 1024, true));
@@ -472,6 +506,8 @@ mod tests {
         for wrong in [
             "commons start --groups 0",
             "commons start --outbound on",
+            "commons start --cors-origin example.com",
+            "commons start --require-token",
             "commons start --public-url x.org",
             "commons start --public-url https://x.org/a",
             "commons recover --data d --yes",

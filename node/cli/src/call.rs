@@ -1,8 +1,10 @@
-//! `commons call SERVICE ENDPOINT …`
+//! `commons call SERVICE ENDPOINT …` builds a JSON request from its arguments, sends it and prints the response.
 
 use super::args::Call;
 use super::connect::ConnectArgs;
 use super::failure::Failure;
+use super::fields::Given;
+use super::file_values::REQUEST_BYTES_MAX;
 use super::output::{self, Format};
 use super::spinner::Spinner;
 use super::{describe, fields, on_runtime, table};
@@ -14,13 +16,10 @@ use std::io::Read;
 use std::process::ExitCode;
 use std::time::Duration;
 use wire::Kind;
-use wire::fit::Fit;
+use wire::unknown::Strictness;
 
-/// More than any request may hold.
-const STDIN_BYTES_MAX: u64 = 16 << 20;
-
-/// What to call, once all that was typed is understood.
-struct Wanted {
+/// A call whose arguments have been parsed.
+struct PreparedCall {
     service: String,
     endpoint: DescribedEndpoint,
     request: Value,
@@ -29,26 +28,26 @@ struct Wanted {
 pub fn run(mut call: Call, mut target: ConnectArgs, output: Option<Format>) -> ExitCode {
     let mut format = output;
     let done = on_runtime(async {
-        let Some(wanted) = understand(&mut call, &mut target, &mut format).await? else { return Ok(()) };
+        let Some(prepared) = prepare(&mut call, &mut target, &mut format).await? else { return Ok(()) };
         let client = target.connect().await?;
-        make(client, &call, wanted, format.unwrap_or(Format::Json)).await
+        send(client, &call, prepared, format.unwrap_or(Format::Json)).await
     });
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        // A call prints JSON by itself; errors come as JSON too when that was asked for.
-        Err(failure) => failure.tell(format.unwrap_or(Format::Table)),
+        // Replies are JSON by default, but errors are JSON only with an explicit `--output json`.
+        Err(failure) => failure.report(format.unwrap_or(Format::Table), Some(&target)),
     }
 }
 
-/// `None`: help was asked for and given.
-async fn understand(
+/// Parses the arguments. Returns `None` if they asked for help, which has then been printed.
+async fn prepare(
     call: &mut Call,
     target: &mut ConnectArgs,
     format: &mut Option<Format>,
-) -> Result<Option<Wanted>, Failure> {
+) -> Result<Option<PreparedCall>, Failure> {
     let own = described(&crate::linked::services());
     let found = match describe::endpoint(&own, &call.service, &call.endpoint) {
-        // This binary does not know it: the node may, if one was named.
+        // The node may have an endpoint that this binary lacks.
         Err(unknown) if target.is_known() => {
             let theirs = describe::of_node(target).await.map_err(|_| unknown)?;
             describe::endpoint(&theirs, &call.service, &call.endpoint)?
@@ -58,17 +57,18 @@ async fn understand(
     let (service, endpoint) = found;
     let read = || {
         let mut text = String::new();
-        std::io::stdin().take(STDIN_BYTES_MAX).read_to_string(&mut text).map(|_| text)
+        std::io::stdin().take(REQUEST_BYTES_MAX).read_to_string(&mut text).map(|_| text)
     };
     let usage = |what: String| Failure::Usage(format!("{service} {}: {what}", endpoint.name));
-    let given = fields::parse(&Fit::of(&endpoint.request), &call.rest, read).map_err(usage)?;
+    let mut given = fields::parse(&endpoint.request, &call.rest, read).map_err(usage)?;
     if given.wants_help {
         output::line(&describe::text::endpoint(&service, &endpoint));
         return Ok(None);
     }
-    for (name, value) in given.options {
+    for (name, value) in std::mem::take(&mut given.options) {
         match name.as_str() {
             "context" => target.context = Some(value),
+            "strict" => call.strict = value == "true",
             "trace" => call.trace = value == "true",
             "node" => target.node = Some(value),
             "token" => target.token = Some(value),
@@ -87,10 +87,33 @@ async fn understand(
     if let Some(id) = &call.request_id {
         node_server::ingress::check_request_id(id).map_err(|error| usage(format!("--request-id: {}", error.detail)))?;
     }
-    Ok(Some(Wanted { service, endpoint, request: given.request }))
+    let ignored = ignored_fields(&service, &endpoint.name, &given, call.strict)?;
+    if !ignored.is_empty() {
+        given.notes.push(format!("ignored unknown fields: {} (--strict refuses them)", ignored.join(", ")));
+    }
+    given.notes.iter().for_each(|note| output::remark(&output::one_line(note)));
+    Ok(Some(PreparedCall { service, endpoint, request: given.request }))
 }
 
-async fn make(mut client: Client, call: &Call, wanted: Wanted, format: Format) -> Result<(), Failure> {
+/// Applies the [policy for unknown fields](wire::unknown), and returns the fields that the node will ignore. The check
+/// runs here because the RPC protocol does not report ignored fields, and an older node refuses none of them.
+fn ignored_fields(service: &str, endpoint: &str, given: &Given, is_strict: bool) -> Result<Vec<String>, Failure> {
+    let services = crate::linked::services();
+    let checked = match services.iter().find(|own| own.name() == service).and_then(|own| own.versions(endpoint)) {
+        Some(own) => own.unknown_fields(&given.raw, if is_strict { Strictness::Strict } else { Strictness::Lenient }),
+        // Only the node has this endpoint, so only the node can tell which unknown fields are dangerous.
+        None => match given.unknown.first().filter(|_| is_strict) {
+            Some(path) => {
+                let detail = format!("unknown field `{path}`: strict mode refuses every unknown field");
+                Err(wire::error::reasons::UNKNOWN_FIELD.refuse(detail).at("commons"))
+            }
+            None => Ok(given.unknown.clone()),
+        },
+    };
+    checked.map_err(|error| Failure::Call(client::Error::Answered(error)))
+}
+
+async fn send(mut client: Client, call: &Call, prepared: PreparedCall, format: Format) -> Result<(), Failure> {
     if let Some(id) = &call.request_id {
         client = client.with_request_id(id);
     }
@@ -99,13 +122,13 @@ async fn make(mut client: Client, call: &Call, wanted: Wanted, format: Format) -
     }
     if call.trace {
         let trace = client::Trace { trace: rand::random(), span: [0; 8] };
-        output::remark(&format!("to see its way: commons trace {}", sdk::hex(&trace.trace)));
+        output::remark(&format!("to see the trace, run: commons trace {}", sdk::hex(&trace.trace)));
         client = client.with_trace(trace);
     }
     if call.stale_ok {
         client = client.stale_ok();
     }
-    let Wanted { service, endpoint, request } = wanted;
+    let PreparedCall { service, endpoint, request } = prepared;
     if endpoint.kind == Kind::Stream {
         let mut items = client.stream_json(&service, &endpoint.name, &request).await?;
         while let Some(item) = items.next().await {
@@ -114,10 +137,10 @@ async fn make(mut client: Client, call: &Call, wanted: Wanted, format: Format) -
         return Ok(());
     }
     let spinner = Spinner::start("waiting for the reply");
-    let told = client.call_json_told(&service, &endpoint.name, &request).await?;
+    let told = client.call_json_detailed(&service, &endpoint.name, &request).await?;
     drop(spinner);
     if told.stale {
-        output::remark("this may be behind: the node did not ask the others");
+        output::remark("this reply may be out of date: the node answered from its local data");
     }
     output::show(format, &told.reply, table::show)
 }

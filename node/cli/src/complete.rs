@@ -1,4 +1,5 @@
-//! Completion in shells. The shell asks this program at each Tab, so it knows services, endpoints, fields and contexts.
+//! This module implements shell completion. The shell runs this program at each Tab, so it can complete the names of
+//! services, endpoints, fields and contexts.
 
 use super::args::Cli;
 use super::context::Config;
@@ -9,21 +10,21 @@ use clap_complete::env::Shells;
 use clap_complete::{ArgValueCandidates, CompleteEnv, CompletionCandidate};
 use sdk::describe::Described;
 
-/// Set by the shell when it asks.
-const ASKING: &str = "COMMONS_COMPLETE";
+/// The environment variable that the shell sets when it requests completions.
+const REQUEST_VARIABLE: &str = "COMMONS_COMPLETE";
 pub const SHELLS: [&str; 5] = ["bash", "zsh", "fish", "elvish", "powershell"];
 
-/// If a shell asks, answers and ends the program.
+/// Prints completions and exits if a shell requested them.
 pub fn answer_shell() {
-    CompleteEnv::with_factory(|| with_names(Cli::command())).var(ASKING).complete();
+    CompleteEnv::with_factory(|| with_names(Cli::command())).var(REQUEST_VARIABLE).complete();
 }
 
-/// `commons completion SHELL`: the script that makes it ask.
+/// Prints the script that registers the completion in `shell`.
 pub fn script(shell: &str) -> Result<(), Failure> {
     let (shells, mut script) = (Shells::builtins(), vec![]);
     let shell = shells.completer(shell).ok_or_else(|| Failure::Usage(format!("there is no completion for {shell}")))?;
     shell
-        .write_registration(ASKING, "commons", "commons", "commons", &mut script)
+        .write_registration(REQUEST_VARIABLE, "commons", "commons", "commons", &mut script)
         .map_err(|why| Failure::Run(why.to_string()))?;
     output::line(String::from_utf8_lossy(&script).trim());
     Ok(())
@@ -63,7 +64,7 @@ fn context_names() -> Vec<CompletionCandidate> {
     Config::load().unwrap_or_default().contexts.iter().map(|(name, context)| candidate(name, &context.node)).collect()
 }
 
-/// The service that the line names so far, and the word behind it. The shell passes the line as arguments.
+/// Returns the service that the line names so far, and the word after it. The shell passes the line as arguments.
 fn typed() -> Option<(Described, String)> {
     let words = std::env::args_os().map(|word| word.to_string_lossy().into_owned());
     let (mut words, all) = (words.skip_while(|word| word != "call" && word != "describe"), crate::linked::services());

@@ -1,7 +1,7 @@
-//! Which node, and with which key.
+//! This module decides which node a command connects to, and with which token.
 //!
-//! Flags win. The rest comes from a context or from the environment, never from both: a key is not shown to a cluster
-//! it was not meant for.
+//! Flags take precedence. Everything else comes either from a context or from the environment, and never from both, so
+//! that a token is not sent to a cluster that it was not meant for.
 
 use super::context::{Config, Context};
 use super::failure::Failure;
@@ -10,37 +10,38 @@ use clap::Args;
 use client::Client;
 use std::path::{Path, PathBuf};
 
-/// Where the client looks when nobody says where.
+/// The node to connect to if none is named.
 const NODE_DEFAULT: &str = "127.0.0.1:7070";
-const HEADING: &str = "Which cluster";
+const HEADING: &str = "Connection options";
 
-/// The node and the key to show it, as far as flags say.
+/// The flags that choose the node and the token.
 #[derive(Args, Clone, Debug, Default)]
 pub struct ConnectArgs {
-    /// A cluster by the name that `commons context set` gave it
+    /// Use the settings that `commons context set` saved under this name
     #[arg(long, global = true, help_heading = HEADING, value_name = "NAME")]
     pub context: Option<String>,
-    /// The node to ask, HOST:PORT [env: COMMONS_NODE, else the current context's, else 127.0.0.1:7070]
+    /// The node to connect to, as HOST:PORT [env: COMMONS_NODE] [default: the current context, or 127.0.0.1:7070]
     #[arg(long, global = true, help_heading = HEADING, value_name = "ADDR")]
     pub node: Option<String>,
-    /// The key to show it [env: COMMONS_TOKEN]
-    #[arg(long, global = true, help_heading = HEADING, value_name = "KEY")]
+    /// The token to authenticate with [env: COMMONS_TOKEN]
+    #[arg(long, global = true, help_heading = HEADING, value_name = "TOKEN")]
     pub token: Option<String>,
-    /// A file with the key, such as DIR/token of a node [env: COMMONS_TOKEN_FILE]
+    /// A file that holds the token, such as `token` in a node's data directory [env: COMMONS_TOKEN_FILE]
     #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub token_file: Option<PathBuf>,
-    /// The cluster's CA certificate, for a node on another machine; `commons secret ca` there prints it [env: COMMONS_CA]
+    /// The cluster's CA certificate, needed for a node on another machine; `commons secret ca` prints it
+    /// [env: COMMONS_CA]
     #[arg(long, global = true, help_heading = HEADING, value_name = "FILE")]
     pub ca: Option<PathBuf>,
 }
 
 impl ConnectArgs {
-    /// Was a node named on the command line? The environment alone does not make `services` and `describe` ask one.
+    /// Returns whether the command line names a node. Only then do `services` and `describe` connect to one.
     pub fn is_told(&self) -> bool {
         self.node().is_some() || self.context.is_some()
     }
 
-    /// Was a node named at all?
+    /// Returns whether the command line, the environment or the current context names a node.
     pub fn is_known(&self) -> bool {
         self.is_told() || env("COMMONS_NODE").is_some() || matches!(self.context(), Ok(Some(_)))
     }
@@ -49,17 +50,20 @@ impl ConnectArgs {
         self.node.as_deref().filter(|node| !node.is_empty())
     }
 
-    /// The node's address, as a client would take it.
+    /// Returns the address of the node to connect to.
     pub fn address(&self) -> Result<String, Failure> {
         Ok(self.resolve()?.node)
     }
 
+    /// Returns the token that calls are made with, if there is one.
+    pub fn resolved_token(&self) -> Option<String> {
+        self.resolve().and_then(|context| token_of(&context)).ok().filter(|token| !token.is_empty())
+    }
+
     pub async fn connect(&self) -> Result<Client, Failure> {
-        let Context { node, token, token_file, ca } = self.resolve()?;
-        let token = match (token, token_file) {
-            (None, Some(path)) => read("--token-file", &path)?.trim().into(),
-            (token, _) => token.unwrap_or_default(),
-        };
+        let context = self.resolve()?;
+        let token = token_of(&context)?;
+        let Context { node, ca, .. } = context;
         let mut builder = Client::builder().agent(format!("commons/{}", node_server::VERSION)).node(node).token(token);
         if let Some(path) = ca {
             builder = builder.ca(read("--ca", &path)?);
@@ -75,7 +79,7 @@ impl ConnectArgs {
             token_file: env("COMMONS_TOKEN_FILE").map(PathBuf::from),
             ca: env("COMMONS_CA").map(PathBuf::from),
         });
-        // An empty --token is most likely an unset variable: it must not fall back on a mightier key.
+        // An empty --token is most likely an unset variable: it must not fall back to a more powerful token.
         if self.token.is_some() || self.token_file.is_some() {
             (found.token, found.token_file) =
                 (self.token.clone().filter(|key| !key.is_empty()), self.token_file.clone());
@@ -83,7 +87,7 @@ impl ConnectArgs {
         Ok(Context { node: self.node().map_or(found.node, str::to_string), ca: self.ca.clone().or(found.ca), ..found })
     }
 
-    /// The one that was named; else the current one, unless a node was named.
+    /// Returns the context that `--context` names, or else the current context unless a node is named.
     fn context(&self) -> Result<Option<Context>, Failure> {
         if self.context.is_none() && (self.node().is_some() || env("COMMONS_NODE").is_some()) {
             return Ok(None);
@@ -94,14 +98,21 @@ impl ConnectArgs {
         if let Some(set) = ["COMMONS_TOKEN", "COMMONS_TOKEN_FILE"].into_iter().find(|name| env(name).is_some())
             && self.context.is_none()
         {
-            let how = format!("say --context {name} for its own key, or --node for that of {set}");
+            let how = format!("pass --context {name} to use the context's token, or --node to use {set}");
             return Err(Failure::Usage(format!("{set} is set and {name} is the current context: {how}")));
         }
         config.get(name).cloned().map(Some)
     }
 }
 
-/// A variable of the environment, unless it is empty.
+fn token_of(context: &Context) -> Result<String, Failure> {
+    match (&context.token, &context.token_file) {
+        (None, Some(path)) => Ok(read("--token-file", path)?.trim().into()),
+        (token, _) => Ok(token.clone().unwrap_or_default()),
+    }
+}
+
+/// Returns an environment variable, unless it is empty.
 pub fn env(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

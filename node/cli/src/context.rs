@@ -1,4 +1,5 @@
-//! `commons context`: clusters by name, kept in a file, so that address, key and certificate are typed once.
+//! `commons context` manages contexts. A *context* is a cluster's address, token and CA certificate, saved under a name
+//! in a configuration file.
 
 use super::connect::{ConnectArgs, env};
 use super::failure::Failure;
@@ -15,25 +16,30 @@ use std::path::{Path, PathBuf};
 
 #[derive(clap::Subcommand)]
 pub enum Verb {
-    /// List them; the current one has a star
+    /// List the contexts; a star marks the current one
     List,
-    /// Keep --node, --token or --token-file, and --ca under a name; one of that name is replaced
-    Set { name: String },
-    /// Make it the current one: used unless --context, --node or COMMONS_NODE say otherwise
+    /// Save --node, --token or --token-file, and --ca as a context
+    Set {
+        /// The context's name; an existing context of that name is replaced
+        name: String,
+    },
+    /// Make a context current; --context, --node and COMMONS_NODE override it
     Use {
+        /// The context's name
         #[arg(id = "existing", value_name = "NAME")]
         name: String,
     },
-    /// Have no current one: commands go to the node on this machine again
+    /// Stop using the current context, so that commands go to the node on this machine
     Unset,
-    /// Forget one
+    /// Delete a context
     Delete {
+        /// The context's name
         #[arg(id = "existing", value_name = "NAME")]
         name: String,
     },
 }
 
-/// The file: `COMMONS_CONFIG`, or `~/.config/commons/config.toml`.
+/// The configuration file, which is at `COMMONS_CONFIG` or `~/.config/commons/config.toml`.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Config {
@@ -41,7 +47,7 @@ pub struct Config {
     pub contexts: BTreeMap<String, Context>,
 }
 
-/// How one cluster is reached.
+/// The settings for connecting to one cluster.
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Context {
@@ -57,13 +63,13 @@ pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failu
         Verb::List => return config.list(format),
         Verb::Set { name } => {
             config.contexts.insert(name.clone(), Context::of(target.clone())?);
-            format!("{name} is kept: say --context {name}, or `commons context use {name}` once")
+            format!("saved context {name}; select it with --context {name} or `commons context use {name}`")
         }
         Verb::Use { name } => {
             let node = config.get(&name)?.node.clone();
             let unless =
-                if env("COMMONS_NODE").is_some() { ", but not while COMMONS_NODE is set, as here" } else { "" };
-            format!("commands go to {} ({node}) from now on{unless}", config.current.insert(name))
+                if env("COMMONS_NODE").is_some() { ", except while COMMONS_NODE is set, as it is now" } else { "" };
+            format!("commands now go to {} ({node}){unless}", config.current.insert(name))
         }
         Verb::Unset => {
             config.current = None;
@@ -73,7 +79,7 @@ pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failu
             config.get(&name)?;
             config.contexts.remove(&name);
             config.current.take_if(|current| *current == name);
-            format!("{name} is forgotten")
+            format!("deleted context {name}")
         }
     };
     let path = path().ok_or_else(|| Failure::Usage("HOME is not set: name a file with COMMONS_CONFIG".into()))?;
@@ -84,7 +90,7 @@ pub fn run(verb: Verb, target: &ConnectArgs, format: Format) -> Result<(), Failu
 
 impl Context {
     fn of(typed: ConnectArgs) -> Result<Context, Failure> {
-        // It will be read from other folders.
+        // The context will be used from other working directories.
         let absolute = |path: Option<PathBuf>| {
             let found = |path: PathBuf| {
                 let absolute = fs::metadata(&path).and_then(|_| std::path::absolute(&path));
@@ -92,18 +98,18 @@ impl Context {
             };
             path.map(found).transpose()
         };
-        let node = typed.node.ok_or_else(|| Failure::Usage("which cluster? Say --node HOST:PORT".into()))?;
+        let node = typed.node.ok_or_else(|| Failure::Usage("a context needs --node HOST:PORT".into()))?;
         Ok(Context { node, token: typed.token, token_file: absolute(typed.token_file)?, ca: absolute(typed.ca)? })
     }
 }
 
 impl Config {
-    /// No file is an empty one.
+    /// Reads the file. A missing file counts as an empty one.
     pub fn load() -> Result<Config, Failure> {
         let Some(path) = path().filter(|path| path.exists()) else { return Ok(Config::default()) };
         let text = fs::read_to_string(&path).map_err(|why| Failure::Usage(format!("{}: {why}", path.display())))?;
         toml::from_str(&text).map_err(|why: toml::de::Error| {
-            // Its own way to say it quotes the line, which may hold a key.
+            // The parser's own message quotes the line, which may hold a token.
             let line =
                 1 + text.bytes().take(why.span().map_or(0, |span| span.start)).filter(|byte| *byte == b'\n').count();
             Failure::Usage(format!("{}, line {line}: {}", path.display(), why.message()))
@@ -117,9 +123,9 @@ impl Config {
         })
     }
 
-    /// Whole or not at all, and readable by its owner alone: it may hold keys.
+    /// Replaces the file atomically. Only its owner can read it, because it may hold tokens.
     fn save(&self, path: &Path) -> io::Result<()> {
-        // A link stays a link, and /dev/null a device.
+        // Neither a symbolic link nor a device such as /dev/null may be replaced by a file.
         let path = fs::canonicalize(path).unwrap_or_else(|_| path.into());
         if path.exists() && !path.is_file() {
             return Err(io::Error::other("not a regular file"));
@@ -138,7 +144,7 @@ impl Config {
             vec![if self.current.as_ref() == Some(name) { "*" } else { "" }.into(), name.clone(), one.node.clone()]
         };
         show(format, &json!({"current": self.current, "contexts": all}), |_| match self.contexts.is_empty() {
-            true => "there are none: commons context set NAME --node HOST:PORT --token-file FILE".into(),
+            true => "no contexts; add one: commons context set NAME --node HOST:PORT --token-file FILE".into(),
             false => table(&["", "context", "node"], self.contexts.iter().map(row)),
         })
     }

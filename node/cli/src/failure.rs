@@ -1,18 +1,19 @@
-//! What goes wrong on the command line, and the exit code it gives.
+//! This module defines the errors of the command line, how they are printed, and their exit codes.
 
+use super::connect::ConnectArgs;
 use super::output::{self, Format};
 use client::Error;
 use std::process::ExitCode;
 use wire::{Outcome, Reason};
 
-/// Why a command did not do what it was asked for.
+/// The reason why a command failed.
 #[derive(Debug)]
 pub enum Failure {
-    /// Typed wrongly: what is wrong, and what to type.
+    /// The command was used wrongly. The text says what to type instead.
     Usage(String),
     /// A call failed.
     Call(Error),
-    /// It ran, and ended badly.
+    /// The command started and then failed.
     Run(String),
 }
 
@@ -26,14 +27,29 @@ impl From<Error> for Failure {
 }
 
 impl Failure {
-    /// One line for people; with `--output json` or `yaml` the error object behind it.
-    pub fn tell(&self, format: Format) -> ExitCode {
-        output::remark(&format!("commons: {}", self.line()));
-        if format != Format::Table {
-            let object = output::structured(format, serde_json::to_value(self.object())).unwrap_or_default();
-            output::remark(&object);
-        }
+    /// Prints the failure and returns its exit code. The message and its hint share one line, and with
+    /// `--output json` or `yaml` the error object follows. `target` supplies the token that a hint may be about.
+    pub fn report(&self, format: Format, target: Option<&ConnectArgs>) -> ExitCode {
+        let token = target.and_then(ConnectArgs::resolved_token);
+        self.lines(format, token.as_deref()).iter().for_each(|line| output::remark(line));
         ExitCode::from(self.code())
+    }
+
+    fn lines(&self, format: Format, token: Option<&str>) -> Vec<String> {
+        let hint = match self {
+            Failure::Call(Error::Answered(error)) => node_server::hint::hint(error, token),
+            _ => None,
+        };
+        let suffix = hint.map(|hint| format!(". Hint: {hint}")).unwrap_or_default();
+        let mut lines = vec![format!("commons: {}{suffix}", self.line())];
+        if format != Format::Table {
+            let mut object = serde_json::to_value(self.object());
+            if let (Ok(object), Some(hint)) = (&mut object, hint) {
+                object["hint"] = hint.into();
+            }
+            lines.push(output::structured(format, object).unwrap_or_default());
+        }
+        lines
     }
 
     pub fn code(&self) -> u8 {
@@ -46,19 +62,19 @@ impl Failure {
     fn line(&self) -> String {
         match self {
             Failure::Usage(what) | Failure::Run(what) => output::one_line(what),
-            // Who typed `commons drain` has never heard of `_.drain`, and the detail says it all.
+            // The id of a system endpoint, such as `_.drain`, means nothing to a user of `commons drain`.
             Failure::Call(Error::Answered(error)) if error.id.starts_with("_.") && matches!(error.code, 400 | 404) => {
                 output::one_line(&error.detail)
             }
             Failure::Call(error) => {
                 let advice = match (error, error.outcome()) {
                     (Error::Unreachable { .. }, Outcome::NotRun) => {
-                        ": is a node running there? `commons dev` starts one, --node names another"
+                        ": is a node running there? Start one with `commons dev`, or choose another with --node"
                     }
                     (Error::Answered(error), _) if error.code == 401 => {
-                        ": show the node's key with --token, COMMONS_TOKEN or --token-file DIR/token"
+                        ": pass a token with --token, COMMONS_TOKEN or --token-file DIR/token"
                     }
-                    (_, Outcome::Unknown) => "; whether it was done is unknown: ask again under the same --request-id",
+                    (_, Outcome::Unknown) => "; the call may have run: retry it with the same --request-id",
                     _ => "",
                 };
                 output::one_line(&format!("{error}{advice}"))
@@ -96,7 +112,17 @@ mod tests {
         let lost = Failure::from(Error::Lost { node: "n".into(), outcome: Outcome::Unknown });
         let nobody = Failure::from(Error::Unreachable { node: "n".into(), why: "w".into(), outcome: Outcome::NotRun });
         assert_eq!([answered.code(), lost.code(), nobody.code(), Failure::Usage(String::new()).code()], [1, 2, 2, 2]);
-        assert!(lost.line().ends_with("ask again under the same --request-id"), "{}", lost.line());
+        assert!(lost.line().ends_with("retry it with the same --request-id"), "{}", lost.line());
         assert_eq!(nobody.object().outcome, Outcome::NotRun);
+    }
+
+    #[test]
+    fn a_hint_follows_the_error_and_is_part_of_its_object() {
+        let refused = Failure::from(Error::Answered(wire::error::reasons::UNAUTHORIZED.refuse("Unauthorized")));
+        let (missing, damaged) = (refused.lines(Format::Json, None), refused.lines(Format::Json, Some("cmn_x")));
+        assert_ne!(missing[0], damaged[0]);
+        let object: serde_json::Value = serde_json::from_str(&missing[1]).unwrap();
+        assert_eq!(missing[0].split(". Hint: ").nth(1), object["hint"].as_str());
+        assert_eq!(Failure::Usage("no".into()).lines(Format::Table, None), ["commons: no"]);
     }
 }

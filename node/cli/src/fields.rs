@@ -1,26 +1,36 @@
-//! `--field value …` as a request, by the endpoint's schema.
+//! This module turns the `--field value` flags and the JSON argument of `commons call` into a request. The endpoint's
+//! request schema determines the type of each value.
 
+use crate::file_values::{self, Flag};
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::{Map, Value};
 use std::ffi::OsString;
-use wire::fit::{FieldInfo, Fit, Origin, merge};
+use wire::coerce::{Coercer, FieldInfo, Origin, merge};
+use wire::{Format, exact};
 
-/// What stood behind the endpoint's name.
+/// The arguments that follow the endpoint's name.
 #[derive(Debug, Default, PartialEq)]
 pub struct Given {
+    /// The request to send. It keeps its unknown fields, so that the node can refuse them for a strict token.
     pub request: Value,
-    /// Our own options, where no field has their name.
+    /// The request before its values were converted to the types of their fields.
+    pub raw: Value,
+    /// The paths of the fields that the schema does not have.
+    pub unknown: Vec<String>,
+    /// Options of `commons call` itself. A field of the same name takes precedence.
     pub options: Vec<(String, String)>,
+    /// Lines for stderr.
+    pub notes: Vec<String>,
     pub wants_help: bool,
 }
 
-/// Options of `commons call` that may stand among the fields.
+/// The options of `commons call` that may appear among the fields and take a value.
 const OPTIONS: &[&str] = &["context", "node", "token", "token-file", "ca", "output", "request-id", "timeout"];
-/// And those that take no value.
-const SWITCHES: &[&str] = &["stale-ok", "trace"];
+/// The options that may appear among the fields and take no value.
+const SWITCHES: &[&str] = &["stale-ok", "strict", "trace"];
 
-/// The command line, with `--` in front of a first field that has the name of an option: clap would take the `--token` of
-/// `call user VerifyEmail --token …` for its own.
+/// Inserts `--` before the first field if it has the name of an option. Otherwise clap would take the `--token` of
+/// `call user VerifyEmail --token …` as the global option.
 pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsString> {
     let mut words: Vec<OsString> = words.into_iter().map(Into::into).collect();
     let clashes = |three: &[OsString]| {
@@ -28,7 +38,8 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
         let services = (OPTIONS.contains(&name) || SWITCHES.contains(&name)).then(crate::linked::services)?;
         let service = services.iter().find(|service| three[0].eq_ignore_ascii_case(service.name()))?;
         let endpoint = service.endpoints().find(|endpoint| three[1].eq_ignore_ascii_case(endpoint.name))?;
-        find(&Fit::of(&(endpoint.request)()).fields(), name).map(|_| ())
+        let versions = service.versions(endpoint.public_name())?;
+        find(&Coercer::of(&(versions.newest().request)()).fields(), name).map(|_| ())
     };
     if let Some(call) = words.iter().position(|word| word == "call")
         && let Some(at) = words[call..].windows(3).position(|three| clashes(three).is_some())
@@ -38,9 +49,14 @@ pub fn shielded(words: impl IntoIterator<Item = impl Into<OsString>>) -> Vec<OsS
     words
 }
 
-/// `stdin` is read only when `-` asks for it.
-pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result<String>) -> Result<Given, String> {
-    let fields = fit.fields();
+/// Parses the arguments for a request of `schema`. `stdin` is read only if an argument is `-`.
+pub fn parse(
+    schema: &Value,
+    rest: &[String],
+    stdin: impl FnOnce() -> std::io::Result<String>,
+) -> Result<Given, String> {
+    let coercer = Coercer::of(schema);
+    let fields = coercer.fields();
     let (mut flags, mut json, mut given) = (Map::new(), None, Given::default());
     let (mut args, mut stdin) = (rest.iter().peekable(), Some(stdin));
     while let Some(arg) = args.next() {
@@ -61,9 +77,11 @@ pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result
                 }
             };
             if json.is_some() {
-                return Err(format!("{arg:?} is one argument too many: one JSON object, the rest as --field value"));
+                return Err(format!(
+                    "{arg:?} is unexpected: pass at most one JSON object, and the rest as --field value"
+                ));
             }
-            json = Some(parse_json(fit, &text)?);
+            json = Some(parse_json(&text)?);
             continue;
         };
         let (name, value) = match flag.split_once('=') {
@@ -82,9 +100,10 @@ pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result
             }
             return Err(unknown(&fields, name));
         };
+        let is_inline = value.is_some();
         let value = match value {
             Some(value) => value,
-            // `--visible` alone is true; `--visible false` is said.
+            // `--visible` alone means true, and `--visible false` is also accepted.
             None if field.is_bool => {
                 args.next_if(|next| matches!(next.as_str(), "true" | "false")).cloned().unwrap_or("true".into())
             }
@@ -92,29 +111,95 @@ pub fn parse(fit: &Fit, rest: &[String], stdin: impl FnOnce() -> std::io::Result
         };
         let mut path: Vec<String> = name.split('.').skip(1).map(|part| part.replace('-', "_")).collect();
         path.insert(0, field.name.clone());
+        let value = file_values::resolve(schema, Flag { path: &path, value, is_inline }, &mut given.notes)
+            .map_err(|why| format!("--{name}: {why}"))?;
         put(&mut flags, &path, value).map_err(|rule| format!("--{name}: {rule}"))?;
     }
-    let flags = fit.take_part(Value::Object(flags), Origin::Text).map_err(|misfit| format!("--{misfit}"))?;
-    given.request = merge(json.unwrap_or_else(|| Value::Object(Map::new())), flags);
+    let json_flags = take_json_flags(&mut flags, &fields);
+    (given.request, given.raw) = (Map::new().into(), Map::new().into());
+    // Later parts override earlier ones.
+    for (mut part, origin, prefix) in [
+        (json.unwrap_or_else(|| Map::new().into()), Origin::Json, ""),
+        (json_flags.into(), Origin::Json, "--"),
+        (flags.into(), Origin::Text, "--"),
+    ] {
+        exact::restrict(&mut part, &coercer, Format::V4);
+        let typed = coercer.coerce_partial(part.clone(), origin).map_err(|error| format!("{prefix}{error}"))?;
+        (given.request, given.raw) = (merge(given.request, typed), merge(given.raw, part));
+    }
+    restore_unknown(&mut given.request, &given.raw, "", &mut given.unknown);
     Ok(given)
 }
 
-fn parse_json(fit: &Fit, text: &str) -> Result<Value, String> {
+fn parse_json(text: &str) -> Result<Value, String> {
     if !text.trim_start().starts_with('{') {
         return Err(format!("{text:?} is neither --field value nor a JSON object"));
     }
-    let value = serde_json::from_str(text).map_err(|why| format!("broken JSON: {why}"))?;
-    fit.take_part(value, Origin::Json).map_err(|misfit| misfit.to_string())
+    exact::parse(text).map_err(|why| format!("broken JSON: {why}"))
 }
 
-/// snake_case, camelCase and kebab-case are the same field; what follows a dot is inside it.
+/// Removes the flags whose value is JSON and returns them parsed, so that big integers and unknown fields in them are
+/// treated as in a JSON request. Invalid JSON stays in `flags`, where the conversion of text reports it.
+fn take_json_flags(flags: &mut Map<String, Value>, fields: &[FieldInfo]) -> Map<String, Value> {
+    let parse = |text: &Value, fits: fn(&Value) -> bool| exact::parse(text.as_str()?).ok().filter(fits);
+    let parsed = fields.iter().filter_map(|field| {
+        let value = match (field.kind.as_str(), flags.get(&field.name)?) {
+            ("list of object", Value::Array(repeated)) => {
+                repeated.iter().map(|text| parse(text, Value::is_object)).collect()
+            }
+            ("JSON", text) => parse(text, |value| value.is_object() || value.is_array()),
+            (kind, text) if kind.starts_with("list") => parse(text, Value::is_array),
+            (kind, text) if kind == "object" || kind.starts_with("map") => parse(text, Value::is_object),
+            _ => None,
+        };
+        Some((field.name.clone(), value?))
+    });
+    let parsed: Map<String, Value> = parsed.collect();
+    flags.retain(|name, _| !parsed.contains_key(name));
+    parsed
+}
+
+/// Copies the fields of `raw` that the conversion dropped back into `request`, and adds their paths to `paths`.
+fn restore_unknown(request: &mut Value, raw: &Value, path: &str, paths: &mut Vec<String>) {
+    match (request, raw) {
+        (Value::Object(request), Value::Object(raw)) => {
+            for (name, value) in raw.iter().filter(|(_, value)| !value.is_null()) {
+                let path = if path.is_empty() { name.clone() } else { format!("{path}.{name}") };
+                let known = match request.contains_key(name) {
+                    true => request.get_mut(name),
+                    false => request.iter_mut().find(|(known, _)| is_same_name(known, name)).map(|(_, known)| known),
+                };
+                if let Some(known) = known {
+                    restore_unknown(known, value, &path, paths);
+                    continue;
+                }
+                request.insert(name.clone(), value.clone());
+                if !paths.contains(&path) {
+                    paths.push(path);
+                }
+            }
+        }
+        (Value::Array(request), Value::Array(raw)) => {
+            let path = format!("{path}[]");
+            request.iter_mut().zip(raw).for_each(|(item, raw)| restore_unknown(item, raw, &path, paths));
+        }
+        _ => {}
+    }
+}
+
+/// Compares names without regard to case, hyphens and underscores.
+fn is_same_name(one: &str, other: &str) -> bool {
+    let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
+    plain(one) == plain(other)
+}
+
+/// Finds a field by its snake_case, camelCase or kebab-case name. Anything after a dot names a nested field.
 fn find<'a>(fields: &'a [FieldInfo], name: &str) -> Option<&'a FieldInfo> {
     let first = name.split('.').next().unwrap_or_default();
-    let plain = |name: &str| name.replace(['-', '_'], "").to_lowercase();
     fields
         .iter()
         .find(|field| field.name == first)
-        .or_else(|| fields.iter().find(|field| plain(&field.name) == plain(first)))
+        .or_else(|| fields.iter().find(|field| is_same_name(&field.name, first)))
 }
 
 fn unknown(fields: &[FieldInfo], name: &str) -> String {
@@ -127,17 +212,17 @@ fn unknown(fields: &[FieldInfo], name: &str) -> String {
     format!("there is no field --{name}{near} (fields: {})", all.join(" "))
 }
 
-/// A field given twice is a list.
+/// Sets the field at `path`. A field that is set twice becomes a list.
 fn put(object: &mut Map<String, Value>, path: &[String], value: String) -> Result<(), &'static str> {
     let (first, rest) = path.split_first().expect("a field has a name");
     if !rest.is_empty() {
         let inner = object.entry(first.clone()).or_insert_with(|| Value::Object(Map::new()));
-        return put(inner.as_object_mut().ok_or("is given whole and in parts")?, rest, value);
+        return put(inner.as_object_mut().ok_or("is set both as a whole and by its fields")?, rest, value);
     }
     match object.get_mut(first) {
         None => drop(object.insert(first.clone(), Value::String(value))),
         Some(Value::Array(values)) => values.push(Value::String(value)),
-        Some(Value::Object(_)) => return Err("is given whole and in parts"),
+        Some(Value::Object(_)) => return Err("is set both as a whole and by its fields"),
         Some(one) => *one = Value::Array(vec![one.take(), Value::String(value)]),
     }
     Ok(())
@@ -151,9 +236,9 @@ mod tests {
     use wire::Endpoint;
 
     fn given(rest: &[&str]) -> Result<Given, String> {
-        let fit = Fit::of(&(Endpoint::of::<CreditRequest>().request)());
+        let schema = (Endpoint::of::<CreditRequest>().request)();
         let rest: Vec<String> = rest.iter().map(|arg| arg.to_string()).collect();
-        parse(&fit, &rest, || Ok(r#"{"id":"from stdin"}"#.into()))
+        parse(&schema, &rest, || Ok(r#"{"id":"from stdin"}"#.into()))
     }
 
     fn request(rest: &[&str]) -> Value {
@@ -187,6 +272,24 @@ mod tests {
     }
 
     #[test]
+    fn unknown_fields_are_sent_and_listed() {
+        let got = given(&[r#"{"sessionId":"s","colour":1}"#, "--part", r#"{"n":"1","m":2}"#]).unwrap();
+        assert_eq!(got.request, json!({"session_id": "s", "colour": 1, "part": {"n": 1, "m": 2}}));
+        assert_eq!(got.unknown, ["colour", "part.m"]);
+        assert_eq!(given(&["--part.m", "2"]).unwrap().unknown, ["part.m"]);
+    }
+
+    #[test]
+    fn big_integers_in_free_form_json_keep_their_digits() {
+        let schema = (Endpoint::of::<services::db::CreateRequest>().request)();
+        let (record, whole) = (r#"{"n":25000000000000000001}"#, r#"{"record":{"n":25000000000000000001}}"#);
+        for rest in [vec![whole.to_string()], vec!["--record".into(), record.into()]] {
+            let request = parse(&schema, &rest, || Ok(String::new())).unwrap().request;
+            assert_eq!(exact::print(request.to_string()), whole);
+        }
+    }
+
+    #[test]
     fn our_own_options_may_stand_among_them() {
         let got = given(&["--amount", "1", "--request-id", "k", "--node=here:1"]).unwrap();
         assert_eq!(got.options, [("request-id".into(), "k".into()), ("node".into(), "here:1".into())]);
@@ -200,16 +303,17 @@ mod tests {
         let rows: &[(&[&str], &str)] = &[
             (
                 &["--amout", "5"],
-                "there is no field --amout; did you mean --amount? (fields: --id --amount --small --visible --session_id --tags --part)",
+                "there is no field --amout; did you mean --amount? \
+                 (fields: --id --amount --small --visible --session_id --tags --part)",
             ),
             (&["--amount", "abc"], r#"--amount: "abc" is not a 64-bit integer"#),
             (&["--amount"], "--amount needs a value: 64-bit integer"),
             (&["--visible=maybe"], r#"--visible: "maybe" is not a bool (true or false)"#),
             (&["hello"], r#""hello" is neither --field value nor a JSON object"#),
-            (&["{}", "{}"], r#""{}" is one argument too many: one JSON object, the rest as --field value"#),
+            (&["{}", "{}"], r#""{}" is unexpected: pass at most one JSON object, and the rest as --field value"#),
             (&["{"], "broken JSON: EOF while parsing an object at line 1 column 1"),
             (&[r#"{"amount":[]}"#], "amount: a list is not a 64-bit integer"),
-            (&["--part.n", "1", "--part", "{}"], "--part: is given whole and in parts"),
+            (&["--part.n", "1", "--part", "{}"], "--part: is set both as a whole and by its fields"),
             (&["--request-id"], "--request-id needs a value"),
         ];
         for (rest, want) in rows {

@@ -1,6 +1,7 @@
-//! The command line. What was asked for goes to stdout, everything else to stderr.
+//! The `commons` command line. Results go to stdout, and everything else goes to stderr.
 //!
-//! Exit codes: 0 done · 1 a service or the cluster answered with an error · 2 wrong usage, or no node could be reached.
+//! The exit code is 0 on success, 1 if the command failed or a service or the cluster returned an error, and 2 if the
+//! usage was wrong or no node could be reached.
 
 mod account_data;
 mod args;
@@ -12,6 +13,8 @@ mod describe;
 pub mod dev;
 mod failure;
 mod fields;
+mod file_values;
+mod help;
 mod linked;
 mod logs;
 mod mail;
@@ -34,7 +37,7 @@ pub use linked::Linked;
 pub use mail::Mail;
 
 use args::{Cli, Command};
-use clap::Parser;
+use clap::FromArgMatches;
 use failure::Failure;
 use node_server::VERSION;
 use node_server::bootstrap::formats;
@@ -44,15 +47,16 @@ use wire::Formats;
 
 /// Prints `message` as a usage error and returns the exit code for it.
 pub fn usage_error(message: String) -> ExitCode {
-    Failure::Usage(message).tell(output::Format::Table)
+    Failure::Usage(message).report(output::Format::Table, None)
 }
 
 /// Runs the command that the process's arguments name, with the services of `linked`.
 pub fn main(linked: Linked) -> ExitCode {
     linked::register(linked);
     complete::answer_shell();
-    // clap prints help and wrong usage itself, and ends with 0 or 2.
-    let Cli { target, output, command } = Cli::parse_from(fields::shielded(std::env::args_os()));
+    // clap prints the help and usage errors itself, and exits with 0 or 2.
+    let matches = help::command().get_matches_from(fields::shielded(std::env::args_os()));
+    let Cli { target, output, command } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let format = output.unwrap_or(command.format());
     let done = match command {
         Command::Start(start) => serve::start(*start),
@@ -90,11 +94,11 @@ pub fn main(linked: Linked) -> ExitCode {
     };
     match done {
         Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => failure.tell(format),
+        Err(failure) => failure.report(format, Some(&target)),
     }
 }
 
-/// One thread is enough for one call.
+/// Runs `work` on a single-threaded runtime, which is enough for a client.
 fn on_runtime<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.map_err(|error| Failure::Usage(format!("cannot start: {error}")))?.block_on(work)

@@ -1,4 +1,4 @@
-//! The services of the binary that runs this command line.
+//! This module holds the services of the binary that runs the command line.
 //!
 //! They are process-wide, because clap calls value parsers and completers as plain functions without a context.
 

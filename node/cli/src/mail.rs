@@ -1,4 +1,4 @@
-//! The flags of `commons start` that say how mail to users leaves.
+//! This module defines the flags of `commons start` that choose how the `user` service sends email.
 
 use super::failure::Failure;
 use clap::{Args, ValueEnum};
@@ -16,7 +16,7 @@ pub enum Mail {
 
 #[derive(Args)]
 pub struct MailFlags {
-    /// Who takes the mails of the service user; none when not given. Say the same to every node
+    /// How the `user` service sends email; use the same value on every node [default: none]
     #[arg(long, value_name = "PROVIDER")]
     mail: Option<Provider>,
     /// The sender's address, for --mail sendgrid
@@ -25,18 +25,18 @@ pub struct MailFlags {
     /// The file with the API key, for --mail sendgrid
     #[arg(long, value_name = "FILE", requires = "mail")]
     mail_key_file: Option<PathBuf>,
-    /// Where --mail sendgrid posts mails; within the reach of --outbound
+    /// The API URL for --mail sendgrid; --outbound must allow it
     #[arg(long, value_name = "URL", default_value = "https://api.sendgrid.com/v3/mail/send")]
     mail_url: String,
 }
 
 #[derive(Clone, Copy, ValueEnum)]
 enum Provider {
-    /// Calls that would send a mail are refused
+    /// Refuse calls that would send email
     None,
-    /// Nothing leaves: user.Outbox lists the mails, as with `commons dev`
+    /// Store email without sending it, as `commons dev` does; user.Outbox lists it
     Outbox,
-    /// SendGrid, or a server with its API
+    /// Send email through SendGrid or a compatible server
     Sendgrid,
 }
 

@@ -1,4 +1,4 @@
-//! `commons outcome`: what became of the calls under a request id (P6).
+//! `commons outcome` shows what happened to the calls that were made with a request id (P6).
 
 use super::args::Outcome;
 use super::connect::ConnectArgs;
@@ -9,6 +9,6 @@ use serde_json::json;
 
 pub async fn run(target: &ConnectArgs, asked: &Outcome, format: Format) -> Result<(), Failure> {
     let request = json!({ "id": asked.id, "fence": asked.fence, "service": asked.service });
-    let told = target.connect().await?.call_json(actors::outcome::SERVICE, "Outcome", &request).await?;
+    let told = target.connect().await?.call_json(actors::system::SERVICE, "Outcome", &request).await?;
     output::show(format, &told, table::show)
 }

@@ -1,11 +1,14 @@
-//! Printing: JSON or YAML for programs, words for people, colour only on a terminal.
+//! This module prints results as JSON or YAML for programs, and as text for people. Text is coloured only on a
+//! terminal.
 
 use super::connect::env;
 use super::failure::Failure;
+use anstyle::{AnsiColor, Style};
 use clap::ValueEnum;
 use serde::Serialize;
 use serde_json::Value;
 use std::io::{IsTerminal, Write};
+use wire::exact;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum Format {
@@ -14,7 +17,7 @@ pub enum Format {
     Yaml,
 }
 
-/// Prints an answer: as it is for programs, as `text` says it for people.
+/// Prints a result as JSON or YAML, or for [`Format::Table`] as `text` renders it.
 pub fn show<T: Serialize>(format: Format, told: &T, text: impl FnOnce(&T) -> String) -> Result<(), Failure> {
     line(&match format {
         Format::Table => text(told),
@@ -23,7 +26,7 @@ pub fn show<T: Serialize>(format: Format, told: &T, text: impl FnOnce(&T) -> Str
     Ok(())
 }
 
-/// Prints one answer of many: a line of JSON, a document of YAML.
+/// Prints one item of a sequence, as a line of JSON or a YAML document.
 pub fn show_item<T: Serialize>(format: Format, told: &T, text: impl FnOnce(&T) -> String) -> Result<(), Failure> {
     if format == Format::Yaml {
         line("---");
@@ -31,17 +34,30 @@ pub fn show_item<T: Serialize>(format: Format, told: &T, text: impl FnOnce(&T) -
     show(format, told, text)
 }
 
-/// As YAML if that is the format, else as JSON.
+/// Serialises `value` as YAML if that is the format, and otherwise as JSON.
 pub fn structured(format: Format, value: serde_json::Result<Value>) -> Result<String, String> {
-    let value = value.map_err(|why| why.to_string())?;
+    let mut value = value.map_err(|why| why.to_string())?;
     if format != Format::Yaml {
-        return Ok(value.to_string());
+        return Ok(exact::print(value.to_string()));
     }
+    spell_big_integers(&mut value);
     let yaml = serde_saphyr::to_string(&value).map_err(|why| why.to_string())?;
     Ok(yaml.strip_suffix('\n').unwrap_or(&yaml).into())
 }
 
-/// A line on stdout. A reader that went away (`| head`) ends the program quietly.
+/// Replaces big integers by strings of their digits, because the YAML writer has no number type that holds them.
+fn spell_big_integers(value: &mut Value) {
+    if let Some(digits) = exact::digits(value) {
+        *value = digits.into();
+    }
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(spell_big_integers),
+        Value::Object(fields) => fields.values_mut().for_each(spell_big_integers),
+        _ => {}
+    }
+}
+
+/// Prints a line on stdout. If the reader has gone, as with `| head`, the program exits quietly.
 pub fn line(text: &str) {
     let mut out = std::io::stdout().lock();
     if writeln!(out, "{text}").and_then(|()| out.flush()).is_err() {
@@ -49,35 +65,48 @@ pub fn line(text: &str) {
     }
 }
 
-/// A line on stderr. Nobody there to read it is no reason to stop, and `eprintln!` would panic.
+/// Prints a line on stderr. Unlike `eprintln!`, it does not panic if stderr is closed.
 pub fn remark(text: &str) {
     let _ = writeln!(std::io::stderr(), "{text}");
 }
 
-/// For names and headings.
+/// Makes a name or a heading bold on a terminal.
 pub fn bold(text: &str) -> String {
-    styled("1", text)
+    styled(Style::new().bold(), text)
 }
 
-/// Errors in red, warnings in yellow. The words must say the same without.
+/// Colours errors red and warnings yellow on a terminal. The text must be clear without the colour.
 pub fn by_severity(severity: &str, text: &str) -> String {
     match severity {
-        "error" => styled("31", text),
-        "warn" | "warning" => styled("33", text),
+        "error" => styled(AnsiColor::Red.on_default(), text),
+        "warn" | "warning" => styled(AnsiColor::Yellow.on_default(), text),
         _ => text.into(),
     }
 }
 
-fn styled(style: &str, text: &str) -> String {
-    if takes_colour(&std::io::stdout()) { format!("\x1b[{style}m{text}\x1b[0m") } else { text.to_string() }
+fn styled(style: Style, text: &str) -> String {
+    if takes_colour(&std::io::stdout()) { format!("{style}{text}{style:#}") } else { text.to_string() }
 }
 
-/// Is it a terminal, and has nobody asked for plain text?
+/// Returns whether `stream` is a terminal and the environment allows colour.
 pub fn takes_colour(stream: &impl IsTerminal) -> bool {
     stream.is_terminal() && env("NO_COLOR").is_none() && env("TERM").as_deref() != Some("dumb")
 }
 
-/// No service's text may take over the terminal or pretend to be several lines.
+/// Replaces control characters by spaces, so that text from a service cannot control the terminal or span lines.
 pub fn one_line(text: &str) -> String {
     text.chars().map(|letter| if letter.is_control() { ' ' } else { letter }).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn big_integers_keep_their_digits() {
+        let text = r#"{"a":[-25000000000000000001]}"#;
+        assert_eq!(structured(Format::Json, exact::parse(text)).unwrap(), text);
+        let yaml = structured(Format::Yaml, exact::parse(text)).unwrap();
+        assert!(yaml.contains("-25000000000000000001") && !yaml.contains("commons"), "{yaml}");
+    }
 }

@@ -1,11 +1,12 @@
-//! `commons recover --lost-quorum`: what it says before and after.
+//! `commons recover --lost-quorum` turns one surviving node into a new cluster. This module prints the plan and the
+//! result; [`node_server::recovery::lost_quorum`] does the work.
 
 use super::args::Recover;
 use super::failure::Failure;
 use super::spinner::Spinner;
 use super::table::columns;
 use super::{on_runtime, output};
-use cluster::node::Survivor;
+use cluster::runtime::SurvivingReplica;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
 use std::path::Path;
 use wire::ids::GroupId;
@@ -13,21 +14,21 @@ use wire::ids::GroupId;
 pub fn run(asked: &Recover) -> Result<(), Failure> {
     let refused = |why: RecoverError| Failure::Run(why.to_string());
     let found = on_runtime(async {
-        let _spinner = Spinner::start("reading the folder and asking the other nodes");
+        let _spinner = Spinner::start("reading the data directory and contacting the other nodes");
         look(&asked.data).await.map_err(refused)
     })?;
     let done = match found {
         Assessment::Finished(done) => {
-            output::remark("a recovery of this folder was interrupted, and is finished now");
+            output::remark("an interrupted recovery of this data directory is finished now");
             done
         }
         Assessment::Possible(plan) => {
             output::line(&prospect(&plan));
             if !asked.yes {
-                output::line("\nNothing was changed. To do it, say --yes as well.");
+                output::line("\nNothing was changed. To carry out this plan, add --yes.");
                 return Ok(());
             }
-            let _spinner = Spinner::start("building the new folder");
+            let _spinner = Spinner::start("building the new data directory");
             plan.carry_out().map_err(refused)?
         }
     };
@@ -35,52 +36,52 @@ pub fn run(asked: &Recover) -> Result<(), Failure> {
     Ok(())
 }
 
-/// What would be done, and what may be lost by it.
+/// Describes what the recovery would do, and what may be lost.
 fn prospect(plan: &Plan) -> String {
     let groups: Vec<GroupId> = plan.meta.topology.all().collect();
     let lost: Vec<GroupId> = groups.iter().copied().filter(|group| plan.of(*group).is_none()).collect();
-    let undecided: u64 = plan.survivors.iter().map(Survivor::undecided).sum();
+    let undecided: u64 = plan.survivors.iter().map(SurvivingReplica::undecided).sum();
     let (me, cluster, next) = (plan.me.node, plan.me.cluster, plan.meta.topology.next_node);
     let old: Vec<String> = plan.others.iter().map(|other| other.node.to_string()).collect();
     let old = old.join(", ");
     let mut said = vec![
-        format!("{me} of cluster {cluster} would go on alone, as {next} of a new cluster, with what it holds now:\n"),
+        format!("{me} of cluster {cluster} would become {next}, the only node of a new cluster, with this data:\n"),
         columns(std::iter::once(head()).chain(groups.iter().map(|group| row(*group, plan))).collect()),
         "\nThe other nodes:\n".into(),
         columns(plan.others.iter().map(reachability).collect()),
         "\nWhat is kept:\n".into(),
         format!(
-            "  Every entry of the logs above, the {undecided} in the column \"undecided\" too: this node had not heard yet whether \
-             most replicas have them, so they may have been answered, and are done."
+            "  Every entry of the logs above, including the {undecided} in the column \"undecided\". This node \
+             does not know whether those were committed. They may have been acknowledged, so they will be applied."
         ),
         "\nWhat is lost:\n".into(),
         format!(
-            "  Whatever {old} answered without {me}. A write is answered once most replicas of its group have it, and {me}'s need \
-             not have been among them: what was written after the column \"last\" is gone, and nobody can say how much that is."
+            "  Any writes that {old} acknowledged without {me}. A write needs only a majority of its group's replicas, \
+             which may not have included {me}. Entries after the column \"last\" are lost, and their number is unknown."
         ),
     ];
-    said.push("  Groups go on from different moments: what a message between two of them did may be lost.".into());
+    said.push("  Groups resume from different points in time, so a message between two groups may be lost.".into());
     if !lost.is_empty() {
         said.push(missing(&lost, groups.len() - 1));
     }
     if plan.meta.nodes.len() > 2 {
         said.push(
-            "  Is there another node's folder left? Run this there too, and go on with the one whose logs end last: the higher \
-             term, and in one term the higher \"last\"."
+            "  If another node's data directory survives, run this command there too, and recover the node with the \
+             newest logs: the higher term, or for equal terms the higher \"last\"."
                 .into(),
         );
     }
-    said.push("\nWhat follows:\n".into());
+    said.push("\nAfter the recovery:\n".into());
     said.push(format!(
-        "  The new cluster has a secret and an id of its own. {old} must never be started again on their old folders: this \
-         cluster refuses them, but enough of them would be the old cluster again, beside it. Delete those folders; the \
-         machines join again on empty ones."
+        "  The new cluster has a new secret and id. Never start {old} with their old data directories. The new cluster \
+         refuses them, but together they could revive the old cluster. Delete those directories, and let the machines \
+         join with empty ones."
     ));
     said.join("\n")
 }
 
 fn head() -> Vec<String> {
-    ["group", "replica", "applied", "last", "term", "undecided", "it was"].map(String::from).into()
+    ["group", "replica", "applied", "last", "term", "undecided", "last role"].map(String::from).into()
 }
 
 fn row(group: GroupId, plan: &Plan) -> Vec<String> {
@@ -93,7 +94,7 @@ fn row(group: GroupId, plan: &Plan) -> Vec<String> {
             "-".into(),
             "-".into(),
             "-".into(),
-            "nowhere here: begins empty".into(),
+            "not on this node; starts empty".into(),
         ];
     };
     vec![
@@ -107,31 +108,29 @@ fn row(group: GroupId, plan: &Plan) -> Vec<String> {
     ]
 }
 
-/// As far as it knows: nobody is there to ask.
-fn role(survivor: &Survivor) -> String {
+/// Describes the replica's last role, as far as its own log shows.
+fn role(survivor: &SurvivingReplica) -> String {
     let term = survivor.hard_state.term.0;
     if !survivor.memberships.iter().any(|conf| conf.contains(survivor.replica)) {
-        return "out of its group already: its rows may be old".into();
+        return "removed from its group; its rows may be out of date".into();
     }
     if !survivor.memberships.iter().any(|conf| conf.votes(survivor.replica)) {
-        return "a learner, perhaps not caught up".into();
+        return "learner, possibly not caught up".into();
     }
     match survivor.stood() {
-        true => format!("the leader of term {term}, or stood for it"),
-        false => format!("a follower in term {term}"),
+        true => format!("leader or candidate in term {term}"),
+        false => format!("follower in term {term}"),
     }
 }
 
 fn reachability(other: &Other) -> Vec<String> {
     let said = match &other.reachability {
-        Reachability::Answers => {
-            "answers; too few do for a quorum. Stop it: it holds rows that this node may lack".into()
-        }
+        Reachability::Answers => "running, but without a quorum. Stop it: it holds rows that this node may lack".into(),
         Reachability::Stranger(why) => format!(
-            "somebody else is there ({why}). If the cluster changed its secret while this node was down, it lives: stop here, \
-             and see commons secret set"
+            "an unrecognised server answers ({why}). If the secret changed while this node was down, the cluster is \
+             still running: do not recover, and use `commons secret set`"
         ),
-        Reachability::Silent(why) => format!("silent ({why})"),
+        Reachability::Silent(why) => format!("no answer ({why})"),
     };
     vec![other.to_string(), output::one_line(&said)]
 }
@@ -141,13 +140,13 @@ fn missing(lost: &[GroupId], all: usize) -> String {
     let mut said = Vec::new();
     if of_rows > 0 {
         said.push(format!(
-            "  All rows of {of_rows} of {all} groups, of which there is no replica here: about {} % of the keys of every service \
-             and every account. Which keys cannot be told from here.",
+            "  All rows of {of_rows} of {all} groups, which have no replica on this node. That is about {} % of the \
+             keys of every service and account. This node cannot tell which keys they are.",
             (of_rows * 100).div_ceil(all.max(1))
         ));
     }
     if lost.contains(&GroupId::META) {
-        said.push("  The registry's own group; the cluster is made anew as this node last knew it.".into());
+        said.push("  The meta group. The cluster's settings are rebuilt from this node's last copy.".into());
     }
     said.join("\n")
 }
@@ -157,10 +156,12 @@ fn outcome(done: &Done, data: &Path) -> String {
     let (data, aside, secret) = (data.display(), aside.display(), data.join("secret"));
     let secret = secret.display();
     format!(
-        "\nDone: this is {node} of cluster {cluster} now, and a cluster of one.\n\
-         \n  start it         commons start --data {data}, with --http and --listen as ever\
-         \n  more nodes       on empty folders: commons start --data DIR --join HOST:PORT --secret-file FILE; FILE is a copy of {secret}, which is new\
-         \n  clients          the token is the same; on other machines they need a new certificate: commons secret ca --data {data}\
-         \n  what was here    is in {aside}, as it was: delete it once you need the room"
+        "\nDone: this is {node} of cluster {cluster} now, a cluster of one node.\n\
+         \n  start it         commons start --data {data}, with the usual --http and --listen\
+         \n  add nodes        commons start --data EMPTY_DIR --join HOST:PORT --secret-file FILE,\
+         \n                   where FILE is a copy of the new secret in {secret}\
+         \n  clients          the token is unchanged; clients on other machines need the new CA certificate:\
+         \n                   commons secret ca --data {data}\
+         \n  old data         is unchanged in {aside}; delete it when you need the space"
     )
 }

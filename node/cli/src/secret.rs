@@ -1,4 +1,4 @@
-//! `commons secret …`: the cluster's secret, and the certificate clients trust.
+//! `commons secret` creates, prints and changes the cluster secret, and prints the CA certificate that clients trust.
 
 use super::args::Secret;
 use super::connect::ConnectArgs;
@@ -10,9 +10,9 @@ use node_server::bootstrap::cached_meta;
 use std::io::Read;
 use std::time::Duration;
 
-/// More than any secret's text.
+/// No secret is longer than this.
 const STDIN_BYTES_MAX: u64 = 4 << 10;
-/// Of those a node had before it was given another.
+/// The most previous secrets that a node keeps when it is given a new one.
 const ACCEPTED_MAX: usize = 4;
 
 pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
@@ -22,7 +22,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
             let secrets = file::load(&data.join(FILE)).map_err(unread)?;
             output::line(&secrets.current.text());
             if std::io::IsTerminal::is_terminal(&std::io::stdout()) {
-                output::remark("whoever has this can be a node of the cluster; clients need `commons secret ca` only");
+                output::remark("anyone with this secret can join as a node; clients need only `commons secret ca`");
             }
         }
         Secret::Ca { data } => {
@@ -43,12 +43,12 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
                 .map_err(|why| Failure::Usage(format!("cannot read stdin: {why}")))?;
             let current = ClusterSecret::parse(&text).map_err(|why| Failure::Usage(why.to_string()))?;
             let (named, path) = (current.key_id(), data.join(FILE));
-            // What it keeps of its cluster is sealed under the one it had; it seals that anew, and then lets go of it.
+            // The cached metadata is encrypted with the old secret. The node re-encrypts it and then drops that secret.
             let before = if data.join(cached_meta::FILE).exists() { file::load(&path).ok() } else { None };
             let accepted = before.into_iter().flat_map(|had| std::iter::once(had.current).chain(had.accepted));
             let accepted = accepted.filter(|had| *had != current).take(ACCEPTED_MAX).collect();
             file::save(&path, &Secrets::new(current, accepted)).map_err(unread)?;
-            output::remark(&format!("this node's secret is {named} from its next start on"));
+            output::remark(&format!("this node will use the secret {named} when it next starts"));
         }
     }
     Ok(())

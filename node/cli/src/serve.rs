@@ -1,4 +1,5 @@
-//! `commons start` and `commons dev`.
+//! This module turns the flags of `commons start`, `commons dev` and `commons repair` into calls of the server and the
+//! development supervisor.
 
 use super::args::{Dev, Start};
 use super::failure::Failure;
@@ -9,7 +10,7 @@ use cluster::meta::Services;
 use node_egress::Reach;
 use node_server::error::StartError;
 use node_server::ingress::{IngressState, http::tls};
-use node_server::start::{Config, Mode, run};
+use node_server::start::{Config, Mode, Options, run_with};
 use std::collections::BTreeSet;
 use std::path::Path;
 
@@ -44,21 +45,26 @@ pub fn start(start: Start) -> Result<(), Failure> {
             zone: start.zone.unwrap_or_default(),
             weight: start.weight,
             services: services(&start.services)?,
-            // On its developer's machine the servers to call are there too.
+            // In development, the servers that services call usually run on the same machine.
             outbound: start.outbound.unwrap_or(if start.dev { Reach::Private } else { Reach::Public }),
             access: if start.dev { Mode::Dev } else { Mode::Token },
         };
+        let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
+        let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let key =
-                if start.dev { "none on this machine".to_string() } else { data.join("token").display().to_string() };
+                if is_open { "none on this machine".to_string() } else { data.join("token").display().to_string() };
             let status = ingress.status.status();
             let nodes = status["nodes"].as_array().map_or(0, Vec::len);
             let tolerates = status["tolerates_failures"].as_u64().unwrap_or_default();
             let advice = status["advice"].as_str().unwrap_or_default();
-            tracing::info!(%http, %listen, data = %data.display(), key, "ready; {nodes} nodes, tolerates {tolerates} failures. {advice}");
+            tracing::info!(
+                %http, %listen, data = %data.display(), key,
+                "ready; {nodes} nodes, tolerates {tolerates} failures. {advice}"
+            );
         };
-        let ran = run(config, crate::linked::services_with_mail(mail), stop, Box::new(ready)).await;
-        // Kept to the end: a stopper that is dropped stops the node.
+        let ran = run_with(config, options, crate::linked::services_with_mail(mail), stop, Box::new(ready)).await;
+        // Dropping the stopper stops the node, so it is kept until here.
         drop(stopper);
         ran.map_err(|why| match why {
             StartError::List(why) => Failure::Usage(why.to_string()),
@@ -67,7 +73,7 @@ pub fn start(start: Start) -> Result<(), Failure> {
     })
 }
 
-/// What `--services` says: nothing for all of them, `none`, or names of services that there are.
+/// Parses `--services`, which is empty for all services, `none`, or a list of service names.
 fn services(said: &[String]) -> Result<Services, Failure> {
     let known: Vec<&str> = crate::linked::services().iter().map(|service| service.name()).collect();
     match said {
@@ -83,14 +89,14 @@ fn service(said: &str, known: &[&str]) -> Result<String, Failure> {
         return Ok(name);
     }
     if name == "none" {
-        return Err(Failure::Usage("--services: none stands alone: it is no service".into()));
+        return Err(Failure::Usage("--services: `none` cannot be combined with service names".into()));
     }
     let nearest = known.iter().min_by_key(|one| strsim::damerau_levenshtein(one, &name)).copied().unwrap_or_default();
     let all = known.join(", ");
-    Err(Failure::Usage(format!("--services: there is no service {said:?}; did you mean {nearest}? There are {all}")))
+    Err(Failure::Usage(format!("--services: there is no service {said:?}; did you mean {nearest}? (services: {all})")))
 }
 
-/// Cuts a damaged log, because its operator says so.
+/// Truncates a damaged log, and prints what was lost.
 pub fn repair(data: &Path) -> Result<(), Failure> {
     let spinner = Spinner::start("reading the log");
     let report = node_server::recovery::repair::repair(data).map_err(|why| Failure::Run(why.to_string()))?;
@@ -107,7 +113,7 @@ pub fn dev(dev: Dev) -> Result<(), Failure> {
             signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;
         let plan =
             dev::Plan { nodes: dev.nodes, data: dev.data, http: dev.http, listen: dev.listen, outbound: dev.outbound };
-        let ran = dev::run(plan, stop).await;
+        let ran = dev::run_with(plan, dev.require_token, stop).await;
         drop(stopper);
         ran.map_err(|why| Failure::Run(why.to_string()))
     })

@@ -1,4 +1,4 @@
-//! Ctrl-C and SIGTERM, and the parent that is gone.
+//! This module stops a node on Ctrl-C or SIGTERM, or when its parent process has exited.
 
 use node_server::shutdown::{self, Stop, Stopper};
 use std::io::Read;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// The contract: a stopping node is gone within 15 s, of which others have 5 s to lead what it led, and calls 5 s to end.
+/// A node promises to exit within 15 s. That includes 5 s to transfer leadership and 5 s for calls to finish.
 const GONE_WITHIN: Duration = Duration::from_millis(14_500);
 
 /// Stops at the first signal; a second one ends the process at once.
@@ -32,7 +32,7 @@ pub fn on_signal() -> std::io::Result<(Arc<Stopper>, Stop)> {
     Ok((stopper, stop))
 }
 
-/// Stops when stdin ends: its other end is held by the parent, however that one dies.
+/// Stops the node when stdin closes. The parent holds the other end, so that happens however the parent exits.
 pub fn on_end_of_stdin(stopper: Arc<Stopper>) {
     std::thread::spawn(move || {
         let mut ignored = [0; 64];
@@ -42,12 +42,12 @@ pub fn on_end_of_stdin(stopper: Arc<Stopper>) {
     });
 }
 
-/// A drain that hangs does not hold the process: after the contract's time it ends, and says so.
+/// Logs an error and exits if a graceful shutdown takes longer than [`GONE_WITHIN`].
 pub fn end_in_time(mut stop: Stop) {
     tokio::spawn(async move {
         stop.wait().await;
         tokio::time::sleep_until(tokio::time::Instant::now() + GONE_WITHIN).await;
-        tracing::error!("did not stop within {GONE_WITHIN:?}: ending at once; nothing that was answered is lost");
+        tracing::error!("did not stop within {GONE_WITHIN:?}, exiting now; no acknowledged write is lost");
         std::process::exit(1);
     });
 }

@@ -1,42 +1,37 @@
-//! A sign of life on a terminal, for whatever takes more than a second and has no measure of its progress.
+//! A spinner shows on a terminal that the command is still working. It appears only after one second.
 
-use std::io::{IsTerminal, Write, stderr};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::thread::JoinHandle;
-use std::time::{Duration, Instant};
+use indicatif::{ProgressBar, ProgressState, ProgressStyle};
+use std::fmt::Write;
+use std::time::Duration;
 
 const SHOWN_AFTER: Duration = Duration::from_secs(1);
-const TURN_EVERY: Duration = Duration::from_millis(120);
-const CLEAR_LINE: &str = "\r\x1b[K";
+const TICK: Duration = Duration::from_millis(120);
+const FRAMES: [char; 4] = ['|', '/', '-', '\\'];
 
-/// Turns until it is dropped, and leaves nothing on the screen. Print nothing meanwhile.
-pub struct Spinner(Option<(Sender<()>, JoinHandle<()>)>);
+/// Spins until it is dropped, and then clears its line. Do not print while it exists.
+pub struct Spinner(ProgressBar);
 
 impl Spinner {
-    /// On a thread of its own: what it stands for may block.
-    pub fn start(what: &'static str) -> Spinner {
-        Spinner(stderr().is_terminal().then(|| {
-            let (stop, stopped) = channel();
-            (stop, std::thread::spawn(move || turn(what, &stopped)))
-        }))
-    }
-}
-
-fn turn(what: &str, stopped: &Receiver<()>) {
-    let (began, goes_on) = (Instant::now(), |time| stopped.recv_timeout(time) == Err(RecvTimeoutError::Timeout));
-    if goes_on(SHOWN_AFTER) {
-        for frame in "|/-\\".chars().cycle().take_while(|_| goes_on(TURN_EVERY)) {
-            let _ = write!(stderr(), "{CLEAR_LINE}{frame} {what}, {} s", began.elapsed().as_secs());
+    /// Starts a spinner on its own thread, so the caller may block.
+    pub fn start(activity: &'static str) -> Spinner {
+        let line = move |state: &ProgressState, out: &mut dyn Write| {
+            let elapsed = state.elapsed();
+            if elapsed >= SHOWN_AFTER {
+                let frame = FRAMES[(elapsed.as_millis() / TICK.as_millis()) as usize % FRAMES.len()];
+                let _ = write!(out, "{frame} {activity}, {} s", elapsed.as_secs());
+            }
+        };
+        let style = ProgressStyle::with_template("{line}").expect("the template is valid").with_key("line", line);
+        let bar = ProgressBar::new_spinner().with_style(style);
+        if !bar.is_hidden() {
+            bar.enable_steady_tick(TICK);
         }
-        let _ = write!(stderr(), "{CLEAR_LINE}");
+        Spinner(bar)
     }
 }
 
 impl Drop for Spinner {
     fn drop(&mut self) {
-        if let Some((stop, thread)) = self.0.take() {
-            drop(stop);
-            let _ = thread.join();
-        }
+        self.0.finish_and_clear();
     }
 }

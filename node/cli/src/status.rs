@@ -1,4 +1,5 @@
-//! `commons status`: the cluster as a node sees it. People get what matters most; `--output json` has all of it.
+//! `commons status` shows the cluster as one node sees it. The text output is a summary, and `--output json` has every
+//! detail.
 
 use super::connect::ConnectArgs;
 use super::failure::Failure;
@@ -18,9 +19,9 @@ fn text(status: &Value) -> String {
     let free_mib = status["disk"]["free_bytes"].as_u64().unwrap_or(0) >> 20;
     let facts = [
         ("cluster", format!("{}, format {}", said("cluster_id"), said("format"))),
-        ("asked", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
-        ("groups", format!("{}; it knows the leaders of {led}", list("groups").len())),
-        ("may fail", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
+        ("this node", format!("n{}, about {} rows, {free_mib} MiB of disk free", said("node"), said("rows"))),
+        ("groups", format!("{}, of which {led} have a known leader", list("groups").len())),
+        ("can lose", format!("{} of {} nodes", said("tolerates_failures"), list("nodes").len())),
     ];
     let nodes = list("nodes").iter().map(|node| {
         let cells = ["state", "disk", "groups_led", "replicas", "version", "listen"].map(|name| plain(&node[name]));
@@ -31,7 +32,7 @@ fn text(status: &Value) -> String {
         table(&["node", "state", "disk", "leads", "replicas", "version", "listen"], nodes),
     ];
     let warnings = [
-        (status["cut_off"] == true).then_some("this node is cut off from most of the others"),
+        (status["cut_off"] == true).then_some("this node is cut off from the majority of the cluster"),
         (status["stopping"] == true).then_some("this node is stopping"),
         status["clock"].as_str(),
         status["advice"].as_str(),

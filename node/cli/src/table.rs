@@ -1,12 +1,14 @@
-//! JSON as words and columns.
+//! This module lays out text and JSON values in columns for a terminal.
 
 use super::output::{bold, one_line};
 use serde_json::{Map, Value};
+use unicode_width::UnicodeWidthStr;
+use wire::exact;
 
-/// An object as `name  value` lines, lists of objects as tables below them.
+/// Formats an object as `name  value` lines, followed by a table for each list of objects.
 pub fn show(value: &Value) -> String {
     let Value::Object(fields) = value else { return plain(value) };
-    let is_table = |value: &Value| matches!(value, Value::Array(rows) if rows.iter().any(Value::is_object));
+    let is_table = |value: &Value| matches!(value, Value::Array(rows) if rows.iter().any(is_object));
     let (tables, lines): (Vec<_>, Vec<_>) = fields.iter().partition(|(_, value)| is_table(value));
     let mut out: Vec<String> =
         vec![columns(lines.iter().map(|(name, value)| vec![(*name).clone(), plain(value)]).collect())];
@@ -33,20 +35,25 @@ fn rows_of(rows: &[Value]) -> String {
     columns(std::iter::once(head).chain(cells).collect())
 }
 
-/// A value as one cell.
+/// Formats a value as one cell.
 pub fn plain(value: &Value) -> String {
     match value {
         Value::String(text) => one_line(text),
         Value::Null => "-".into(),
         Value::Array(items) if items.is_empty() => "-".into(),
-        Value::Array(items) if items.iter().all(|item| !item.is_object() && !item.is_array()) => {
+        Value::Array(items) if items.iter().all(|item| !is_object(item) && !item.is_array()) => {
             items.iter().map(plain).collect::<Vec<_>>().join(", ")
         }
-        value => one_line(&value.to_string()),
+        value => one_line(&exact::print(value.to_string())),
     }
 }
 
-/// Rows below a bold head. No cell can take over the terminal.
+/// A big integer is carried as an object, but is shown as a number.
+fn is_object(value: &Value) -> bool {
+    value.is_object() && exact::digits(value).is_none()
+}
+
+/// Formats rows below a bold header, with control characters removed from the cells.
 pub fn table(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     let head = head.iter().map(|name| name.to_string()).collect();
     let rows = rows.map(|row| row.iter().map(|cell| one_line(cell)).collect());
@@ -55,53 +62,51 @@ pub fn table(head: &[&str], rows: impl Iterator<Item = Vec<String>>) -> String {
     bold(head) + rows
 }
 
-/// Each column as wide as its widest cell; the last one as it is.
+/// Lays out rows in columns, each as wide as its widest cell.
 pub fn columns(rows: Vec<Vec<String>>) -> String {
-    let mut widths: Vec<usize> = vec![];
-    for row in &rows {
-        widths.resize(widths.len().max(row.len()), 0);
-        row.iter().zip(&mut widths).for_each(|(cell, width)| *width = (*width).max(cell.chars().count()));
-    }
-    let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}"));
-        format!("  {}", cells.collect::<Vec<_>>().join("  ")).trim_end().to_string()
-    };
-    rows.iter().map(line).collect::<Vec<_>>().join("\n")
+    let widths = widths(rows.iter().map(Vec::as_slice));
+    rows.iter().map(|row| padded(row, &widths).trim_end().to_string()).collect::<Vec<_>>().join("\n")
 }
 
-/// Terminals are 80 wide unless somebody makes them wider.
+/// Returns the width of each column in terminal cells, of which a CJK character or an emoji takes two.
+fn widths<'a>(rows: impl Iterator<Item = &'a [String]>) -> Vec<usize> {
+    let mut widths: Vec<usize> = vec![];
+    for row in rows {
+        widths.resize(widths.len().max(row.len()), 0);
+        row.iter().zip(&mut widths).for_each(|(cell, width)| *width = cell.width().max(*width));
+    }
+    widths
+}
+
+/// Returns an indented line in which each cell is followed by its padding and the gap to the next column.
+fn padded(cells: &[String], widths: &[usize]) -> String {
+    let cells = cells.iter().zip(widths).map(|(cell, width)| format!("{cell}{}", " ".repeat(width - cell.width() + 2)));
+    format!("  {}", cells.collect::<String>())
+}
+
+/// The default width of a terminal.
 pub const WIDTH: usize = 80;
 
-/// As [`columns`], the last cell broken into lines below its own beginning.
+/// Works like [`columns`], and wraps the last cell of each row so that the table fits in [`WIDTH`].
 pub fn wrapped(rows: Vec<Vec<String>>) -> String {
-    let before = |row: &Vec<String>| row.len().saturating_sub(1);
-    let mut widths: Vec<usize> = vec![];
-    for row in &rows {
-        widths.resize(widths.len().max(before(row)), 0);
-        row.iter()
-            .take(before(row))
-            .zip(&mut widths)
-            .for_each(|(cell, width)| *width = (*width).max(cell.chars().count()));
-    }
+    let rows = || rows.iter().filter_map(|row| row.split_last());
+    let widths = widths(rows().map(|(_, leading)| leading));
     let indent = 2 + widths.iter().map(|width| width + 2).sum::<usize>();
-    let line = |row: &Vec<String>| {
-        let cells: String =
-            row.iter().take(before(row)).zip(&widths).map(|(cell, &width)| format!("{cell:width$}  ")).collect();
-        let last = row.last().map(String::as_str).unwrap_or_default();
+    let line = |(last, leading): (&String, &[String])| {
         let lines = broken(last, WIDTH.saturating_sub(indent).max(20));
-        format!("  {cells}{}", lines.join(&format!("\n{:indent$}", ""))).trim_end().to_string()
+        format!("{}{}", padded(leading, &widths), lines.join(&format!("\n{:indent$}", ""))).trim_end().to_string()
     };
-    rows.iter().map(line).collect::<Vec<_>>().join("\n")
+    rows().map(line).collect::<Vec<_>>().join("\n")
 }
 
-/// Words in lines of at most `width` letters; a longer word has a line of its own.
+/// Wraps text into lines of at most `width` cells. A longer word gets a line of its own.
 pub fn broken(text: &str, width: usize) -> Vec<String> {
     let mut lines: Vec<String> = vec![String::new()];
     for word in text.split_whitespace() {
         let line = lines.last_mut().expect("one line at least");
         if line.is_empty() {
             line.push_str(word);
-        } else if line.chars().count() + 1 + word.chars().count() <= width {
+        } else if line.width() + 1 + word.width() <= width {
             line.push(' ');
             line.push_str(word);
         } else {
@@ -122,6 +127,19 @@ mod tests {
             json!({"id": "c1", "nodes": [{"id": "n1", "led": 3}, {"id": "n22"}], "none": [], "tags": ["a", "b"]});
         assert_eq!(show(&value), "  id    c1\n  none  -\n  tags  a, b\nnodes\n  id   led\n  n1   3\n  n22");
         assert_eq!(show(&json!({"text": "a\x1b[31m\nb"})), "  text  a [31m b");
+    }
+
+    #[test]
+    fn wide_and_combining_characters_line_up() {
+        let rows = ["東京", "🎉", "e\u{301}", "abcd"].map(|name| vec![name.to_string(), "x".into()]);
+        assert_eq!(columns(rows.into()), "  東京  x\n  🎉    x\n  e\u{301}     x\n  abcd  x");
+        assert_eq!(broken("東京 大阪 京都", 9), ["東京 大阪", "京都"]);
+    }
+
+    #[test]
+    fn big_integers_are_shown_as_digits() {
+        let value = exact::parse(r#"{"a":25000000000000000001,"b":[1,25000000000000000001]}"#).unwrap();
+        assert_eq!(show(&value), "  a  25000000000000000001\n  b  1, 25000000000000000001");
     }
 
     #[test]

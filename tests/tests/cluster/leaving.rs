@@ -141,6 +141,23 @@ async fn an_account_moves_whole_and_leaves_nothing_behind() -> Result<()> {
     old.check_no_panic().and(new.check_no_panic())
 }
 
+#[tokio::test]
+async fn an_export_imports_only_where_its_format_is_active() -> Result<()> {
+    let old = Setup::new(Verb::Start)?.env("COMMONS_FORMATS", "2-3").start().await?;
+    let (new, place) = (Setup::new(Verb::Start)?.start().await?, Place::new()?);
+    let (of_old, of_new) = (&place.path().join("old"), &place.path().join("new"));
+    for (node, dir) in [(&old, of_old), (&new, of_new)] {
+        call(&node.caller(), "cache/Set", json!({"key": "a", "value": "1"})).await?;
+        cli(node, "export --account local", dir)?;
+        node.caller().new_account("copy").await?;
+    }
+    refused(cli(&old, "import --account copy", of_new), "the cluster uses format 3");
+    assert_eq!(stored(&old, "copy").await?, 0);
+    cli(&new, "import --account copy", of_old)?;
+    assert!(stored(&new, "copy").await? > 0);
+    old.check_no_panic().and(new.check_no_panic())
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> Result<()> {
     let (cluster, place) = (cluster(1, 2).await?, Place::new()?);
@@ -148,13 +165,13 @@ async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> 
     let acme = node.caller().new_account("acme").await?;
     acme.send("PUT", FILM, &[], b"short").await?.done()?;
     call(&acme, "url/Create", json!({"id": "mine", "destinationURL": "https://example.com/"})).await?;
-    refused(cli(node, "export --account amce", dir), "holds nothing");
+    refused(cli(node, "export --account amce", dir), "has no data");
     cli(node, "export --account acme", dir)?;
     refused(cli(node, "export --account acme", dir), "exists");
     refused(cli(node, "import", dir), "already");
     refused(cli(node, "import --account copy", dir), "no account");
     node.caller().new_account("copy").await?;
-    refused(cli(node, "import --account copy", dir), "url \"mine\" is another account's");
+    refused(cli(node, "import --account copy", dir), "url \"mine\" belongs to another account");
     assert_eq!(stored(node, "copy").await?, 0);
 
     call(&acme, "cache/Set", json!({"key": "later", "value": "1"})).await?;
@@ -168,7 +185,7 @@ async fn what_would_lose_or_mix_data_is_refused_before_anything_is_written() -> 
     assert_eq!(keys().await?, json!(["later"]));
     cli(node, "import --account acme --replace", dir)?;
     assert_eq!(keys().await?, json!([]));
-    assert!(cli(node, "import --account copy --skip-taken", dir)?.err.contains("left out"));
+    assert!(cli(node, "import --account copy --skip-taken", dir)?.err.contains("skipped"));
     call(&node.caller(), "_/Erase", json!({"account": "copy"})).await?;
     assert_eq!(call(&acme, "url/List", json!({})).await?["urlPairs"][0]["id"], "mine");
 

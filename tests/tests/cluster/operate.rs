@@ -67,7 +67,7 @@ async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
     ensure!(planned["moves"].as_array().is_some_and(|moves| !moves.is_empty()), "{planned}");
     let ran = operate(&cluster.nodes[3], "drain n2")?;
     done(&ran)?;
-    ensure!(ran.out.contains("n2 holds nothing"), "{ran:?}");
+    ensure!(ran.out.contains("n2 is drained"), "{ran:?}");
     let nodes = shown(&cluster.nodes[0], "nodes")?;
     let second = &nodes["nodes"][1];
     ensure!(second["state"] == "drained" && second["replicas"] == 0 && second["leaving"] == 0, "{nodes}");
@@ -86,7 +86,7 @@ async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
     // It leaves for good, and ends by itself.
     let ran = operate(&cluster.nodes[0], "remove n2")?;
     done(&ran)?;
-    ensure!(ran.out.contains("no node of the cluster any more"), "{ran:?}");
+    ensure!(ran.out.contains("was removed from the cluster"), "{ran:?}");
     let exit = cluster.nodes[1].ended(SOON).await?;
     ensure!(exit.code() == Some(0) && cluster.nodes[1].said().contains("was removed"), "{exit:?}");
     ensure!(shown(&cluster.nodes[0], "nodes")?["nodes"].as_array().map(Vec::len) == Some(3));
@@ -124,7 +124,7 @@ async fn what_cannot_be_is_refused_by_name_and_the_doctor_knows_who_is_down() ->
     ensure!(none.code == 400 && none.text().contains("node: which one"), "{}", none.text());
     at_rest(&cluster).await?;
     let healthy = operate(&cluster.nodes[0], "doctor")?;
-    ensure!(healthy.code == Some(0) && healthy.out.contains("nothing to mend"), "{healthy:?}");
+    ensure!(healthy.code == Some(0) && healthy.out.contains("no problems found"), "{healthy:?}");
 
     cluster.nodes[2].kill()?;
     let named = wait::until("a doctor that names the dead node", SOON, || async {

@@ -101,7 +101,9 @@ async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
     let files = ["secret", "meta", "token"].map(|name| cluster.nodes[0].path(name));
     let before: Vec<Vec<u8>> = files.iter().map(fs::read).collect::<Result<_, _>>()?;
     let told = recover(&data, &[])?;
-    for words in ["n1 of cluster", "n2, n3 answered without n1", "n3 at", "silent", "Nothing was changed", "--yes"] {
+    for words in
+        ["n1 of cluster", "n2, n3 acknowledged without n1", "n3 at", "no answer", "Nothing was changed", "--yes"]
+    {
         ensure!(told.code == Some(0) && told.out.contains(words), "it does not say {words:?}: {told:?}");
     }
     let after: Vec<Vec<u8>> = files.iter().map(fs::read).collect::<Result<_, _>>()?;
@@ -179,7 +181,7 @@ async fn groups_without_a_replica_begin_empty_and_are_named() -> Result<()> {
     let mut there = vec![];
     for number in 0..2 {
         let told = done(&cluster.nodes[number].data())?;
-        ensure!(told.out.contains("of 6 groups, of which there is no replica here"), "{told:?}");
+        ensure!(told.out.contains("of 6 groups, which have no replica on this node"), "{told:?}");
         // Alone: the other's recovery is a stranger to it.
         cluster.nodes[number].restart().await?;
         let mut keys = BTreeSet::new();

@@ -2,9 +2,10 @@
 //! `COMMONS_CAPTURE=FILE` writes a new capture.
 
 use anyhow::{Context, Result};
+use serde_json::json;
 use std::os::unix::fs::PermissionsExt;
 use std::time::Duration;
-use tests::cli::{Ran, commons_in};
+use tests::cli::{Ran, call, commons_in};
 use tests::{Node, Setup, Verb, wait};
 
 const SESSION: &str = include_str!("session.txt");
@@ -82,6 +83,74 @@ async fn a_contexts_key_is_kept_private_and_goes_to_its_own_cluster_only() -> Re
     }
     assert_eq!(node.setup.folder().join("config.toml").metadata()?.permissions().mode() & 0o777, 0o600);
     Ok(())
+}
+
+#[tokio::test]
+async fn unknown_fields_are_reported_or_refused() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let request = r#"{"name":"Ann","colour":"red"}"#;
+    let ran = call(&node, ["helloworld", "Call", request])?;
+    assert!(ran.code == Some(0) && ran.out.contains("Ann") && ran.err.contains("fields: colour"), "{ran:?}");
+
+    let strict = type_in(&node, &[], "--node $NODE --token-file $TOKEN_FILE token create --scope * --strict")?;
+    assert_eq!(strict.code, Some(0), "{strict:?}");
+    call(&node, ["db", "Create", r#"{"record":{"id":"1"}}"#])?.json()?;
+    for args in [
+        &["helloworld", "Call", request, "--strict"][..],
+        &["helloworld", "Call", request, "--token", strict.out.trim()],
+        &["db", "Truncate", r#"{"tabel":"drafts"}"#],
+    ] {
+        let ran = call(&node, args.iter().copied())?;
+        assert!(ran.code == Some(1) && ran.err.contains("unknown field `"), "{args:?}: {ran:?}");
+    }
+    call(&node, ["db", "Read", "--id", "1"])?.json()?["records"].get(0).context("the default table was emptied")?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn a_field_is_read_from_a_file() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    let cards = node.setup.folder().join("contacts.vcf");
+    let text = "\u{feff}BEGIN:VCARD\r\nVERSION:3.0\r\nFN:Zoë\r\nEND:VCARD\r\n";
+    std::fs::write(&cards, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())?;
+    call(&node, ["contact", "Import", "--content", &format!("@{}", cards.display())])?.json()?;
+    assert!(call(&node, ["contact", "List"])?.out.contains("Zoë"));
+
+    let picture = concat!("@", env!("CARGO_MANIFEST_DIR"), "/../node/console/screenshot.png");
+    let ran = call(&node, ["image", "Upload", "--file", picture])?;
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let ran = call(&node, ["image", "Upload", "--file", "@missing.png"])?;
+    assert!(ran.code == Some(2) && ran.err.contains("cannot read missing.png"), "{ran:?}");
+    let ran = call(&node, ["helloworld", "Call", "--name", "@ada"])?;
+    assert!(ran.out.contains("@ada") && ran.err.is_empty(), "{ran:?}");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn dev_can_require_a_token() -> Result<()> {
+    let node = Setup::new(Verb::Dev)?.arg("--require-token").start().await?;
+    let hints = ["--token=", "--token=cmn_damaged"].map(|token| {
+        let ran = call(&node, ["wallet", "Balance", token])?;
+        assert_eq!(ran.code, Some(1), "{ran:?}");
+        ran.err.split(". Hint: ").nth(1).map(str::to_string).context(ran.err.clone())
+    });
+    let [missing, damaged] = hints;
+    assert_ne!(missing?, damaged?);
+    assert_eq!(node.caller().call("/v1/wallet/Balance", &json!({})).await?.code, 401);
+    let ran = type_in(&node, &[], "--node $NODE --token-file $TOKEN_FILE call wallet Balance")?;
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn start_allows_the_named_origins() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--cors-origin=https://app.example.com").start().await?;
+    for (origin, is_allowed) in [("https://app.example.com", true), ("https://other.example.com", false)] {
+        let headers = [("Origin", origin), ("Access-Control-Request-Method", "POST")];
+        let reply = node.caller().send("OPTIONS", "/v1/wallet/Balance", &headers, b"").await?;
+        assert_eq!(reply.header("access-control-allow-origin"), is_allowed.then_some(origin));
+    }
+    node.check_no_panic()
 }
 
 #[test]

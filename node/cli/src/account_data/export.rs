@@ -1,12 +1,15 @@
-//! `commons export`. Groups share no moment, and nothing is locked: a service is read until two readings in a row are the same,
-//! with no message under way between them. Then that is how all its rows were at one moment.
+//! `commons export` writes an account's data to a directory.
+//!
+//! Raft groups have no common snapshot, and the export takes no locks. Instead, it reads each service until two passes
+//! in a row return the same rows, with no message in flight between them. Those rows are then the service's state at
+//! one point in time.
 
 use super::folder::{self, Exported, Manifest, Writer, at};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::leaving::{ExportRequest, Portable, STAYS};
-use actors::parked::ParkedRequest;
+use actors::system::account_data::{ACCOUNT_SERVICE, ExportRequest, Portable};
+use actors::system::parked::ParkedRequest;
 use client::Client;
 use node_server::accounts::TRUSTED;
 use node_server::accounts::api::{UpdateRequest, WhoamiRequest};
@@ -21,18 +24,18 @@ const SECOND_NS: i64 = 1_000_000_000;
 
 #[derive(clap::Args)]
 pub struct Export {
-    /// A folder that is not there yet. It will hold the account's secrets and their keys: only you may read it
+    /// The directory to create. It will hold the account's secrets and their keys, so only you can read it
     dir: PathBuf,
-    /// Whose data
+    /// The account to export
     #[arg(long, value_name = "ACCOUNT")]
     account: String,
-    /// Suspend the account first, so that it holds still; it stays so until `commons account resume`
+    /// Suspend the account first, so that its data stops changing; undo that with `commons account resume`
     #[arg(long)]
     suspend: bool,
-    /// How long to wait for a service's rows to hold still
+    /// How long to wait for a service's rows to stop changing
     #[arg(long, value_name = "SECONDS", default_value_t = 30)]
     wait: u32,
-    /// Take this service though its rows do not hold still: they may then not fit together; may be given several times
+    /// Export this service even if its rows keep changing and may be inconsistent; may be repeated
     #[arg(long, value_name = "SERVICE")]
     allow_changes: Vec<String>,
 }
@@ -41,9 +44,9 @@ pub async fn export(target: &ConnectArgs, asked: &Export, format: Format) -> Res
     let client = super::connect(target).await?;
     let services = crate::describe::of_node(target).await?.into_iter().map(|service| service.name);
     std::fs::DirBuilder::new().mode(0o700).create(&asked.dir).map_err(at(&asked.dir))?;
-    let written = all(&client, asked, services.filter(|name| name != STAYS).collect()).await;
+    let written = all(&client, asked, services.filter(|name| name != ACCOUNT_SERVICE).collect()).await;
     if written.is_err() {
-        // Made just above. Should some of it stay, it has no manifest.
+        // The directory was created above. If a part of it remains, it has no manifest and cannot be imported.
         let _ = std::fs::remove_dir_all(&asked.dir);
     }
     super::show(&asked.account, &written?, format)
@@ -54,37 +57,39 @@ async fn all(client: &Client, asked: &Export, services: Vec<String>) -> Result<M
     if asked.suspend {
         suspend(client, account).await?;
     }
-    let mut manifest = Manifest { version: folder::VERSION, account: account.clone(), services: vec![] };
+    let mut exported = vec![];
     for name in services {
-        manifest.services.extend(service(client, asked, name).await?);
+        exported.extend(service(client, asked, name).await?);
     }
-    // One of them may be money on its way back, which no row shows.
+    // The format is read after the rows, because it may be raised during the export.
+    let manifest = Manifest::new(account.clone(), super::active_format(client).await?, exported);
+    // A parked message may be a refund, which no row shows.
     let parked = client.call(ParkedRequest { account: account.clone(), limit: 1, ..Default::default() }).await?;
     if !parked.messages.is_empty() {
         let advice = format!("retry or drop what `commons parked --account {account}` lists");
-        return Err(Failure::Run(format!("parked messages cannot be taken along: {advice}")));
+        return Err(Failure::Run(format!("parked messages cannot be exported: {advice}")));
     }
     if manifest.services.is_empty() {
-        return Err(Failure::Run(format!("account {account:?} holds nothing here: is that its name?")));
+        return Err(Failure::Run(format!("account {account:?} has no data in this cluster; check its name")));
     }
     manifest.write(&asked.dir).map_err(at(&asked.dir))?;
     Ok(manifest)
 }
 
-/// Not taken back afterwards: what an account wrote behind its export would be missing where it goes.
+/// Suspends the account. It is not resumed afterwards, because later writes would be missing from the export.
 async fn suspend(client: &Client, account: &str) -> Result<(), Failure> {
     let me = client.call(WhoamiRequest {}).await?;
     if me.account == account && me.token != "root" {
-        return Err(Failure::Usage(format!("--suspend: this token is one of {account}, and would lock itself out")));
+        return Err(Failure::Usage(format!("--suspend: this token belongs to {account} and would lock itself out")));
     }
     client.call(UpdateRequest { account: account.into(), suspended: Some(true), ..Default::default() }).await?;
-    output::remark(&format!("{account} is suspended, until `commons account resume {account}`"));
-    // tidy: sleep because only time says that no door trusts a copy from before; as long again for what they had let in
+    output::remark(&format!("{account} stays suspended until you run `commons account resume {account}`"));
+    // tidy: sleep because nodes cache the account for `TRUSTED`, and admitted calls get as long again to finish
     tokio::time::sleep(2 * TRUSTED).await;
     Ok(())
 }
 
-/// `None`: it holds nothing of the account.
+/// Exports one service. Returns `None` if it has no data of the account.
 async fn service(client: &Client, asked: &Export, service: String) -> Result<Option<Exported>, Failure> {
     let dir = folder::of_service(&asked.dir, &service)?;
     let request = ExportRequest { account: asked.account.clone(), service: service.clone(), cursor: String::new() };
@@ -103,13 +108,13 @@ async fn service(client: &Client, asked: &Export, service: String) -> Result<Opt
             return Ok(Some(Exported { service, rows, sha256, consistent, key, key_sha256 }));
         }
         if is_late {
-            let first = if asked.suspend { "pause its schedules" } else { "say --suspend" };
-            let advice = format!("{first}, --wait longer, or say --allow-changes {service}");
+            let first = if asked.suspend { "pause its schedules" } else { "add --suspend" };
+            let advice = format!("{first}, raise --wait, or add --allow-changes {service}");
             return Err(Failure::Run(format!("the account's rows in {service} keep changing: {advice}")));
         }
         std::fs::remove_dir_all(&dir).map_err(at(&dir))?;
         before = reading;
-        // tidy: sleep because nobody tells when an account has come to rest
+        // tidy: sleep because nothing signals that an account has stopped changing
         tokio::time::sleep(LOOK_AGAIN).await;
     }
 }
@@ -137,14 +142,14 @@ async fn read(
     }
 }
 
-/// What is kept of one pass over a service's rows.
+/// A summary of one pass over a service's rows.
 #[derive(Default)]
 struct Reading {
     rows: u64,
-    /// Of the rows' hashes, by the second in which they expire: to expire is no change.
+    /// Sums of the rows' hashes, by the second in which the rows expire, so that expiry does not count as a change.
     sums: BTreeMap<i64, u64>,
     ended_ns: i64,
-    /// Messages were, when it began.
+    /// Whether messages were in flight when the pass began.
     under_way: bool,
     key: wire::Bytes,
 }
@@ -152,7 +157,7 @@ struct Reading {
 impl Reading {
     fn add(&mut self, row: &Portable) {
         let mut hash = DefaultHasher::new();
-        // A shared row stands alone, and strangers change it: a link counts its visits.
+        // A shared row's content is left out. It is independent, and anyone can change it, as by visiting a short link.
         (&row.table, &row.entity, &row.key, row.due_ns, (!row.shared).then_some(&row.content)).hash(&mut hash);
         let expires = row.due_ns != 0 && row.table != sdk::runtime::TIMERS;
         let sum = self.sums.entry(if expires { row.due_ns / SECOND_NS } else { i64::MAX }).or_default();

@@ -1,23 +1,24 @@
-//! An export on disk.
+//! This module writes and reads the directory that holds an export.
 //!
-//! | file | |
+//! | file | content |
 //! |---|---|
-//! | `manifest.json` | written last; for each service its key, and the SHA-256 of its rows |
-//! | `SERVICE/rows.jsonl` | a row a line: `key` and `value` for people, `raw_key` and `raw` for an import |
-//! | `SERVICE/blobs/N` | content as it was uploaded; lines say whose it is, and the SHA-256 of each piece |
+//! | `manifest.json` | The format, and each service's data key and the SHA-256 of its rows. It is written last. |
+//! | `SERVICE/rows.jsonl` | One row per line. `key` and `value` are for people; an import reads `raw_key` and `raw`. |
+//! | `SERVICE/blobs/N` | Uploaded content, unchanged. Rows refer to its pieces and hold the SHA-256 of each. |
 
 use crate::failure::Failure;
-use actors::leaving::Portable;
+use actors::system::account_data::Portable;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
-use wire::Bytes;
+use wire::{Bytes, Format};
 
-/// Of this layout.
-pub const VERSION: u32 = 1;
+/// The newest version of the manifest. Version 2 has the layout of version 1, and marks an export of format 4 or later:
+/// the first release does not read `format`, and refuses such an export by its version.
+const VERSION: u32 = 2;
 const MANIFEST: &str = "manifest.json";
 const ROWS: &str = "rows.jsonl";
 const BLOBS: &str = "blobs";
@@ -25,20 +26,23 @@ const BLOBS: &str = "blobs";
 #[derive(Serialize, Deserialize)]
 pub struct Manifest {
     pub version: u32,
+    /// The format that was active in the cluster. The first release did not record it.
+    #[serde(default = "first_release")]
+    pub format: Format,
     pub account: String,
     pub services: Vec<Exported>,
 }
 
-/// One service's part.
+/// The manifest's entry for one service.
 #[derive(Serialize, Deserialize)]
 pub struct Exported {
     pub service: String,
     pub rows: u64,
     pub sha256: String,
-    /// All its rows are of one moment.
+    /// Whether all its rows are from one point in time.
     pub consistent: bool,
     pub key: Bytes,
-    /// With a damaged key all would seem well until the first secret is read.
+    /// Without this checksum, a damaged key would go unnoticed until the first secret is read.
     pub key_sha256: String,
 }
 
@@ -68,6 +72,10 @@ struct Piece {
     sha256: String,
 }
 
+fn first_release() -> Format {
+    Format::V3
+}
+
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -82,7 +90,22 @@ pub fn at(path: &Path) -> impl Fn(io::Error) -> Failure {
 }
 
 impl Manifest {
-    /// Durably: its owner may erase the account next.
+    pub fn new(account: String, format: Format, services: Vec<Exported>) -> Manifest {
+        Manifest { version: if format > first_release() { VERSION } else { 1 }, format, account, services }
+    }
+
+    /// Refuses an export whose rows the nodes of a cluster in the `active` format might misread.
+    pub fn check_format(&self, active: Format) -> Result<(), Failure> {
+        if self.format <= active.max(first_release()) {
+            return Ok(());
+        }
+        Err(Failure::Run(format!(
+            "this export is in format {}, but the cluster uses format {}: upgrade every node, then import it again",
+            self.format.0, active.0
+        )))
+    }
+
+    /// Writes the manifest and syncs it to disk, because the account may be erased next.
     pub fn write(&self, dir: &Path) -> io::Result<()> {
         fs::write(dir.join(MANIFEST), serde_json::to_vec_pretty(self)?)?;
         [dir.join(MANIFEST), dir.into(), dir.join("..")].iter().try_for_each(|path| File::open(path)?.sync_all())
@@ -91,10 +114,10 @@ impl Manifest {
     pub fn read(dir: &Path) -> Result<Manifest, Failure> {
         let path = dir.join(MANIFEST);
         let bad = |why: String| Failure::Run(format!("{}: {why}", path.display()));
-        let text = fs::read(&path).map_err(|why| bad(format!("{why}: this is no export, or not a whole one")))?;
+        let text = fs::read(&path).map_err(|why| bad(format!("{why}: this directory is not a complete export")))?;
         let manifest: Manifest = serde_json::from_slice(&text).map_err(|why| bad(why.to_string()))?;
-        if manifest.version != VERSION {
-            return Err(bad(format!("it has version {}; this program reads {VERSION}", manifest.version)));
+        if !(1..=VERSION).contains(&manifest.version) {
+            return Err(bad(format!("it has version {}; this program reads up to {VERSION}", manifest.version)));
         }
         match manifest.services.iter().find(|of| sha256(&of.key.0) != of.key_sha256) {
             Some(of) => Err(bad(format!("the key of {} does not match its checksum", of.service))),
@@ -103,11 +126,11 @@ impl Manifest {
     }
 }
 
-/// A service's folder. Its name comes from a node or a file: it must not lead elsewhere.
+/// Returns a service's directory. The name comes from a node or a file, so it is checked against path traversal.
 pub fn of_service(dir: &Path, service: &str) -> Result<PathBuf, Failure> {
     match !service.is_empty() && service.chars().all(|c| c.is_ascii_alphanumeric() || "_-".contains(c)) {
         true => Ok(dir.join(service)),
-        false => Err(Failure::Run(format!("{service:?} is no service's name"))),
+        false => Err(Failure::Run(format!("{service:?} is not a valid service name"))),
     }
 }
 
@@ -160,7 +183,7 @@ impl Writer {
         Ok(Piece { blob: self.blobs, at, bytes: content.len(), sha256: sha256(content) })
     }
 
-    /// All of it is on disk; the checksum of its rows.
+    /// Syncs everything to disk, and returns the checksum of the rows.
     pub fn finish(self) -> io::Result<String> {
         self.lines.into_inner()?.sync_all()?;
         let blobs = (1..=self.blobs).map(|n| blob(&self.dir, n)).chain(self.blob.map(|_| self.dir.join(BLOBS)));
@@ -169,7 +192,7 @@ impl Writer {
     }
 }
 
-/// The rows of the `wanted` tables in a service's folder. None is given before its checksum has been compared.
+/// Reads the rows of the `wanted` tables from a service's directory. Each is returned only after its checksum matched.
 pub fn read(
     dir: &Path,
     of: &Exported,
@@ -207,4 +230,26 @@ impl Piece {
 
 fn blob(dir: &Path, n: u64) -> PathBuf {
     dir.join(BLOBS).join(n.to_string())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_export_of_the_first_release_imports_into_every_format() {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join(MANIFEST), r#"{"version":1,"account":"acme","services":[]}"#).unwrap();
+        let manifest = Manifest::read(dir.path()).unwrap();
+        assert!([2, 3, 4].iter().all(|active| manifest.check_format(Format(*active)).is_ok()));
+    }
+
+    #[test]
+    fn an_export_needs_its_format_to_be_active() {
+        let dir = tempfile::tempdir().unwrap();
+        Manifest::new("acme".into(), Format::V4, vec![]).write(dir.path()).unwrap();
+        let manifest = Manifest::read(dir.path()).unwrap();
+        assert!(manifest.check_format(Format::V3).is_err() && manifest.check_format(Format::V4).is_ok());
+        assert_eq!((manifest.version, Manifest::new("acme".into(), Format::V3, vec![]).version), (2, 1));
+    }
 }

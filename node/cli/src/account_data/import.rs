@@ -1,51 +1,54 @@
-//! `commons import`. Nothing is written before the cluster has said that it can read every row; timers come last, since they
-//! fire as soon as they are there.
+//! `commons import` loads an export into an account.
+//!
+//! A dry run comes first, so nothing is written until the cluster has confirmed that it can read every row. Timers are
+//! written last, because they may fire as soon as they exist.
 
 use super::folder::{self, Manifest, at};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::leaving::{EraseRequest, ImportRequest, ROWS_MAX, StoredRequest};
+use actors::system::account_data::{EraseRequest, ImportRequest, ROWS_MAX, StoredRequest};
 use client::Client;
 use node_server::accounts::api as accounts;
 use sdk::runtime::TIMERS;
 use std::path::{Path, PathBuf};
 
-/// A call is sent once it has as much: with the largest row on top it is still within its limit.
+/// A call is sent once it holds this much. With the largest possible row added, it is still within the body limit.
 const CALL_BYTES: usize = 512 << 10;
 
 #[derive(clap::Args)]
 pub struct Import {
-    /// What `commons export` wrote
+    /// The directory that `commons export` wrote
     dir: PathBuf,
-    /// Whose data it becomes; the name it was exported from when not given. It must make no calls meanwhile
+    /// The account to import into, which must make no calls during the import [default: the exported account]
     #[arg(long, value_name = "ACCOUNT")]
     account: Option<String>,
-    /// Erase all that this account holds here first
+    /// Erase all of the account's data first
     #[arg(long, requires = "account")]
     replace: bool,
-    /// Leave out what has a name that is another account's here, such as a short link
+    /// Skip items whose name another account already uses, such as short links
     #[arg(long)]
     skip_taken: bool,
 }
 
 pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Result<(), Failure> {
     let (manifest, client) = (&Manifest::read(&asked.dir)?, &super::connect(target).await?);
+    manifest.check_format(super::active_format(client).await?)?;
     let account = asked.account.as_ref().unwrap_or(&manifest.account);
-    // Rows under a name that nobody has would be those of whoever gets it next.
+    // Rows of an account that does not exist would go to whoever creates it next.
     match client.call(accounts::ReadRequest { account: account.clone() }).await {
         Ok(found) if !found.deleted => {}
         Err(error) if !error.is(&accounts::NOT_FOUND) => return Err(error.into()),
         _ => {
             return Err(Failure::Run(format!(
-                "there is no account {account:?} here: `commons account create` makes one"
+                "there is no account {account:?}; create it with `commons account create`"
             )));
         }
     }
     if !asked.replace {
         let stored = client.call(StoredRequest { account: account.clone() }).await?;
         if let Some(by) = stored.services.first() {
-            let advice = "name another --account, or say --replace to erase all it has";
+            let advice = "choose another --account, or add --replace to erase its data";
             return Err(Failure::Run(format!("account {account:?} has rows in {} already: {advice}", by.service)));
         }
     }
@@ -56,9 +59,9 @@ pub async fn import(target: &ConnectArgs, asked: &Import, format: Format) -> Res
     }
     let written = Pass { dry_run: false, ..check }.all().await;
     let taken = written.and_then(|taken| asked.refuse_taken(&taken).map(|()| taken)).inspect_err(|_| {
-        output::remark(&format!("only a part was imported: begin again with --account {account} --replace"));
+        output::remark(&format!("the import is incomplete; run it again with --account {account} --replace"));
     })?;
-    taken.iter().for_each(|name| output::remark(&format!("left out, for it is another account's: {name}")));
+    taken.iter().for_each(|name| output::remark(&format!("skipped, because it belongs to another account: {name}")));
     super::show(account, manifest, format)
 }
 
@@ -66,11 +69,11 @@ impl Import {
     fn refuse_taken(&self, taken: &[String]) -> Result<(), Failure> {
         let Some(first) = taken.first().filter(|_| !self.skip_taken) else { return Ok(()) };
         let count = taken.len();
-        Err(Failure::Run(format!("{first} is another account's here ({count} in all): --skip-taken leaves those out")))
+        Err(Failure::Run(format!("{first} belongs to another account ({count} in all); --skip-taken skips these")))
     }
 }
 
-/// Once through the whole folder.
+/// One pass over the whole export.
 struct Pass<'a> {
     client: &'a Client,
     dir: &'a Path,

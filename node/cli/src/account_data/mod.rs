@@ -1,4 +1,5 @@
-//! `commons export` and `commons import`: an account's data to a folder, and from there into any cluster.
+//! `commons export` writes an account's data to a directory, and `commons import` loads such a directory into the same
+//! or another cluster.
 
 mod export;
 mod folder;
@@ -19,7 +20,14 @@ async fn connect(target: &ConnectArgs) -> Result<Client, Failure> {
     Ok(target.connect().await?.with_deadline(node_server::deadline::DEADLINE_MAX))
 }
 
-/// What was moved; never the keys.
+/// Asks the node which format its cluster writes.
+async fn active_format(client: &Client) -> Result<wire::Format, Failure> {
+    let mut status = client.call_json("_", "Status", &json!({})).await?;
+    serde_json::from_value(status["format"].take())
+        .map_err(|why| Failure::Run(format!("the node did not report its format: {why}")))
+}
+
+/// Prints what was exported or imported, without the keys.
 fn show(account: &str, manifest: &Manifest, format: Format) -> Result<(), Failure> {
     let line = |of: &folder::Exported| json!({ "service": of.service, "rows": of.rows, "consistent": of.consistent });
     let told = json!({ "account": account, "services": manifest.services.iter().map(line).collect::<Vec<_>>() });

@@ -1,4 +1,4 @@
-//! Words for people at the command line.
+//! This module formats endpoint kinds and sizes for `commons describe`.
 
 use wire::Kind;
 

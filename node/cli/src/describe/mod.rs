@@ -1,4 +1,5 @@
-//! `commons services` and `commons describe`: from this binary, or from a node when one is named.
+//! `commons services` and `commons describe` print the service catalogue. It comes from this binary, unless the command
+//! line names a node.
 
 use super::args::Describe;
 use super::connect::ConnectArgs;
@@ -40,7 +41,7 @@ async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     if target.is_told() { of_node(target).await } else { Ok(described(&crate::linked::services())) }
 }
 
-/// The services of the node that was named.
+/// Fetches the catalogue from the node.
 pub async fn of_node(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {
     let services = target.connect().await?.call_json("_", "Services", &json!({})).await?;
     serde_json::from_value(services).map_err(|why| Failure::Run(format!("the node's catalogue cannot be read: {why}")))
@@ -53,7 +54,7 @@ fn service<'a>(all: &'a [Described], name: &str) -> Result<&'a Described, Failur
     })
 }
 
-/// By name, written as people do: an endpoint's case does not matter here.
+/// Finds an endpoint by its service's name and its own, ignoring case.
 pub fn endpoint(all: &[Described], name: &str, endpoint: &str) -> Result<(String, DescribedEndpoint), Failure> {
     let service = service(all, name)?;
     let found = service.endpoints.iter().find(|known| known.name.eq_ignore_ascii_case(endpoint));

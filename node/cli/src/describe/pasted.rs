@@ -1,4 +1,5 @@
-//! The examples of the docs, pasted into a shell: what it makes of them is the example's request.
+//! These tests pass every documented example through a real shell, and check that the resulting arguments give the
+//! example's request.
 
 use crate::args::{Cli, Command};
 use crate::{fields, testing};
@@ -6,7 +7,7 @@ use clap::Parser;
 use sdk::describe::{DescribedExample, describe};
 use sdk::{Endpoint, Service};
 use serde_json::Value;
-use wire::fit::{Fit, Origin};
+use wire::coerce::{Coercer, Origin};
 
 /// The words a shell hands to the program.
 fn words(line: &str) -> Vec<String> {
@@ -19,7 +20,7 @@ fn words(line: &str) -> Vec<String> {
 
 /// As a service would read it.
 fn read(endpoint: &Endpoint, request: Value) -> Vec<u8> {
-    let strict = Fit::of(&(endpoint.request)()).take(request, Origin::Json).expect("it fits");
+    let strict = Coercer::of(&(endpoint.request)()).coerce(request, Origin::Json).expect("it fits");
     (endpoint.request_from_json)(strict).expect("it is a request")
 }
 
@@ -28,16 +29,16 @@ fn check_command(endpoint: &Endpoint, example: &DescribedExample) {
     else {
         panic!("{} is no call", example.cli);
     };
-    assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.name));
-    let fit = Fit::of(&(endpoint.request)());
-    let given = fields::parse(&fit, &call.rest, || panic!("no example reads stdin")).expect(&example.cli);
+    assert_eq!((call.service.as_str(), call.endpoint.as_str()), (endpoint.service, endpoint.public_name()));
+    let given =
+        fields::parse(&(endpoint.request)(), &call.rest, || panic!("no example reads stdin")).expect(&example.cli);
     assert!(given.options.is_empty(), "{}: {:?}", example.cli, given.options);
     assert_eq!(read(endpoint, given.request), read(endpoint, example.request.clone()), "{}", example.cli);
 }
 
 fn check_curl(endpoint: &Endpoint, example: &DescribedExample) {
     let words = words(&example.curl);
-    let url = format!("localhost:8080/v1/{}/{}", endpoint.service, endpoint.name);
+    let url = format!("localhost:8080/v1/{}/{}", endpoint.service, endpoint.public_name());
     assert_eq!(words[..5], ["curl", &url, "-H", "Content-Type: application/json", "-d"]);
     let body = serde_json::from_str(&words[5]).expect(&example.curl);
     assert_eq!((read(endpoint, body), words.len()), (read(endpoint, example.request.clone()), 6), "{}", example.curl);
@@ -47,9 +48,10 @@ fn check(services: &[Service]) -> usize {
     let mut count = 0;
     for described in describe(services) {
         let service = services.iter().find(|service| service.name() == described.name).expect("it was described");
-        for endpoint in service.endpoints() {
-            let told = described.endpoints.iter().find(|told| told.name == endpoint.name);
-            for example in told.map(|told| told.examples.as_slice()).unwrap_or_default() {
+        for operation in &described.endpoints {
+            let versions = service.versions(&operation.name).expect("it was described");
+            let endpoint = versions.newest();
+            for example in &operation.examples {
                 check_command(endpoint, example);
                 check_curl(endpoint, example);
                 count += 1;

@@ -1,9 +1,10 @@
-//! A service and an endpoint in words, readable in 80 columns.
+//! This module describes a service or an endpoint as text that fits in 80 columns.
 
 use super::labels::{kind, size};
 use crate::output::{bold, one_line};
 use crate::table::{WIDTH, broken, wrapped};
 use sdk::describe::{Described, DescribedEndpoint, DescribedExample, Field};
+use unicode_width::UnicodeWidthStr;
 use wire::Kind;
 
 pub fn service(service: &Described) -> String {
@@ -23,7 +24,7 @@ fn headline(name: &str, told: &str) -> String {
 }
 
 fn summary(endpoint: &DescribedEndpoint) -> String {
-    let not_yet = if endpoint.not_yet.is_empty() { "" } else { " (501: not there yet)" };
+    let not_yet = if endpoint.not_yet.is_empty() { "" } else { " (not implemented)" };
     format!("{}{not_yet}", one_line(&endpoint.summary))
 }
 
@@ -35,7 +36,7 @@ pub fn endpoint(service: &str, endpoint: &DescribedEndpoint) -> String {
         out.extend(paragraph(&endpoint.doc));
     }
     if !endpoint.not_yet.is_empty() {
-        out.extend(paragraph(&format!("Not there yet (501): {}.", endpoint.not_yet)));
+        out.extend(paragraph(&format!("Not implemented (501): {}.", endpoint.not_yet)));
     }
     let mut part = |title: &str, told: &str, body: String| {
         if !body.is_empty() {
@@ -46,12 +47,12 @@ pub fn endpoint(service: &str, endpoint: &DescribedEndpoint) -> String {
     part("fields", "", fields(&endpoint.fields, "--"));
     let reply = if endpoint.kind == Kind::Stream { "each item" } else { "reply" };
     part(reply, endpoint.reply.lines().next().unwrap_or_default(), fields(&endpoint.reply_fields, ""));
-    part("errors of its own", "", errors(endpoint));
+    part("specific errors", "", errors(endpoint));
     out.extend(endpoint.examples.iter().map(example));
     out.join("\n")
 }
 
-/// Kind, key, size, what is kept secret.
+/// Returns the endpoint's kind, key, size limit and whether it is sensitive.
 fn facts(endpoint: &DescribedEndpoint) -> String {
     let mut facts = vec![kind(endpoint.kind).to_string()];
     if !endpoint.key.is_empty() {
@@ -72,7 +73,7 @@ fn fields(fields: &[Field], before: &str) -> String {
     wrapped(rows)
 }
 
-/// What is inside a field stands below it: `--part`, then `  .n`.
+/// Adds a row for each field, followed by its nested fields: `--part`, then `  .n`.
 fn add_rows(fields: &[Field], before: &str, rows: &mut Vec<Vec<String>>) {
     for field in fields {
         let (kind, told) = told(field);
@@ -82,10 +83,10 @@ fn add_rows(fields: &[Field], before: &str, rows: &mut Vec<Vec<String>>) {
     }
 }
 
-/// Type, and meaning with limits; the words of a choice are too many for a column.
+/// Returns a field's type and its description with limits. An enum's values go there too, to keep the type narrow.
 fn told(field: &Field) -> (String, String) {
     let (kind, choice) = match field.kind.split_once("one of ") {
-        Some((before, words)) => (format!("{before}word"), vec![format!("one of {words}")]),
+        Some((before, words)) => (format!("{before}enum"), vec![format!("one of {words}")]),
         None => (field.kind.clone(), vec![]),
     };
     let rules: Vec<String> = choice.into_iter().chain(field.limits.iter().cloned()).collect();
@@ -111,23 +112,31 @@ fn example(example: &DescribedExample) -> String {
         false => reply,
     };
     let reply = reply.lines().map(folded).collect::<Vec<_>>().join("\n");
-    let (rust, reply) = (format!("// Rust\n{}", example.rust), format!("→ {reply}"));
+    let (rust, reply) = (format!("// Rust\n{}", await_folded(&example.rust)), format!("→ {reply}"));
     let parts = [&example.cli, &example.curl, &rust, &reply];
     let lines = parts.into_iter().filter(|part| !part.is_empty()).flat_map(|part| part.lines());
     let lines: Vec<String> = lines.map(|line| format!("  {}", one_line(line)).trim_end().to_string()).collect();
     format!("\n{}\n{}", bold(&format!("example: {}", one_line(&example.title))), lines.join("\n"))
 }
 
-/// A line of a reply, which nobody pastes: a long text goes on below.
+/// Moves the final `.await?;` of Rust code to a line of its own if the last line is too long.
+fn await_folded(code: &str) -> String {
+    match code.strip_suffix(".await?;") {
+        Some(call) if code.lines().last().is_some_and(|line| line.width() > WIDTH - 2) => format!("{call}\n.await?;"),
+        _ => code.into(),
+    }
+}
+
+/// Wraps a long line of a reply. That is safe because replies, unlike commands, are not pasted.
 fn folded(line: &str) -> String {
-    if line.chars().count() <= WIDTH - 2 {
+    if line.width() <= WIDTH - 2 {
         return line.into();
     }
     let indent = &line[..line.len() - line.trim_start().len()];
     format!("{indent}{}", broken(line, WIDTH.saturating_sub(indent.len() + 4)).join(&format!("\n{indent}  ")))
 }
 
-/// Lines as they are broken in the source stand for spaces; an empty one ends a paragraph.
+/// Rewraps a doc comment, in which an empty line ends a paragraph.
 fn paragraph(text: &str) -> Vec<String> {
     text.split("\n\n").flat_map(|part| broken(&one_line(part), WIDTH)).collect()
 }
@@ -167,7 +176,7 @@ mod tests {
                 // A quoted word cannot be broken, nor can a name.
                 let word = line.trim_start();
                 let whole = word.starts_with("-d '") || word.starts_with("--") || word.split(' ').count() <= 2;
-                let fits = line.chars().count() <= WIDTH || whole;
+                let fits = line.width() <= WIDTH || whole;
                 assert!(fits, "{}: {line}", service.name);
             }
         }

@@ -1,24 +1,24 @@
-//! How soon a dead node is started again.
+//! This module decides how long `commons dev` waits before it restarts a node that has exited.
 
 use std::time::Duration;
 
-/// Exits before ready, in a row, that are taken as bad luck.
+/// Restarts are delayed once a node has exited this many times in a row before it was ready.
 const IMMEDIATE_RESTARTS: u32 = 3;
 const LONGEST: Duration = Duration::from_secs(30);
 
-/// Counts how a node ends.
+/// Counts a node's consecutive exits before it was ready.
 #[derive(Debug, Default)]
 pub struct Backoff {
     early: u32,
 }
 
 impl Backoff {
-    /// It got as far as answering.
+    /// Records that the node became ready.
     pub fn was_ready(&mut self) {
         self.early = 0;
     }
 
-    /// It ended: the wait before the next start.
+    /// Records an exit, and returns the delay before the next start.
     pub fn ended(&mut self, was_ready: bool) -> Duration {
         if was_ready {
             return Duration::ZERO;

@@ -1,7 +1,7 @@
-//! `commons dev`: nodes as child processes, started again when they die, gone when this process goes.
+//! `commons dev` runs nodes as child processes, restarts them when they exit, and stops them when it ends.
 //!
-//! Each child's stdin is a pipe that nothing is written to. When it ends, the child stops: so children go with their
-//! parent even when that is killed, on every Unix.
+//! Each child's stdin is a pipe that nothing is written to, and the child stops when the pipe closes. So on every Unix
+//! the children end with their parent, even if the parent is killed.
 
 mod backoff;
 mod child;
@@ -15,7 +15,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// What is to run.
+/// The nodes to run.
 #[derive(Clone, Debug)]
 pub struct Plan {
     pub nodes: u16,
@@ -23,7 +23,7 @@ pub struct Plan {
     /// The first node's addresses; the others are on the next ports.
     pub http: SocketAddr,
     pub listen: SocketAddr,
-    /// Whom the services may call.
+    /// Which servers the services may send requests to.
     pub outbound: Reach,
 }
 
@@ -31,9 +31,9 @@ pub struct Plan {
 #[derive(Clone, Debug)]
 pub struct Node {
     pub name: String,
-    /// The node it joins; the first founds the cluster.
+    /// The node to join. It is `None` for the first node, which creates the cluster.
     pub join: Option<SocketAddr>,
-    /// What all of them share, where there are several.
+    /// The shared secret file, if there are several nodes.
     pub secret: Option<PathBuf>,
     pub data: PathBuf,
     pub http: SocketAddr,
@@ -62,7 +62,7 @@ impl Plan {
         self.data.join("secret")
     }
 
-    /// The secret of a cluster of several: the first node's, should it have run alone before.
+    /// Creates the shared secret file. If the first node has run alone before, its secret is used.
     fn share_secret(&self) -> io::Result<()> {
         let own = self.data.join("node-1").join(file::FILE);
         if !self.secret().exists() && own.exists() {
@@ -75,6 +75,11 @@ impl Plan {
 
 /// Runs until `stop`, then waits for the children to drain.
 pub async fn run(plan: Plan, stop: Stop) -> io::Result<()> {
+    run_with(plan, false, stop).await
+}
+
+/// Works like [`run`]. With `require_token`, the nodes refuse calls that have no valid token.
+pub(crate) async fn run_with(plan: Plan, require_token: bool, stop: Stop) -> io::Result<()> {
     let program = std::env::current_exe()?;
     std::fs::create_dir_all(&plan.data)?;
     if plan.nodes > 1 {
@@ -82,7 +87,7 @@ pub async fn run(plan: Plan, stop: Stop) -> io::Result<()> {
     }
     let nodes = plan.nodes()?;
     report::beginning(&plan);
-    let watched = nodes.iter().map(|node| child::keep(&program, node, stop.clone()));
+    let watched = nodes.iter().map(|node| child::keep(&program, node, require_token, stop.clone()));
     let ended = futures::future::join_all(watched).await;
     report::end();
     ended.into_iter().collect()

@@ -1,4 +1,4 @@
-//! Is a node ready? Asked as anybody would: `GET /readyz`.
+//! This module waits for a node to become ready, by polling `GET /readyz`.
 
 use std::io;
 use std::net::SocketAddr;

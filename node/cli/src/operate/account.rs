@@ -1,4 +1,4 @@
-//! `commons account`: tenants, their quotas and usage, and the audit log.
+//! `commons account` manages accounts and their quotas, and shows their usage and the audit log.
 
 use super::{ask, show, table};
 use crate::connect::ConnectArgs;
@@ -10,55 +10,67 @@ use node_server::deadline::DEADLINE_MAX;
 
 #[derive(clap::Subcommand)]
 pub enum AccountVerb {
-    /// Make an account: commons account create acme
+    /// Create an account: commons account create acme
     Create {
-        /// Up to 32 small letters, digits and hyphens
+        /// The account's name: up to 32 lowercase letters, digits and hyphens
         name: String,
-        /// For people
+        /// A description of the account
         #[arg(long, default_value = "", hide_default_value = true)]
         description: String,
     },
     /// List the accounts
     List,
-    /// Show an account and its quotas; without a name, the token's own
-    Show { name: Option<String> },
-    /// Set an account's limits, in place of those it had; 0 = none
+    /// Show an account and its quotas
+    Show {
+        /// The account [default: the token's account]
+        name: Option<String>,
+    },
+    /// Replace an account's limits; 0 means no limit
     Quota {
+        /// The account
         name: String,
-        /// For this service only, instead of all together
+        /// Set the limits for this service, instead of for all services together
         #[arg(long)]
         service: Option<String>,
-        /// Over the whole cluster
+        /// The most calls per second, across the cluster
         #[arg(long, value_name = "N", default_value_t = 0)]
         calls_per_second: u32,
-        /// Calls and streams under way on each node
+        /// The most concurrent calls and streams on each node
         #[arg(long, value_name = "N", default_value_t = 0)]
         in_flight: u32,
-        /// Mebibytes stored
+        /// The most stored data, in MiB
         #[arg(long, value_name = "N", default_value_t = 0)]
         stored_mib: u32,
     },
-    /// Refuse an account's tokens and links to its files; its data stays, its short links and schedules go on
-    Suspend { name: String },
-    /// Let a suspended account in again
-    Resume { name: String },
-    /// Erase an account and all its data, for good
-    Delete {
+    /// Refuse an account's tokens and file links; its data, short links and schedules are unaffected
+    Suspend {
+        /// The account
         name: String,
-        /// Say that it is meant
+    },
+    /// Reactivate a suspended account
+    Resume {
+        /// The account
+        name: String,
+    },
+    /// Permanently erase an account and all its data
+    Delete {
+        /// The account
+        name: String,
+        /// Confirm the deletion
         #[arg(long)]
         yes: bool,
     },
-    /// Count an account's calls by day and endpoint; without a name, the token's own
+    /// Count an account's calls by day and endpoint
     Usage {
+        /// The account [default: the token's account]
         name: Option<String>,
-        /// Today included
+        /// The number of days to show, including today
         #[arg(long, default_value_t = 30)]
         days: i64,
     },
     /// Show who did what to accounts, tokens and nodes, newest first
     Audit {
-        /// Where the page before has ended
+        /// Continue from this cursor, which the previous page printed
         #[arg(long)]
         cursor: Option<String>,
     },
@@ -84,7 +96,7 @@ pub async fn account(target: &ConnectArgs, verb: AccountVerb, format: Format) ->
         AccountVerb::Delete { name, yes: false } => {
             let copy = format!("commons export --account {name} DIR");
             return Err(Failure::Usage(format!(
-                "this erases all data of {name} for good: add --yes. `{copy}` keeps a copy"
+                "this permanently erases all data of {name}; add --yes to confirm. To keep a copy, first run `{copy}`"
             )));
         }
         AccountVerb::Delete { name, yes: true } => {
@@ -113,7 +125,7 @@ fn accounts(accounts: &[Account]) -> String {
     let row = |account: &Account| {
         let state = match account {
             Account { erased: true, .. } => "erased",
-            Account { deleted: true, .. } => "not all erased: delete it again",
+            Account { deleted: true, .. } => "partly erased; delete it again",
             Account { suspended: true, .. } => "suspended",
             _ => "active",
         };
@@ -151,12 +163,12 @@ async fn audit(client: &Client, cursor: String, format: Format) -> Result<(), Fa
     let row = |of: &AuditEntry| vec![moment(of.at), of.by.clone(), of.action.clone(), output::one_line(&of.detail)];
     show(format, &told, |told| table(&["at", "by", "action", "detail"], told.entries.iter().map(row)))?;
     if format == Format::Table && !told.cursor.is_empty() {
-        output::remark(&format!("there are more: --cursor {}", told.cursor));
+        output::remark(&format!("for the next page, add --cursor {}", told.cursor));
     }
     Ok(())
 }
 
-/// RFC 3339, to the second.
+/// Formats a time as RFC 3339, to the second.
 pub(super) fn moment(time: wire::Rfc3339) -> String {
     wire::Rfc3339(time.0 - time.0 % 1_000_000_000).to_string()
 }

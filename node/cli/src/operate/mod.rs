@@ -1,5 +1,5 @@
-//! The operator's commands: what `commons nodes`, `groups`, `plan`, `moves`, `drain`, `undrain`, `remove`, `parked` and
-//! `doctor` print.
+//! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain`, `remove` and
+//! `doctor`. Its submodules implement `account`, `token`, `parked` and `tree`.
 
 mod account;
 mod follow;
@@ -84,7 +84,7 @@ pub async fn plan(target: &ConnectArgs, asked: &PlanArgs, format: Format) -> Res
     let told = ask(&target.connect().await?, &request).await?;
     let names = |nodes: &[u64]| nodes.iter().map(|node| format!("n{node}")).collect::<Vec<_>>().join(", ");
     show(format, &told, |PlanResponse { moves }| match moves.is_empty() {
-        true => "nothing would move".into(),
+        true => "no replicas would move".into(),
         false => {
             let rows =
                 moves.iter().map(|one| vec![named(one.group), or_dash(&names(&one.from)), or_dash(&names(&one.to))]);
@@ -97,7 +97,7 @@ pub async fn plan(target: &ConnectArgs, asked: &PlanArgs, format: Format) -> Res
 pub async fn moves(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let told = ask(&target.connect().await?, &MovesRequest {}).await?;
     show(format, &told, |MovesResponse { moves }| match moves.is_empty() {
-        true => "nothing is on its way".into(),
+        true => "no replicas are moving".into(),
         false => table(&["group", "node", "step", "", "waits for"], moves.iter().map(moving)),
     })
 }
@@ -114,7 +114,7 @@ pub async fn drain(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Re
     let told = if asked.no_wait { told } else { follow::until_done(&client, told).await? };
     show(format, &told, |told: &DutyResponse| match told.state.as_str() {
         "drained" => format!(
-            "n{} holds nothing: it can be stopped. commons undrain n{} lets it work again",
+            "n{} is drained and can be stopped. To use it again, run `commons undrain n{}`",
             told.node, told.node
         ),
         _ => going_on(told),
@@ -124,7 +124,7 @@ pub async fn drain(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Re
 /// `commons undrain`.
 pub async fn undrain(target: &ConnectArgs, node: u64, format: Format) -> Result<(), Failure> {
     let told = ask(&target.connect().await?, &UndrainRequest { node }).await?;
-    show(format, &told, |told: &DutyResponse| format!("n{} works like the others again", told.node))
+    show(format, &told, |told: &DutyResponse| format!("n{} can hold replicas again", told.node))
 }
 
 /// `commons remove`.
@@ -133,16 +133,14 @@ pub async fn remove(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> R
     let told = ask(&client, &RemoveRequest { node: asked.node, force: asked.force }).await?;
     let told = if asked.no_wait { told } else { follow::until_done(&client, told).await? };
     show(format, &told, |told: &DutyResponse| match told.state.as_str() {
-        "removed" => format!("n{} is no node of the cluster any more: its folder can be deleted", told.node),
+        "removed" => format!("n{} was removed from the cluster; you can delete its data directory", told.node),
         _ => going_on(told),
     })
 }
 
 fn going_on(told: &DutyResponse) -> String {
     let (node, state, replicas) = (told.node, &told.state, told.replicas);
-    format!(
-        "n{node} is {state}: {replicas} replicas are still on it. It goes on by itself; commons moves shows how far it is"
-    )
+    format!("n{node} is {state} and still has {replicas} replicas. `commons moves` shows the progress")
 }
 
 /// `commons doctor`.
@@ -150,23 +148,21 @@ pub async fn doctor(target: &ConnectArgs, format: Format) -> Result<(), Failure>
     let told = ask(&target.connect().await?, &DoctorRequest {}).await?;
     let errors = told.findings.iter().filter(|one| one.severity == "error").count();
     show(format, &told, |DoctorResponse { findings }| match findings.is_empty() {
-        true => "nothing to mend".into(),
+        true => "no problems found".into(),
         false => {
-            let lines = findings.iter().map(|one| {
-                format!("{}: {}\n  mend: {}", by_severity(&one.severity, &one.severity), one.what, one.mend)
-            });
+            let lines = findings
+                .iter()
+                .map(|one| format!("{}: {}\n  fix: {}", by_severity(&one.severity, &one.severity), one.what, one.mend));
             lines.collect::<Vec<_>>().join("\n")
         }
     })?;
     match errors {
         0 => Ok(()),
-        errors => {
-            Err(Failure::Run(format!("the doctor found {errors} {}", if errors == 1 { "error" } else { "errors" })))
-        }
+        errors => Err(Failure::Run(format!("found {errors} {}", if errors == 1 { "error" } else { "errors" }))),
     }
 }
 
-/// One call, with a sign of life if it takes a while.
+/// Makes a call, and shows a spinner if it takes a while.
 pub async fn ask<R: Request + Clone>(client: &Client, request: &R) -> Result<R::Response, Failure> {
     let _spinner = Spinner::start("waiting for the cluster");
     Ok(client.call(request.clone()).await?)

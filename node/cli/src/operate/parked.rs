@@ -1,12 +1,14 @@
-//! `commons parked`: messages that were refused with nobody to tell.
+//! `commons parked` lists, retries and drops parked messages. A message between services is *parked* when its receiver
+//! refuses it and the sender has no handler for the refusal. Other systems call it a dead letter.
 
 use super::{ask, show};
 use crate::args::{Filter, Parked, ParkedVerb, Retried};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use actors::parked::{
-    DropParkedRequest, PAGE_MAX, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest, UnparkedResponse,
+use actors::system::PAGE_MAX;
+use actors::system::parked::{
+    DropParkedRequest, ParkedMessage, ParkedRequest, ParkedResponse, RetryParkedRequest, UnparkedResponse,
 };
 use client::Client;
 
@@ -22,7 +24,7 @@ pub async fn parked(target: &ConnectArgs, asked: Parked, format: Format) -> Resu
             for some in ids.chunks(PAGE_MAX as usize) {
                 add(&mut told, ask(&client, &RetryParkedRequest { ids: some.to_vec() }).await?);
             }
-            show(format, &told, |told| said(told, "sent again; what is refused again is parked again"))
+            show(format, &told, |told| said(told, "sent again; any that are refused will be parked again"))
         }
         Some(ParkedVerb::Drop { ids }) => {
             let mut told = UnparkedResponse::default();
@@ -38,12 +40,12 @@ async fn list(client: &Client, asked: ParkedRequest, format: Format) -> Result<(
     let told = ask(client, &asked).await?;
     show(format, &told, |told| page(&told.messages))?;
     if format == Format::Table && !told.cursor.is_empty() {
-        output::remark(&format!("there are more: --cursor {}", told.cursor));
+        output::remark(&format!("for the next page, add --cursor {}", told.cursor));
     }
     Ok(())
 }
 
-/// Names of all that lie there now: what is refused again meanwhile is not sent a third time.
+/// Collects all ids before any is retried, so that a message that is parked again is not retried twice.
 async fn every(client: &Client, filter: &Filter) -> Result<Vec<String>, Failure> {
     let mut asked = ParkedRequest { limit: PAGE_MAX.into(), ..filter.request() };
     let mut ids = vec![];
@@ -63,7 +65,7 @@ fn add(told: &mut UnparkedResponse, more: UnparkedResponse) {
 }
 
 fn said(told: &UnparkedResponse, done: &str) -> String {
-    let gone = told.gone.iter().map(|id| format!("\n{id} is not parked: it was sent again or dropped before"));
+    let gone = told.gone.iter().map(|id| format!("\n{id} is not parked: it was already retried or dropped"));
     format!("{} {done}{}", told.done.len(), gone.collect::<String>())
 }
 
@@ -74,7 +76,7 @@ fn page(messages: &[ParkedMessage]) -> String {
     }
 }
 
-/// A message in some lines: its name first, to be pasted.
+/// Formats a message on several lines. The id comes first, so that it is easy to copy.
 fn entry(message: &ParkedMessage) -> String {
     let ParkedMessage { id, at, from, to, entity, account, undo, why, request, .. } = message;
     let word = |name: &str| why.0[name].as_str().unwrap_or_default().to_string();
@@ -129,7 +131,8 @@ mod tests {
         let told = UnparkedResponse { done: vec!["a".into()], gone: vec!["b".into(), "c".into()] };
         assert_eq!(
             said(&told, "dropped"),
-            "1 dropped\nb is not parked: it was sent again or dropped before\nc is not parked: it was sent again or dropped before"
+            "1 dropped\nb is not parked: it was already retried or dropped\n\
+             c is not parked: it was already retried or dropped"
         );
     }
 }

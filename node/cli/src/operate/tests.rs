@@ -1,10 +1,11 @@
-//! A real node, messages from a service that no program has, and an operator at the command line.
+//! This test parks messages on a real node, by sending them from a service that does not exist, and then handles them
+//! with `commons parked`.
 
 use super::*;
 use crate::args::{Filter, Parked, ParkedPage, ParkedVerb, Retried};
-use crate::testing::live_node::{TIMEOUT, TempDir, keyring, live};
-use actors::parcel::{End, Letter, Message, Parcel, What};
-use actors::parked::{ParkedMessage, ParkedRequest};
+use crate::testing::live_node::{TIMEOUT, keyring, live};
+use actors::messaging::{Invocation, Message, MessageBatch, MessageKind, ShardAddress};
+use actors::system::parked::{ParkedMessage, ParkedRequest};
 use cluster::member::kind;
 use cluster::transport::{self, Me};
 use node_server::bootstrap::formats;
@@ -19,13 +20,15 @@ const GROUPS: u16 = 2;
 
 /// The nth message of a lane: a credit for a wallet.
 async fn send(data: &Path, listen: &str, wallet: &str, n: u64) {
-    let to = End { service: "wallet".into(), group: wire::slot::owner(GROUPS, "local", "wallet", wallet) };
+    let to = ShardAddress { service: "wallet".into(), group: wire::slot::owner(GROUPS, "local", "wallet", wallet) };
     let body = serde_json::json!({"id": wallet, "amount": 5, "reference": "late"}).to_string();
-    let letter = Letter { endpoint: "Credit".into(), entity: wallet.into(), body: wire::Bytes(body.into_bytes()) };
-    let what = What::Letter { letter, undo: None };
+    let letter = Invocation { endpoint: "Credit".into(), entity: wallet.into(), body: wire::Bytes(body.into_bytes()) };
+    let what = MessageKind::Letter { letter, undo: None };
     let message = Message { account: "local".into(), what, link: None, sent_ns: 1 };
-    let from = End { service: format!("of-{wallet}"), group: GroupId(1) };
-    let parcel = actors::router::packed(Parcel { from, to, first: n, messages: vec![message] }).unwrap();
+    let from = ShardAddress { service: format!("of-{wallet}"), group: GroupId(1) };
+    let parcel =
+        actors::messaging::delivery::encode_batch(MessageBatch { from, to, first: n, messages: vec![message] })
+            .unwrap();
     let me = Me::asking(None, formats::known());
     transport::ask(listen, &keyring(data), me, kind::ROUTER, parcel, Instant::now() + TIMEOUT).await.unwrap();
 }
@@ -46,8 +49,8 @@ async fn run(listen: &str, verb: Option<ParkedVerb>) {
 
 #[test]
 fn what_was_refused_with_nobody_to_tell_is_seen_sent_again_and_dropped() {
-    let dir = TempDir(std::env::temp_dir().join(format!("commons-parked-{}", std::process::id())));
-    let data = dir.0.join("data");
+    let dir = tempfile::tempdir().unwrap();
+    let data = dir.path().join("data");
     live(&data, async |listen| {
         send(&data, &listen, "w1", 1).await;
         // A copy is no second message.

@@ -1,15 +1,17 @@
-//! `commons token`: the keys of an account.
+//! `commons token` creates, lists and revokes the tokens of an account.
 
 use super::account::moment;
 use super::{ask, show, table};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
-use node_server::accounts::api::{CreateTokenRequest, ListTokensRequest, RevokeTokenRequest, Token, WhoamiRequest};
+use node_server::accounts::api::{
+    CreateTokenRequest, CreateTokenV2Request, ListTokensRequest, RevokeTokenRequest, Token, WhoamiRequest,
+};
 
 #[derive(clap::Args)]
 pub struct Tokens {
-    /// Whose; by default the account of the token that asks
+    /// The account whose tokens to manage [default: the account of the token in use]
     #[arg(long, global = true)]
     account: Option<String>,
     #[command(subcommand)]
@@ -18,26 +20,30 @@ pub struct Tokens {
 
 #[derive(clap::Subcommand)]
 enum Verb {
-    /// Make a token and print it, this once: commons token create --account acme --scope wallet:read,cache
+    /// Create a token, which is printed only once: commons token create --account acme --scope wallet:read,cache
     Create {
-        /// SERVICE, SERVICE:read, SERVICE:write or SERVICE:Endpoint; * is every service, account makes tokens, admin is all
+        /// What the token may call: SERVICE, SERVICE:read, SERVICE:write or SERVICE:Endpoint. `*` is every service,
+        /// `account` allows managing tokens, and `admin` allows everything
         #[arg(long, required = true, value_delimiter = ',')]
         scope: Vec<String>,
-        /// What it is for
+        /// What the token is used for
         #[arg(long)]
         description: Option<String>,
-        /// Days until it expires; 0 = never
+        /// The number of days until the token expires; 0 means never
         #[arg(long, default_value_t = 0)]
         days: u16,
+        /// Refuse every request made with this token that has an unknown field
+        #[arg(long)]
+        strict: bool,
     },
-    /// List the tokens that are alive
+    /// List the active tokens
     List,
-    /// End a token, on all nodes within a second
+    /// Revoke a token; all nodes refuse it within a second
     Revoke {
-        /// As `commons token list` shows it
+        /// The token's id, as shown by `commons token list`
         id: String,
     },
-    /// Tell whose the token in use is, and what it may do
+    /// Show the account and scopes of the token in use
     Whoami,
 }
 
@@ -45,11 +51,17 @@ enum Verb {
 pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Result<(), Failure> {
     let (client, account) = (target.connect().await?, asked.account.unwrap_or_default());
     match asked.verb {
-        Verb::Create { scope, description, days } => {
+        Verb::Create { scope, description, days, strict } => {
             let (description, ttl) = (description.unwrap_or_default(), i64::from(days) * 86_400);
-            let made = ask(&client, &CreateTokenRequest { account, description, scopes: scope, ttl, by: None }).await?;
+            // The released request also works during a rolling upgrade.
+            let made = if strict {
+                let request = CreateTokenV2Request::default().account(account).description(description);
+                ask(&client, &request.scopes(scope).ttl(ttl).strict(true)).await?
+            } else {
+                ask(&client, &CreateTokenRequest { account, description, scopes: scope, ttl, by: None }).await?
+            };
             if format == Format::Table {
-                output::remark(&format!("token {}: keep it now, it cannot be shown again", made.token.id));
+                output::remark(&format!("created token {}; save it now, it cannot be shown again", made.token.id));
             }
             show(format, &made, |made| made.secret.clone())
         }

@@ -1,11 +1,12 @@
-//! `commons tree`: a node's actors as their supervisors see them.
+//! `commons tree` prints the supervision tree of a node's actors, and the node's busiest entities.
 
 use super::{ask, show};
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{Format, bold, one_line};
 use crate::table::columns;
-use actors::tree::{HotEntity, RestingEntity, ServiceShown, ShardShown, TreeRequest, TreeResponse};
+use actors::system::hot::HotEntity;
+use actors::system::tree::{QuarantinedEntity, ServiceInfo, ShardInfo, TreeRequest, TreeResponse};
 
 pub async fn tree(target: &ConnectArgs, format: Format) -> Result<(), Failure> {
     let told = ask(&target.connect().await?, &TreeRequest {}).await?;
@@ -18,7 +19,7 @@ fn drawn(tree: &TreeResponse) -> String {
     for (n, service) in tree.services.iter().enumerate() {
         let (branch, below) = if n == last { ("└─", "  ") } else { ("├─", "│ ") };
         lines.push(format!("{branch} {}{}", service.service, beside(service)));
-        // One that works as it should is no news: their number stands beside the service.
+        // Healthy actors are only counted, next to the service's name.
         let odd: Vec<String> = service.shards.iter().filter(|shard| is_odd(shard)).flat_map(shard).collect();
         lines.extend(odd.into_iter().map(|line| format!("{below} {line}")));
     }
@@ -32,31 +33,37 @@ fn drawn(tree: &TreeResponse) -> String {
     lines.join("\n")
 }
 
-fn beside(service: &ServiceShown) -> String {
+fn beside(service: &ServiceInfo) -> String {
     let running = service.shards.iter().filter(|shard| shard.state == "runs").count();
     let waiting: u64 = service.shards.iter().map(|shard| shard.waiting).sum();
     let actors = match running {
-        0 => "  nobody calls it".to_string(),
+        0 => "  idle".to_string(),
         1 => "  1 actor".to_string(),
         many => format!("  {many} actors"),
     };
-    if waiting == 0 { actors } else { format!("{actors}, {waiting} commands wait") }
+    if waiting == 0 { actors } else { format!("{actors}, {waiting} commands waiting") }
 }
 
-fn is_odd(shard: &ShardShown) -> bool {
+fn is_odd(shard: &ShardInfo) -> bool {
     shard.failures > 0 || !shard.resting.is_empty() || shard.state == "waits"
 }
 
-fn shard(shard: &ShardShown) -> Vec<String> {
-    let mut first = format!("g{} {}", shard.group, shard.state);
+fn shard(shard: &ShardInfo) -> Vec<String> {
+    let state = match shard.state.as_str() {
+        "runs" => "running",
+        "waits" => "stopped",
+        "rests" => "idle",
+        other => other,
+    };
+    let mut first = format!("g{} {state}", shard.group);
     if shard.starts_in_ms > 0 {
-        first += &format!(", starts again in {} ms", shard.starts_in_ms);
+        first += &format!(", restarts in {} ms", shard.starts_in_ms);
     }
     if shard.failures > 0 {
         first += &format!(", failed {} times, last: {}", shard.failures, one_line(&shard.why));
     }
-    let rests = |RestingEntity { account, entity, panics, rests_ms }: &RestingEntity| {
-        format!("   {account}/{} panicked {panics} times in a row: rests for {rests_ms} ms", one_line(entity))
+    let rests = |QuarantinedEntity { account, entity, panics, rests_ms }: &QuarantinedEntity| {
+        format!("   {account}/{} panicked {panics} times in a row: quarantined for {rests_ms} ms", one_line(entity))
     };
     std::iter::once(first).chain(shard.resting.iter().map(rests)).collect()
 }
@@ -67,17 +74,17 @@ mod tests {
 
     #[test]
     fn only_what_is_odd_is_drawn_in_full() {
-        let runs = |group| ShardShown { group, state: "runs".into(), ..Default::default() };
-        let resting = RestingEntity { account: "ann".into(), entity: "k".into(), panics: 4, rests_ms: 200 };
+        let runs = |group| ShardInfo { group, state: "runs".into(), ..Default::default() };
+        let resting = QuarantinedEntity { account: "ann".into(), entity: "k".into(), panics: 4, rests_ms: 200 };
         let tree = TreeResponse {
             node: 2,
             services: vec![
-                ServiceShown {
+                ServiceInfo {
                     service: "cache".into(),
                     shards: vec![
                         runs(1),
-                        ShardShown { resting: vec![resting], waiting: 7, ..runs(2) },
-                        ShardShown {
+                        ShardInfo { resting: vec![resting], waiting: 7, ..runs(2) },
+                        ShardInfo {
                             state: "waits".into(),
                             failures: 21,
                             why: "broken".into(),
@@ -86,7 +93,7 @@ mod tests {
                         },
                     ],
                 },
-                ServiceShown { service: "otp".into(), shards: vec![] },
+                ServiceInfo { service: "otp".into(), shards: vec![] },
             ],
             hottest: vec![HotEntity {
                 service: "cache".into(),
@@ -96,11 +103,11 @@ mod tests {
             }],
         };
         let want = "n2\n\
-                    ├─ cache  2 actors, 7 commands wait\n\
-                    │  g2 runs\n\
-                    │     ann/k panicked 4 times in a row: rests for 200 ms\n\
-                    │  g3 waits, starts again in 900 ms, failed 21 times, last: broken\n\
-                    └─ otp  nobody calls it\n  \
+                    ├─ cache  2 actors, 7 commands waiting\n\
+                    │  g2 running\n\
+                    │     ann/k panicked 4 times in a row: quarantined for 200 ms\n\
+                    │  g3 stopped, restarts in 900 ms, failed 21 times, last: broken\n\
+                    └─ otp  idle\n  \
                       service  account  busiest entity  calls/s\n  \
                       cache    ann      k               9";
         assert_eq!(drawn(&tree), want);

@@ -1,11 +1,11 @@
-//! `commons logs`: the lines of all nodes in one list.
+//! `commons logs` prints the recent log lines of all nodes as one list.
 
 use super::{remark_unreachable, time};
 use crate::args;
 use crate::failure::Failure;
 use crate::operate::ask;
 use crate::output::{self, Format, by_severity, one_line, show_item};
-use actors::parked::{PAGE, PAGE_MAX};
+use actors::system::{PAGE, PAGE_MAX};
 use client::{Client, Error};
 use node_server::telemetry::LEVELS;
 use node_server::telemetry::api::{LogLine, LogsRequest};
@@ -16,13 +16,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 
 #[derive(clap::Args)]
 pub struct Logs {
-    /// Only this node's: n3, or 3
+    /// Only lines of this node, such as n3 or 3
     #[arg(value_name = "NODE", value_parser = args::node)]
     of: Option<u64>,
-    /// Go on printing new lines
+    /// Keep printing new lines
     #[arg(short, long)]
     follow: bool,
-    /// Only this level and worse
+    /// Only lines of this level or a more severe one
     #[arg(long, value_parser = LEVELS)]
     level: Option<String>,
     /// Only lines about calls of this account
@@ -31,7 +31,7 @@ pub struct Logs {
     /// Only lines with this text, such as a request id
     #[arg(long, value_name = "TEXT")]
     contains: Option<String>,
-    /// How many of the last lines
+    /// The number of recent lines to print
     #[arg(long, value_name = "N", default_value_t = PAGE.into())]
     limit: i64,
 }
@@ -50,8 +50,8 @@ pub async fn run(client: &Client, logs: Logs, format: Format) -> Result<(), Fail
     loop {
         looks.tick().await;
         let told = match ask(client, &asked).await {
-            // A restart is what people follow logs for.
-            Err(Failure::Call(error)) if !asked.after.is_empty() && passes(&error) => {
+            // People often follow the logs during a restart, so a temporary error does not end the command.
+            Err(Failure::Call(error)) if !asked.after.is_empty() && is_temporary(&error) => {
                 output::remark(&format!("{error}; trying again"));
                 continue;
             }
@@ -68,7 +68,7 @@ pub async fn run(client: &Client, logs: Logs, format: Format) -> Result<(), Fail
     }
 }
 
-fn passes(error: &Error) -> bool {
+fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Answered(error) => error.code >= 500 || error.code == 429,
         other => matches!(other, Error::Unreachable { .. } | Error::Lost { .. } | Error::TimedOut { .. }),

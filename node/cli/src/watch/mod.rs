@@ -1,4 +1,4 @@
-//! Watching a cluster at work: `commons top`, `logs`, `trace`, `jobs`, `timers` and `outbox`.
+//! This module implements the monitoring commands `top`, `logs`, `trace`, `jobs`, `timers` and `outbox`.
 
 mod logs;
 mod sys;
@@ -13,17 +13,17 @@ use wire::Rfc3339;
 
 #[derive(Subcommand)]
 pub enum Watch {
-    /// Show the load of each node and the busiest endpoints, live on a terminal
+    /// Show the live load of each node and the busiest endpoints
     Top(top::Top),
-    /// Print the recent log lines of all nodes; --follow goes on
+    /// Print or follow the recent log lines of all nodes
     Logs(logs::Logs),
-    /// Follow one call from door to disk; without an id, list recent calls
+    /// Show where a call spent its time, or list recent traces
     Trace(trace::Trace),
-    /// List durable jobs that wait, run or have failed
+    /// List the background jobs that are waiting, running or failed
     Jobs(sys::Jobs),
-    /// List timers, the soonest first
+    /// List the timers, soonest first
     Timers(sys::Timers),
-    /// List messages between services that are still on their way
+    /// List the undelivered messages between services
     Outbox(sys::Page),
 }
 
@@ -39,19 +39,19 @@ pub async fn run(target: &ConnectArgs, command: Watch, format: Format) -> Result
     }
 }
 
-/// A part of the answer must not pass for all of it.
+/// Warns that the result is incomplete.
 fn remark_unreachable(nodes: &[u64]) {
-    nodes.iter().for_each(|node| output::remark(&format!("n{node} does not answer: its part is missing")));
+    nodes.iter().for_each(|node| output::remark(&format!("n{node} did not answer, so its results are missing")));
 }
 
-/// Always to the millisecond, so that columns line up.
+/// Formats a time with exactly three decimals, so that columns line up.
 fn time(at: Rfc3339) -> String {
     let fraction_ns = at.0.rem_euclid(1_000_000_000);
     let seconds = Rfc3339(at.0.saturating_sub(fraction_ns)).to_string();
     format!("{}.{:03}Z", seconds.trim_end_matches('Z'), fraction_ns / 1_000_000)
 }
 
-/// Always in milliseconds, so that the eye can compare.
+/// Formats a duration in milliseconds, so that durations are easy to compare.
 fn duration(us: u64) -> String {
     format!("{:.2} ms", us as f64 / 1000.0)
 }

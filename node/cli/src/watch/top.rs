@@ -1,4 +1,4 @@
-//! `commons top`: rates, from two readings of every node's counters.
+//! `commons top` shows the load of the cluster. It computes rates from two readings of every node's counters.
 
 use super::duration;
 use crate::failure::Failure;
@@ -13,16 +13,16 @@ use std::io::IsTerminal;
 use std::time::Duration;
 use tokio::time::interval;
 
-/// With a few nodes they fit a terminal of 24 lines.
+/// This many endpoints and a few nodes fit in a terminal of 24 lines.
 const ENDPOINTS_SHOWN: usize = 15;
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[J";
 
 #[derive(clap::Args)]
 pub struct Top {
-    /// Seconds between two readings
+    /// The time between updates
     #[arg(long, value_name = "SECONDS", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..=3600))]
     interval: u64,
-    /// Print once and end, as without a terminal
+    /// Print once and exit, which is the default if the output is not a terminal
     #[arg(long)]
     once: bool,
 }
@@ -65,7 +65,7 @@ pub async fn run(client: &Client, top: Top, format: Format) -> Result<(), Failur
         if !is_live {
             return show(format, &rates(&before, &now), text);
         }
-        show(format, &rates(&before, &now), |rates| format!("{CLEAR_SCREEN}{}\n\nCtrl-C ends it", text(rates)))?;
+        show(format, &rates(&before, &now), |rates| format!("{CLEAR_SCREEN}{}\n\nPress Ctrl-C to quit.", text(rates)))?;
         before = now;
     }
 }
@@ -74,7 +74,7 @@ fn rates(before: &TopResponse, now: &TopResponse) -> Rates {
     let mut rates = Rates { unreachable: now.unreachable.clone(), ..Rates::default() };
     let (mut endpoints, at_start) = (BTreeMap::<&str, EndpointRates>::new(), NodeLoad::default());
     for node in &now.nodes {
-        // One that is new, or was restarted, has counted from zero.
+        // A new or restarted node has counted from zero.
         let earlier = before.nodes.iter().find(|old| old.node == node.node && old.uptime_ms < node.uptime_ms);
         let earlier = earlier.unwrap_or(&at_start);
         let seconds = (node.uptime_ms - earlier.uptime_ms).max(1) as f64 / 1000.0;
@@ -124,7 +124,7 @@ fn text(rates: &Rates) -> String {
     let silent = rates.unreachable.iter().map(|node| vec![format!("n{node}"), "no answer".into()]);
     let nodes = table(&["node", "calls/s", "cpu", "memory", "fsyncs/s", "fsync", "queued"], nodes.chain(silent));
     if rates.endpoints.is_empty() {
-        return format!("{nodes}\n\nno calls just now");
+        return format!("{nodes}\n\nno calls in this interval");
     }
     let endpoints = rates.endpoints.iter().take(ENDPOINTS_SHOWN).map(|one| {
         let (refused, failed) = (rate(one.refused_per_second), rate(one.failed_per_second));

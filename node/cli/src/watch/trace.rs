@@ -1,4 +1,4 @@
-//! `commons trace`: recent calls, or one of them as a waterfall.
+//! `commons trace` lists recently traced calls, or draws the spans of one call as a waterfall chart.
 
 use super::{duration, remark_unreachable, time};
 use crate::failure::Failure;
@@ -13,12 +13,12 @@ const BAR_CELLS: u64 = 24;
 
 #[derive(clap::Args)]
 pub struct Trace {
-    /// The trace's id: from the list, a log line, `commons call --trace`, or the traceparent header you sent
+    /// The trace id, from the list, a log line, `commons call --trace` or a traceparent header; omit it to list traces
     id: Option<String>,
     /// List the calls that were slow or failed
     #[arg(long, conflicts_with = "id")]
     slow: bool,
-    /// How many to list
+    /// The maximum number of calls to list
     #[arg(long, value_name = "N", default_value_t = 20, conflicts_with = "id")]
     limit: i64,
 }
@@ -29,8 +29,8 @@ pub async fn run(client: &Client, Trace { id, slow, limit }: Trace, format: Form
         None => ask(client, &TracesRequest { slow, limit }).await?,
     };
     show(format, &told, |told| match told.spans.as_slice() {
-        [] if slow => "no call was slow or failed lately".into(),
-        [] => "no call was traced lately".into(),
+        [] if slow => "no recent calls were slow or failed".into(),
+        [] => "no recent calls were traced".into(),
         spans if id.is_some() => waterfall(spans),
         spans => list(spans),
     })?;
@@ -45,7 +45,7 @@ fn list(spans: &[SpanInfo]) -> String {
     table(&["trace", "began", "node", "account", "endpoint", "took", "error"], spans.iter().cloned().map(row))
 }
 
-/// `spans`: one at least, the earliest first.
+/// Draws `spans`, which must not be empty and must start with the earliest.
 fn waterfall(spans: &[SpanInfo]) -> String {
     let first = &spans[0];
     let offset_us = |span: &SpanInfo| first.start.until(span.start).as_micros() as u64;
@@ -64,7 +64,7 @@ fn waterfall(spans: &[SpanInfo]) -> String {
     format!("account {}, {}\n{rows}", first.account, time(first.start))
 }
 
-/// Each span below its parent, with its depth. One whose parent is the caller's, or forgotten, is a root.
+/// Orders each span below its parent and adds its depth. A span whose parent is not in `spans` is a root.
 fn nested(spans: &[SpanInfo]) -> Vec<(usize, &SpanInfo)> {
     let known: BTreeSet<&str> = spans.iter().map(|span| span.span.as_str()).collect();
     let (mut children, mut open) = (BTreeMap::<&str, Vec<_>>::new(), vec![]);

@@ -13,7 +13,7 @@ use axum::response::Response;
 use sdk::describe::{Described, DescribedEndpoint, rust, shell};
 use serde_json::{Value, json};
 use std::sync::Arc;
-use wire::fit::{Fit, Origin};
+use wire::coerce::{Coercer, Origin};
 use wire::{Error, error::reasons};
 
 /// Lists every service with enough detail for the console's search.
@@ -64,12 +64,12 @@ pub async fn snippets(
 }
 
 fn write(service: &str, endpoint: &DescribedEndpoint, typed: Value) -> Value {
-    let fit = Fit::of(&endpoint.request);
+    let coercer = Coercer::of(&endpoint.request);
     // An invalid request is shown unchanged. The user learns what is wrong by sending it.
-    let request = fit.take_part(typed.clone(), Origin::Json).unwrap_or(typed);
+    let request = coercer.coerce_partial(typed.clone(), Origin::Json).unwrap_or(typed);
     json!({
         "curl": shell::curl(service, &endpoint.name, &request),
-        "cli": shell::command(service, &endpoint.name, &fit.fields(), &request),
+        "cli": shell::command(service, &endpoint.name, &coercer.fields(), &request),
         "rust": rust::call(service, endpoint.kind, &endpoint.request, &request),
     })
 }
