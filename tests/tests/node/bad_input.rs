@@ -250,7 +250,8 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
             assert_eq!(state(&node).await?, before, "{path} wrote");
             continue;
         }
-        for body in ["", "{}", " \n", r#"{"no_such_field": [1, {"a": null}]}"#] {
+        // The unknown field comes first, because a destructive call refuses it where an empty body may write.
+        for body in [r#"{"no_such_field": [1, {"a": null}]}"#, "", "{}", " \n"] {
             let reply = http.send("POST", &path, &[], body.as_bytes()).await?;
             if reply.code == 200 {
                 // Only a wallet and a chat can be made of nothing.
