@@ -22,7 +22,7 @@ struct Heard {
 }
 
 fn path(endpoint: &Endpoint) -> String {
-    format!("/v1/{}/{}", endpoint.service, endpoint.name)
+    format!("/v1/{}/{}", endpoint.service, endpoint.public_name())
 }
 
 async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
