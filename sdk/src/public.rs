@@ -30,6 +30,7 @@ pub const LINK_EXPIRED: Reason = Reason::forbidden("link_expired");
 pub struct Route {
     name: &'static str,
     access: Access,
+    unsigned_params: &'static [&'static str],
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -43,25 +44,31 @@ enum Access {
 impl Route {
     /// Serves `GET /NAME/PATH` without an account. Use it for `shared` entities.
     pub const fn shared(name: &'static str) -> Route {
-        Route { name, access: Access::Shared }
+        Route { name, access: Access::Shared, unsigned_params: &[] }
     }
 
     /// Serves `GET /NAME/ACCOUNT/PATH` as the account that made the link. Anyone who has one link can change its path,
     /// so the endpoint must check that what it serves is public.
     pub const fn owned(name: &'static str) -> Route {
-        Route { name, access: Access::Owned }
+        Route { name, access: Access::Owned, unsigned_params: &[] }
     }
 
     /// Works like [`Route::owned`], but serves only the exact URLs that [`Links::signed`] made, until they expire.
     pub const fn signed(name: &'static str) -> Route {
-        Route { name, access: Access::Signed }
+        Route { name, access: Access::Signed, unsigned_params: &[] }
     }
 
     /// Works like [`Route::signed`], but for `PUT`. The endpoint gets one request for each piece of the body, and a
     /// piece may come twice. The `size` of its reply is the number of bytes received. A request that has no content and
     /// is not the last only asks for that size.
     pub const fn upload(name: &'static str) -> Route {
-        Route { name, access: Access::Upload }
+        Route { name, access: Access::Upload, unsigned_params: &[] }
+    }
+
+    /// Lets these query parameters of a signed link reach the service. The signature does not cover them, so whoever
+    /// holds the link can choose their values.
+    pub const fn with_unsigned_params(self, names: &'static [&'static str]) -> Route {
+        Route { unsigned_params: names, ..self }
     }
 
     /// Returns the first segment of the route's paths.
@@ -100,8 +107,8 @@ pub struct PublicRequest {
 }
 
 impl PublicRequest {
-    /// Returns a query parameter, or an empty string. A signed request has none, because the signature does not cover
-    /// them.
+    /// Returns a query parameter, or an empty string. A signed request has only those that
+    /// [`Route::with_unsigned_params`] names, because the signature does not cover them.
     pub fn param(&self, name: &str) -> &str {
         self.params.iter().find(|(given, _)| given == name).map_or("", |(_, value)| value)
     }

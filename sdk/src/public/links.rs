@@ -75,7 +75,8 @@ impl Site {
         }
         let valid = read.filter(|(account, request)| self.is_valid(route, account, request, now));
         let (account, request) = valid.ok_or_else(|| LINK_EXPIRED.refuse("link expired, or its signature is wrong"))?;
-        Ok((account, PublicRequest { params: vec![], ..request }))
+        let params = request.params.into_iter().filter(|(name, _)| route.unsigned_params.contains(&name.as_str()));
+        Ok((account, PublicRequest { params: params.collect(), ..request }))
     }
 
     fn read(&self, route: &Route, rest: &str) -> Option<(Arc<str>, PublicRequest)> {

@@ -10,7 +10,7 @@ use service_support_picture::Format;
 use std::time::Duration;
 
 pub static IMAGES: Route = Route::owned("images");
-pub static SIGNED: Route = Route::signed("private-images");
+pub static SIGNED: Route = Route::signed("private-images").with_unsigned_params(&["w", "h", "fit", "format"]);
 
 const LINK_LIFETIME: Duration = Duration::from_hours(1);
 

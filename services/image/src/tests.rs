@@ -309,3 +309,14 @@ fn the_largest_file_is_stored_whole() {
     let url = sandbox.call(request.clone()).unwrap().url;
     assert!(sandbox.public_get(&url).unwrap().content == request.file);
 }
+
+#[test]
+fn a_signed_link_takes_the_parameters_of_a_variant() {
+    let sandbox = Sandbox::new(service());
+    let url = sandbox.call(UploadRequest { private: true, variants: true, ..upload("a", 0) }).unwrap().url;
+    for (query, expected) in [("w=4", (4, "png")), ("h=3", (6, "png")), ("format=webp", (12, "webp"))] {
+        let served = sandbox.public_get(&format!("{url}&{query}")).unwrap();
+        let (picture, format) = Picture::decode(&served.content.0).unwrap();
+        assert_eq!((picture.width, format), expected);
+    }
+}
