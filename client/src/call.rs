@@ -185,7 +185,7 @@ impl Client {
     }
 
     fn by_name(&self, service: &str, endpoint: &str, request: &Value) -> Envelope {
-        let request = Payload::Json(request.to_string().into_bytes());
+        let request = Payload::Json(wire::exact::print(request.to_string()).into_bytes());
         let (service, endpoint) = (service.into(), endpoint.into());
         Envelope { service, endpoint, request, target: None, stale_ok: self.stale_ok }
     }
@@ -402,7 +402,7 @@ fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
 
 fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
     match reply.body {
-        Body::Json(text) => serde_json::from_slice(&text.0).map_err(|why| Error::Unreadable(why.to_string())),
+        Body::Json(text) => wire::exact::parse(&String::from_utf8_lossy(&text.0)).map_err(|why| Error::Unreadable(why.to_string())),
         Body::Binary { .. } => Err(Error::Unreadable("binary, although it was asked in JSON".into())),
     }
 }

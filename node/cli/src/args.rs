@@ -16,8 +16,8 @@ Examples:
   commons call wallet Credit '{\"amount\": 5, \"reference\": \"tip\"}'
   commons call image Upload --name photo.jpg --file @photo.jpg
 
---FIELD @FILE reads a value from a file. For a text field, FILE must exist and
-contain a dot or a slash, so @ada stays text. --FIELD=@text is always text.";
+--FIELD-file PATH reads a field's value from a file. A field of bytes also takes
+--FIELD @PATH. In a text field, @ is always text.";
 
 /// Ready-made backend services in one binary, on a cluster that forms itself.
 #[derive(Parser)]

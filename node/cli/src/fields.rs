@@ -1,7 +1,7 @@
 //! This module turns the `--field value` flags and the JSON argument of `commons call` into a request. The endpoint's
 //! request schema determines the type of each value.
 
-use crate::file_values::{self, Flag};
+use crate::file_values;
 use node_server::ingress::catalogue::did_you_mean;
 use serde_json::{Map, Value};
 use std::ffi::OsString;
@@ -19,8 +19,6 @@ pub struct Given {
     pub unknown: Vec<String>,
     /// Options of `commons call` itself. A field of the same name takes precedence.
     pub options: Vec<(String, String)>,
-    /// Lines for stderr.
-    pub notes: Vec<String>,
     pub wants_help: bool,
 }
 
@@ -88,6 +86,9 @@ pub fn parse(
             Some((name, value)) => (name, Some(value.to_string())),
             None => (flag, None),
         };
+        let is_taken = OPTIONS.contains(&name) || find(&fields, name).is_some();
+        let from_file = name.strip_suffix("-file").filter(|field| !is_taken && find(&fields, field).is_some());
+        let name = from_file.unwrap_or(name);
         let Some(field) = find(&fields, name) else {
             if OPTIONS.contains(&name) || SWITCHES.contains(&name) {
                 let alone = SWITCHES.contains(&name).then(|| "true".to_string());
@@ -100,7 +101,6 @@ pub fn parse(
             }
             return Err(unknown(&fields, name));
         };
-        let is_inline = value.is_some();
         let value = match value {
             Some(value) => value,
             // `--visible` alone means true, and `--visible false` is also accepted.
@@ -111,8 +111,11 @@ pub fn parse(
         };
         let mut path: Vec<String> = name.split('.').skip(1).map(|part| part.replace('-', "_")).collect();
         path.insert(0, field.name.clone());
-        let value = file_values::resolve(schema, Flag { path: &path, value, is_inline }, &mut given.notes)
-            .map_err(|why| format!("--{name}: {why}"))?;
+        let value = match from_file {
+            Some(_) => file_values::from_file(schema, &path, &value),
+            None => file_values::resolve(schema, &path, value),
+        };
+        let value = value.map_err(|why| format!("--{name}: {why}"))?;
         put(&mut flags, &path, value).map_err(|rule| format!("--{name}: {rule}"))?;
     }
     let json_flags = take_json_flags(&mut flags, &fields);

@@ -1,49 +1,30 @@
-//! `--FIELD @FILE` takes the value of a request field from a file.
+//! Takes the value of a request field from a file.
 //!
-//! In a field that holds bytes or base64, `@` always names a file, because base64 has no such character. Text may
-//! start with `@`, as `@ada` and `@daily` do. So a text field is read from a file only if what follows the `@` contains
-//! a `.` or a `/` and exists, and the command then says so on stderr. `--FIELD=@text` is always taken literally.
+//! `--FIELD-file PATH` works for any field. A field of bytes also takes `--FIELD @PATH`, because base64 never starts with
+//! `@`. A text field does not: a script that passes a user's text must not be made to upload a file.
 
 use node_server::upload::field_value;
 use sdk::describe::{Field, field};
 use serde_json::Value;
 use std::fs::File;
 use std::io::{self, Read};
-use std::path::Path;
 
 /// No request may be larger than this.
 pub const REQUEST_BYTES_MAX: u64 = 16 << 20;
 
-/// A flag that sets a field of the request.
-pub struct Flag<'a> {
-    /// The field's name, followed by the names of nested fields.
-    pub path: &'a [String],
-    pub value: String,
-    /// Whether it was written as `--field=value`.
-    pub is_inline: bool,
+/// Returns the value of the flag `--FIELD value`. `path` is the field's name, followed by the names of nested fields.
+pub fn resolve(schema: &Value, path: &[String], value: String) -> Result<String, String> {
+    let holds_bytes = || find(&field::of(schema), path).is_some_and(|field| field.kind == "base64 string");
+    match value.strip_prefix('@') {
+        Some(file) if holds_bytes() => from_file(schema, path, file),
+        _ => Ok(value),
+    }
 }
 
-/// Returns the value for the flag's field in a request of `schema`, and adds what the user should know to `notes`.
-pub fn resolve(schema: &Value, flag: Flag, notes: &mut Vec<String>) -> Result<String, String> {
-    let Some(file) = flag.value.strip_prefix('@') else { return Ok(flag.value) };
-    let fields = field::of(schema);
-    let Some(field) = find(&fields, flag.path) else { return Ok(flag.value) };
-    let name = flag.path.join(".");
-    if field.kind != "base64 string" && field.name != "base64" {
-        if field.kind != "string" || flag.is_inline || !file.contains(['.', '/']) {
-            return Ok(flag.value);
-        }
-        if !Path::new(file).metadata().is_ok_and(|found| !found.is_dir()) {
-            // The value is not repeated here, because it may be a password. A sentence is not a mistyped file name.
-            if !file.contains(char::is_whitespace) {
-                notes.push(format!("--{name}: no file has that name, so the value is sent as text"));
-            }
-            return Ok(flag.value);
-        }
-        notes.push(format!("--{name}: read from the file {file}"));
-    }
+/// Returns a file's content as base64 or as decoded text, whichever the field takes.
+pub fn from_file(schema: &Value, path: &[String], file: &str) -> Result<String, String> {
     let content = read(file).map_err(|why| format!("cannot read {file}: {why}"))?;
-    Ok(field_value(schema, &name, &content))
+    Ok(field_value(schema, &path.join("."), &content))
 }
 
 fn find<'a>(fields: &'a [Field], path: &[String]) -> Option<&'a Field> {
@@ -66,30 +47,30 @@ mod tests {
     use super::*;
     use crate::testing::WeighRequest;
 
-    /// Returns the value of the byte field `file` or the text field `label`, and the number of notes.
-    fn resolved(field: &str, value: &str, is_inline: bool) -> Result<(String, usize), String> {
-        let (schema, mut notes) = ((wire::Endpoint::of::<WeighRequest>().request)(), vec![]);
-        let value = resolve(&schema, Flag { path: &[field.into()], value: value.into(), is_inline }, &mut notes)?;
-        Ok((value, notes.len()))
+    /// Parses flags for a request with the byte field `file` and the text field `label`.
+    fn request(flag: &str, value: &str) -> Result<Value, String> {
+        let schema = (wire::Endpoint::of::<WeighRequest>().request)();
+        Ok(crate::fields::parse(&schema, &[flag.into(), value.into()], || Ok(String::new()))?.raw)
     }
 
     #[test]
     fn files_become_base64_or_decoded_text() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let flag = format!("@{}", file.path().display());
+        let path = file.path().to_str().unwrap();
         std::fs::write(&file, b"\xff\xfeh\0\xe9\0").unwrap();
-        assert_eq!(resolved("file", &flag, false), Ok(("//5oAOkA".into(), 0)));
-        assert_eq!(resolved("label", &flag, false), Ok(("hé".into(), 1)));
-        assert_eq!(resolved("label", &flag, true), Ok((flag.clone(), 0)));
+        assert_eq!(request("--file", &format!("@{path}")).unwrap()["file"], "//5oAOkA");
+        assert_eq!(request("--file-file", path).unwrap()["file"], "//5oAOkA");
+        assert_eq!(request("--label-file", path).unwrap()["label"], "hé");
         file.as_file().set_len(REQUEST_BYTES_MAX + 1).unwrap();
-        assert!(resolved("file", &flag, false).unwrap_err().ends_with("larger than 16 MiB"));
+        assert!(request("--label-file", path).unwrap_err().ends_with("larger than 16 MiB"));
+        assert!(request("--file", "@missing").unwrap_err().starts_with("--file: cannot read missing: "));
     }
 
     #[test]
-    fn text_that_only_starts_with_an_at_sign_is_kept() {
-        for (text, notes) in [("@ada", 0), ("@", 0), ("@src", 0), ("@ada see you at 9.", 0), ("@example.com", 1)] {
-            assert_eq!(resolved("label", text, false), Ok((text.into(), notes)));
+    fn text_never_names_a_file() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        for text in ["@ada", "@", &format!("@{}", file.path().display())] {
+            assert_eq!(request("--label", text).unwrap()["label"], text);
         }
-        assert!(resolved("file", "@missing", false).unwrap_err().starts_with("cannot read missing: "));
     }
 }

@@ -113,7 +113,7 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
     let cards = node.setup.folder().join("contacts.vcf");
     let text = "\u{feff}BEGIN:VCARD\r\nVERSION:3.0\r\nFN:Zoë\r\nEND:VCARD\r\n";
     std::fs::write(&cards, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>())?;
-    call(&node, ["contact", "Import", "--content", &format!("@{}", cards.display())])?.json()?;
+    call(&node, ["contact", "Import", "--content-file", &cards.display().to_string()])?.json()?;
     assert!(call(&node, ["contact", "List"])?.out.contains("Zoë"));
 
     let picture = concat!("@", env!("CARGO_MANIFEST_DIR"), "/../node/console/screenshot.png");

@@ -50,8 +50,13 @@ impl Operation {
     }
 
     /// Chooses the version that serves a JSON request, and returns it with the request in its binary encoding.
-    pub fn select(&self, request: Value, active: Format) -> Result<(Arc<ResolvedEndpoint>, Bytes), Error> {
-        let (endpoint, body) = self.versions.select(request, active)?;
+    pub fn select(
+        &self,
+        request: Value,
+        active: Format,
+        stale_ok: bool,
+    ) -> Result<(Arc<ResolvedEndpoint>, Bytes), Error> {
+        let (endpoint, body) = self.versions.select_for(request, active, stale_ok)?;
         Ok((self.extension(endpoint.name).unwrap_or(&self.released).clone(), body.into()))
     }
 }

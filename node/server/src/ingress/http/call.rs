@@ -199,7 +199,7 @@ impl Admitted {
         let Admitted { operation, caller, request_id, time, trace, stale_ok, query, active, .. } = self;
         let newest = operation.newest();
         let request = compose(&newest.request, query, given).map_err(|error| Error::from(error).at(&newest.id))?;
-        let (resolved, body) = operation.select(request, active)?;
+        let (resolved, body) = operation.select(request, active, stale_ok)?;
         Ok((resolved, IngressRequest { caller, request_id, deadline: arrived + time, trace, body, stale_ok }))
     }
 }

@@ -258,7 +258,7 @@ impl Connection {
                 operation.unknown_fields(&request, self.caller.strictness())?;
                 match resolved.endpoint.extends {
                     Some(_) => (resolved.clone(), resolved.body(request)?),
-                    None => operation.select(request, active)?,
+                    None => operation.select(request, active, call.stale_ok)?,
                 }
             }
         };
