@@ -26,8 +26,6 @@ pub struct SlewedClock {
     is_catching_up: bool,
 }
 
-pub type Hand = SlewedClock; // TEMPORARY-ALIAS
-
 impl SlewedClock {
     pub fn new(wall_ns: i64, at: Duration) -> SlewedClock {
         SlewedClock {

@@ -14,7 +14,6 @@
 //! Start reading at [`call::Dispatch`] and its implementation in [`router`].
 
 mod actor;
-mod aliases; // TEMPORARY-ALIAS
 pub mod call;
 pub mod clock;
 pub mod driver;
@@ -36,5 +35,3 @@ pub mod system;
 #[cfg(test)]
 mod test_service;
 pub mod trace;
-
-pub use aliases::*; // TEMPORARY-ALIAS

@@ -24,7 +24,7 @@ pub struct NodeConfig {
     pub incarnation: Incarnation,
     pub public_url: Arc<str>,
     pub outbound: Arc<dyn Outbound>,
-    pub surroundings: Arc<dyn Env>,
+    pub env: Arc<dyn Env>,
 }
 
 /// The timeout of one attempt to lease a worker number, and the wait between attempts while the node has none.
@@ -52,7 +52,7 @@ struct WorkerLease {
 
 impl LocalNodeServices {
     pub(crate) fn new(config: NodeConfig, clock: Arc<Clock>, format: ActiveFormat) -> LocalNodeServices {
-        let random = Mutex::new(config.surroundings.random());
+        let random = Mutex::new(config.env.random());
         LocalNodeServices {
             config,
             clock,

@@ -32,7 +32,7 @@ pub struct Span {
     pub parent: [u8; 8],
     pub name: Cow<'static, str>,
     /// Whether the call entered the cluster at this span.
-    pub at_door: bool,
+    pub at_ingress: bool,
     pub account: Arc<str>,
     pub began: Instant,
     pub took: Duration,
@@ -100,7 +100,7 @@ impl Tracer {
             context: Trace { span, ..parent },
             parent: parent.span,
             name,
-            at_door: false,
+            at_ingress: false,
             account,
             began,
             took: Duration::ZERO,

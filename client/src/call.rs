@@ -402,7 +402,9 @@ fn decode<R: Request>(reply: rpc::Reply) -> Result<R::Response, Error> {
 
 fn decode_json(reply: rpc::Reply) -> Result<Value, Error> {
     match reply.body {
-        Body::Json(text) => wire::exact::parse(&String::from_utf8_lossy(&text.0)).map_err(|why| Error::Unreadable(why.to_string())),
+        Body::Json(text) => {
+            wire::exact::parse(&String::from_utf8_lossy(&text.0)).map_err(|why| Error::Unreadable(why.to_string()))
+        }
         Body::Binary { .. } => Err(Error::Unreadable("binary, although it was asked in JSON".into())),
     }
 }

@@ -27,5 +27,3 @@ pub mod skew;
 pub mod topology;
 pub mod transport;
 pub mod trust;
-
-pub use self::runtime as node; // TEMPORARY-ALIAS

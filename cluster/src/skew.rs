@@ -97,7 +97,7 @@ impl Skew {
     /// starts a day ahead would expire request ids and fire timers at once, and one that starts a day behind would
     /// write expiry times that have already passed for the others. If `alone` is set, the node is a group's only voter,
     /// and then waits for no peer but still uses the samples that it has.
-    pub fn standing(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
+    pub fn status(&mut self, others: &[NodeId], alone: bool, now: Duration) -> SkewStatus {
         let heard = others.iter().filter(|peer| self.best(**peer, now).is_some()).count();
         let is_new = !self.agreed;
         let waits = is_new && !alone && heard < others.len();
@@ -157,7 +157,7 @@ impl SkewStatus {
     }
 
     /// Returns a description for the operator, or `None` if there is no problem.
-    pub fn says(self) -> Option<String> {
+    pub fn describe(self) -> Option<String> {
         let describe =
             |ms: i64| format!("{:.1} s {}", ms.abs() as f64 / 1000.0, if ms < 0 { "behind" } else { "ahead of" });
         match self {
@@ -173,8 +173,6 @@ impl SkewStatus {
         }
     }
 }
-
-pub use self::SkewStatus as Standing; // TEMPORARY-ALIAS
 
 #[cfg(test)]
 mod tests {
@@ -198,7 +196,7 @@ mod tests {
     }
 
     /// Of this node, when its peers are so far ahead of it.
-    fn standing(peers: &[i64]) -> SkewStatus {
+    fn status(peers: &[i64]) -> SkewStatus {
         let (mut skew, mut others) = (Skew::default(), vec![]);
         for (n, ahead) in peers.iter().enumerate() {
             others.push(NodeId(n as u64));
@@ -224,7 +222,7 @@ mod tests {
         for peers in [&[10_000][..], &[-10_000], &[10_000, 10_000, 0]] {
             assert!(matches!(standing(peers), SkewStatus::Unclear(_)), "{peers:?}: {:?}", standing(peers));
         }
-        assert!(standing(&[10_000]).says().unwrap().contains("nobody can tell"));
+        assert!(standing(&[10_000]).describe().unwrap().contains("nobody can tell"));
     }
 
     #[test]
@@ -282,17 +280,17 @@ mod tests {
     #[test]
     fn p13_a_start_serves_only_once_it_is_ahead_of_nobody_or_has_nobody_to_wait_for() {
         let (others, now) = ([NodeId(2), NodeId(3)], Duration::ZERO);
-        assert_eq!(Skew::default().standing(&others, false, now), SkewStatus::Unknown);
-        assert_eq!(Skew::default().standing(&others, true, now), SkewStatus::Fine);
-        assert_eq!(Skew::default().standing(&[], false, now), SkewStatus::Fine);
+        assert_eq!(Skew::default().status(&others, false, now), SkewStatus::Unknown);
+        assert_eq!(Skew::default().status(&others, true, now), SkewStatus::Fine);
+        assert_eq!(Skew::default().status(&[], false, now), SkewStatus::Fine);
         for (ahead_ms, standing) in
             [(0, SkewStatus::Fine), (9000, SkewStatus::Off(9000)), (-9000, SkewStatus::Unclear(-9000))]
         {
             let mut skew = Skew::default();
             skew.heard(others[0], Exchange { asked: ahead_ms * 1_000_000, received: 0, answered: 0, away: now }, now);
-            assert_eq!(skew.standing(&others, false, now), standing);
+            assert_eq!(skew.status(&others, false, now), standing);
             assert_eq!(
-                skew.standing(&others, false, 2 * SAMPLE_MAX_AGE).serves(),
+                skew.status(&others, false, 2 * SAMPLE_MAX_AGE).serves(),
                 standing.serves(),
                 "silence changes nothing"
             );
@@ -305,13 +303,13 @@ mod tests {
         let (peer, now) = (NodeId(2), Duration::ZERO);
         for (ahead_ms, alone) in [(86_400_000, false), (-86_400_000, false), (86_400_000, true), (-86_400_000, true)] {
             let (mut starting, mut running) = (Skew::default(), Skew::default());
-            assert_eq!(running.standing(&[], true, now), SkewStatus::Fine);
+            assert_eq!(running.status(&[], true, now), SkewStatus::Fine);
             for skew in [&mut starting, &mut running] {
                 skew.heard(peer, Exchange { asked: ahead_ms * MS, received: 0, answered: 0, away: now }, now);
             }
             for others in [&[peer][..], &[peer, NodeId(3)]] {
-                assert_eq!(starting.standing(others, alone, now), SkewStatus::Off(ahead_ms));
-                assert_eq!(running.standing(others, alone, now), SkewStatus::Unclear(ahead_ms));
+                assert_eq!(starting.status(others, alone, now), SkewStatus::Off(ahead_ms));
+                assert_eq!(running.status(others, alone, now), SkewStatus::Unclear(ahead_ms));
             }
         }
     }

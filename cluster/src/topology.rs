@@ -104,11 +104,6 @@ impl Topology {
     }
 }
 
-pub use self::Placement as Placed; // TEMPORARY-ALIAS
-pub use self::ReplicaStage as Stage; // TEMPORARY-ALIAS
-
-#[rustfmt::skip] impl Stage { #[allow(non_upper_case_globals)] pub const Here: Self = Self::Active; } // TEMPORARY-ALIAS
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -11,5 +11,3 @@ pub mod disk;
 pub mod log;
 pub mod replica;
 pub mod state;
-
-pub use data_dir as folder; // TEMPORARY-ALIAS

@@ -75,7 +75,8 @@ class Crate:
         ((form, fields),) = kind.items()
         numbers = fields if form == "tuple" else fields["fields"]
         is_open |= None in numbers if form == "tuple" else fields["has_stripped_fields"]
-        return "{ " + ", ".join([f"{field['name']}: _" for field in self.items(numbers)] + [".."] * is_open) + " }"
+        names = ["r#type" if field["name"] == "type" else field["name"] for field in self.items(numbers)]
+        return "{ " + ", ".join([f"{name}: _" for name in names] + [".."] * is_open) + " }"
 
 
 def is_generic(inner: Item) -> bool:

@@ -96,11 +96,6 @@ pub struct ShardDriver {
 }
 
 impl ShardDriver {
-    // TEMPORARY-ALIAS
-    pub fn hear(&mut self, events: impl IntoIterator<Item = ShardEvent>, now: Now) {
-        self.handle_events(events, now);
-    }
-
     /// `random` must never repeat an earlier driver's sequence, because epochs are drawn from it.
     pub fn new(config: ShardConfig, on_event: EventCallback, random: StdRng) -> ShardDriver {
         let shard =

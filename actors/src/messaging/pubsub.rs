@@ -131,7 +131,10 @@ impl PubSub {
     }
 
     /// Returns once the subscription is live, so that it misses no later publication.
-    pub(crate) async fn subscribe(self: &Arc<PubSub>, topic: Topic) -> Result<Box<dyn sdk::runtime::Subscription>, Error> {
+    pub(crate) async fn subscribe(
+        self: &Arc<PubSub>,
+        topic: Topic,
+    ) -> Result<Box<dyn sdk::runtime::Subscription>, Error> {
         let (muted_by, queue) = {
             let mut local = self.local();
             let (subscriber, queue) = local.queues.channel();

@@ -31,7 +31,7 @@ impl Gather<'_> {
         };
         let wanted = wanted(&call.body)?;
         // Reject a bad cursor before any group is asked.
-        wanted.behind()?;
+        wanted.after()?;
         let collected = self.scatter.run_on_all(&self, &call).await?;
         let parts = collected.results.into_iter().map(|result| result.into_lines().unwrap_or_default());
         let (lines, cursor) = merge(parts.collect(), &wanted, *order);
@@ -66,7 +66,7 @@ impl GroupOperation for Gather<'_> {
                 return Err(not_a_gather());
             };
             let wanted = wanted(&call.body)?;
-            let after = wanted.behind()?;
+            let after = wanted.after()?;
             let owns = |entity: &str| cluster.group_of(&call.account, call.endpoint.service, entity) == group;
             let read_part = |rows: &dyn Rows, now| {
                 let scope = GatherScope {

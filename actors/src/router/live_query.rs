@@ -70,7 +70,7 @@ impl LiveQueries {
         let register = |(group, entry): (&GroupId, &GroupEntry)| {
             let watches = Arc::new(Watches::default());
             let listener: Weak<Watches> = Arc::downgrade(&watches);
-            entry.rows.tell(listener);
+            entry.rows.add_listener(listener);
             (*group, watches)
         };
         let watches = cluster.groups().iter().map(register).collect();

@@ -31,10 +31,6 @@ mod tests;
 pub use crate::groups::view::GroupEntry;
 pub use start::{IdleConfig, StartError};
 
-pub use crate::messaging::delivery::encode_batch as packed; // TEMPORARY-ALIAS
-pub type GroupSeat = GroupEntry; // TEMPORARY-ALIAS
-pub type Hot = HotEntities; // TEMPORARY-ALIAS
-
 use crate::actor::supervisor::StartService;
 use crate::call::{Answer, Call, Dispatch, Pending};
 use crate::clock::monotonic_now;
@@ -132,7 +128,7 @@ impl Router {
     }
 
     /// The endpoints of the system service that a router answers.
-    pub fn own_endpoints() -> Vec<Endpoint> {
+    pub fn system_endpoints() -> Vec<Endpoint> {
         system::endpoints()
     }
 

@@ -90,7 +90,7 @@ impl Router {
         node: NodeConfig,
         idle_config: IdleConfig,
     ) -> Result<Router, StartError> {
-        let (env, initial) = (node.surroundings.clone(), meta.borrow().clone());
+        let (env, initial) = (node.env.clone(), meta.borrow().clone());
         let clock = Arc::new(Clock::new(env.clone(), peers.clone()));
         let format = ActiveFormat::new(meta.clone());
         let relay = Arc::new(RouterRelay::new());

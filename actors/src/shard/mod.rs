@@ -60,9 +60,6 @@ use wire::error::reasons;
 use wire::ids::{GroupId, Term};
 use wire::{Format, Outcome};
 
-pub type Lanes = Channels; // TEMPORARY-ALIAS
-pub type Mended = Reconciled; // TEMPORARY-ALIAS
-
 /// The most expired rows that one sweep deletes (P15).
 const SWEEP_ROWS_MAX: usize = 256;
 

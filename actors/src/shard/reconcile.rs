@@ -37,11 +37,6 @@ struct Channel {
 }
 
 impl Channels {
-    // TEMPORARY-ALIAS
-    pub fn mend(self) -> Result<Reconciled, Error> {
-        self.reconcile()
-    }
-
     /// Adds the channel ends that are stored in a group's rows.
     pub fn read(&mut self, group: GroupId, rows: &dyn Rows) -> Result<(), Error> {
         for (service, to, value) in ends(rows, CHANNEL)? {

@@ -43,11 +43,6 @@ struct State {
 }
 
 impl HotEntities {
-    // TEMPORARY-ALIAS
-    pub fn told(&self, now: Instant) -> Vec<HotEntity> {
-        self.busiest(now)
-    }
-
     pub(crate) fn new(now: Instant) -> HotEntities {
         HotEntities(Mutex::new(State { began: now, counts: BTreeMap::new(), last: vec![] }))
     }

@@ -12,7 +12,7 @@
 //! | [`tree`] | `Tree` |
 //!
 //! [`backlog`] and [`hot`] provide figures for metrics and status. The node adds further endpoints to `_` with
-//! [`own_endpoints!`](crate::own_endpoints) and answers those itself.
+//! [`system_endpoints!`](crate::system_endpoints) and answers those itself.
 
 pub mod account_data;
 pub mod backlog;
@@ -58,7 +58,7 @@ pub const LIMIT: Bound = Bound::up_to(PAGE_MAX as i64);
 
 /// Declares endpoints of the system service.
 #[macro_export]
-macro_rules! own_endpoints {
+macro_rules! system_endpoints {
     ($($name:literal: $request:ty => $response:ty $({ $($more:item)* })?;)*) => {$(
         impl wire::Request for $request {
             type Response = $response;

@@ -27,7 +27,7 @@ use wire::ids::GroupId;
 /// How long to wait for another node to say whether it has the call in flight.
 const IN_FLIGHT_TIMEOUT: Duration = Duration::from_secs(1);
 
-crate::own_endpoints! {
+crate::system_endpoints! {
     "Outcome": OutcomeRequest => OutcomeResponse;
 }
 

@@ -29,7 +29,7 @@ const IDS: Bound = Bound::items(1, PAGE_MAX as usize);
 /// The most bytes on a page, unless its first message alone is larger. Such a page fits into one response of a node.
 const PAGE_BYTES: usize = 4 << 20;
 
-crate::own_endpoints! {
+crate::system_endpoints! {
     "Parked": ParkedRequest => ParkedResponse;
     "RetryParked": RetryParkedRequest => UnparkedResponse;
     "DropParked": DropParkedRequest => UnparkedResponse;

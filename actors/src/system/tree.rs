@@ -21,7 +21,7 @@ use tokio::sync::oneshot;
 /// An actor that is busy for longer than this is shown without the details that only it knows.
 const ACTOR_TIMEOUT: Duration = Duration::from_millis(500);
 
-crate::own_endpoints! {
+crate::system_endpoints! {
     "Tree": TreeRequest => TreeResponse;
 }
 

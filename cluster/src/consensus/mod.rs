@@ -51,6 +51,3 @@ pub use seed::{Conf, Damage, LogHealth, LogSeed, ReplicaSeed, StateSeed};
 pub use settings::Settings;
 pub use step::brings_entries;
 pub use view::{GroupView, PeerState, PeerView, Role};
-
-pub use self::EntryPayload as Happening; // TEMPORARY-ALIAS
-pub use self::LogHealth as Health; // TEMPORARY-ALIAS

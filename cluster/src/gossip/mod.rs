@@ -267,7 +267,3 @@ fn bind(options: &Options) -> Result<(UdpSocket, SocketAddr), GossipError> {
     }
     Ok((socket, address))
 }
-
-pub use self::Liveness as Health; // TEMPORARY-ALIAS
-
-#[rustfmt::skip] impl Gossip { pub fn twin(&self) -> Option<DuplicateNode> { self.duplicate() } } // TEMPORARY-ALIAS

@@ -110,13 +110,13 @@ impl MemberState {
     fn update_skew_status(&self, others: &[NodeId], alone: bool, started_ms: i64) -> SkewStatus {
         let mut known = self.clock.lock();
         let before = known.standing;
-        let standing = known.skew.standing(others, alone, self.started.elapsed());
+        let standing = known.skew.status(others, alone, self.started.elapsed());
         known.standing = standing;
         known.started_ms = known.started_ms.or(standing.serves().then_some(started_ms));
         drop(known);
         self.exclusions.set(Exclusion::Clock, matches!(standing, SkewStatus::Off(_)));
         if std::mem::discriminant(&before) != std::mem::discriminant(&standing) {
-            match standing.says() {
+            match standing.describe() {
                 Some(why) => tracing::warn!("{why}"),
                 None if [before, standing].contains(&SkewStatus::Unknown) => {}
                 None => tracing::info!("this node's clock agrees with its peers again"),

@@ -35,7 +35,7 @@ impl MemberState {
             MetaRequest::Lives(node) => MetaResponse::Lives(self.address_if_alive(node)),
             MetaRequest::Report(report) if self.accepts_reports() => {
                 let meta = self.current_meta();
-                MetaResponse::Reported(self.lock_controller().hear(report, &meta, self.started.elapsed()))
+                MetaResponse::Reported(self.lock_controller().record_report(report, &meta, self.started.elapsed()))
             }
             MetaRequest::Join(formats) => match self.update(|meta| controller::join(meta, formats)).await {
                 Ok((node, meta)) => {

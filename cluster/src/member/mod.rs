@@ -229,6 +229,3 @@ fn encode(answer: &MetaResponse) -> Bytes {
 fn decode(body: &[u8]) -> Result<MetaRequest, wire::codec::CodecError> {
     wire::codec::decode(body)
 }
-
-pub use self::MemberParts as Parts; // TEMPORARY-ALIAS
-pub use self::RegistrationBlocker as Waits; // TEMPORARY-ALIAS

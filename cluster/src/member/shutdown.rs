@@ -16,7 +16,7 @@ impl Member {
     /// no node can take them, or after `within`. The result is the number of groups that no other node leads.
     ///
     /// The node is given no leadership again until it restarts.
-    pub async fn hand_over_all(&self, within: Duration) -> usize {
+    pub async fn transfer_all_leaderships(&self, within: Duration) -> usize {
         self.inner.exclusions.set(Exclusion::Stopping, true);
         let since = Instant::now();
         let mut left = BTreeSet::new();

@@ -214,7 +214,7 @@ fn is_fresh(at: Duration, now: Duration) -> bool {
 
 impl PlacementController {
     /// Records a node's report and returns the directives for that node.
-    pub fn hear(&mut self, report: Report, meta: &Meta, now: Duration) -> Directives {
+    pub fn record_report(&mut self, report: Report, meta: &Meta, now: Duration) -> Directives {
         let (node, leads) = (report.node, led_groups(&report));
         let ongoing = self.reporting.filter(|period| is_fresh(period.last_at, now));
         let first_at = ongoing.map_or(now, |period| period.first_at);
@@ -334,9 +334,6 @@ impl PlacementController {
 fn led_groups(report: &Report) -> Vec<GroupId> {
     report.groups.iter().filter(|group| group.leads.is_some()).map(|group| group.group).collect()
 }
-
-pub use self::PlacementController as Steward; // TEMPORARY-ALIAS
-pub use self::reconcile as turn; // TEMPORARY-ALIAS
 
 #[cfg(test)]
 mod tests;

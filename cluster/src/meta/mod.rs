@@ -189,11 +189,3 @@ fn put(name: &[u8], row: Vec<u8>) -> Op {
 fn send_reply<T>(to: oneshot::Sender<T>, what: T) {
     let _ = to.send(what);
 }
-
-pub use self::DesiredState as Duty; // TEMPORARY-ALIAS
-pub use self::accepts_reports as hears; // TEMPORARY-ALIAS
-pub use self::bootstrap as found; // TEMPORARY-ALIAS
-pub use self::controller as steward; // TEMPORARY-ALIAS
-pub use self::desired_state as duty; // TEMPORARY-ALIAS
-pub use self::reconciler as warden; // TEMPORARY-ALIAS
-pub use self::update as amend; // TEMPORARY-ALIAS

@@ -83,8 +83,6 @@ fn is_caught_up(view: &GroupView, replica: ReplicaId) -> bool {
     view.peers.iter().any(|peer| peer.replica == replica && close(peer))
 }
 
-pub use self::MembershipAction as Act; // TEMPORARY-ALIAS
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -172,8 +172,3 @@ pub struct Directives {
     /// Nodes whose disks are full.
     pub full: Vec<NodeId>,
 }
-
-pub use self::AgedReport as Heard; // TEMPORARY-ALIAS
-pub use self::Directives as Orders; // TEMPORARY-ALIAS
-pub use self::MetaRequest as Ask; // TEMPORARY-ALIAS
-pub use self::MetaResponse as Answer; // TEMPORARY-ALIAS

@@ -70,7 +70,7 @@ impl LoopDriver {
     }
 
     /// Queues `inputs` and runs a turn on the calling thread. It must not be called from inside a turn.
-    pub fn tell(&self, inputs: impl IntoIterator<Item = Input>) {
+    pub fn run_turn(&self, inputs: impl IntoIterator<Item = Input>) {
         // Sending fails only if the node is stopping.
         inputs.into_iter().for_each(|input| drop(self.sender.inbox.send(LoopRequest::Input(input))));
         if !self.sender.inbox.is_empty() {
@@ -232,7 +232,7 @@ mod tests {
             snapshot_jobs: unbounded().0,
             peer_sender: PeerSenderCell::default(),
         };
-        let (ready_loop, on_fatal) = (crate::runtime::tests::founded().turning, Arc::new(|_| {}));
+        let (ready_loop, on_fatal) = (crate::runtime::tests::founded().ready_loop, Arc::new(|_| {}));
         let driver = LoopDriver::new(ready_loop, sender, inbox, queues, Instant::now(), on_fatal);
         let is_woken = || {
             driver.turn(TurnedBy::Another).expect("it runs");

@@ -70,24 +70,3 @@ pub enum Fatal {
     #[error("the {0} thread panicked; its message stands above")]
     Panicked(&'static str),
 }
-
-pub use self::ChangeListener as Hear; // TEMPORARY-ALIAS
-pub use self::CopiedReplica as Copied; // TEMPORARY-ALIAS
-pub use self::DiskLevel as Level; // TEMPORARY-ALIAS
-pub use self::DiskPressure as Room; // TEMPORARY-ALIAS
-pub use self::Exclusion as Yield; // TEMPORARY-ALIAS
-pub use self::Exclusions as Yields; // TEMPORARY-ALIAS
-pub use self::GroupHandle as Handle; // TEMPORARY-ALIAS
-pub use self::Leadership as Leading; // TEMPORARY-ALIAS
-pub use self::LogWriter as Writer; // TEMPORARY-ALIAS
-pub use self::LoopDriver as Driver; // TEMPORARY-ALIAS
-pub use self::LoopJob as Job; // TEMPORARY-ALIAS
-pub use self::LoopRequest as Ask; // TEMPORARY-ALIAS
-pub use self::PeerSender as Outward; // TEMPORARY-ALIAS
-pub use self::ReadyLoop as Loop; // TEMPORARY-ALIAS
-pub use self::ReplicaCell as Slot; // TEMPORARY-ALIAS
-pub use self::RuntimeParts as Parts; // TEMPORARY-ALIAS
-pub use self::SendRequest as SendAsk; // TEMPORARY-ALIAS
-pub use self::SoleReplica as Heir; // TEMPORARY-ALIAS
-pub use self::SurvivingReplica as Survivor; // TEMPORARY-ALIAS
-pub use self::surviving_replicas as survivors; // TEMPORARY-ALIAS

@@ -23,7 +23,7 @@ const BOOTSTRAP_START: Start = Start { index: Index(1), term: Term(1) };
 
 /// The parts of the runtime, opened and ready to run.
 pub struct RuntimeParts {
-    pub turning: ReadyLoop,
+    pub ready_loop: ReadyLoop,
     pub writer: LogWriter,
     pub applier: Applier,
     /// The replicas that were here when the node opened.
@@ -107,13 +107,13 @@ impl RuntimeParts {
         }
         let (slots, received) = (Arc::new(slots), Arc::<Received>::default());
         let applier = Applier::new(stores.clone(), slots.clone(), received.clone());
-        let (turning, writer) = (ReadyLoop::new(core, leaderships.clone()), LogWriter::new(log));
-        Ok(RuntimeParts { turning, writer, applier, stores, slots, leaderships, received })
+        let (ready_loop, writer) = (ReadyLoop::new(core, leaderships.clone()), LogWriter::new(log));
+        Ok(RuntimeParts { ready_loop, writer, applier, stores, slots, leaderships, received })
     }
 
     /// Returns the receiver of snapshots from other nodes.
     pub fn receiver(&self, send: SendRequest) -> Receiver {
-        Receiver { slots: self.slots.clone(), received: self.received.clone(), send, disk: self.turning.room() }
+        Receiver { slots: self.slots.clone(), received: self.received.clone(), send, disk: self.ready_loop.room() }
     }
 
     /// Returns a handle for each group.

@@ -94,7 +94,7 @@ impl SurvivingReplica {
     }
 
     /// Copies the replica, with its whole log applied, to another engine under a new id.
-    pub fn inherit(&self, engine: &Arc<dyn Engine>, replica: ReplicaId) -> Result<CopiedReplica, Fatal> {
+    pub fn copy_to(&self, engine: &Arc<dyn Engine>, replica: ReplicaId) -> Result<CopiedReplica, Fatal> {
         let store = self.copy(engine, replica)?;
         let term = self.last.term.max(self.hard_state.term);
         Ok(CopiedReplica { group: self.group, store, last: Start { index: self.last.index, term } })

@@ -36,7 +36,7 @@ impl ReplicaCell {
     }
 
     /// Adds a listener, which is notified until it is dropped.
-    pub fn tell(&self, listener: Weak<dyn ChangeListener>) {
+    pub fn add_listener(&self, listener: Weak<dyn ChangeListener>) {
         let mut all = self.listeners.write().unwrap_or_else(PoisonError::into_inner);
         all.retain(|listener| listener.strong_count() > 0);
         all.push(listener);

@@ -30,10 +30,10 @@ fn a_read_is_answered_after_leadership_shows() {
     };
     let mut asks = vec![LoopRequest::Read { group: GroupId::META, done }];
     for _ in 0..1000 {
-        let now = parts.turning.core().next_tick();
+        let now = parts.ready_loop.core().next_tick();
         asks.push(LoopRequest::Input(Input::Tick));
         let (mut log, mut apply): (Vec<LogJob>, Vec<ApplyJob>) = Default::default();
-        for job in parts.turning.turn(std::mem::take(&mut asks), now) {
+        for job in parts.ready_loop.turn(std::mem::take(&mut asks), now) {
             match job {
                 LoopJob::Log(job) => log.push(job),
                 LoopJob::Apply(job) => apply.push(job),

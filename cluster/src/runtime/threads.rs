@@ -57,7 +57,7 @@ pub struct Running {
 
 /// Starts the threads.
 pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_fatal: OnFatal) -> Running {
-    let (way, yields, room) = (PeerSenderCell::default(), parts.turning.yields(), parts.turning.room());
+    let (way, yields, room) = (PeerSenderCell::default(), parts.ready_loop.yields(), parts.ready_loop.room());
     let (log_jobs, log_inbox) = unbounded();
     let (apply_jobs, apply_inbox) = unbounded();
     let (flushes, flush_inbox) = unbounded();
@@ -71,9 +71,9 @@ pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_
         Arc::new(move |request| sender.submit(request))
     };
     let (handles, receiver) = (parts.handles(ask.clone()), parts.receiver(ask.clone()));
-    let RuntimeParts { turning, mut writer, mut applier, .. } = parts;
+    let RuntimeParts { ready_loop, mut writer, mut applier, .. } = parts;
     let queues = JobQueues { log_jobs, apply_jobs, flushes, snapshot_jobs, peer_sender: way.clone() };
-    let driver = Arc::new(LoopDriver::new(turning, sender, inbox, queues, started, on_fatal.clone()));
+    let driver = Arc::new(LoopDriver::new(ready_loop, sender, inbox, queues, started, on_fatal.clone()));
     let threads = vec![
         spawn("consensus", &on_fatal, {
             let driver = driver.clone();
@@ -141,7 +141,7 @@ fn write(
     let mut sealed = true;
     loop {
         let notified = driver.sender.log_notify.wait(LOG_QUIET);
-        driver.tell([]);
+        driver.run_turn([]);
         let first = match jobs.try_recv() {
             Ok(job) => job,
             Err(TryRecvError::Empty) => {
@@ -158,7 +158,7 @@ fn write(
         let fsync = fsync.map(Fsync::end);
         sealed = false;
         *counters.lock().unwrap_or_else(std::sync::PoisonError::into_inner) = writer.log().counters();
-        driver.tell(synced.into_iter().map(Input::Synced));
+        driver.run_turn(synced.into_iter().map(Input::Synced));
         if let (Some(observer), Some(fsync)) = (on_fsync.get(), fsync) {
             observer(fsync);
         }
@@ -168,7 +168,7 @@ fn write(
 fn apply(applier: &mut super::Applier, jobs: &Receiver<super::ApplyJob>, driver: &LoopDriver) -> Result<(), Fatal> {
     loop {
         match jobs.try_recv() {
-            Ok(first) => driver.tell(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
+            Ok(first) => driver.run_turn(applier.apply(std::iter::once(first).chain(jobs.try_iter()).collect())?),
             // The timeout is for a loop that panicked, which ends without waking this thread.
             Err(TryRecvError::Empty) => _ = driver.sender.apply_notify.wait(Duration::from_secs(1)),
             Err(TryRecvError::Disconnected) => return Ok(()),
@@ -205,7 +205,7 @@ fn flush(
                         slots.get(group).and_then(|slot| slot.get()).is_some_and(|store| store.replica() == *replica)
                     };
                     let flushed = before.iter().filter(still);
-                    driver.tell(flushed.map(|(group, (_, index))| Input::Flushed { group: *group, index: *index }));
+                    driver.run_turn(flushed.map(|(group, (_, index))| Input::Flushed { group: *group, index: *index }));
                     last = before;
                 }
                 Err(error) if error.is_fatal() => return Err(error.into()),

@@ -50,7 +50,7 @@ impl LogWriter {
     /// Writes the held batches and an end marker, so that the last batch can be distinguished from a torn one.
     pub fn rest(&mut self) -> Result<(), Fatal> {
         self.flush()?;
-        Ok(self.log.seal_idle()?)
+        Ok(self.log.write_idle_marker()?)
     }
 
     pub fn log(&self) -> &Log {

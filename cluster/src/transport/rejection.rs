@@ -177,8 +177,6 @@ impl RejectionLog {
     }
 }
 
-#[rustfmt::skip] impl Rejection { pub fn word(&self) -> &'static str { self.label() } } // TEMPORARY-ALIAS
-
 #[cfg(test)]
 mod tests {
     use super::*;

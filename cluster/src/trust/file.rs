@@ -172,8 +172,6 @@ fn replace(path: &Path, text: &str) -> io::Result<()> {
     fs::File::open(folder)?.sync_all()
 }
 
-pub use self::init as settle; // TEMPORARY-ALIAS
-
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -50,5 +50,3 @@ pub enum TrustError {
 
 #[cfg(test)]
 mod tests;
-
-pub use self::Protocol as Spoken; // TEMPORARY-ALIAS

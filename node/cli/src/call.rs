@@ -89,9 +89,9 @@ async fn prepare(
     }
     let ignored = ignored_fields(&service, &endpoint.name, &given, call.strict)?;
     if !ignored.is_empty() {
-        given.notes.push(format!("ignored unknown fields: {} (--strict refuses them)", ignored.join(", ")));
+        let note = format!("ignored unknown fields: {} (--strict refuses them)", ignored.join(", "));
+        output::remark(&output::one_line(&note));
     }
-    given.notes.iter().for_each(|note| output::remark(&output::one_line(note)));
     Ok(Some(PreparedCall { service, endpoint, request: given.request }))
 }
 

@@ -87,7 +87,7 @@ impl Status for NodeStatus {
             "tolerates_failures": self.tolerates(&meta, &alive),
             "advice": self.advice(&meta, &alive),
             "cut_off": self.member.cut_off(CUT_OFF),
-            "clock": self.member.clock().says(),
+            "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
             "rows": engine.rows,
             "hottest": self.hot.busiest(Instant::now()),
@@ -105,7 +105,7 @@ impl Status for NodeStatus {
             return Err("this node is stopping: ask another".into());
         }
         if let SkewStatus::Off(_) = self.member.clock() {
-            return Err(self.member.clock().says().unwrap_or_default());
+            return Err(self.member.clock().describe().unwrap_or_default());
         }
         match &*self.member.registered().borrow() {
             Ok(()) => {}

@@ -17,7 +17,7 @@ use wire::Endpoint;
 
 /// All endpoints of `_`, for the catalogue.
 pub fn endpoints() -> impl Iterator<Item = Endpoint> {
-    Router::own_endpoints().into_iter().chain(admin::endpoints()).chain(telemetry::endpoints())
+    Router::system_endpoints().into_iter().chain(admin::endpoints()).chain(telemetry::endpoints())
 }
 
 /// Answers the calls of `_` that the node implements, and passes every other call to the router.
@@ -32,7 +32,7 @@ pub struct SystemDispatch {
 impl Dispatch for SystemDispatch {
     fn call(&self, call: Call) -> Pending {
         let is_among = |endpoints: &[Endpoint]| endpoints.iter().any(|endpoint| endpoint.name == call.endpoint.name);
-        if call.endpoint.service != SERVICE || is_among(&Router::own_endpoints()) {
+        if call.endpoint.service != SERVICE || is_among(&Router::system_endpoints()) {
             return self.router.call(call);
         }
         if is_among(&telemetry::endpoints()) {

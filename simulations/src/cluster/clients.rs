@@ -113,7 +113,7 @@ impl World {
         let mut value = sent.to_be_bytes().to_vec();
         value.resize(8 + self.rng.below(self.plan.value_bytes_max) as usize, sent as u8);
         // As at a node's ingress, a full disk admits only writes that free space.
-        let no_room = self.living(machine).turning.room().refuses(group);
+        let no_room = self.living(machine).ready_loop.room().refuses(group);
         self.counts.no_rooms += u64::from(no_room);
         let ops = match n {
             0 => vec![],

@@ -149,7 +149,7 @@ impl World {
     pub(super) fn judge(&mut self, machine: usize) {
         let life = self.living(machine);
         life.compared.asked.clear();
-        let core = life.turning.core();
+        let core = life.ready_loop.core();
         let alone = core.groups().filter_map(|group| core.view(group)).any(|view| view.conf.voters == [view.replica]);
         self.weigh_clock(machine, alone);
     }
@@ -168,11 +168,11 @@ impl World {
         }
         let unheeded = self.plan.has(Mutant::ClockUnheeded);
         let life = self.living(machine);
-        life.compared.standing = life.compared.skew.standing(&others, alone, at);
+        life.compared.standing = life.compared.skew.status(&others, alone, at);
         life.compared.agreed = life.compared.agreed.or(life.compared.standing.serves().then_some(life.compared.wall));
         let leaps = life.compared.agreed.is_some_and(|wall| wall.ahead_ns > OFF_MS * MS_NS);
         let off = matches!(life.compared.standing, SkewStatus::Off(_));
-        if life.turning.yields().set(Exclusion::Clock, off && !unheeded) && off {
+        if life.ready_loop.yields().set(Exclusion::Clock, off && !unheeded) && off {
             self.counts.clock_offs += 1;
             self.trace.line(self.now, format_args!("machine {machine} yields: its clock is off"));
         }
@@ -210,7 +210,7 @@ impl World {
             }
             let Some(life) = self.machines[machine].life.as_ref().filter(|_| off && alive.len() > 2) else { continue };
             for (group, _) in life.handles.iter().filter(|(_, handle)| handle.leading().is_some()) {
-                let view = life.turning.core().view(*group)?;
+                let view = life.ready_loop.core().view(*group)?;
                 let others = view.peers.iter().any(|peer| peer.active && view.conf.votes(peer.replica));
                 if others {
                     return Some(format!("machine {machine} leads {group}, and its clock is off"));

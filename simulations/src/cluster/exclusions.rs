@@ -38,7 +38,7 @@ impl World {
         let (Some(life), Some(meta)) = (&mut at.life, at.meta.clone()) else { return };
         at.full = at.full.filter(|(until, _)| *until > now);
         let (level, free) = at.full.map_or((DiskLevel::Fine, u64::MAX), |(_, level)| (level, 4_000));
-        let (room, yields) = (life.turning.room(), life.turning.yields());
+        let (room, yields) = (life.ready_loop.room(), life.ready_loop.yields());
         room.found(level, free);
         if yields.set(Exclusion::Full, level >= DiskLevel::Full) && level >= DiskLevel::Full {
             self.counts.fulls += 1;
@@ -62,7 +62,7 @@ impl World {
     /// Shuts a process down gracefully, transferring its leaderships first.
     pub fn stop(&mut self, machine: usize) {
         let Some(life) = self.machines[machine].life.as_mut() else { return };
-        if life.turning.yields().set(Exclusion::Stopping, true) {
+        if life.ready_loop.yields().set(Exclusion::Stopping, true) {
             life.member.stopping = Some(self.now);
             self.trace.line(self.now, format_args!("machine {machine} is to stop"));
             self.later(machine, 1, Step::Leave);

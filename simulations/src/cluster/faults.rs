@@ -140,7 +140,7 @@ impl World {
 
     /// Who leads a group in the newest term, and its voters.
     pub fn leader(&self, group: GroupId) -> Option<(usize, cluster::consensus::GroupView)> {
-        let view = |at: usize| self.machines[at].life.as_ref()?.turning.core().view(group);
+        let view = |at: usize| self.machines[at].life.as_ref()?.ready_loop.core().view(group);
         let all = (0..self.machines.len()).filter_map(|at| Some((at, view(at)?)));
         all.filter(|(_, view)| view.role == Role::Leader).max_by_key(|(_, view)| view.term)
     }

@@ -146,8 +146,8 @@ impl World {
         }
         for (number, machine) in self.members() {
             let Some(life) = &machine.life else { return Some(format!("machine {number} is no node")) };
-            if life.turning.yields().any() {
-                return Some(format!("machine {number} yields: {:?}", life.turning.yields().list()));
+            if life.ready_loop.yields().any() {
+                return Some(format!("machine {number} yields: {:?}", life.ready_loop.yields().list()));
             }
             if !life.member.registered {
                 return Some(format!("machine {number} is not registered"));

@@ -197,7 +197,7 @@ impl World {
             let Some(meta) = self.machines[machine].meta.clone() else { continue };
             if let Some(version) = report {
                 let node = self.row(machine).node;
-                let yields = self.living(machine).turning.yields().list();
+                let yields = self.living(machine).ready_loop.yields().list();
                 let incoming = self.living(machine).receiver.incoming();
                 let groups = views.into_iter().map(GroupReport::of).collect();
                 let report = Report { node, version, yields, groups, incoming };

@@ -55,7 +55,7 @@ impl World {
                 MetaResponse::Elsewhere(node.map(|node| (node, String::new())))
             }
             MetaRequest::Report(report) => {
-                let orders = self.living(machine).member.steward.hear(report, &meta, now);
+                let orders = self.living(machine).member.steward.record_report(report, &meta, now);
                 who_may_lead(&meta, &orders)?;
                 MetaResponse::Reported(orders)
             }

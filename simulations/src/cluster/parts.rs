@@ -53,7 +53,7 @@ impl World {
     pub(super) fn tick_turn(&mut self, machine: usize) -> Result<(), String> {
         self.turn(machine)?;
         let Some(life) = &self.machines[machine].life else { return Ok(()) };
-        let next = life.turning.core().next_tick().as_micros() as u64;
+        let next = life.ready_loop.core().next_tick().as_micros() as u64;
         self.later(machine, next.saturating_sub(self.now).max(1), Step::Tick);
         Ok(())
     }
@@ -68,10 +68,10 @@ impl World {
             bytes += ask.size_bytes();
             asks.push(ask);
         }
-        if now >= life.turning.core().next_tick() {
+        if now >= life.ready_loop.core().next_tick() {
             asks.push(LoopRequest::Input(Input::Tick));
         }
-        let jobs = life.turning.turn(asks, now);
+        let jobs = life.ready_loop.turn(asks, now);
         let mut frames: BTreeMap<usize, Vec<Input>> = BTreeMap::new();
         for job in jobs {
             match job {
@@ -98,7 +98,7 @@ impl World {
         for (to, frame) in frames {
             self.send(machine, to, Arrival::Frame { from: machine, messages: frame });
         }
-        match self.living(machine).turning.core().rolled_back().cloned() {
+        match self.living(machine).ready_loop.core().rolled_back().cloned() {
             Some(damage) => self.rolled_back(machine, &damage),
             None => self.look_at_leaders(machine),
         }
@@ -108,7 +108,7 @@ impl World {
         let Some(life) = &self.machines[machine].life else { return Ok(()) };
         for (group, handle) in &life.handles {
             let Some(term) = handle.leading() else { continue };
-            let Some(view) = life.turning.core().view(*group) else { continue };
+            let Some(view) = life.ready_loop.core().view(*group) else { continue };
             let before = self.checkers.leaders.elections();
             self.checkers.leaders.leads(*group, term, view.replica)?;
             if self.checkers.leaders.elections() > before {

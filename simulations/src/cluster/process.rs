@@ -27,7 +27,7 @@ use storage::state::Memory;
 use wire::ids::{ClusterId, GroupId, Index, NodeId};
 
 pub struct NodeProcess {
-    pub turning: ReadyLoop,
+    pub ready_loop: ReadyLoop,
     pub writer: LogWriter,
     pub applier: Applier,
     pub receiver: Receiver,
@@ -114,9 +114,9 @@ impl NodeProcess {
                 hand.not_before(wire::Rfc3339(mark.map_or(0, |mark| mark.now_ns)));
             }
         }
-        let RuntimeParts { turning, writer, applier, slots, .. } = parts;
+        let RuntimeParts { ready_loop, writer, applier, slots, .. } = parts;
         Ok(NodeProcess {
-            turning,
+            ready_loop,
             writer,
             applier,
             receiver,

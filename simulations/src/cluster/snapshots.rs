@@ -164,7 +164,7 @@ impl World {
             self.counts.broken_snapshots += 1;
             return self.end_stream(stream, Err("broken off".into()));
         }
-        let (again, view) = (self.delay(self.plan.chunk_us), self.living(from).turning.core().view(stream.group));
+        let (again, view) = (self.delay(self.plan.chunk_us), self.living(from).ready_loop.core().view(stream.group));
         // As production's throttle: what the log has outrun goes as fast as it can, or the next one would be outrun too.
         let again = if view.is_some_and(|view| view.pressure == 8) { self.plan.chunk_us.0 } else { again };
         if self.machines[from].paused || self.machines[to].paused {

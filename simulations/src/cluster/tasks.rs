@@ -235,7 +235,7 @@ impl NodeProcess {
         meta: &Arc<Meta>,
         (services, way): (Vec<sdk::Service>, MockOutbound),
     ) {
-        let room = self.turning.room();
+        let room = self.ready_loop.room();
         let Some(tasks) = &mut self.tasks else { return };
         let seat = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
             (*group, GroupEntry { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
@@ -243,9 +243,9 @@ impl NodeProcess {
         let groups = self.handles.iter().map(seat).collect();
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
-        let (out, slot, surroundings) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
+        let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
         let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
-        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), surroundings };
+        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), env };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),

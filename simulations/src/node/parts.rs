@@ -58,7 +58,7 @@ impl World {
 
     pub(super) fn tick_turn(&mut self) -> Result<(), String> {
         self.turn()?;
-        let next = self.living().turning.core().next_tick().as_micros() as u64;
+        let next = self.living().ready_loop.core().next_tick().as_micros() as u64;
         self.at_moment(next.max(self.now + 1), Event::TickTurn(self.lives));
         Ok(())
     }
@@ -75,12 +75,12 @@ impl World {
             bytes += ask.size_bytes();
             asks.push(ask);
         }
-        if now >= life.turning.core().next_tick() {
+        if now >= life.ready_loop.core().next_tick() {
             asks.push(LoopRequest::Input(Input::Tick));
         }
         let mut flush = false;
         let mut lines = Vec::new();
-        for job in life.turning.turn(asks, now) {
+        for job in life.ready_loop.turn(asks, now) {
             match job {
                 LoopJob::Log(job) => {
                     if hasty {

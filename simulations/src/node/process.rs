@@ -55,7 +55,7 @@ impl<T> Queue<T> {
 pub type ReadEnded = (u64, bool);
 
 pub struct NodeProcess {
-    pub turning: ReadyLoop,
+    pub ready_loop: ReadyLoop,
     pub writer: LogWriter,
     pub applier: Applier,
     pub stores: BTreeMap<GroupId, ReplicaStore>,
@@ -139,9 +139,9 @@ impl NodeProcess {
                 }
             }
         }
-        let RuntimeParts { turning, writer, applier, stores, .. } = parts;
+        let RuntimeParts { ready_loop, writer, applier, stores, .. } = parts;
         Ok(NodeProcess {
-            turning,
+            ready_loop,
             writer,
             applier,
             stores,

@@ -22,9 +22,7 @@ mod recovery;
 #[cfg(test)]
 mod tests;
 
-pub use DataDir as Folder; // TEMPORARY-ALIAS
 pub use error::DataDirError;
-pub use error::DataDirError as FolderError; // TEMPORARY-ALIAS
 pub use identity::Identity;
 pub use recovery::Draft;
 
@@ -151,7 +149,7 @@ impl DataDir {
         Ok(aside)
     }
 
-    /// Creates a draft directory inside this one, which can replace it through [`DataDir::succeed`].
+    /// Creates a draft directory inside this one, which can replace it through [`DataDir::replace_with`].
     pub fn draft(&self) -> Result<Draft, DataDirError> {
         Draft::begin(&self.dir)
     }
@@ -164,7 +162,7 @@ impl DataDir {
     ///
     /// # Panics
     /// If the directory has no identity.
-    pub fn succeed(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
+    pub fn replace_with(&mut self, draft: Draft, cluster: ClusterId, node: NodeId) -> Result<PathBuf, DataDirError> {
         let old = self.identity.clone().expect("a node has settled");
         assert_ne!(old.node, node, "a recovery makes another node");
         let (life, known) = (Incarnation(1), Formats::only(old.format));

@@ -16,7 +16,6 @@ mod rng;
 mod tests;
 
 pub use crash::CrashMode;
-pub use crash::CrashMode as Fate; // TEMPORARY-ALIAS
 pub use faults::{Fault, FaultRates, Op, Rule};
 pub use memory::MemoryDisk;
 pub use real::RealDisk;

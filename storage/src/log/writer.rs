@@ -107,7 +107,7 @@ impl Log {
 
     /// Appends an empty write group after the acknowledged ones, so that the loss of the entire last batch can be
     /// detected. Call it when the queue is empty. It does nothing if there is such a marker already.
-    pub fn seal_idle(&mut self) -> Result<(), LogError> {
+    pub fn write_idle_marker(&mut self) -> Result<(), LogError> {
         self.alive()?;
         if self.tail.idle {
             return Ok(());

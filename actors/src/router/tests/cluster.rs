@@ -236,7 +236,7 @@ impl Cluster {
                 incarnation: Incarnation(1),
                 public_url: "".into(),
                 outbound: Arc::new(Offline),
-                surroundings: Arc::new(crate::env::SystemEnv),
+                env: Arc::new(crate::env::SystemEnv),
             };
             let (service, watched) = (vec![service(node)], watched.clone());
             let idle_config = IdleConfig::default();

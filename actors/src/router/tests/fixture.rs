@@ -215,7 +215,7 @@ impl TestNode {
             incarnation: Incarnation(1),
             public_url: "".into(),
             outbound: Arc::new(Offline),
-            surroundings: Arc::new(crate::env::SystemEnv),
+            env: Arc::new(crate::env::SystemEnv),
         };
         let (meta, peers) = (watch::channel(Arc::new(meta)).1, Arc::new(NoPeers::new(me.node)));
         let router =

@@ -125,7 +125,7 @@ pub struct ImportResponse {
     pub taken: Vec<String>,
 }
 
-crate::own_endpoints! {
+crate::system_endpoints! {
     "Stored": StoredRequest => StoredResponse;
     "Erase": EraseRequest => EraseResponse { const FREES: bool = true; };
     "Export": ExportRequest => ExportResponse { const SENSITIVE: bool = true; };

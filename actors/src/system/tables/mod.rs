@@ -26,7 +26,7 @@ use wire::ids::GroupId;
 /// How many pages one node reads at the same time. Inspecting a cluster must not slow it down.
 pub(super) const CONCURRENT_PAGES: usize = 4;
 
-crate::own_endpoints! {
+crate::system_endpoints! {
     "Jobs": JobsRequest => JobsResponse;
     "Timers": TimersRequest => TimersResponse;
     "Outbox": OutboxRequest => OutboxResponse;
@@ -201,7 +201,7 @@ async fn read_page<T: DeserializeOwned>(
 ) -> Result<(Vec<T>, String), Error> {
     system.services.matching(&select.service)?;
     // Reject a bad cursor before any group is asked.
-    select.wanted().behind()?;
+    select.wanted().after()?;
     let _permit = system.table_permits.try_acquire().map_err(|_| {
         let detail = format!("this node reads {CONCURRENT_PAGES} pages of system tables already");
         reasons::OVERLOADED.refuse(detail).retry_after_ms(200)

@@ -38,7 +38,7 @@ impl Select {
 
     /// The first lines after the cursor. `services` are those that the filter selects.
     pub(super) fn scan(&self, rows: &dyn Rows, group: GroupId, services: &[&str]) -> Result<Part, Error> {
-        let from = self.wanted().behind()?.map(|place| key_after(&place)).unwrap_or_default();
+        let from = self.wanted().after()?.map(|place| key_after(&place)).unwrap_or_default();
         let mut scan = Scan { select: self, rows, group, from, limit: self.wanted().of_each(), part: Part::default() };
         match self.table {
             Table::Jobs => scan.jobs()?,

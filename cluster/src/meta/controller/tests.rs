@@ -8,7 +8,7 @@ fn a_new_leader_of_meta_knows_how_nodes_are_once_all_have_said_so_or_had_the_tim
     let (meta, at) = (meta(3), Duration::from_millis);
     let report = |node| Report { node: NodeId(node), version: 0, yields: vec![], groups: vec![], incoming: vec![] };
     let hear = |controller: &mut PlacementController, nodes: &[u64], ms| {
-        nodes.iter().for_each(|node| _ = controller.hear(report(*node), &meta, at(ms)));
+        nodes.iter().for_each(|node| _ = controller.record_report(report(*node), &meta, at(ms)));
     };
     let mut controller = PlacementController::default();
     assert!(!controller.has_enough_reports(&meta, at(60_000)), "it hears from nobody");
@@ -139,7 +139,7 @@ fn what_left_is_forgotten_only_once_a_quorum_has_flushed_that() {
             peers: vec![],
         };
         let node = NodeId(node);
-        controller.hear(
+        controller.record_report(
             Report { node, version: meta.version(), yields: vec![], groups: vec![one], incoming: vec![] },
             &meta,
             Duration::ZERO,
@@ -166,7 +166,7 @@ fn what_left_waits_for_the_log_of_who_leads_now() {
         let (group, leads) = (GroupId(1), Some(Conf::of_voters(vec![replica])));
         let groups = vec![GroupReport { group, replica, term, last, applied, flushed: applied, leads, peers: vec![] }];
         let report = Report { node: NodeId(1), version: meta.version(), yields: vec![], groups, incoming: vec![] };
-        controller.hear(report, &meta, Duration::ZERO);
+        controller.record_report(report, &meta, Duration::ZERO);
         controller.gone(&meta).contains(&old)
     };
     let (mut cut, mut longer) = (PlacementController::default(), PlacementController::default());

@@ -83,7 +83,7 @@ fn the_whole_log_counts_and_nothing_else() {
     let more = Conf { learners: vec![ReplicaId(8)], ..three.clone() };
     assert_eq!(survivor.memberships, [three, more]);
     let into: Arc<dyn Engine> = Arc::new(Memory::new());
-    let heir = survivor.inherit(&into, NEW).unwrap().close(vec![put("meta", "last")]).unwrap();
+    let heir = survivor.copy_to(&into, NEW).unwrap().close(vec![put("meta", "last")]).unwrap();
     assert_eq!(survivor.store.hash().unwrap(), before, "what it is made of stays as it is");
     let store = ReplicaStore::open(into.clone(), NEW).unwrap().unwrap();
     let row = |key: &str| store.view(|rows| Ok(rows.get(key.as_bytes())?)).unwrap();
@@ -123,7 +123,7 @@ fn heirs_lead_alone() {
     let survivor = surviving_replicas(&engine, &recovered).unwrap().remove(0);
     let into: Arc<dyn Engine> = Arc::new(Memory::new());
     let heirs = [
-        survivor.inherit(&into, NEW).unwrap().close(vec![]).unwrap(),
+        survivor.copy_to(&into, NEW).unwrap().close(vec![]).unwrap(),
         CopiedReplica::empty(&into, GroupId::META, ReplicaId(51)).unwrap().close(vec![put("x", "y")]).unwrap(),
     ];
     let disk = Arc::new(MemoryDisk::new(1));
@@ -140,10 +140,10 @@ fn heirs_lead_alone() {
         let mut turns = 0;
         while handles.values().any(|handle| handle.sole().is_none()) {
             turns += 1;
-            assert!(turns < 1000, "{:?}", parts.turning.core().view(GROUP));
+            assert!(turns < 1000, "{:?}", parts.ready_loop.core().view(GROUP));
             turn(&mut parts);
         }
-        let view = parts.turning.core().view(GROUP).unwrap();
+        let view = parts.ready_loop.core().view(GROUP).unwrap();
         assert_eq!((view.replica, view.conf), (NEW, Conf::of_voters([NEW])));
         assert!(view.term > Term(5 + life));
         assert_eq!(parts.stores[&GroupId::META].view(|rows| Ok(rows.get(b"x")?)).unwrap(), Some(b("y")));
@@ -153,9 +153,9 @@ fn heirs_lead_alone() {
 fn turn(parts: &mut RuntimeParts) {
     let mut asks = vec![LoopRequest::Input(Input::Tick)];
     while !asks.is_empty() {
-        let now = parts.turning.core().next_tick();
+        let now = parts.ready_loop.core().next_tick();
         let (mut log, mut apply): (Vec<LogJob>, Vec<ApplyJob>) = Default::default();
-        for job in parts.turning.turn(std::mem::take(&mut asks), now) {
+        for job in parts.ready_loop.turn(std::mem::take(&mut asks), now) {
             match job {
                 LoopJob::Log(job) => log.push(job),
                 LoopJob::Apply(job) => apply.push(job),

@@ -60,7 +60,7 @@ mod tests {
         const ENDPOINT: &'static str = "Erase";
     }
 
-    fn busy_at_first(_: &sdk::Here, req: Erase) -> Result<EraseResponse> {
+    fn busy_at_first(_: &sdk::NodeContext, req: Erase) -> Result<EraseResponse> {
         assert_eq!(req.account, "acme");
         match ASKED.fetch_add(1, Ordering::Relaxed) {
             0 => Err(ACCOUNT_BUSY.refuse("not yet").with_outcome(wire::Outcome::Unknown)),

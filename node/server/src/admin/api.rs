@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-actors::own_endpoints! {
+actors::system_endpoints! {
     "Nodes": NodesRequest => NodesResponse;
     "Groups": GroupsRequest => GroupsResponse;
     "Plan": PlanRequest => PlanResponse;

@@ -218,8 +218,8 @@ impl Opened {
                 meta.nodes.iter().flat_map(|row| node_egress::reached_at(&row.listen, &row.http)).collect()
             }),
         );
-        let surroundings = Arc::new(actors::env::SystemEnv);
-        let me = NodeConfig { node, incarnation, public_url: public_url.into(), outbound, surroundings };
+        let env = Arc::new(actors::env::SystemEnv);
+        let me = NodeConfig { node, incarnation, public_url: public_url.into(), outbound, env };
         let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
         let _ = incoming.router.set(router.clone());
         let status = NodeStatus {

@@ -47,7 +47,7 @@ impl Inbound for PeerHandler {
         let Some(incoming) = self.0.upgrade() else { return };
         let Some(driver) = incoming.driver.get() else { return };
         match messages(frame) {
-            Some(inputs) => driver.tell(inputs),
+            Some(inputs) => driver.run_turn(inputs),
             None => tracing::warn!(%from, "cannot decode a consensus frame"),
         }
     }
@@ -125,7 +125,7 @@ impl Peers for PeerClient {
             );
         }
         let off = matches!(standing, SkewStatus::Off(_));
-        let why = off.then(|| standing.says()).flatten()?;
+        let why = off.then(|| standing.describe()).flatten()?;
         Some(reasons::CLOCK_OFF.refuse(why).retry_after_ms(1000))
     }
 

@@ -89,7 +89,7 @@ async fn hand_over(listeners: shutdown::Stopper, mut stop: shutdown::Stop, membe
     stop.wait().await;
     listeners.leave();
     let since = std::time::Instant::now();
-    let left = member.hand_over_all(HAND_OVER).await;
+    let left = member.transfer_all_leaderships(HAND_OVER).await;
     match left {
         0 => tracing::info!(
             after_ms = since.elapsed().as_millis(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::Rfc3339;
 
-actors::own_endpoints! {
+actors::system_endpoints! {
     "Trace": TraceRequest => SpansResponse;
     "Traces": TracesRequest => SpansResponse;
     "Logs": LogsRequest => LogsResponse;

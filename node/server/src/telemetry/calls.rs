@@ -147,7 +147,7 @@ impl Calls {
 
     fn span(&self, parent: Trace, (service, endpoint): Name, account: &Arc<str>, began: Instant) -> Span {
         Span {
-            at_door: true,
+            at_ingress: true,
             ..self.tracer.span(parent, account.clone(), format!("{service}.{endpoint}").into(), began)
         }
     }

@@ -171,7 +171,7 @@ fn document(spans: &[Span], cluster: ClusterId, node: NodeId) -> Value {
         attribute("service.instance.id", &node.to_string()),
         attribute("commons.cluster", &cluster.to_string()),
     ];
-    let kinds = spans.iter().map(|span| if span.at_door { KIND_SERVER } else { KIND_INTERNAL });
+    let kinds = spans.iter().map(|span| if span.at_ingress { KIND_SERVER } else { KIND_INTERNAL });
     let spans: Vec<Value> = shown(spans, node).iter().zip(kinds).map(|(shown, kind)| span(shown, kind)).collect();
     let scope = json!({"scope": {"name": "commons", "version": VERSION}, "spans": spans});
     json!({"resourceSpans": [{"resource": {"attributes": resource}, "scopeSpans": [scope]}]})

@@ -54,7 +54,7 @@ impl Observer {
 
     pub(super) fn recent_calls(&self, asked: &TracesRequest) -> Vec<SpanInfo> {
         let spans = if asked.slow { &self.calls.slow } else { &self.calls.tracer.spans };
-        shown(&spans.newest(page(asked.limit), |span| span.at_door), self.status.node)
+        shown(&spans.newest(page(asked.limit), |span| span.at_ingress), self.status.node)
     }
 }
 

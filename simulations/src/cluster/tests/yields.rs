@@ -16,7 +16,7 @@ fn leads(world: &World, machine: usize) -> bool {
 
 fn last(world: &World, machine: usize) -> u64 {
     let life = world.machines[machine].life.as_ref().expect("it is up");
-    life.turning.core().view(GROUP).expect("it has a replica").last.0
+    life.ready_loop.core().view(GROUP).expect("it has a replica").last.0
 }
 
 #[test]

@@ -53,7 +53,7 @@ fn came(dir: &Path, life: u64) {
 #[test]
 fn a_new_node_comes_in_the_old_ones_place() {
     let (test_dir, mut folder, draft) = drafted();
-    let aside = folder.succeed(draft, NEW, NodeId(18)).expect("decided");
+    let aside = folder.replace_with(draft, NEW, NodeId(18)).expect("decided");
     assert_eq!(aside, test_dir.dir().join("before-recovery-17"));
     assert_eq!(folder.identity().map(|new| (new.cluster, new.node)), Some((NEW, NodeId(18))));
     drop(folder);
@@ -63,7 +63,7 @@ fn a_new_node_comes_in_the_old_ones_place() {
     assert_eq!(folder.recovered(), None);
     let draft = folder.draft().expect("begun");
     fill(draft.dir(), "newer");
-    let aside = folder.succeed(draft, NEW, NodeId(19)).expect("decided");
+    let aside = folder.replace_with(draft, NEW, NodeId(19)).expect("decided");
     assert!(is_all(test_dir.dir(), "newer") && is_all(&aside, "new"));
     assert!(is_all(&test_dir.dir().join("before-recovery-17"), "old"));
 }

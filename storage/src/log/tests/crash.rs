@@ -37,7 +37,7 @@ fn lives(seed: u64, fates: &[CrashMode], fault_rates: FaultRates) -> Option<u64>
             if rng.chance(100) {
                 break vec![model];
             }
-            if rng.chance(500) && log.seal_idle().is_err() {
+            if rng.chance(500) && log.write_idle_marker().is_err() {
                 break vec![model];
             }
             let mut queue = Vec::new();

@@ -210,7 +210,7 @@ fn fsync_fails_once() {
     assert!(matches!(log.append(&work), Err(LogError::Io { .. })));
     for _ in 0..5 {
         assert!(matches!(log.append(&work), Err(LogError::Dead { .. })), "dead for good");
-        assert!(matches!(log.seal_idle(), Err(LogError::Dead { .. })));
+        assert!(matches!(log.write_idle_marker(), Err(LogError::Dead { .. })));
     }
     drop(log);
     let (_, recovered) = open(&disk).unwrap();
@@ -278,9 +278,9 @@ fn a_lost_last_batch_is_seen_behind_an_idle_mark() {
         let (_, after, pages) = aged.one_more(&add(77, 1, 1, 1, 10));
         let (mut log, _) = open(&after).unwrap();
         if marked {
-            log.seal_idle().unwrap();
+            log.write_idle_marker().unwrap();
             let syncs = log.counters().syncs;
-            log.seal_idle().unwrap();
+            log.write_idle_marker().unwrap();
             assert_eq!(log.counters().syncs, syncs, "one mark is enough");
         }
         drop(log);

@@ -239,7 +239,7 @@ fn the_format_is_frozen() {
     log.append(&batch([append, ReplicaAppend { entries: entries(1, 2, 1, 5), purge: Some(at(1, 1)), ..of(5) }]))
         .unwrap();
     log.append(&batch([ReplicaAppend { destroy: true, ..of(5) }])).unwrap();
-    log.seal_idle().unwrap();
+    log.write_idle_marker().unwrap();
     let bytes = disk.bytes(&segment(1));
     assert_eq!(used_pages(&disk, &segment(1)), 5);
     assert_eq!(crc32fast::hash(&bytes), FROZEN.0, "segment");

@@ -198,7 +198,7 @@ impl Plan {
         let options = Options::new(cluster, node).create(random.random());
         let (mut log, _) = Log::open(disk(draft.log())?, &options)?;
         let batch = LogBatch { appends: heirs.iter().map(SoleReplica::log).collect() };
-        log.append(&batch).and_then(|()| log.seal_idle()).map_err(Fatal::from)?;
+        log.append(&batch).and_then(|()| log.write_idle_marker()).map_err(Fatal::from)?;
         drop(log);
         secrets::save(&draft.dir().join(FILE), &new).map_err(StartError::from)?;
         cached_meta::save(draft.dir(), &keyring, &CachedMeta { floor, lost: false, meta })
@@ -206,7 +206,7 @@ impl Plan {
         let Plan { mut folder, survivors, engine, .. } = self;
         // Closed before it is moved.
         drop((survivors, engine));
-        let aside = folder.succeed(draft, cluster, node)?;
+        let aside = folder.replace_with(draft, cluster, node)?;
         Ok(Done { cluster, node, aside })
     }
 
@@ -231,7 +231,7 @@ impl Plan {
         let mut copied = Vec::new();
         for placed in &meta.topology.placed {
             copied.push(match self.of(placed.group) {
-                Some(survivor) => survivor.inherit(&engine, placed.replica)?,
+                Some(survivor) => survivor.copy_to(&engine, placed.replica)?,
                 None => CopiedReplica::empty(&engine, placed.group, placed.replica)?,
             });
         }
