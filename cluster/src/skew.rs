@@ -56,7 +56,7 @@ pub enum SkewStatus {
 pub struct Skew {
     peers: BTreeMap<NodeId, VecDeque<Sample>>,
     off: bool,
-    /// [`Skew::standing`] has accepted the clock since the start.
+    /// [`Skew::status`] has accepted the clock since the start.
     agreed: bool,
 }
 

@@ -189,7 +189,7 @@ impl World {
         let report = report.then(|| self.machines[machine].meta.as_ref().map_or(0, |meta| meta.version()));
         let life = self.living(machine);
         let looks = life.looks.clone();
-        life.asks.put(runtime::Ask::Look { done: Box::new(move |views| looks.put((report, views))) });
+        life.asks.put(runtime::LoopRequest::Look { done: Box::new(move |views| looks.put((report, views))) });
     }
 
     pub(super) fn hear_looks(&mut self, machine: usize) {
@@ -220,12 +220,12 @@ impl World {
             Some(MembershipAction::HandOver(to)) => {
                 life.member.orders.remove(&group);
                 self.counts.transfers += 1;
-                runtime::Ask::Input(Input::Transfer { group, to })
+                runtime::LoopRequest::Input(Input::Transfer { group, to })
             }
             Some(MembershipAction::Change(change)) => {
                 self.counts.changes += 1;
                 self.trace.line(self.now, format_args!("{group} in {}: {change:?}", view.term));
-                runtime::Ask::Change { group, change, done: Box::new(drop) }
+                runtime::LoopRequest::Change { group, change, done: Box::new(drop) }
             }
         };
         self.living(machine).asks.put(ask);

@@ -8,7 +8,7 @@ use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse};
-use cluster::meta::{DataKey, Meta, MetaError, amend, controller, found, hears};
+use cluster::meta::{DataKey, Meta, MetaError, accepts_reports, bootstrap, controller, update};
 use cluster::topology::Topology;
 use std::future::Future;
 use std::pin::Pin;
@@ -39,8 +39,9 @@ impl World {
         }
         let Some(meta) = self.machines[machine].meta.clone() else { return Ok(()) };
         let leads = self.leads_meta(machine);
-        let hears =
-            self.seat(machine).is_some_and(|store| hears(&self.living(machine).handles[&GroupId::META], &store));
+        let hears = self
+            .seat(machine)
+            .is_some_and(|store| accepts_reports(&self.living(machine).handles[&GroupId::META], &store));
         let now = self.clock();
         let answer = match ask {
             MetaRequest::Get { newer_than } => {
@@ -103,13 +104,13 @@ impl World {
     }
 
     /// Changes meta, if it is led here.
-    pub(super) fn amend(&mut self, machine: usize, for_whom: Option<Caller>, change: Change, answers: Answers) {
+    pub(super) fn update(&mut self, machine: usize, for_whom: Option<Caller>, change: Change, answers: Answers) {
         let Some(store) = self.seat(machine) else { return };
         let (epoch, now_ns) = (self.epoch(), self.wall_ns(machine));
         let life = self.living(machine);
         let handle = life.handles[&GroupId::META].clone();
         let future = Box::pin(async move {
-            let ((), meta) = amend(&handle, &store, epoch, now_ns, change).await?;
+            let ((), meta) = update(&handle, &store, epoch, now_ns, change).await?;
             Ok((answers(&meta), meta))
         });
         life.amends.push(Amending { future, for_whom });
@@ -128,7 +129,8 @@ impl World {
         let future = Box::pin(async move {
             let topology = Topology::founded(row.node, groups);
             let meta =
-                found(&handle, &store, &Meta::founding(row, topology, DataKey::Plain([3; 32])), epoch, now_ns).await?;
+                bootstrap(&handle, &store, &Meta::founding(row, topology, DataKey::Plain([3; 32])), epoch, now_ns)
+                    .await?;
             Ok((MetaResponse::Meta(None), meta))
         });
         life.amends.push(Amending { future, for_whom: None });

@@ -23,7 +23,7 @@ impl World {
             match here {
                 Some(replica) if has_dropped(meta, group, replica) || hasty && leaves(replica) => {
                     self.trace.line(self.now, format_args!("machine {machine} destroys {replica} of {group}"));
-                    self.living(machine).asks.put(runtime::Ask::Destroy { group, replica });
+                    self.living(machine).asks.put(runtime::LoopRequest::Destroy { group, replica });
                 }
                 Some(_) => {}
                 None => {
@@ -48,7 +48,7 @@ impl World {
                     self.checkers.ids.opened(replica, (machine, at.disks))?;
                 }
                 self.trace.line(self.now, format_args!("machine {machine} gets {replica} of {group}"));
-                self.living(machine).asks.put(runtime::Ask::Open { seed, store });
+                self.living(machine).asks.put(runtime::LoopRequest::Open { seed, store });
                 Ok(())
             }
             // Made by an earlier round, which the loop has not come to yet; or it was here once and is gone for good.

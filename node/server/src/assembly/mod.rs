@@ -270,9 +270,9 @@ impl NodeParts {
         }
     }
 
-    fn member(&self, cached: CachedMeta, me: NodeRow) -> member::Parts {
+    fn member(&self, cached: CachedMeta, me: NodeRow) -> member::MemberParts {
         let (folder, keyring, floor) = (self.folder.clone(), self.keyring.clone(), cached.floor);
-        member::Parts {
+        member::MemberParts {
             cluster: self.cluster,
             me,
             floor,
@@ -338,7 +338,7 @@ async fn found(
         Topology { replication: node_parts.replication, ..Topology::founded(node_parts.node, node_parts.groups) };
     let key = DataKey::founding(random.random(), me.formats.newest, &node_parts.keyring);
     let meta = Meta::founding(me.clone(), topology, key);
-    meta::found(group, store, &meta, random.random(), now_ns).await
+    meta::bootstrap(group, store, &meta, random.random(), now_ns).await
 }
 
 /// The cluster's key. A node that came in under the secret before goes the way of the others first.

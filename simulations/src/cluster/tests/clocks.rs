@@ -16,7 +16,7 @@ fn leads(world: &World, machine: usize) -> bool {
     life.handles.values().any(|handle| handle.leading().is_some())
 }
 
-fn status(world: &World, machine: usize) -> SkewStatus {
+fn standing(world: &World, machine: usize) -> SkewStatus {
     world.machines[machine].life.as_ref().expect("it is up").compared.standing
 }
 

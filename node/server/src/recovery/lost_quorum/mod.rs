@@ -16,7 +16,7 @@ use crate::bootstrap::formats;
 use crate::disk;
 use crate::error::StartError;
 use actors::driver::Committed;
-use actors::shard::{Lanes, Mended};
+use actors::shard::{Channels, Reconciled};
 use cluster::meta::{self, DataKey, Meta, MetaError};
 use cluster::runtime::{CopiedReplica, Fatal, OpenError, SoleReplica, SurvivingReplica, surviving_replicas};
 use cluster::trust::file::{self as secrets, FILE, Secrets};
@@ -115,7 +115,7 @@ pub async fn look(data: &Path) -> Result<Assessment, RecoverError> {
     if let Some(aside) = folder.recovered() {
         return Ok(Assessment::Finished(Done { cluster: me.cluster, node: me.node, aside: aside.to_path_buf() }));
     }
-    let keyring = secrets::settle(data, None, secrets::Fresh::MustExist).map_err(StartError::from)?.keyring();
+    let keyring = secrets::init(data, None, secrets::Fresh::MustExist).map_err(StartError::from)?.keyring();
     let keyring = keyring.map_err(StartError::from)?;
     let cached = cached_meta::load(data, &keyring).map_err(StartError::from)?;
     if cached.as_ref().is_some_and(|cached| cached.lost) {
@@ -248,13 +248,13 @@ impl Plan {
 }
 
 /// What makes the lanes of messages among the groups fit again: each went back to a moment of its own.
-fn lanes(copied: &[CopiedReplica]) -> Result<Mended, RecoverError> {
-    let mut lanes = Lanes::default();
+fn lanes(copied: &[CopiedReplica]) -> Result<Reconciled, RecoverError> {
+    let mut lanes = Channels::default();
     for CopiedReplica { group, store, .. } in copied.iter().filter(|copied| copied.group != GroupId::META) {
         let read = store.view(|rows| Ok(lanes.read(*group, &Committed(rows)))).map_err(Fatal::from)?;
         read.map_err(|error| RecoverError::Lanes(error.to_string()))?;
     }
-    let mended = lanes.mend().map_err(|error| RecoverError::Lanes(error.to_string()))?;
+    let mended = lanes.reconcile().map_err(|error| RecoverError::Lanes(error.to_string()))?;
     if mended.lost > 0 {
         tracing::warn!(
             messages = mended.lost,
