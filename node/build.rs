@@ -12,7 +12,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     if std::env::var("PROFILE")? != "release" {
         return Ok(());
     }
-    // What is tried here says nothing of another machine, or of a linker chosen by flags.
+    println!("cargo::rerun-if-env-changed=ROCKSDB_LIB_DIR");
+    if std::env::var("ROCKSDB_LIB_DIR").is_ok_and(|dir| dir.contains("/commons/tools/")) {
+        println!("cargo::warning=this build links the development copy of RocksDB; ship `cargo xtask build` instead");
+    }
+    // The probe says nothing about another machine, or about a linker that flags select.
     let flags = std::env::var("CARGO_ENCODED_RUSTFLAGS")?;
     let sets_linker = flags.split('\x1f').any(|flag| flag.trim_start_matches("-C").starts_with("link"));
     if std::env::var("HOST")? != std::env::var("TARGET")? || sets_linker {

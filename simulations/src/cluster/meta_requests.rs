@@ -69,7 +69,7 @@ impl World {
                     meta: meta.clone(),
                     token: String::new(),
                 });
-                self.amend(machine, Some(who), change, answers);
+                self.update(machine, Some(who), change, answers);
                 return Ok(());
             }
             MetaRequest::Register(row) => {
@@ -79,7 +79,7 @@ impl World {
                     controller::register(meta, row)?;
                     controller::plan(meta)
                 });
-                self.amend(machine, Some(who), change, Box::new(|m| MetaResponse::Registered(m.clone())));
+                self.update(machine, Some(who), change, Box::new(|m| MetaResponse::Registered(m.clone())));
                 return Ok(());
             }
             MetaRequest::Lost(node) => {
@@ -90,7 +90,7 @@ impl World {
                         mine.filter(|p| p.stage == cluster::topology::ReplicaStage::Active).map(|p| p.replica).min();
                     MetaResponse::Lost { floor: here.unwrap_or(meta.topology.next_replica), meta: meta.clone() }
                 };
-                self.amend(machine, Some(who), change, Box::new(floor));
+                self.update(machine, Some(who), change, Box::new(floor));
                 return Ok(());
             }
             _ => return Ok(()),
@@ -185,7 +185,7 @@ impl World {
         let changed = turn(&mut after);
         if changed.is_ok() && after != *meta {
             let change: Change = Box::new(turn);
-            self.amend(machine, None, change, Box::new(|_| MetaResponse::Meta(None)));
+            self.update(machine, None, change, Box::new(|_| MetaResponse::Meta(None)));
         }
         Ok(())
     }
@@ -194,7 +194,7 @@ impl World {
     pub fn script(&mut self, change: impl FnOnce(&mut Meta) -> Result<(), String> + 'static) -> bool {
         let leader = (0..self.machines.len()).find(|at| self.leads_meta(*at) && !self.machines[*at].paused);
         let Some(machine) = leader else { return false };
-        self.amend(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
+        self.update(machine, None, Box::new(change), Box::new(|_| MetaResponse::Meta(None)));
         // Polled for the first time here: nothing has come to this node.
         self.hear_amends(machine).expect("nothing is violated by asking");
         self.plan_parts(machine);

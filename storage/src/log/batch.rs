@@ -53,8 +53,8 @@ pub enum EntryKind {
     ChangeV2,
 }
 
-/// A replica's Raft hard state. It is written atomically with the entries of the same batch and is never lost (Raft
-/// §2).
+/// A replica's Raft hard state. It is written atomically with the entries of the same batch and is never lost
+/// (Raft §2).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct HardState {
     pub term: Term,

@@ -15,7 +15,7 @@ pub enum Error {
     /// The checksum is right and the content is not: a bug, or a forged row. To be treated like damage.
     #[error("{what} cannot be read: {why}")]
     Malformed { what: String, why: &'static str },
-    /// A replica's id is used once, ever (RAFT §4).
+    /// A replica id is never reused (Raft §4).
     #[error("replica {0} was on this node before: its id must not be used again")]
     Used(ReplicaId),
     /// The replica was destroyed while somebody still held it.

@@ -16,8 +16,8 @@
 //!   consistent view, so a reader never sees a generation that a snapshot has just replaced (P4).
 //! - **A snapshot is staged in a new generation, which one batch makes current** while it drops all older ones (P16). A
 //!   generation newer than the current one is an unfinished staging, and is deleted when the replica is opened.
-//! - **A destroyed replica stays destroyed.** Its state row is kept forever, because its id must never be reused (Raft
-//!   §4).
+//! - **A destroyed replica stays destroyed.** Its state row is kept forever, because its id must never be reused
+//!   (Raft §4).
 //!
 //! This module deliberately knows nothing about Raft itself or about the meaning of rows.
 

@@ -115,8 +115,8 @@ async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
     loop {
         match member.ask_leader(&MetaRequest::Overview).await {
             Ok(MetaResponse::Overview(overview)) => return Ok(overview),
-            // tidy: sleep because nobody tells when every node has reported
             Ok(MetaResponse::NotYet(_)) if Instant::now() + LOOK_AGAIN < give_up => {
+                // tidy: sleep because no event signals that every node has reported
                 tokio::time::sleep(LOOK_AGAIN).await
             }
             Ok(MetaResponse::NotYet(why)) | Err(why) => return Err(nobody(&why)),
