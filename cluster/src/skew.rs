@@ -196,7 +196,7 @@ mod tests {
     }
 
     /// Of this node, when its peers are so far ahead of it.
-    fn status(peers: &[i64]) -> SkewStatus {
+    fn standing(peers: &[i64]) -> SkewStatus {
         let (mut skew, mut others) = (Skew::default(), vec![]);
         for (n, ahead) in peers.iter().enumerate() {
             others.push(NodeId(n as u64));
