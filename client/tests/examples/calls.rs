@@ -365,6 +365,11 @@ example!(contact_import_1, "contact", "Import", r#"{"format":"csv","content":"na
     }).await?;
 });
 
+example!(contact_import_2, "contact", "Import", r#"{"format":null,"content":"First Name;Last Name;City\nBen;Okafor;Leeds\n;;York","date_order":"detect","all_or_nothing":false}"#, |client| {
+    let reply = client.call(contact::ImportV2Request::default()
+        .content("First Name;Last Name;City\nBen;Okafor;Leeds\n;;York".into())).await?;
+});
+
 example!(cron_schedule_1, "cron", "Schedule", r#"{"id":"report","name":"Daily report","description":"Mails the numbers of yesterday","interval":"CRON_TZ=Europe/Berlin 30 7 * * MON-FRI","callback":"https://example.com/report"}"#, |client| {
     let reply = client.call(cron::ScheduleRequest {
         id: "report".into(),
@@ -399,6 +404,22 @@ example!(cron_resume_1, "cron", "Resume", r#"{"id":"report"}"#, |client| {
     let reply = client.call(cron::ResumeRequest { id: "report".into() }).await?;
 });
 
+example!(cron_create_1, "cron", "Create", r#"{"id":"reminder","name":"Renewal reminder","description":"","interval":"","at":"2040-01-01T00:00:00Z","callback":"https://example.com/remind","method":"","headers":{"Authorization":"Bearer my-token"},"body":"{\"user\":\"u1\"}"}"#, |client| {
+    let reply = client.call(cron::CreateRequest::default()
+        .id("reminder".into())
+        .name("Renewal reminder".into())
+        .at(Some(wire::Rfc3339(2208988800000000000)))
+        .callback("https://example.com/remind".into())
+        .headers([("Authorization".into(), "Bearer my-token".into())].into())
+        .body("{\"user\":\"u1\"}".into())).await?;
+});
+
+example!(cron_rotatesecret_1, "cron", "RotateSecret", r#"{"id":"report","overlap_seconds":86400}"#, |client| {
+    let reply = client.call(cron::RotateSecretRequest::default()
+        .id("report".into())
+        .overlap_seconds(86400)).await?;
+});
+
 example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","name":"Jane","age":42},"id":""}"#, |client| {
     let reply = client.call(db::CreateRequest {
         table: "users".into(),
@@ -418,6 +439,13 @@ example!(db_read_1, "db", "Read", r#"{"table":"users","id":"","query":"age >= 18
         order_by: "name".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(db_read_2, "db", "Read", r#"{"table":"users","id":"","query":"name == $name","offset":0,"limit":0,"orderBy":"","order":"","cursor":"","fields":[],"params":{"name":"Ann"}}"#, |client| {
+    let reply = client.call(db::ReadV2Request::default()
+        .table("users".into())
+        .query("name == $name".into())
+        .params([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
 });
 
 example!(db_update_1, "db", "Update", r#"{"table":"users","id":"1","record":{"age":43},"unset":[],"upsert":false,"if_version":0}"#, |client| {
@@ -446,6 +474,13 @@ example!(db_count_1, "db", "Count", r#"{"table":"users","query":""}"#, |client| 
         table: "users".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(db_count_2, "db", "Count", r#"{"table":"users","query":"age in $ages","params":{"ages":[17,30]}}"#, |client| {
+    let reply = client.call(db::CountV2Request::default()
+        .table("users".into())
+        .query("age in $ages".into())
+        .params([("ages".into(), wire::Json(serde_json::json!([17,30])))].into())).await?;
 });
 
 example!(db_renametable_1, "db", "RenameTable", r#"{"from":"users","to":"people"}"#, |client| {
@@ -499,12 +534,27 @@ example!(db_aggregate_1, "db", "Aggregate", r#"{"table":"users","query":"","fiel
     }).await?;
 });
 
+example!(db_aggregate_2, "db", "Aggregate", r#"{"table":"users","query":"age >= $min","field":"age","params":{"min":18}}"#, |client| {
+    let reply = client.call(db::AggregateV2Request::default()
+        .table("users".into())
+        .query("age >= $min".into())
+        .field("age".into())
+        .params([("min".into(), wire::Json(serde_json::json!(18)))].into())).await?;
+});
+
 example!(db_explain_1, "db", "Explain", r#"{"table":"users","query":"age == 43","limit":0,"orderBy":"","order":""}"#, |client| {
     let reply = client.call(db::ExplainRequest {
         table: "users".into(),
         query: "age == 43".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(db_explain_2, "db", "Explain", r#"{"table":"users","query":"age == $age","limit":0,"orderBy":"","order":"","params":{"age":43}}"#, |client| {
+    let reply = client.call(db::ExplainV2Request::default()
+        .table("users".into())
+        .query("age == $age".into())
+        .params([("age".into(), wire::Json(serde_json::json!(43)))].into())).await?;
 });
 
 example!(db_createindex_1, "db", "CreateIndex", r#"{"table":"users","field":"age","unique":false}"#, |client| {
@@ -873,6 +923,13 @@ example!(image_upload_1, "image", "Upload", r#"{"file":"","base64":"data:image/g
         name: "dot.gif".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(image_upload_2, "image", "Upload", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"dot.gif","private":false,"variants":false,"ttl":0,"strip_metadata":true}"#, |client| {
+    let reply = client.call(image::UploadV2Request::default()
+        .base64("data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=".into())
+        .name("dot.gif".into())
+        .strip_metadata(true)).await?;
 });
 
 example!(image_resize_1, "image", "Resize", r#"{"file":"","base64":"data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=","url":"","name":"big.png","outputURL":true,"quality":0,"width":100,"height":0,"fit":"fill","cropOptions":{"width":0,"height":0,"anchor":""},"rotate":0,"flip":"none","blur":0,"grayscale":false}"#, |client| {
@@ -1292,9 +1349,9 @@ example!(password_generate_2, "password", "Generate", r#"{"length":0,"lowercase"
     }).await?;
 });
 
-example!(password_strength_1, "password", "Strength", r#"{"password":"P@ssw0rd2024"}"#, |client| {
+example!(password_strength_1, "password", "Strength", r#"{"password":"P@ssw0rd"}"#, |client| {
     let reply = client.call(password::StrengthRequest {
-        password: "P@ssw0rd2024".into(),
+        password: "P@ssw0rd".into(),
     }).await?;
 });
 
@@ -1341,11 +1398,23 @@ example!(search_search_1, "search", "Search", r#"{"index":"customers","query":"n
     }).await?;
 });
 
+example!(search_search_2, "search", "Search", r#"{"index":"customers","query":"","limit":0,"cursor":"","sort":"","order":"","facets":[],"highlight":[],"text":"Jöhn?","fields":[],"params":{}}"#, |client| {
+    let reply = client.call(search::SearchV2Request::default()
+        .index("customers".into())
+        .text("Jöhn?".into())).await?;
+});
+
 example!(search_createindex_1, "search", "CreateIndex", r#"{"index":"customers","fields":[]}"#, |client| {
     let reply = client.call(search::CreateIndexRequest {
         index: "customers".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(search_createindex_2, "search", "CreateIndex", r#"{"index":"articles","fields":[],"language":"english"}"#, |client| {
+    let reply = client.call(search::CreateIndexV2Request::default()
+        .index("articles".into())
+        .language("english".into())).await?;
 });
 
 example!(search_deleteindex_1, "search", "DeleteIndex", r#"{"index":"customers"}"#, |client| {
@@ -1377,6 +1446,17 @@ example!(search_indexmany_1, "search", "IndexMany", r#"{"index":"customers","rec
 
 example!(search_listindexes_1, "search", "ListIndexes", r#"{"limit":0,"cursor":""}"#, |client| {
     let reply = client.call(search::ListIndexesRequest::default()).await?;
+});
+
+example!(search_configureindex_1, "search", "ConfigureIndex", r#"{"index":"articles","language":"de"}"#, |client| {
+    let reply = client.call(search::ConfigureIndexRequest::default()
+        .index("articles".into())
+        .language("de".into())).await?;
+});
+
+example!(search_describeindex_1, "search", "DescribeIndex", r#"{"index":"articles"}"#, |client| {
+    let reply = client.call(search::DescribeIndexRequest::default()
+        .index("articles".into())).await?;
 });
 
 example!(secret_get_1, "secret", "Get", r#"{"key":"smtp","path":"login/password"}"#, |client| {

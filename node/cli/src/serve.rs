@@ -52,16 +52,16 @@ pub fn start(start: Start) -> Result<(), Failure> {
         let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
-            let key =
-                if is_open { "none on this machine".to_string() } else { data.join("token").display().to_string() };
+            let token = if is_open {
+                "not needed on this machine".to_string()
+            } else {
+                data.join("token").display().to_string()
+            };
             let status = ingress.status.status();
             let nodes = status["nodes"].as_array().map_or(0, Vec::len);
             let tolerates = status["tolerates_failures"].as_u64().unwrap_or_default();
-            let advice = status["advice"].as_str().unwrap_or_default();
-            tracing::info!(
-                %http, %listen, data = %data.display(), key,
-                "ready; {nodes} nodes, tolerates {tolerates} failures. {advice}"
-            );
+            let advice = status["advice"].as_str();
+            tracing::info!(%http, %listen, data = %data.display(), token, nodes, tolerates, advice, "ready");
         };
         let ran = run_with(config, options, crate::linked::services_with_mail(mail), stop, Box::new(ready)).await;
         // Dropping the stopper stops the node, so it is kept until here.

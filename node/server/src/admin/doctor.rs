@@ -60,7 +60,13 @@ fn dead(seen: &Overview) -> Vec<Finding> {
             }
             None => format!("{node} ({}) is down", row.listen),
         };
-        finding(ERROR, what, format!("start it; if it never comes back: commons remove {node}"))
+        finding(
+            ERROR,
+            what,
+            format!(
+                "start it; if it never comes back: commons remove {node}, with --force if too few nodes would be left"
+            ),
+        )
     });
     found.collect()
 }

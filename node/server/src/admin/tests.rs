@@ -83,7 +83,7 @@ fn the_doctor_names_what_is_down_and_the_command() {
     let mut seen = whole(3);
     seen.heard[2].age_ms = 65_000;
     let found = said(&doctor::doctor(&seen, &["cache", "wallet"], None));
-    assert!(found.contains("error: n3 (host3:7070) is down: it has not reported for 65 s (start it; if it never comes back: commons remove n3)"), "{found}");
+    assert!(found.contains("error: n3 (host3:7070) is down: it has not reported for 65 s (start it; if it never comes back: commons remove n3, with --force if too few nodes would be left)"), "{found}");
     assert!(found.contains("tolerates 0 failures"), "{found}");
     assert_eq!(nodes::nodes(&seen).nodes[2].state, "dead");
     seen.heard[1].report.yields = vec![Exclusion::Full];
