@@ -39,7 +39,7 @@ const COMMANDS: &[Command] = &[
     ("clients", "Generate the TypeScript client as an npm package", "[--out DIR]", clients::run),
     ("docs", "Generate the API reference as a static site and print its first page", "[DIR]", docs::run),
     ("tidy", "Check the project rules that the compiler does not", "", tidy::run),
-    ("simulate", "Run deterministic cluster simulations", "[--world NAME] (--seeds N | --seed S [--trace])", programs::simulate),
+    ("simulate", "Run deterministic cluster simulations", "[--release] [--world NAME] (--seeds N | --seed S [--trace])", programs::simulate),
     ("conformance", "Run the catalogue's public examples against a node", "[--release]", programs::conformance),
     ("schemathesis", "Send valid and invalid requests generated from /openapi.json", "[--seed N] [--max-examples N]", programs::schemathesis),
     ("chaos", "Inject faults into real nodes under load and check their answers", "[--release] --nodes N --rounds N [--seed S] [--only kill|pause|restart|power|cut] [--moves]", programs::chaos),

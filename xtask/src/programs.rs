@@ -14,11 +14,12 @@ pub fn build(_: &[String]) -> Result<()> {
 }
 
 pub fn simulate(args: &[String]) -> Result<()> {
-    run(simulator()?.args(args))
+    let (profile, args) = Profile::from_args(args);
+    run(simulator(profile)?.args(args))
 }
 
-pub fn simulator() -> Result<Command> {
-    let mut command = Command::new(cargo::build(Profile::Dev, "simulations")?);
+pub fn simulator(profile: Profile) -> Result<Command> {
+    let mut command = Command::new(cargo::build(profile, "simulations")?);
     command.current_dir(paths::root());
     Ok(command)
 }

@@ -21,7 +21,7 @@ impl Recorder {
     /// The example ends here: there is nobody to answer it.
     fn keep<R: Request, T>(&self, request: &R) -> Result<T, ()> {
         let sent = serde_json::to_value(request).expect("a request is plain data");
-        self.0.lock().expect("one thread").push((R::SERVICE, R::ENDPOINT, sent));
+        self.0.lock().expect("one thread").push((R::SERVICE, wire::Endpoint::of::<R>().public_name(), sent));
         Err(())
     }
 }

@@ -3,11 +3,12 @@
 //! `--FIELD-file PATH` works for any field. A field of bytes also takes `--FIELD @PATH`, because base64 never starts with
 //! `@`. A text field does not: a script that passes a user's text must not be made to upload a file.
 
+use crate::{output, vcard_photos};
 use node_server::upload::field_value;
 use sdk::describe::{Field, field};
 use serde_json::Value;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufReader, Read};
 
 /// No request may be larger than this.
 pub const REQUEST_BYTES_MAX: u64 = 16 << 20;
@@ -23,7 +24,7 @@ pub fn resolve(schema: &Value, path: &[String], value: String) -> Result<String,
 
 /// Returns a file's content as base64 or as decoded text, whichever the field takes.
 pub fn from_file(schema: &Value, path: &[String], file: &str) -> Result<String, String> {
-    let content = read(file).map_err(|why| format!("cannot read {file}: {why}"))?;
+    let content = read(schema, file).map_err(|why| format!("cannot read {file}: {why}"))?;
     Ok(field_value(schema, &path.join("."), &content))
 }
 
@@ -33,13 +34,22 @@ fn find<'a>(fields: &'a [Field], path: &[String]) -> Option<&'a Field> {
     if rest.is_empty() { Some(field) } else { find(&field.fields, rest) }
 }
 
-fn read(file: &str) -> io::Result<Vec<u8>> {
-    let mut content = vec![];
-    File::open(file)?.take(REQUEST_BYTES_MAX + 1).read_to_end(&mut content)?;
+fn read(schema: &Value, file: &str) -> io::Result<Vec<u8>> {
+    let (mut content, mut rest) = (vec![], File::open(file)?);
+    rest.by_ref().take(REQUEST_BYTES_MAX + 1).read_to_end(&mut content)?;
+    // Half the limit leaves room for the escapes of JSON.
+    if content.len() as u64 > REQUEST_BYTES_MAX / 2 && schema["title"] == vcard_photos::REQUEST && is_vcard(&content) {
+        output::remark("the photos are not sent, so line numbers in the reply do not count their lines");
+        content = vcard_photos::shorten(BufReader::new(content.as_slice().chain(rest)), REQUEST_BYTES_MAX)?;
+    }
     if content.len() as u64 > REQUEST_BYTES_MAX {
         return Err(io::Error::other(format!("it is larger than {} MiB", REQUEST_BYTES_MAX >> 20)));
     }
     Ok(content)
+}
+
+fn is_vcard(content: &[u8]) -> bool {
+    String::from_utf8_lossy(&content[..content.len().min(64)]).to_ascii_uppercase().contains("BEGIN:VCARD")
 }
 
 #[cfg(test)]

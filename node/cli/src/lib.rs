@@ -31,6 +31,7 @@ mod status;
 mod table;
 #[cfg(test)]
 mod testing;
+mod vcard_photos;
 mod watch;
 
 pub use linked::Linked;

@@ -54,7 +54,9 @@ async fn repeated_calls_happen_once_and_leave_no_secret_in_logs_or_files() -> Re
     let (browser, path) = (Http::new(node.http(), None), &link[link.find("/verify/").context("a link")?..]);
     let clicked = browser.get(path).await?;
     assert_eq!((clicked.code, clicked.header("location")), (302, Some("https://example.com/#/yes")));
-    assert_eq!(browser.get(path).await?.code, 400);
+    // A mail scanner may have made the first visit, so the link still works.
+    let again = browser.get(path).await?;
+    assert_eq!((again.code, again.header("location")), (302, Some("https://example.com/#/yes")));
     let read = http.call("/v1/user/ReadSession", &json!({"sessionId": session})).await?.done()?;
     assert_eq!(read["account"]["verified"], true);
 

@@ -116,6 +116,14 @@ async fn a_field_is_read_from_a_file() -> Result<()> {
     call(&node, ["contact", "Import", "--content-file", &cards.display().to_string()])?.json()?;
     assert!(call(&node, ["contact", "List"])?.out.contains("Zoë"));
 
+    // These photos are larger than any request may be.
+    let photo = format!("{}\r\n ", "A".repeat(74)).repeat(3_000);
+    let card = |n| format!("BEGIN:VCARD\r\nVERSION:3.0\r\nFN:Guest {n}\r\nPHOTO;ENCODING=b:{photo}AA\r\nEND:VCARD\r\n");
+    std::fs::write(&cards, (0..100).map(card).collect::<String>())?;
+    let imported = call(&node, ["contact", "Import", "--content-file", &cards.display().to_string()])?.json()?;
+    assert_eq!(imported["ids"].as_array().map(Vec::len), Some(100), "{imported}");
+    assert!(imported["warnings"].to_string().contains("PHOTO"), "{imported}");
+
     let picture = concat!("@", env!("CARGO_MANIFEST_DIR"), "/../node/console/screenshot.png");
     let ran = call(&node, ["image", "Upload", "--file", picture])?;
     assert_eq!(ran.code, Some(0), "{ran:?}");

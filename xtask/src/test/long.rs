@@ -30,11 +30,17 @@ pub fn mutants() -> Result<()> {
     run_within(60, &mut cargo::with_rocksdb(Profile::Dev, &args)?)
 }
 
+/// Runs the randomised tests of services that the standard run shortens.
+pub fn fuzz() -> Result<()> {
+    let args = ["test", "--quiet", "--workspace", "--lib", "tests::fuzz::"];
+    run_within(15, cargo::with_rocksdb(Profile::Dev, &args)?.env("FUZZ_ROUNDS", "3000"))
+}
+
 pub fn fresh_seeds() -> Result<()> {
     let from = (SystemTime::now().duration_since(UNIX_EPOCH)?.as_secs() << 20).to_string();
     // This is printed first, so that a run which hangs can be repeated too.
     eprintln!("to repeat this run: cargo xtask simulate --slice --from {from}");
-    run_within(45, programs::simulator()?.args(["--slice", "--from", &from]))
+    run_within(45, programs::simulator(Profile::Dev)?.args(["--slice", "--from", &from]))
 }
 
 pub fn upgrade() -> Result<()> {

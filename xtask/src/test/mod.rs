@@ -42,6 +42,7 @@ const STEPS: &[Step] = &[
     ("light-builds", Level::Full, long::light_builds),
     ("first-service", Level::Full, long::first_service),
     ("mutants", Level::Full, long::mutants),
+    ("fuzz", Level::Full, long::fuzz),
     ("fresh-seeds", Level::Full, long::fresh_seeds),
     ("upgrade", Level::Full, long::upgrade),
     ("release-tests", Level::Full, long::release_tests),

@@ -13,6 +13,15 @@ pub const LIGHT: &[&str] = &["wire", "sdk", "services", "storage", "cluster", "c
 /// Dependencies that a client which only wants the API types must not get.
 const IMPLEMENTATION_ONLY: &[&str] = &["image", "argon2", "bcrypt", "places", "tzf-rs", "emojis", "zstd"];
 
+/// Black-box tests that take over a minute with an unoptimised node. `--full` runs them against the release binary.
+const SLOW_TESTS: &[&str] = &[
+    "bad_input::wrong_fields_over_rpc",
+    "contract::services_and_describe_answer_from_the_binary",
+    "flipped_bits::a_bit_in_any_file_of_a_node_that_is_down",
+    "full_disk::a_full_node_alone_refuses_growth_by_name_and_deletes_make_room",
+    "recover::killed_anywhere_it_is_undone_or_done",
+];
+
 pub fn fmt() -> Result<()> {
     process::run(&mut cargo::command(&["fmt", "--all", "--check"]))
 }
@@ -65,7 +74,8 @@ pub fn build() -> Result<()> {
 }
 
 pub fn tests() -> Result<()> {
-    run_tests(&cargo::build(Profile::Dev, "commons")?, &[])
+    let skipped = SLOW_TESTS.iter().flat_map(|test| ["--skip", test]);
+    run_tests(&cargo::build(Profile::Dev, "commons")?, &std::iter::once("--").chain(skipped).collect::<Vec<_>>())
 }
 
 /// Runs the selected test targets, or all of them. Black-box tests start the binary `node`.
@@ -89,7 +99,7 @@ pub fn released() -> Result<()> {
 
 /// Runs seeds of the consensus world. The tests of `simulations` run seeds of the others.
 pub fn simulate() -> Result<()> {
-    run_within(10, programs::simulator()?.args(["--world", "consensus", "--seeds", "200"]))
+    run_within(10, programs::simulator(Profile::Dev)?.args(["--world", "consensus", "--seeds", "200"]))
 }
 
 pub fn schemathesis() -> Result<()> {

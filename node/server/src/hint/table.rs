@@ -185,7 +185,6 @@ pub const SERVICES: &[(&str, &str, &str)] = &[
     ("notes", "missing_id", "Set the note's `id`, which notes.Create returned."),
     ("notes", "note_not_found", "No note has this id. notes.List shows the existing ones."),
     ("otp", "missing_id", "Set `id` to the user, email address or phone number that the code is for."),
-    ("qr", "not_found", "The account has no such code. qr.Codes shows its codes."),
     (
         "search",
         "already_exists",

@@ -3,7 +3,7 @@
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};
 
-/// Texts of random signs, and of pieces that parsers look for.
+/// Texts of random characters, and of pieces that parsers look for.
 fn text(random: &mut SmallRng) -> String {
     let pieces = [
         ",",
@@ -50,7 +50,9 @@ fn any_text_is_answered_or_refused() {
     let expected = [INVALID_LOCATION, LOCATION_NOT_FOUND, INVALID_TIME, NO_SUCH_TIME, AMBIGUOUS_TIME, BAD_FIELD];
     let mut refused = 0;
     let mut random = SmallRng::seed_from_u64(42);
-    for round in 0..3_000 {
+    // `cargo xtask test --full` asks for more rounds.
+    let rounds = std::env::var("FUZZ_ROUNDS").map_or(300, |rounds| rounds.parse().unwrap());
+    for round in 0..rounds {
         let (location, other, at) = (text(&mut random), text(&mut random), text(&mut random));
         let convert =
             ConvertRequest { time: at.clone(), from: location.clone(), to: other.clone(), pick: "reject".into() };
@@ -67,5 +69,5 @@ fn any_text_is_answered_or_refused() {
             refused += 1;
         }
     }
-    assert!((3_000..12_000).contains(&refused), "{refused} refused: the texts say too little or too much");
+    assert!((rounds..4 * rounds).contains(&refused), "{refused} refused: the inputs are too easy or too hard");
 }
