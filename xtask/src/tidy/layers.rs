@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn tests_of_a_layer_may_use_more() {
-        let text = "[dependencies]\n[dev-dependencies]\nservices = { workspace = true }\n";
+        let text = "[package]\n[dev-dependencies]\nservices = { workspace = true }\n";
         clean(direction, "actors/Cargo.toml", text);
         assert_eq!(found(direction, "actors/Cargo.toml", &text.replace("dev-", "")), [3]);
     }
