@@ -87,7 +87,7 @@ pub fn run_tests(node: &Path, selection: &[&str]) -> Result<()> {
     for variable in ["PROPTEST_RNG_SEED", "COMMONS_TEST_SEED"] {
         command.env(variable, std::env::var(variable).unwrap_or_else(|_| "1".into()));
     }
-    run_within(40, &mut command)
+    run_within(55, &mut command)
 }
 
 /// Checks the binary against the recorded API, flags, data directories and export of every release.

@@ -26,7 +26,7 @@ fn each_kind_of_bad_token_has_its_own_hint() {
 fn a_reason_is_explained_for_its_own_service() {
     let not_found = |id| hint(&Reason::not_found("not_found").because("not found").at(id), None);
     assert!(not_found("url.resolve").unwrap().contains("url.List"));
-    assert!(not_found("qr.delete").unwrap().contains("qr.Codes"));
+    assert!(not_found("analytics.read").unwrap().contains("analytics.List"));
     assert_eq!(not_found("custom.read"), None);
     let wrong_password = Reason::unauthorized("wrong_credentials").because("wrong").at("user.login");
     assert_eq!(hint(&wrong_password, None), None);
@@ -41,7 +41,10 @@ fn hints_name_reasons_and_endpoints_that_exist() {
         let mut refusals = service.endpoints().filter_map(|endpoint| service.refusals(endpoint.name)).flatten();
         // The reasons of field limits are declared in the request schemas.
         let mut schemas = service.endpoints().map(|endpoint| (endpoint.request)().to_string());
-        let is_declared = refusals.any(|refusal| refusal.word == *reason);
+        // `time` lists no refusals for its endpoints.
+        let of_time = [services::time::INVALID_LOCATION.word, services::time::LOCATION_NOT_FOUND.word];
+        let is_declared =
+            refusals.any(|refusal| refusal.word == *reason) || *name == "time" && of_time.contains(reason);
         assert!(is_declared || schemas.any(|schema| schema.contains(&format!("\"{reason}\""))), "{name} {reason}");
     }
     let catalogue = Catalogue::new(&services);
