@@ -31,7 +31,8 @@ async fn a_node_whose_clock_is_off_is_named_and_leads_nothing_until_it_is_back()
     let third = cluster.http(2);
     let named = wait::until("the refusal", NAMED_WITHIN, || async {
         let reply = third.get("/readyz").await?;
-        Ok((reply.code == 503).then(|| reply.text().to_string()))
+        // While leaderships move, the reason can briefly be a group without a leader.
+        Ok((reply.code == 503 && reply.text().contains("clock")).then(|| reply.text().to_string()))
     });
     let named = named.await?;
     ensure!(

@@ -13,7 +13,7 @@ const SOON: Duration = Duration::from_secs(90);
 const EACH: u64 = 1000;
 
 async fn start(nodes: usize) -> Result<Cluster> {
-    let program = tests::binary::commons()?.with_file_name("effects");
+    let program = tests::binary::program("effects")?;
     let setup = |_, setup: tests::Setup| Ok(setup.program(Some(program.clone())).arg("--outbound").arg("private"));
     let cluster = Cluster::start_with(Size { nodes, groups: 8 }, None, setup).await?;
     cluster.settled(SOON).await?;
