@@ -20,4 +20,9 @@ impl ActiveFormat {
     pub(crate) fn get(&self) -> Format {
         self.0.borrow().active
     }
+
+    /// Returns the number of nodes in the same copy of the metadata.
+    pub(crate) fn node_count(&self) -> usize {
+        self.0.borrow().nodes.len()
+    }
 }

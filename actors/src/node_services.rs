@@ -9,9 +9,9 @@ use cluster::meta;
 use futures::future::BoxFuture;
 use rand::rngs::StdRng;
 use rand::{Rng, RngCore};
-use sdk::fetch::{Fetch, Fetched, Url};
+use sdk::fetch::{Fetch, FetchOptions, Fetched, Streamed, Url};
 use sdk::runtime::{NodeServices, Outbound, Stamps};
-use sdk::{Format, Result, Stamp, Time};
+use sdk::{Format, Resources, Result, Stamp, Time};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -25,6 +25,7 @@ pub struct NodeConfig {
     pub public_url: Arc<str>,
     pub outbound: Arc<dyn Outbound>,
     pub env: Arc<dyn Env>,
+    pub resources: Resources,
 }
 
 /// The timeout of one attempt to lease a worker number, and the wait between attempts while the node has none.
@@ -147,6 +148,18 @@ impl NodeServices for LocalNodeServices {
 
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>> {
         self.config.outbound.fetch(fetch, url)
+    }
+
+    fn open(&self, fetch: Fetch, url: Url, options: FetchOptions) -> BoxFuture<'static, Result<Streamed>> {
+        self.config.outbound.open(fetch, url, options)
+    }
+
+    fn resources(&self) -> Resources {
+        self.config.resources.clone()
+    }
+
+    fn node_count(&self) -> usize {
+        self.format.node_count()
     }
 }
 

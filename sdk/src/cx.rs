@@ -59,6 +59,11 @@ impl Cx {
         self.node.is_active(format)
     }
 
+    /// Returns the name of the calling account.
+    pub fn account(&self) -> Arc<str> {
+        self.links().account()
+    }
+
     /// Returns a builder of public URLs for the calling account.
     pub fn links(&self) -> Links {
         self.caller.links()
@@ -105,7 +110,9 @@ impl Cx {
         &*self.caller
     }
 
-    pub(crate) fn under(&self, id: &str) -> Cx {
+    /// Returns a context whose calls take effect once under the request id `id`, in place of the current call's. They
+    /// are identified by the order in which they are made. Start `id` with a space, which no client's id contains.
+    pub fn under(&self, id: &str) -> Cx {
         Cx { caller: self.caller.under(id), node: self.node.clone() }
     }
 

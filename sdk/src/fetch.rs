@@ -4,8 +4,10 @@
 //! every request has a timeout. This module holds the request checks that the client and the
 //! [`Sandbox`](crate::Sandbox) share.
 
+mod streamed;
 mod url;
 
+pub use streamed::{ChosenBy, FetchOptions, Redirects, Streamed};
 pub use url::{Host, Url};
 
 use crate::{Reason, Result};
@@ -129,6 +131,20 @@ pub struct Fetched {
 pub trait Outbound: Send + Sync {
     /// Sends the request. Dropping the future cancels it.
     fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>>;
+
+    /// Sends the request and returns when the head of the response has arrived. See [`Cx::open`](crate::Cx::open). By
+    /// default the options are ignored and the whole response is read first, which suits only a simulated network.
+    fn open(&self, fetch: Fetch, url: Url, _options: FetchOptions) -> BoxFuture<'static, Result<Streamed>> {
+        read_first(fetch.max_body, self.fetch(fetch, url))
+    }
+}
+
+/// Turns a pending whole response into a streamed one.
+pub(crate) fn read_first(
+    max_body: usize,
+    response: BoxFuture<'static, Result<Fetched>>,
+) -> BoxFuture<'static, Result<Streamed>> {
+    Box::pin(async move { Ok(Streamed::complete(response.await?, max_body)) })
 }
 
 /// An [`Outbound`] that refuses every request.

@@ -1,7 +1,7 @@
 //! [`NodeContext`], which gives endpoints without an entity the clock, randomness and identity of their node.
 
-use crate::fetch::{Fetch, Fetched, Url};
-use crate::{Format, Result, Time};
+use crate::fetch::{Fetch, FetchOptions, Fetched, Streamed, Url};
+use crate::{Format, Resources, Result, Time};
 use futures::future::BoxFuture;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +27,18 @@ pub trait NodeServices: Send + Sync {
     /// Returns the cluster's active format, as far as this node knows.
     fn active_format(&self) -> Format {
         Format::V3
+    }
+    /// See [`crate::fetch::Outbound::open`].
+    fn open(&self, fetch: Fetch, url: Url, _options: FetchOptions) -> BoxFuture<'static, Result<Streamed>> {
+        crate::fetch::read_first(fetch.max_body, self.fetch(fetch, url))
+    }
+    /// See [`NodeContext::resources`].
+    fn resources(&self) -> Resources {
+        Resources::default()
+    }
+    /// Returns the number of nodes in the cluster, which share the rate limits of providers.
+    fn node_count(&self) -> usize {
+        1
     }
 }
 
@@ -61,6 +73,16 @@ impl NodeContext {
     /// Returns whether `format` is active. See [`Read::is_active`](crate::Read::is_active).
     pub fn is_active(&self, format: Format) -> bool {
         self.services.active_format() >= format
+    }
+
+    /// Returns the objects that this node shares between all calls.
+    pub fn resources(&self) -> Resources {
+        self.services.resources()
+    }
+
+    /// Returns the node's object of this type, if it has one. See [`Resources`].
+    pub fn resource<T: Send + Sync + 'static>(&self) -> Option<Arc<T>> {
+        self.resources().get()
     }
 
     /// Returns the time on the node's clock, which never goes back.

@@ -7,6 +7,7 @@ mod messages;
 mod node;
 mod outside;
 mod public;
+mod replay;
 mod streams;
 
 use crate::public::Links;
@@ -23,6 +24,7 @@ use messages::Outbox;
 use outside::Outside;
 use rand::SeedableRng;
 use rand::rngs::StdRng;
+pub use replay::Recording;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex};
@@ -58,6 +60,7 @@ struct Inner {
     kept: BTreeMap<String, Result<Bytes>>,
     outside: Outside,
     streams: Streams,
+    resources: crate::Resources,
 }
 
 impl Sandbox {
@@ -76,6 +79,7 @@ impl Sandbox {
             kept: BTreeMap::new(),
             outside: Outside::default(),
             streams: Streams::default(),
+            resources: crate::Resources::default(),
         };
         Sandbox { inner: Arc::new(Mutex::new(inner)), account: "local".into() }
     }
@@ -132,9 +136,14 @@ impl Sandbox {
 
     /// Runs the service's examples in order, and panics unless every reply equals the example's.
     pub fn check_examples(service: Service) {
-        let sandbox = Sandbox::new(service.clone());
+        Sandbox::new(service).run_examples();
+    }
+
+    /// Like [`Sandbox::check_examples`], in a sandbox that has been prepared, for example with [`Sandbox::replay`].
+    pub fn run_examples(&self) {
+        let service = self.lock().service.clone();
         for example in service.examples() {
-            let shown = sandbox.show(&service, example).unwrap_or_else(|e| panic!("{}: {e}", example.title));
+            let shown = self.show(&service, example).unwrap_or_else(|e| panic!("{}: {e}", example.title));
             assert_eq!(shown, example.response, "{}", example.title);
         }
     }
@@ -184,7 +193,8 @@ impl Sandbox {
         Ok(found)
     }
 
-    fn cx(&self) -> Cx {
+    /// Returns the context that a handler would get, for tests of async functions that are not endpoints.
+    pub fn cx(&self) -> Cx {
         Cx::new(Arc::new(self.clone()), self.node_context())
     }
 
@@ -262,8 +272,11 @@ impl Caller for Under {
         if let Some(reply) = kept {
             return Box::pin(async { reply });
         }
-        let reply =
-            if self.sandbox.may_call() { self.sandbox.call_raw(endpoint.name, body) } else { Err(later::dead()) };
+        let reply = match self.sandbox.neighbour(endpoint.service) {
+            _ if !self.sandbox.may_call() => Err(later::dead()),
+            Some(neighbour) => neighbour.call_raw(endpoint.name, body),
+            None => self.sandbox.call_raw(endpoint.name, body),
+        };
         if reply.as_ref().map_or_else(crate::Error::is_refusal, |_| true) {
             self.sandbox.lock().kept.insert(key, reply.clone());
         }

@@ -1,9 +1,11 @@
 //! [`Service`], the builder that collects a service's functions, tables and examples.
 
 use crate::job::{self, Job};
+use crate::provider::{self, Allowance, CheckRequest, Provider};
 use crate::read::{View, page_limit};
 use crate::runtime::portable::TableType;
 use crate::runtime::{Gathered, ItemJson, JobFn, PageRequest, Run};
+use crate::settings::Setting;
 use crate::table::Stored;
 use crate::tx::Declared;
 use crate::{Cx, Listing, NodeContext, Page, Request, Result, Row, Sink, Table, TableKey, Tx};
@@ -35,6 +37,7 @@ pub struct Service {
     pub(crate) routes: Vec<crate::public::Routed>,
     examples: Vec<Example>,
     jobs: Vec<(Endpoint, Arc<JobFn>)>,
+    settings: Vec<&'static Setting>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -65,6 +68,7 @@ impl Service {
             routes: vec![],
             examples: vec![],
             jobs: vec![],
+            settings: vec![],
         }
     }
 
@@ -181,6 +185,53 @@ impl Service {
         self.entry::<R>(Run::Stream(Arc::new(move |cx, body, out| {
             Box::pin(async move { f(cx, decode(&body)?, Sink::new(out)).await })
         })))
+    }
+
+    /// Declares a cluster setting that the service reads. Several services may declare the same one.
+    pub fn setting(mut self, setting: &'static Setting) -> Service {
+        if let Some(default) = setting.default {
+            assert_eq!(setting.parse(default).as_deref(), Ok(default), "the default of {} is invalid", setting.key);
+        }
+        if self.settings.iter().all(|known| known.key != setting.key) {
+            self.settings.push(setting);
+        }
+        self
+    }
+
+    /// Declares the settings of a provider that the service calls.
+    pub fn provider(self, provider: &'static Provider) -> Service {
+        provider.settings().fold(self, Service::setting)
+    }
+
+    /// Declares an allowance and its setting.
+    pub fn allowance(mut self, allowance: &'static Allowance) -> Service {
+        assert_eq!(allowance.service, self.name, "the allowance belongs to another service");
+        let (endpoint, run) = provider::spend_endpoint(self.name);
+        if self.run(endpoint.name).is_none() {
+            self = self.row(&provider::COUNTER).add(endpoint, run);
+        }
+        self.setting(allowance.limit)
+    }
+
+    /// Registers the function with which `commons config check` tries the service's provider. It makes one cheap,
+    /// uncached request without an effect, and returns a sentence that says what worked.
+    pub fn provider_check<F, Fut>(self, check: F) -> Service
+    where
+        F: Fn(Cx) -> Fut + Copy + Send + Sync + 'static,
+        Fut: Future<Output = Result<String>> + Send + 'static,
+    {
+        let (endpoint, run) = provider::check::endpoint(self.name, check);
+        self.add(endpoint, run)
+    }
+
+    /// Returns the endpoint of [`Service::provider_check`], if the service has one.
+    pub fn check_endpoint(&self) -> Option<&Endpoint> {
+        self.run(CheckRequest::ENDPOINT).map(|(endpoint, _)| endpoint)
+    }
+
+    /// Returns the settings that the service declares, in the order of their declaration.
+    pub fn settings(&self) -> &[&'static Setting] {
+        &self.settings
     }
 
     /// Registers an endpoint that is not implemented yet. Calls fail with 501, and `why` says what is missing.

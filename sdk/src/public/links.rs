@@ -33,6 +33,10 @@ pub struct Links {
 }
 
 impl Links {
+    pub(crate) fn account(self) -> Arc<str> {
+        self.account
+    }
+
     /// Returns the permanent URL of `path`, which has no leading slash.
     pub fn to(&self, route: &Route, path: &str) -> String {
         let (url, name, path) = (&self.site.url, route.name, utf8_percent_encode(path, ESCAPED));

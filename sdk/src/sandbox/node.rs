@@ -21,6 +21,10 @@ impl NodeServices for Sandbox {
         self.lock().format
     }
 
+    fn resources(&self) -> crate::Resources {
+        self.lock().resources.clone()
+    }
+
     fn node(&self) -> u64 {
         1
     }

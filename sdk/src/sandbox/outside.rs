@@ -27,8 +27,12 @@ impl Sandbox {
         self
     }
 
+    pub(super) fn neighbours(&self) -> Vec<Sandbox> {
+        self.lock().outside.neighbours.clone()
+    }
+
     pub(super) fn neighbour(&self, service: &str) -> Option<Sandbox> {
-        let all = self.lock().outside.neighbours.clone();
+        let all = self.neighbours();
         all.iter().find(|other| other.lock().service.name() == service).map(|other| other.account(&self.account))
     }
 

@@ -12,6 +12,7 @@ mod later;
 mod listing;
 mod names;
 mod portable;
+mod provider;
 mod scan;
 mod seal;
 mod send;

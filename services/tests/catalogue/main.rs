@@ -51,7 +51,15 @@ fn every_service_says_what_it_is_for() {
 
 #[test]
 fn examples_are_true() {
-    services::all().into_iter().for_each(Sandbox::check_examples);
+    for service in services::all() {
+        // A service that needs a node's resource or another service runs its examples in its own tests.
+        let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(service.name());
+        let own_tests = ["src/tests.rs", "src/tests/mod.rs"].map(|file| std::fs::read_to_string(folder.join(file)));
+        if own_tests.iter().flatten().any(|tests| tests.contains(".run_examples()")) {
+            continue;
+        }
+        Sandbox::check_examples(service);
+    }
 }
 
 #[test]

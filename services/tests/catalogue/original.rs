@@ -55,6 +55,13 @@ fn check(endpoint: &Endpoint, side: &str, schema: &Value, fields: &Value, messag
         let before = want.insert(field.to_string(), kind.to_string());
         assert_eq!(before, None, "{} {side}: {field} is the original's, no addition", endpoint.id());
     }
+    // Any response may say where its data comes from and how old it is.
+    let provenance = [("source", "string"), ("updated", "string"), ("stale", "bool")];
+    for (field, kind) in provenance.into_iter().filter(|_| side == "response") {
+        if ours(schema).contains_key(field) {
+            want.entry(field.into()).or_insert(kind.into());
+        }
+    }
     assert_eq!(ours(schema), want, "{} {side}", endpoint.id());
     for (name, part) in schema["$defs"].as_object().into_iter().flatten() {
         let Some(fields) = messages.get(name) else {

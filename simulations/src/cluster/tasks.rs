@@ -245,7 +245,14 @@ impl NodeProcess {
         tasks.meta = Some(sender);
         let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
         let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
-        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), env };
+        let me = NodeConfig {
+            node,
+            incarnation,
+            public_url: "".into(),
+            outbound: Arc::new(way),
+            env,
+            resources: Default::default(),
+        };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),

@@ -232,6 +232,7 @@ impl Cluster {
             let groups = groups.filter(|(group, _)| node == 1 || *group != GroupId::META).collect();
             let net = TestPeers { me: NodeId(node), state: state.clone(), routers: shared.clone() };
             let me = NodeConfig {
+                resources: Default::default(),
                 node: NodeId(node),
                 incarnation: Incarnation(1),
                 public_url: "".into(),

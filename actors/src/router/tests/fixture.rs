@@ -211,6 +211,7 @@ impl TestNode {
             })
             .collect();
         let me = NodeConfig {
+            resources: Default::default(),
             node: NodeId(1),
             incarnation: Incarnation(1),
             public_url: "".into(),

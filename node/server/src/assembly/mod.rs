@@ -88,6 +88,8 @@ pub struct Opened {
 /// A running node, without its listeners.
 pub struct Assembled {
     pub router: Router,
+    /// The objects that the node shares with its services.
+    pub resources: sdk::Resources,
     pub status: Arc<NodeStatus>,
     pub network: Network,
     pub member: Member,
@@ -210,6 +212,7 @@ impl Opened {
         }
         let NodeParts { node, incarnation, outbound, public_url, .. } = node_parts;
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
+        let resources = sdk::Resources::default();
         let meta = member.meta();
         let outbound = node_egress::of(
             outbound,
@@ -219,7 +222,14 @@ impl Opened {
             }),
         );
         let env = Arc::new(actors::env::SystemEnv);
-        let me = NodeConfig { node, incarnation, public_url: public_url.into(), outbound, env };
+        let me = NodeConfig {
+            node,
+            incarnation,
+            public_url: public_url.into(),
+            outbound,
+            env,
+            resources: resources.clone(),
+        };
         let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
         let _ = incoming.router.set(router.clone());
         let status = NodeStatus {
@@ -234,7 +244,7 @@ impl Opened {
             gossip,
             hot: router.hot(),
         };
-        Ok(Assembled { router, status: Arc::new(status), network, member, watch, running, living, incoming })
+        Ok(Assembled { router, resources, status: Arc::new(status), network, member, watch, running, living, incoming })
     }
 }
 
