@@ -13,6 +13,7 @@ import { nodes } from "./pages/nodes.js";
 import { overview } from "./pages/overview.js";
 import { parked } from "./pages/parked.js";
 import { services, streams } from "./pages/services.js";
+import { settings } from "./pages/settings.js";
 import { signIn, signInDialog } from "./pages/sign-in.js";
 import { tokens } from "./pages/tokens.js";
 import { traces } from "./pages/traces.js";
@@ -21,7 +22,7 @@ import { usage } from "./pages/usage.js";
 const SECTIONS = {
   "": { overview, services, streams },
   Access: { accounts, tokens, usage, audit },
-  Operations: { nodes, actors, jobs, parked, traces, logs },
+  Operations: { nodes, settings, actors, jobs, parked, traces, logs },
 };
 const PAGES = new Map(Object.values(SECTIONS).flatMap(Object.entries));
 /** All others need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */

@@ -251,7 +251,6 @@ impl crate::Cx {
     /// Sends an HTTP request to a server outside the cluster. Errors have the reasons of [`crate::fetch`], and their
     /// outcome says whether the request may have arrived.
     pub async fn fetch(&self, fetch: Fetch) -> Result<Fetched> {
-        let url = fetch.check()?;
-        self.node_context().services().fetch(fetch, url).await
+        self.open(fetch, FetchOptions::default()).await?.read().await
     }
 }

@@ -45,9 +45,9 @@ pub fn schemathesis_command(args: &[String]) -> Result<Command> {
 
 /// Regenerates the checked-in files that are derived from the services' types. The test that compares them writes them.
 pub fn openapi(_: &[String]) -> Result<()> {
-    let args = ["test", "--quiet", "--package", "services", "--test", "catalogue", "derived"];
-    run(cargo::command(&args).env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
-    eprintln!("services/openapi.json, the client's examples and docs/services.md are up to date; see `git diff`");
+    let args = ["test", "--quiet", "--workspace", "--lib", "--test", "catalogue", "derived"];
+    run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
+    eprintln!("services/openapi.json, the client's examples and the tables in docs/ are up to date; see `git diff`");
     Ok(())
 }
 

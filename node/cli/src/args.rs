@@ -52,6 +52,9 @@ pub enum Command {
     Account(super::operate::AccountVerb),
     /// Create, list and revoke an account's tokens
     Token(super::operate::Tokens),
+    /// Change the cluster's settings, such as the keys of providers
+    #[command(subcommand)]
+    Config(super::settings::Verb),
     /// Show a summary of the cluster, as one node sees it
     Status,
     /// List the nodes and their states

@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
     ("For account administrators", &["account", "token", "export", "import"]),
     (
         "For operators, to run a cluster",
-        &["start", "secret", "plan", "drain", "undrain", "remove", "repair", "recover"],
+        &["start", "config", "secret", "plan", "drain", "undrain", "remove", "repair", "recover"],
     ),
     (
         "For operators, to inspect a cluster",

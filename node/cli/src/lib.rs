@@ -25,6 +25,7 @@ mod recover;
 mod rotate;
 mod secret;
 mod serve;
+mod settings;
 mod signals;
 mod spinner;
 mod status;
@@ -68,6 +69,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
+        Command::Config(verb) => on_runtime(settings::run(&target, verb, format)),
         Command::Status => on_runtime(status::run(&target, format)),
         Command::Nodes => on_runtime(operate::nodes(&target, format)),
         Command::Groups => on_runtime(operate::groups(&target, format)),

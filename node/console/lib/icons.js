@@ -13,6 +13,7 @@ const PATHS = {
   usage: "M5 20v-7M12 20V4M19 20V9",
   audit: "M12 3l8 3c0 8-2 12-8 15-6-3-8-7-8-15zM9 11l2 3 4-5",
   nodes: "M4 4h16v6H4zM4 14h16v6H4zM7 7h1M7 17h1",
+  settings: `M4 7h8M18 7h2M4 17h2M12 17h8${ring(15, 7, 3)}${ring(9, 17, 3)}`,
   actors: "M9 3h6v5H9zM3 16h6v5H3zM15 16h6v5h-6zM12 8v4M6 16v-4h12v4",
   jobs: `${ring(12, 12, 9)}M12 7v5l3 2`,
   parked: "M3 13l3-8h12l3 8v6H3zM3 13h5l1 2h6l1-2h5",

@@ -19,6 +19,7 @@
 //! | [`error`] | why a node did not start |
 //! | [`assembly`] | the wiring of engines, consensus, network and actors |
 //! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
+//! | [`settings`] | cluster settings and `commons config` |
 //! | [`request`] | an authenticated request |
 //! | [`accounts`] | accounts, tokens, authentication, quotas and usage |
 //! | [`status`], `disk` | the node's status report; the monitor of free disk space |
@@ -40,6 +41,7 @@ pub mod ingress;
 pub mod limiter;
 pub mod recovery;
 pub mod request;
+pub mod settings;
 pub mod shutdown;
 pub mod start;
 pub mod status;

@@ -1,23 +1,28 @@
 //! The system service `_`, which operators call like any other service.
 //!
-//! Its endpoints belong to three parts of the node: the router (outcomes, dead letters, export and import, system tables),
-//! [`admin`] and [`telemetry`]. This module lists them all, and sends each call to the part that owns its endpoint.
+//! Its endpoints belong to several parts of the node: the router (outcomes, dead letters, export and import, system tables),
+//! [`admin`], [`settings`] and [`telemetry`]. This module lists them all, and sends each call to the part that owns its endpoint.
 //!
 //! Two other modules know `_`. The interceptor in `accounts` audits some of its calls before they arrive here, and the RPC
 //! listener answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
 
 use crate::admin;
+use crate::settings::{self, SettingsAdmin};
 use crate::telemetry::{self, Observer};
 use actors::call::{Answer, Call, Dispatch, Pending};
 use actors::router::Router;
 use actors::system::SERVICE;
 use cluster::member::Member;
 use std::sync::Arc;
-use wire::Endpoint;
+use wire::{Endpoint, Kind};
 
 /// All endpoints of `_`, for the catalogue.
 pub fn endpoints() -> impl Iterator<Item = Endpoint> {
-    Router::system_endpoints().into_iter().chain(admin::endpoints()).chain(telemetry::endpoints())
+    Router::system_endpoints()
+        .into_iter()
+        .chain(admin::endpoints())
+        .chain(telemetry::endpoints())
+        .chain(settings::endpoints())
 }
 
 /// Answers the calls of `_` that the node implements, and passes every other call to the router.
@@ -25,6 +30,7 @@ pub struct SystemDispatch {
     pub member: Member,
     pub router: Arc<dyn Dispatch>,
     pub observer: Arc<Observer>,
+    pub settings: Arc<SettingsAdmin>,
     /// The names of this binary's services.
     pub services: Arc<[&'static str]>,
 }
@@ -32,8 +38,21 @@ pub struct SystemDispatch {
 impl Dispatch for SystemDispatch {
     fn call(&self, call: Call) -> Pending {
         let is_among = |endpoints: &[Endpoint]| endpoints.iter().any(|endpoint| endpoint.name == call.endpoint.name);
+        let reads_settings =
+            call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Handler | Kind::Stream);
+        if reads_settings && !self.settings.replica().is_loaded() {
+            let (replica, router) = (self.settings.replica().clone(), self.router.clone());
+            return Box::pin(async move {
+                replica.wait_until_loaded().await;
+                router.call(call).await
+            });
+        }
         if call.endpoint.service != SERVICE || is_among(&Router::system_endpoints()) {
             return self.router.call(call);
+        }
+        if is_among(&settings::endpoints()) {
+            let settings = self.settings.clone();
+            return Box::pin(async move { settings.answer(&call).await.map(Answer::Reply) });
         }
         if is_among(&telemetry::endpoints()) {
             let observer = self.observer.clone();

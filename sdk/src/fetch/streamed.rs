@@ -5,6 +5,7 @@ use crate::{Cx, Result};
 use bytes::Bytes;
 use futures::StreamExt;
 use futures::stream::BoxStream;
+use std::sync::Arc;
 use wire::Outcome;
 
 /// Who chose the URL of a request, which decides the addresses that it may reach.
@@ -38,6 +39,8 @@ pub struct FetchOptions {
     pub proxy: Option<String>,
     /// The value of the `Proxy-Authorization` header, which only `proxy` receives.
     pub proxy_authorization: Option<String>,
+    /// The calling account, whose share of the node's connections the request uses. [`Cx::open`] sets it.
+    pub account: Option<Arc<str>>,
 }
 
 impl FetchOptions {
@@ -116,6 +119,7 @@ impl Cx {
     /// Sends a request like [`Cx::fetch`], and returns as soon as the head of the response has arrived.
     pub async fn open(&self, fetch: Fetch, options: FetchOptions) -> Result<Streamed> {
         let url = fetch.check()?;
+        let options = FetchOptions { account: Some(self.account()), ..options };
         self.node_context().services().open(fetch, url, options).await
     }
 }

@@ -1,10 +1,11 @@
 //! `cargo xtask test`: the checks that a change must pass.
 //!
 //! The standard run, which CI uses, has fixed seeds and always runs the same steps. `--fast` leaves out the slower ones
-//! and `--full` adds the long ones. Naming steps runs only those.
+//! and `--full` adds the long ones. Naming steps runs only those. `--peers` runs the tests against real outside programs.
 
 mod deny;
 mod long;
+mod peers;
 mod scripts;
 mod steps;
 
@@ -50,6 +51,11 @@ const STEPS: &[Step] = &[
 ];
 
 pub fn run(args: &[String]) -> Result<()> {
+    if let [flag, names @ ..] = args
+        && flag == "--peers"
+    {
+        return peers::run(names);
+    }
     let started = Instant::now();
     let (mut summary, mut failed) = (String::new(), Vec::new());
     for (name, _, step) in select(args)? {
@@ -77,7 +83,7 @@ fn select(args: &[String]) -> Result<Vec<&'static Step>> {
             (_, Some(step)) => named.push(step),
             (_, None) => {
                 let names: Vec<_> = STEPS.iter().map(|(name, ..)| *name).collect();
-                bail!("`{arg}` is not --fast, --full or one of the steps: {}", names.join(", "));
+                bail!("`{arg}` is not --fast, --full, --peers or one of the steps: {}", names.join(", "));
             }
         }
     }

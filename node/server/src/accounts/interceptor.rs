@@ -112,6 +112,10 @@ fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
             let ImportRequest { account, service, key, dry_run, .. } = wire::endpoint::decode(&call.body)?;
             (!key.0.is_empty() && !dry_run).then(|| json!({ "account": account, "service": service }))
         }
+        "SetSetting" | "UnsetSetting" => {
+            let request = (call.endpoint.request_to_json)(&call.body)?;
+            Some(json!({ "key": crate::settings::printable_key(request["key"].as_str().unwrap_or_default()) }))
+        }
         name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
         _ => None,
     })

@@ -41,7 +41,11 @@ pub const LOCAL: &str = "local";
 const SYSTEM: &str = "_";
 
 /// A call of the node's own.
-async fn ask<R: Request>(inside: &dyn Dispatch, request: &R, deadline: Instant) -> Result<R::Response, Error> {
+pub(crate) async fn ask<R: Request>(
+    inside: &dyn Dispatch,
+    request: &R,
+    deadline: Instant,
+) -> Result<R::Response, Error> {
     let call = Call {
         account: SYSTEM.into(),
         endpoint: Endpoint::of::<R>(),

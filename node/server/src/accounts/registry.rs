@@ -46,7 +46,7 @@ pub fn service() -> Service {
         .query(snapshot)
         .query(snapshot_v2)
         .command(measured);
-    sweep::declare(usage::declare(service))
+    crate::settings::store::declare(sweep::declare(usage::declare(service)))
 }
 
 fn find(rows: &impl Read) -> Result<Option<Account>> {

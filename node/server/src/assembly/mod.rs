@@ -8,6 +8,7 @@ use crate::VERSION;
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::disk;
+use crate::settings::Replica;
 use crate::status::NodeStatus;
 use actors::node_services::NodeConfig;
 use actors::router::{GroupEntry, Router};
@@ -93,6 +94,8 @@ pub struct Assembled {
     pub status: Arc<NodeStatus>,
     pub network: Network,
     pub member: Member,
+    pub(crate) settings: Arc<Replica>,
+    reading_settings: tokio::task::JoinHandle<()>,
     watch: disk::Watch,
     running: Running,
     living: tokio::task::JoinHandle<()>,
@@ -213,6 +216,7 @@ impl Opened {
         let NodeParts { node, incarnation, outbound, public_url, .. } = node_parts;
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
         let resources = sdk::Resources::default();
+        let settings = Replica::new(&resources);
         let meta = member.meta();
         let outbound = node_egress::of(
             outbound,
@@ -232,6 +236,7 @@ impl Opened {
         };
         let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
         let _ = incoming.router.set(router.clone());
+        let reading_settings = tokio::spawn(settings.clone().run(router.clone(), member.meta()));
         let status = NodeStatus {
             cluster: node_parts.cluster,
             node: node_parts.node,
@@ -244,7 +249,19 @@ impl Opened {
             gossip,
             hot: router.hot(),
         };
-        Ok(Assembled { router, resources, status: Arc::new(status), network, member, watch, running, living, incoming })
+        Ok(Assembled {
+            router,
+            resources,
+            settings,
+            reading_settings,
+            status: Arc::new(status),
+            network,
+            member,
+            watch,
+            running,
+            living,
+            incoming,
+        })
     }
 }
 
@@ -257,6 +274,7 @@ impl Assembled {
 
     /// Lets actors and threads finish their work, then closes the engines. Close the listeners first.
     pub fn stop(self) {
+        self.reading_settings.abort();
         self.router.stop();
         self.living.abort();
         self.network.stop();

@@ -20,6 +20,8 @@ pub const GENERAL: &[(&str, &str)] = &[
         "Dev mode accepts calls without a token only from this machine. Send a token, or open the page on \
          localhost.",
     ),
+    ("no_such_setting", "`commons config list` lists the settings."),
+    ("not_configured", "`commons config list SERVICE` describes the settings that a service needs."),
     ("no_such_service", "`commons services` lists the services."),
     ("no_such_endpoint", "`commons describe SERVICE` lists the endpoints of a service."),
     (

@@ -4,6 +4,7 @@ use super::{Config, Listeners, Mode, OnReady, Options};
 use crate::accounts::{self, Access};
 use crate::assembly::Assembled;
 use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
+use crate::settings::SettingsAdmin;
 use crate::shutdown;
 use crate::system::SystemDispatch;
 use crate::telemetry::Observer;
@@ -39,6 +40,7 @@ pub fn ingress_state(
         member: node.member.clone(),
         router: Arc::new(node.router.clone()),
         observer,
+        settings: Arc::new(SettingsAdmin::new(services, Arc::new(node.router.clone()), node.settings.clone())),
         services: services.iter().map(Service::name).collect(),
     });
     Arc::new(IngressState {

@@ -70,6 +70,7 @@ impl Observer {
         self.queues(sheet);
         self.storage(sheet);
         self.network(sheet);
+        super::providers::register(&self.providers, sheet.0);
         if let Ok(Ok(MetaResponse::Overview(overview))) = overview {
             cluster(sheet, &overview);
         }

@@ -10,6 +10,7 @@ mod logs;
 mod metrics;
 mod otlp;
 mod process;
+mod providers;
 mod spans;
 
 pub use calls::Calls;
@@ -79,6 +80,7 @@ pub struct Observer {
     fsyncs: Arc<Fsyncs>,
     logs: Logs,
     exported: otlp::Counters,
+    providers: Arc<sdk::provider::Providers>,
     router: Router,
     status: Arc<NodeStatus>,
     started: Instant,
@@ -123,6 +125,7 @@ impl Observer {
             fsyncs: fsyncs.clone(),
             logs: settings.logs.clone(),
             exported,
+            providers: node.resources.get_or_default(),
             router: node.router.clone(),
             status,
             started: Instant::now(),

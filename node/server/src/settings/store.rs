@@ -1,0 +1,95 @@
+//! The rows that hold the settings, and the endpoints of the registry with which nodes read and write them. No client
+//! can reach these endpoints. Every value is encrypted, whether or not it is a secret.
+
+use sdk::Format;
+use sdk::prelude::*;
+
+// `frees`: an operator may need a setting to deal with a full disk.
+endpoints! { account:
+    since(Format::V4) sensitive Query ReadSettings(ReadSettingsRequest) -> ReadSettingsResponse, key(entity, "the settings");
+    since(Format::V4) sensitive frees Command WriteSetting(WriteSettingRequest) -> WriteSettingResponse, key(entity, "the settings");
+}
+
+/// Returns the key of the entity that holds the settings. No account can have this name.
+fn entity<R>(_: &R) -> String {
+    "_settings".into()
+}
+
+/// By key.
+static VALUES: Table<String, SealedValue> = Table::new("settings");
+/// Rises with every change.
+static REVISION: Row<u64> = Row::new("settings_revision");
+
+/// More settings than any binary declares.
+const SETTINGS_MAX: usize = 10_000;
+
+#[derive(Serialize, Deserialize)]
+struct SealedValue {
+    value: Bytes,
+    updated: Time,
+}
+
+api_types! {
+    /// Reads all values.
+    pub struct ReadSettingsRequest {
+        /// The revision that the node already has.
+        pub revision: Option<u64>,
+    }
+
+    /// The current values.
+    pub struct ReadSettingsResponse {
+        pub revision: u64,
+        /// The values, or none if the revision has not changed.
+        pub settings: Option<Vec<StoredSetting>>,
+    }
+
+    /// One value.
+    pub struct StoredSetting {
+        pub key: String,
+        pub value: String,
+        pub updated: Time,
+    }
+
+    /// Sets or removes a value that has been validated.
+    pub struct WriteSettingRequest {
+        pub key: String,
+        pub value: Option<String>,
+    }
+
+    /// The time of the change.
+    pub struct WriteSettingResponse {
+        pub updated: Time,
+    }
+}
+
+/// Adds the rows and endpoints to the registry.
+pub fn declare(registry: Service) -> Service {
+    registry.table(&VALUES).row(&REVISION).query(read).command(write)
+}
+
+fn read(view: &View, request: ReadSettingsRequest) -> Result<ReadSettingsResponse> {
+    let revision = view.get_or_default(&REVISION)?;
+    if request.revision == Some(revision) {
+        return Ok(ReadSettingsResponse { revision, settings: None });
+    }
+    let open = |(key, sealed): (String, SealedValue)| {
+        let value = String::from_utf8_lossy(&view.open(&key, &sealed.value)?).into_owned();
+        Ok(StoredSetting { key, value, updated: sealed.updated })
+    };
+    let settings = view.scan(&VALUES).take(SETTINGS_MAX)?.into_iter().map(open).collect::<Result<_>>()?;
+    Ok(ReadSettingsResponse { revision, settings: Some(settings) })
+}
+
+fn write(tx: &mut Tx, WriteSettingRequest { key, value }: WriteSettingRequest) -> Result<WriteSettingResponse> {
+    let updated = tx.now();
+    match value {
+        Some(value) => {
+            let value = tx.seal(&key, value.as_bytes());
+            tx.put_at(&VALUES, &key, &SealedValue { value, updated })?;
+        }
+        None => tx.delete_at(&VALUES, &key)?,
+    }
+    let revision = tx.get_or_default(&REVISION)?;
+    tx.put(&REVISION, &(revision + 1))?;
+    Ok(WriteSettingResponse { updated })
+}

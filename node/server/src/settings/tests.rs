@@ -1,0 +1,60 @@
+//! Tests the stored form of settings, and keeps `docs/settings.md` equal to the declarations.
+
+use super::store::{ReadSettingsRequest, WriteSettingRequest};
+use super::*;
+use sdk::Sandbox;
+
+#[test]
+fn values_are_encrypted_and_sent_only_when_they_have_changed() {
+    let sandbox = Sandbox::new(crate::accounts::service());
+    let write = |value: Option<&str>| {
+        sandbox.call(WriteSettingRequest { key: "ai.key".into(), value: value.map(String::from) }).unwrap()
+    };
+    let read = |revision| sandbox.call(ReadSettingsRequest { revision }).unwrap();
+    write(Some("sk-private"));
+    assert!(!sandbox.dump().concat().contains(&sdk::hex(b"sk-private")));
+    let first = read(None);
+    assert_eq!(first.settings.unwrap()[0].value, "sk-private");
+    assert_eq!(read(Some(first.revision)).settings, None);
+    write(None);
+    assert_eq!(read(Some(first.revision)).settings, Some(vec![]));
+}
+
+#[test]
+fn a_value_typed_into_the_key_is_not_repeated() {
+    assert_eq!(printable_key(" ai.key=sk-private"), "ai.key");
+}
+
+#[test]
+fn settings_that_look_like_credentials_are_secret() {
+    for (key, declared) in declared(&services::all()) {
+        let last = key.rsplit(['.', '_']).next().unwrap();
+        let is_credential = ["key", "apikey", "token", "secret", "password", "bearer"].contains(&last);
+        assert!(declared.setting.is_secret || !is_credential, "{key} is not secret");
+        assert!(declared.setting.description.ends_with('.'), "the description of {key} is not a sentence");
+    }
+}
+
+#[test]
+fn the_derived_reference_lists_every_setting() {
+    const MARKER: &str = "<!-- settings:begin -->\n";
+    let mut table = String::from("| Key | Type | Default | Description |\n|---|---|---|---|\n");
+    for declared in declared(&services::all()).values() {
+        let SettingInfo { key, kind, choices, secret, default_value, description, .. } = declared.info(None);
+        let kind = match kind.as_str() {
+            _ if secret => "secret".into(),
+            "choice" => format!("`{}`", choices.join("`, `")),
+            _ => kind,
+        };
+        let default = default_value.map(|value| format!("`{value}`")).unwrap_or_default();
+        let cells = [format!("`{key}`"), kind, default, description].map(|cell| cell.replace('|', "\\|"));
+        table += &format!("| {} |\n", cells.join(" | "));
+    }
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/settings.md");
+    let current = std::fs::read_to_string(path).unwrap();
+    let derived = format!("{}{MARKER}{table}", current.split_once(MARKER).unwrap().0);
+    if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
+        return std::fs::write(path, derived).unwrap();
+    }
+    assert!(current == derived, "docs/settings.md is out of date: run `cargo xtask openapi`");
+}

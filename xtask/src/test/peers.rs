@@ -1,0 +1,23 @@
+//! `cargo xtask test --peers [NAME…]` runs the tests in `tests/peers`, which need heavy outside programs.
+
+use crate::cargo::{self, Profile};
+use crate::{apt, paths, process};
+use anyhow::{Result, ensure};
+use std::process::Command;
+
+pub fn run(names: &[String]) -> Result<()> {
+    let folder = paths::root().join("tests/peers");
+    let files = std::fs::read_dir(&folder)?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+    let mut known: Vec<String> =
+        files.filter_map(|file| Some(file.strip_prefix("test_")?.strip_suffix(".py")?.to_string())).collect();
+    known.sort();
+    for name in names {
+        ensure!(known.contains(name), "there is no test of `{name}` against a peer; there are: {}", known.join(", "));
+    }
+    apt::install(&[apt::PIP])?;
+    let node = cargo::build(Profile::Dev, "commons")?;
+    let modules = if names.is_empty() { &known } else { names }.iter().map(|name| format!("test_{name}"));
+    let mut python = Command::new("python3");
+    python.args(["-B", "-m", "unittest", "--verbose"]).args(modules);
+    process::run(python.current_dir(folder).env("COMMONS_BIN", node))
+}
