@@ -87,6 +87,7 @@ impl Process {
         for name in ["COMMONS_NODE", "COMMONS_TOKEN", "COMMONS_TOKEN_FILE", "RUST_LOG"] {
             command.env_remove(name);
         }
+        command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         command.stdin(Stdio::null()).stderr(out.try_clone()?).stdout(out);
         let child = command.spawn().with_context(|| format!("cannot start {command:?}"))?;
         Ok(Process { command, child, output })

@@ -74,5 +74,6 @@ fn command() -> Result<Command> {
     }
     // The contexts of whoever runs the tests lead to real clusters.
     command.env("COMMONS_CONFIG", "/dev/null");
+    command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     Ok(command)
 }

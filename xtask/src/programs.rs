@@ -63,6 +63,6 @@ pub fn against_node(program: &str, args: &[String]) -> Result<Command> {
 /// A command for a program that starts nodes from the binary `node`.
 pub fn with_node(program: &Path, node: &Path) -> Command {
     let mut command = Command::new(program);
-    command.current_dir(paths::root()).env("COMMONS_BIN", node);
+    command.current_dir(paths::root()).env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     command
 }

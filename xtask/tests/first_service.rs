@@ -132,6 +132,7 @@ impl Copy {
         };
         let mut command = Command::new(program);
         command.args(args).current_dir(&self.root).env("CARGO_TARGET_DIR", &self.target);
+        command.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         // Build scripts such as ring's watch these variables, so inheriting them would cause a rebuild.
         for (name, _) in std::env::vars_os() {
             if ["CARGO_PKG_", "CARGO_MANIFEST_"].iter().any(|prefix| name.to_string_lossy().starts_with(prefix)) {

@@ -1,154 +1,178 @@
-//! Sends one HTTP/1.1 request over a new connection, plain or TLS. A connection never carries a second request.
+//! Sends an HTTP/1.1 request and follows its redirects.
 
-use super::Client;
-use http_body_util::{BodyExt, Full};
+use crate::body::{Reader, broken, too_large};
+use crate::config::Config;
+use crate::dial::{Target, secure};
+use crate::pool::{Connection, IDLE_MAX};
+use crate::proxy::Proxy;
+use crate::{Client, Permit};
+use futures::future::BoxFuture;
+use http_body_util::Full;
 use hyper::body::{Body, Bytes, Incoming};
-use hyper::client::conn::http1;
-use hyper::header::{HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
+use hyper::header::{ACCEPT_ENCODING, HOST, HeaderName, HeaderValue, LOCATION, USER_AGENT};
 use hyper::{Request, Response};
-use hyper_util::rt::TokioIo;
-use sdk::fetch::{ANSWER_TOO_LARGE, BAD_ANSWER, BAD_FETCH, Fetch, Fetched, Host, TLS_FAILED, UNREACHABLE, Url};
-use sdk::{Error, Result};
-use std::net::SocketAddr;
-use std::sync::atomic::{AtomicBool, Ordering};
+use sdk::Result;
+use sdk::fetch::{
+    BAD_ANSWER, BAD_FETCH, ChosenBy, Fetch, FetchOptions, Fetched, Method, NO_ANSWER, OUTBOUND_BUSY, REDIRECTS_MAX,
+    Redirects, Streamed, Url,
+};
+use sdk::runtime::Outbound;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::TcpStream;
-use tokio_rustls::rustls::pki_types::ServerName;
+use tokio::time::{Instant, timeout, timeout_at};
 use wire::error::Outcome;
 
-/// For each address of a name.
-const CONNECT: Duration = Duration::from_secs(2);
-/// Of those a name has, so many are tried.
-const ADDRESSES_TRIED: usize = 4;
-/// What an answer's head may take.
-const HEAD_BYTES_MAX: usize = 64 << 10;
+/// A request with an effect cannot be repeated if the server closes the connection as it is sent, so it reuses only a
+/// connection that has been idle for less than any common server's keep-alive time.
+const IDLE_MAX_FOR_EFFECTS: Duration = Duration::from_secs(1);
+/// The time that a pooled connection gets to finish its previous exchange.
+const READY_WITHIN: Duration = Duration::from_millis(100);
 
-/// What came back.
-pub(super) enum HopOutcome {
-    Answer(Fetched),
-    /// Look there, says a server.
-    Elsewhere {
-        status: u16,
-        location: String,
-    },
+/// One request on its way through its redirects.
+struct Call {
+    client: Client,
+    fetch: Fetch,
+    url: Url,
+    options: FetchOptions,
+    has_had_permit: bool,
+    is_sent: bool,
 }
 
-pub(super) trait Stream: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<S: AsyncRead + AsyncWrite + Send + Unpin> Stream for S {}
+/// A response whose body has not been read, with everything that must stay alive until it has.
+pub(crate) struct Opened {
+    pub response: Response<Incoming>,
+    pub connection: Connection,
+    /// The owner of the pool to which the connection returns, if it may be reused.
+    pub pooled_in: Option<Arc<Config>>,
+    pub permit: Permit,
+}
 
-/// Connects to one of the addresses, which are checked, and to nothing else.
-pub(super) async fn dial(url: &Url, checked: &[SocketAddr]) -> Result<TcpStream> {
-    let mut last = None;
-    for address in checked.iter().take(ADDRESSES_TRIED) {
-        match tokio::time::timeout(CONNECT, TcpStream::connect(address)).await {
-            Ok(Ok(stream)) => {
-                let _ = stream.set_nodelay(true);
-                return Ok(stream);
+impl Outbound for Client {
+    fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>> {
+        let max_body = fetch.max_body;
+        let call = Call::new(self, fetch, url, FetchOptions::default());
+        Box::pin(async move {
+            let (streamed, announced_bytes) = call.open().await?;
+            if announced_bytes > max_body as u64 {
+                return Err(too_large(max_body));
             }
-            Ok(Err(why)) => last = Some(why.to_string()),
-            Err(_) => last = Some(format!("no connection within {} s", CONNECT.as_secs())),
-        }
+            streamed.read().await
+        })
     }
-    Err(UNREACHABLE.refuse(format!("{}: {}", url.host, last.unwrap_or_default())))
+
+    fn open(&self, fetch: Fetch, url: Url, options: FetchOptions) -> BoxFuture<'static, Result<Streamed>> {
+        let call = Call::new(self, fetch, url, options);
+        Box::pin(async move { Ok(call.open().await?.0) })
+    }
 }
 
-impl Client {
-    /// Under TLS if the URL says so.
-    pub(super) async fn secure(&self, url: &Url, stream: TcpStream) -> Result<Box<dyn Stream>> {
-        if !url.https {
-            return Ok(Box::new(stream));
-        }
-        let failed = |why: String| TLS_FAILED.refuse(format!("{}: {why}", url.host));
-        let name = match &url.host {
-            Host::Name(name) => ServerName::try_from(name.trim_end_matches('.').to_string()),
-            Host::Address(address) => Ok(ServerName::from(*address)),
+impl Call {
+    fn new(client: &Client, fetch: Fetch, url: Url, options: FetchOptions) -> Call {
+        Call { client: client.clone(), fetch, url, options, has_had_permit: false, is_sent: false }
+    }
+
+    /// Returns the final response, and the least size that its body has on the wire.
+    async fn open(mut self) -> Result<(Streamed, u64)> {
+        let (host, limit) = (self.url.host.clone(), self.fetch.timeout);
+        let (deadline, wants_gzip) = (Instant::now() + limit, wants_gzip(&self.fetch));
+        let late = NO_ANSWER.refuse(format!("{host}: no answer within {limit:?}"));
+        let opened = match timeout_at(deadline, self.follow(wants_gzip)).await {
+            Ok(opened) => opened,
+            Err(_) if self.has_had_permit => Err(late.clone()),
+            Err(_) => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are under way"))),
         };
-        let name = name.map_err(|why| failed(why.to_string()))?;
-        let stream = self.tls.connect(name, stream).await.map_err(|why| failed(why.to_string()))?;
-        Ok(Box::new(stream))
+        // An earlier hop may have had an effect, whatever became of the last.
+        let opened = opened.map_err(|error| if self.is_sent { error.with_outcome(Outcome::Unknown) } else { error })?;
+        let announced_bytes = opened.response.body().size_hint().lower();
+        let (head, reader) = Reader::new(opened, self.url, wants_gzip);
+        let body = reader.until(deadline, late.with_outcome(Outcome::Unknown));
+        Ok((Streamed::new(head, body, self.fetch.max_body), announced_bytes))
+    }
+
+    async fn follow(&mut self, wants_gzip: bool) -> Result<Opened> {
+        for hop in 0..=REDIRECTS_MAX {
+            let opened = self.hop(wants_gzip).await?;
+            let status = opened.response.status().as_u16();
+            let is_followed = self.options.redirects == Redirects::Follow && matches!(status, 301..=303 | 307 | 308);
+            let location = opened.response.headers().get(LOCATION).filter(|_| is_followed);
+            let Some(location) = location.map(|value| String::from_utf8_lossy(value.as_bytes()).into_owned()) else {
+                return Ok(opened);
+            };
+            if hop < REDIRECTS_MAX
+                && let Some((fetch, url)) = self.fetch.redirected(&self.url, status, &location)?
+            {
+                if !url.is_same_server(&self.url) {
+                    self.options.chosen_by = ChosenBy::Caller;
+                }
+                (self.fetch, self.url) = (fetch, url);
+            }
+        }
+        Err(BAD_ANSWER.refuse(format!("{}: more than {REDIRECTS_MAX} redirects", self.url.host)))
+    }
+
+    async fn hop(&mut self, wants_gzip: bool) -> Result<Opened> {
+        let Call { client, fetch, url, options, has_had_permit, is_sent } = self;
+        let target = Target { host: &url.host, port: url.port, chosen_by: options.chosen_by };
+        let permit = client.admit(options.account.as_ref(), target).await?;
+        *has_had_permit = true;
+        let config = client.configs.current().await?;
+        let authorization = options.proxy_authorization.as_deref();
+        let own_proxy = options.proxy.as_deref().map(|url| Proxy::with_authorization(url, authorization));
+        let own_proxy = own_proxy.transpose().map_err(|why| BAD_FETCH.refuse(format!("proxy: {why}")))?;
+        let pooled_in = (target.chosen_by == ChosenBy::Operator && own_proxy.is_none()).then(|| config.clone());
+        let request = request(fetch, url, &config.agent, wants_gzip)?;
+
+        let is_safe = matches!(fetch.method, Method::Get | Method::Head | Method::Options);
+        let idle_max = if is_safe { IDLE_MAX } else { IDLE_MAX_FOR_EFFECTS };
+        if let Some(mut connection) = pooled_in.as_ref().and_then(|config| config.pool.take(url, idle_max))
+            && let Ok(Ok(())) = timeout(READY_WITHIN, connection.sender.ready()).await
+        {
+            let was_sent = std::mem::replace(is_sent, true);
+            match connection.sender.try_send_request(request.clone()).await {
+                Ok(response) => return Ok(Opened { response, connection, pooled_in, permit }),
+                // The server has closed the idle connection, and nothing was written to it.
+                Err(error) if error.message().is_some() => *is_sent = was_sent,
+                Err(_) if is_safe => {}
+                Err(error) => return Err(broken(&url.host, error.into_error())),
+            }
+        }
+
+        let proxy = own_proxy.as_ref().or_else(|| config.proxy_for(&url.host));
+        let stream = client.reach_server(&config, target, proxy).await.map_err(|error| error.at(&url.host))?;
+        let stream = if url.https { secure(&config, &url.host, stream).await? } else { stream };
+        let mut connection = Connection::over(stream).await.map_err(|why| broken(&url.host, why))?;
+        *is_sent = true;
+        let response = connection.sender.send_request(request).await.map_err(|why| broken(&url.host, why))?;
+        Ok(Opened { response, connection, pooled_in, permit })
     }
 }
 
-/// `sent` is raised before the first byte of the request leaves.
-pub(super) async fn exchange(
-    fetch: &Fetch,
-    url: &Url,
-    stream: Box<dyn Stream>,
-    agent: &'static str,
-    sent: &AtomicBool,
-) -> Result<HopOutcome> {
-    let request = request(fetch, url, agent)?;
-    let mut http = http1::Builder::new();
-    http.max_buf_size(HEAD_BYTES_MAX);
-    let (mut sender, connection) = http.handshake(TokioIo::new(stream)).await.map_err(|why| broken(url, &why))?;
-    let asking = async move {
-        sent.store(true, Ordering::Relaxed);
-        let response = sender.send_request(request).await.map_err(|why| broken(url, &why))?;
-        hear(response, fetch, url).await
-    };
-    // Nothing is spawned: whoever drops this call drops its connection.
-    tokio::pin!(asking);
-    tokio::select! {
-        biased;
-        outcome = &mut asking => outcome,
-        // It ends first when the server closes it behind the answer; what is read by then is still to be taken.
-        _ = connection => asking.await,
-    }
+/// Returns whether the client asks for gzip and decodes it. A caller who names encodings or a range gets the bytes as
+/// they were sent, and `HEAD` reports the size of the plain body.
+fn wants_gzip(fetch: &Fetch) -> bool {
+    let has = |wanted: &str| fetch.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(wanted));
+    fetch.method != Method::Head && !has("accept-encoding") && !has("range")
 }
 
-fn request(fetch: &Fetch, url: &Url, agent: &'static str) -> Result<Request<Full<Bytes>>> {
+fn request(fetch: &Fetch, url: &Url, agent: &str, wants_gzip: bool) -> Result<Request<Full<Bytes>>> {
     let bad = |why: String| BAD_FETCH.refuse(why);
+    let value = |name: &str, text: &str| HeaderValue::from_str(text).map_err(|_| bad(format!("headers: {name}")));
     let mut request = Request::new(Full::new(Bytes::from(fetch.body.clone())));
     *request.method_mut() = fetch.method.name().parse().map_err(|_| bad("method".into()))?;
     *request.uri_mut() = url.path.parse().map_err(|why| bad(format!("url: {why}")))?;
     let headers = request.headers_mut();
-    let host = HeaderValue::from_str(&url.authority()).map_err(|why| bad(format!("url: {why}")))?;
-    headers.insert(HOST, host);
-    headers.insert(USER_AGENT, HeaderValue::from_static(agent));
-    for (name, value) in &fetch.headers {
+    headers.insert(HOST, value("host", &url.authority())?);
+    headers.insert(USER_AGENT, value("user-agent", agent)?);
+    if wants_gzip {
+        headers.insert(ACCEPT_ENCODING, HeaderValue::from_static("gzip"));
+    }
+    for (name, text) in &fetch.headers {
+        let value = value(name, text)?;
         let name: HeaderName = name.parse().map_err(|_| bad(format!("headers: {name}")))?;
-        let value = HeaderValue::from_str(value).map_err(|_| bad(format!("headers: {name}")))?;
         if name == USER_AGENT {
             headers.remove(&name);
         }
         headers.append(name, value);
     }
     Ok(request)
-}
-
-async fn hear(response: Response<Incoming>, fetch: &Fetch, url: &Url) -> Result<HopOutcome> {
-    let (head, mut body) = response.into_parts();
-    let status = head.status.as_u16();
-    if let Some(location) = head.headers.get(LOCATION).filter(|_| matches!(status, 301..=303 | 307 | 308)) {
-        return Ok(HopOutcome::Elsewhere {
-            status,
-            location: String::from_utf8_lossy(location.as_bytes()).into_owned(),
-        });
-    }
-    let too_large = || ran(ANSWER_TOO_LARGE.refuse(format!("{}: more than {} bytes", url.host, fetch.max_body)));
-    if body.size_hint().lower() > fetch.max_body as u64 {
-        return Err(too_large());
-    }
-    let mut read = Vec::new();
-    while let Some(frame) = body.frame().await {
-        // Trailers are ignored.
-        let Ok(piece) = frame.map_err(|why| broken(url, &why))?.into_data() else { continue };
-        if read.len() + piece.len() > fetch.max_body {
-            return Err(too_large());
-        }
-        read.extend_from_slice(&piece);
-    }
-    let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
-    let headers = head.headers.iter().map(|(name, value)| (name.to_string(), text(value))).collect();
-    Ok(HopOutcome::Answer(Fetched { status, headers, body: read, url: url.to_string() }))
-}
-
-fn broken(url: &Url, why: &hyper::Error) -> Error {
-    ran(BAD_ANSWER.refuse(format!("{}: {why}", url.host)))
-}
-
-/// The request may have arrived and done what it does.
-fn ran(error: Error) -> Error {
-    error.with_outcome(Outcome::Unknown)
 }

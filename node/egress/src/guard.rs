@@ -42,6 +42,11 @@ pub(super) fn admits(reach: Reach, found: &[SocketAddr], own: &[SocketAddr]) -> 
     !found.is_empty() && found.iter().all(|one| is_open(reach, *one) && !is_own(reach, *one, own))
 }
 
+/// Returns whether an operator's setting may lead to these addresses. They may be private, or the cluster's own.
+pub(super) fn admits_for_operator(found: &[SocketAddr]) -> bool {
+    admits(Reach::Private, found, &[])
+}
+
 fn is_open(reach: Reach, address: SocketAddr) -> bool {
     match kind(address.ip()) {
         Kind::Public => reach != Reach::Off,
@@ -170,6 +175,7 @@ mod tests {
         assert!(!admits(Reach::Private, &[private, metadata], &[]));
         assert!(!admits(Reach::Off, &[public], &[]));
         assert!(!admits(Reach::Private, &[], &[]));
+        assert!(admits_for_operator(&[public, private]) && !admits_for_operator(&[private, metadata]));
     }
 
     #[test]

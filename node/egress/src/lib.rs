@@ -1,52 +1,64 @@
-//! The HTTP client behind `cx.fetch`, which is the node's only way to call servers outside the cluster.
+//! The node's only way to reach servers outside the cluster. It is the HTTP client behind `cx.fetch` and `cx.open`, and
+//! every other protocol connects through [`Client::dial`].
 //!
-//! For each request and redirect it resolves the host once, has `guard` check every address, and connects to one of
-//! those same addresses. There is no second lookup whose answer could differ (DNS rebinding).
+//! For a target that a caller chose, it resolves the host once, has `guard` check every address, and connects to one of
+//! those same addresses, also through a proxy. There is no second lookup whose answer could differ (DNS rebinding). Such
+//! connections are not pooled, because the address of a pooled connection was checked some time ago.
 //!
-//! It has no connection pool, because the address of a pooled connection was checked some time ago. It also does not
-//! support proxies or their environment variables, cookies or HTTP/2.
+//! A server that the operator chose in a setting may be private, and its connections are pooled.
+//!
+//! Proxy environment variables, cookies and HTTP/2 are not supported.
 
+mod body;
+mod config;
+mod dial;
 mod exchange;
 mod guard;
 mod names;
 mod permits;
+mod pool;
+mod proxy;
 #[cfg(test)]
 mod tests;
 
+pub use config::settings;
+pub use dial::{OUTBOUND_PAUSED, Pause, Stream};
 pub use guard::Reach;
 pub use names::{Names, SystemNames};
+pub use permits::Permit;
 
-use exchange::{HopOutcome, dial, exchange};
-use futures::future::BoxFuture;
+use config::{Configs, Trust};
 use permits::Permits;
-use sdk::Result;
-use sdk::fetch::{
-    BAD_ANSWER, FORBIDDEN_ADDRESS, Fetch, Fetched, Host, NO_ANSWER, OUTBOUND_BUSY, REDIRECTS_MAX, UNREACHABLE, Url,
-};
+use sdk::Resources;
+use sdk::fetch::ChosenBy;
 use sdk::runtime::{Offline, Outbound};
-use std::net::SocketAddr;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-use tokio_rustls::TlsConnector;
-use tokio_rustls::rustls::crypto::ring;
-use tokio_rustls::rustls::{ClientConfig, RootCertStore};
-use wire::error::Outcome;
+use tokio_rustls::rustls::RootCertStore;
 
-const AGENT: &str = concat!("Commons/", env!("CARGO_PKG_VERSION"));
-/// The most concurrent requests of this node, and to one host.
-const CALLS_A_NODE: usize = 256;
-const CALLS_A_HOST: usize = 10;
+/// When this variable is `1`, only loopback addresses and `localhost` are called. Tests set it, so that they cannot
+/// reach a provider's default server.
+const LOOPBACK_ONLY: &str = "COMMONS_TEST_LOOPBACK_ONLY";
 
 /// The addresses at which the cluster's own nodes are reached, as `host:port`.
 pub type Own = Arc<dyn Fn() -> Vec<String> + Send + Sync>;
 
-/// Calls servers. Cloning it shares its bounds.
+/// Calls servers. Clones share their limits and pooled connections.
 #[derive(Clone)]
 pub struct Client {
     reach: Reach,
-    names: Arc<dyn Names>,
     own: Own,
-    tls: TlsConnector,
+    callers: Lane,
+    operator: Lane,
+    configs: Arc<Configs>,
+    pause: Arc<Pause>,
+    is_loopback_only: bool,
+}
+
+/// The limits of one class of targets. Callers' targets and the operator's servers share none, so that slow hosts and
+/// silent nameservers in one class cannot delay the other.
+#[derive(Clone)]
+struct Lane {
+    names: Arc<dyn Names>,
     permits: Arc<Permits>,
 }
 
@@ -57,103 +69,50 @@ pub fn reached_at(listen: &str, http: &str) -> Vec<String> {
     vec![listen.into(), http.into(), format!("{host}:{port}")]
 }
 
-/// What a node calls others with, as its operator wants it.
+/// Creates a client that follows neither the cluster's settings nor [`Pause`].
 pub fn of(reach: Reach, own: Own) -> Arc<dyn Outbound> {
     if reach == Reach::Off {
         return Arc::new(Offline);
     }
-    // Mozilla's, in the binary: whom a node trusts does not depend on its machine.
-    let roots = webpki_roots::TLS_SERVER_ROOTS.iter().cloned().collect();
-    Arc::new(Client::new(reach, Arc::new(SystemNames::default()), own, roots))
+    Arc::new(Client::system(reach, own, &Resources::default()))
 }
 
 impl Client {
+    /// Creates a client with its own resolver and roots, which follows neither the cluster's settings nor [`Pause`].
     pub fn new(reach: Reach, names: Arc<dyn Names>, own: Own, roots: RootCertStore) -> Client {
-        let tls = ClientConfig::builder_with_provider(Arc::new(ring::default_provider()))
-            .with_safe_default_protocol_versions()
-            .expect("ring speaks TLS 1.2 and 1.3")
-            .with_root_certificates(roots)
-            .with_no_client_auth();
-        let permits = Arc::new(Permits::new(CALLS_A_NODE, CALLS_A_HOST));
-        Client { reach, names, own, tls: TlsConnector::from(Arc::new(tls)), permits }
+        Client::from_parts(reach, [names.clone(), names], own, Trust::only(roots), &Resources::default())
     }
 
-    async fn follow(&self, mut fetch: Fetch, mut url: Url, in_flight: &InFlight) -> Result<Fetched> {
-        for hop in 0..=REDIRECTS_MAX {
-            match self.hop(&fetch, &url, in_flight).await? {
-                HopOutcome::Answer(answer) => return Ok(answer),
-                HopOutcome::Elsewhere { .. } if hop == REDIRECTS_MAX => break,
-                HopOutcome::Elsewhere { status, location } => match fetch.redirected(&url, status, &location)? {
-                    Some(next) => (fetch, url) = next,
-                    None => break,
-                },
-            }
+    /// Creates the client of a node and adds it to `resources`, which must already hold the node's settings.
+    pub fn for_node(reach: Reach, own: Own, resources: &Resources) -> Arc<Client> {
+        let client = Arc::new(Client::system(reach, own, resources));
+        resources.insert(client.clone());
+        client
+    }
+
+    fn system(reach: Reach, own: Own, resources: &Resources) -> Client {
+        let resolver = || Arc::new(SystemNames::default()) as Arc<dyn Names>;
+        Client::from_parts(reach, [resolver(), resolver()], own, Trust::system(), resources)
+    }
+
+    fn from_parts(reach: Reach, names: [Arc<dyn Names>; 2], own: Own, trust: Trust, resources: &Resources) -> Client {
+        let [for_callers, for_operator] = names;
+        Client {
+            reach,
+            own,
+            callers: Lane { names: for_callers, permits: Arc::new(Permits::new(permits::CALLERS)) },
+            operator: Lane { names: for_operator, permits: Arc::new(Permits::new(permits::OPERATOR)) },
+            configs: Arc::new(Configs::new(resources.get_or_default(), trust)),
+            pause: resources.get_or_default(),
+            // This crate's tests resolve made-up names to loopback, and `dial::connect` stops them from going further.
+            is_loopback_only: !cfg!(test) && std::env::var_os(LOOPBACK_ONLY).is_some_and(|value| value == "1"),
         }
-        let why = format!("{}: more than {REDIRECTS_MAX} redirects", url.host);
-        Err(BAD_ANSWER.refuse(why).with_outcome(Outcome::Unknown))
     }
 
-    async fn hop(&self, fetch: &Fetch, url: &Url, in_flight: &InFlight) -> Result<HopOutcome> {
-        let Some(_permit) = self.permits.take(&url.host).await else {
-            return Err(OUTBOUND_BUSY.refuse("the node is stopping"));
-        };
-        in_flight.has_permit.store(true, Ordering::Relaxed);
-        let checked = self.addresses(url).await?;
-        let stream = dial(url, &checked).await?;
-        let stream = self.secure(url, stream).await?;
-        exchange(fetch, url, stream, AGENT, &in_flight.sent).await
-    }
-
-    /// Looked up once, and judged: what comes out may be dialled, and nothing else.
-    async fn addresses(&self, url: &Url) -> Result<Vec<SocketAddr>> {
-        let found = self.names.look_up(&url.host, url.port).await;
-        let found = found.map_err(|why| UNREACHABLE.refuse(format!("{}: {why}", url.host)))?;
-        if !guard::admits(self.reach, &found, &self.own_addresses().await) {
-            return Err(FORBIDDEN_ADDRESS.refuse("forbidden address"));
+    fn lane(&self, chosen_by: ChosenBy) -> &Lane {
+        match chosen_by {
+            ChosenBy::Caller => &self.callers,
+            ChosenBy::Operator => &self.operator,
         }
-        Ok(found)
-    }
-
-    async fn own_addresses(&self) -> Vec<SocketAddr> {
-        let mut addresses = vec![];
-        for own in (self.own)() {
-            if let Ok(address) = own.parse() {
-                addresses.push(address);
-            } else if let Some((name, port)) = own.rsplit_once(':')
-                && let Ok(port) = port.parse()
-            {
-                // One that has no address just now has none to be called at.
-                addresses.extend(self.names.look_up(&Host::Name(name.into()), port).await.unwrap_or_default());
-            }
-        }
-        addresses
-    }
-}
-
-/// How far a call has come, for whoever gives it up.
-#[derive(Default)]
-struct InFlight {
-    has_permit: AtomicBool,
-    sent: AtomicBool,
-}
-
-impl Outbound for Client {
-    fn fetch(&self, fetch: Fetch, url: Url) -> BoxFuture<'static, Result<Fetched>> {
-        let client = self.clone();
-        Box::pin(async move {
-            let in_flight = InFlight::default();
-            let (host, timeout) = (url.host.clone(), fetch.timeout);
-            let answer = tokio::time::timeout(timeout, client.follow(fetch, url, &in_flight)).await;
-            let sent = in_flight.sent.load(Ordering::Relaxed);
-            let answer = answer.unwrap_or_else(|_| {
-                let why = format!("{host}: no answer within {timeout:?}");
-                match in_flight.has_permit.load(Ordering::Relaxed) {
-                    true => Err(NO_ANSWER.refuse(why)),
-                    false => Err(OUTBOUND_BUSY.refuse(format!("{host}: too many calls are under way"))),
-                }
-            });
-            // An earlier hop may have done something, whatever became of the last.
-            answer.map_err(|error| if sent { error.with_outcome(Outcome::Unknown) } else { error })
-        })
     }
 }

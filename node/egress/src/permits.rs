@@ -1,66 +1,94 @@
-//! Limits the number of concurrent outbound requests, for the whole node and for each host.
+//! Limits the number of concurrent outbound calls, for the whole node, for each account and for each host.
 
-use sdk::fetch::Host;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-pub(super) struct Permits {
-    node: Arc<Semaphore>,
-    a_host: usize,
-    hosts: Arc<Mutex<Hosts>>,
+/// The most concurrent calls of one class of targets.
+#[derive(Clone, Copy)]
+pub(super) struct Limits {
+    pub node: usize,
+    pub account: usize,
+    /// Counted for each account, so that one account's slow calls do not close a host to the others.
+    pub host: usize,
 }
 
-/// Those that somebody calls or waits for, and how many do.
-type Hosts = BTreeMap<Host, (usize, Arc<Semaphore>)>;
+pub(super) const CALLERS: Limits = Limits { node: 512, account: 128, host: 10 };
+/// The operator's servers are counted by host and port, since several often run on one machine.
+pub(super) const OPERATOR: Limits = Limits { node: 1024, account: 512, host: 128 };
 
-/// May call until dropped.
-pub(super) struct Permit {
-    _host: OwnedSemaphorePermit,
+pub(super) struct Permits {
+    limits: Limits,
+    node: Arc<Semaphore>,
+    queues: Arc<Mutex<Queues>>,
+}
+
+/// An account and a host, or an account alone for all of its hosts.
+type Key = (Option<Arc<str>>, Option<String>);
+/// The semaphores that are in use, each with the number of calls that hold it or wait for it.
+type Queues = BTreeMap<Key, (usize, Arc<Semaphore>)>;
+
+/// The right to make one outbound call. Dropping it admits the next call.
+pub struct Permit {
+    _host: Place,
+    _account: Option<Place>,
     _node: OwnedSemaphorePermit,
-    _interest: Interest,
+}
+
+/// One call's place in a queue, while it waits and while it runs.
+struct Place {
+    key: Key,
+    queues: Arc<Mutex<Queues>>,
+    permit: Option<OwnedSemaphorePermit>,
 }
 
 impl Permits {
-    pub(super) fn new(a_node: usize, a_host: usize) -> Permits {
-        Permits { node: Arc::new(Semaphore::new(a_node)), a_host, hosts: Arc::default() }
+    pub(super) fn new(limits: Limits) -> Permits {
+        Permits { limits, node: Arc::new(Semaphore::new(limits.node)), queues: Arc::default() }
     }
 
-    /// Takes the host's permit first, so that waiting for a slow host does not block calls to other hosts.
-    pub(super) async fn take(&self, host: &Host) -> Option<Permit> {
-        let (interest, of_host) = self.interest(host);
-        let of_host = of_host.acquire_owned().await.ok()?;
-        let of_node = self.node.clone().acquire_owned().await.ok()?;
-        Some(Permit { _host: of_host, _node: of_node, _interest: interest })
+    /// Takes the narrowest permit first, so that a call that waits for a slow host holds nothing that others need.
+    pub(super) async fn take(&self, account: Option<&Arc<str>>, host: String) -> Permit {
+        let of_host = self.wait((account.cloned(), Some(host)), self.limits.host).await;
+        let of_account = match account {
+            Some(account) => Some(self.wait((Some(account.clone()), None), self.limits.account).await),
+            None => None,
+        };
+        Permit { _host: of_host, _account: of_account, _node: acquire(self.node.clone()).await }
     }
 
-    fn interest(&self, host: &Host) -> (Interest, Arc<Semaphore>) {
-        let mut hosts = lock(&self.hosts);
-        let (count, permits) = hosts.entry(host.clone()).or_insert_with(|| (0, Arc::new(Semaphore::new(self.a_host))));
-        *count += 1;
-        (Interest { host: host.clone(), hosts: self.hosts.clone() }, permits.clone())
+    async fn wait(&self, key: Key, limit: usize) -> Place {
+        let semaphore = {
+            let mut queues = lock(&self.queues);
+            let (count, semaphore) = queues.entry(key.clone()).or_insert_with(|| (0, Arc::new(Semaphore::new(limit))));
+            *count += 1;
+            semaphore.clone()
+        };
+        let mut place = Place { key, queues: self.queues.clone(), permit: None };
+        place.permit = Some(acquire(semaphore).await);
+        place
     }
 }
 
-struct Interest {
-    host: Host,
-    hosts: Arc<Mutex<Hosts>>,
-}
-
-impl Drop for Interest {
+impl Drop for Place {
     fn drop(&mut self) {
-        let mut hosts = lock(&self.hosts);
-        if let Some((count, _)) = hosts.get_mut(&self.host) {
+        let mut queues = lock(&self.queues);
+        drop(self.permit.take());
+        if let Some((count, _)) = queues.get_mut(&self.key) {
             *count -= 1;
             if *count == 0 {
-                hosts.remove(&self.host);
+                queues.remove(&self.key);
             }
         }
     }
 }
 
-fn lock(hosts: &Mutex<Hosts>) -> MutexGuard<'_, Hosts> {
-    hosts.lock().unwrap_or_else(PoisonError::into_inner)
+async fn acquire(semaphore: Arc<Semaphore>) -> OwnedSemaphorePermit {
+    semaphore.acquire_owned().await.expect("the semaphore is never closed")
+}
+
+pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -70,16 +98,26 @@ mod tests {
 
     #[test]
     fn a_host_has_its_turns_and_the_node_all_of_theirs() {
-        let permits = Permits::new(3, 2);
-        let [a, b, c] = ["a", "b", "c"].map(|name| Host::Name(name.into()));
-        let take = |host| permits.take(host).now_or_never().flatten();
-        let (first, second) = (take(&a).expect("1 of 2"), take(&a).expect("2 of 2"));
-        assert!(take(&a).is_none());
-        let other = take(&b).expect("3 of 3");
-        assert!(take(&c).is_none());
+        let permits = Permits::new(Limits { node: 3, account: 1, host: 2 });
+        let take = |host: &str| permits.take(None, host.into()).now_or_never();
+        let (first, second) = (take("a").expect("1 of 2"), take("a").expect("2 of 2"));
+        assert!(take("a").is_none());
+        let other = take("b").expect("3 of 3");
+        assert!(take("c").is_none());
         drop(first);
-        let again = take(&c).expect("room again");
+        let again = take("c").expect("a permit is free again");
         drop((second, other, again));
-        assert!(lock(&permits.hosts).is_empty(), "a host is remembered that nobody calls");
+        assert!(lock(&permits.queues).is_empty(), "a host is remembered that nobody calls");
+    }
+
+    #[test]
+    fn one_account_cannot_take_the_permits_of_another() {
+        let permits = Permits::new(Limits { node: 4, account: 2, host: 1 });
+        let take = |account: &str, host: &str| permits.take(Some(&account.into()), host.into()).now_or_never();
+        let held = [take("ann", "a").expect("1 of 2"), take("ann", "b").expect("2 of 2")];
+        assert!(take("ann", "c").is_none());
+        assert!(take("bob", "a").is_some());
+        drop(held);
+        assert!(lock(&permits.queues).is_empty());
     }
 }

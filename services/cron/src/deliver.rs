@@ -6,7 +6,7 @@ use super::api::internal::{AttemptRequest, AttemptedRequest, Content, ReadConten
 use super::api::{DeliverRequest, DeliveredRequest};
 use super::content;
 use sdk::Job;
-use sdk::fetch::{ANSWER_TOO_LARGE, Fetched};
+use sdk::fetch::{Fetch, FetchOptions, Fetched};
 use sdk::prelude::*;
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -15,7 +15,8 @@ const NOT_NOW: Reason = Reason::unavailable("not_now");
 /// The call failed in a way that a retry would not change.
 const REFUSED: Reason = Reason::conflict("refused");
 const ERROR_BYTES_MAX: usize = 1024;
-const OVERSIZED: &str = "the callback answered with more than 8 MiB, so its status was not read";
+/// So much of a reply's body is read and dropped, because some servers cancel their work when the client disconnects.
+const DRAINED_BYTES_MAX: usize = 64 << 10;
 
 /// Makes one attempt and reports its result, whether it succeeded or not.
 pub async fn attempt(job: Job, req: AttemptRequest) -> Result<()> {
@@ -42,7 +43,7 @@ pub async fn deliver(job: Job, req: DeliverRequest) -> Result<()> {
 
 async fn call(job: &Job, req: &AttemptRequest, content: Content) -> AttemptedRequest {
     let (attempts, began) = (req.attempts_before + i64::from(job.attempt()), job.node_context().now());
-    let answer = job.fetch(content::request(req, attempts, content)).await;
+    let answer = head(job, content::request(req, attempts, content)).await;
     let now = job.node_context().now();
     let latency_ms = began.until(now).as_millis() as i64;
     let result = AttemptedRequest {
@@ -61,15 +62,18 @@ async fn call(job: &Job, req: &AttemptRequest, content: Content) -> AttemptedReq
             retry_from: is_temporary(answer.status).then(|| retry_after(&answer, now).unwrap_or(now)),
             ..result
         },
-        // The client does not report the status of an oversized reply. Error pages are not that large.
-        Err(error) if error.is(&ANSWER_TOO_LARGE) => {
-            AttemptedRequest { is_done: true, error: OVERSIZED.into(), ..result }
-        }
         Err(Error { code, mut detail, .. }) => {
             detail.truncate(detail.floor_char_boundary(ERROR_BYTES_MAX));
             AttemptedRequest { error: detail, retry_from: is_temporary(code).then_some(now), ..result }
         }
     }
+}
+
+/// Sends the request and returns the status and headers of its reply, whatever becomes of the body.
+async fn head(job: &Job, fetch: Fetch) -> Result<Fetched> {
+    let mut reply = job.open(Fetch { max_body: DRAINED_BYTES_MAX, ..fetch }, FetchOptions::default()).await?;
+    while let Ok(Some(_)) = reply.next_piece().await {}
+    Ok(reply.head)
 }
 
 fn is_temporary(status: u16) -> bool {

@@ -32,7 +32,8 @@ fn charset(media_type: &str) -> Option<&'static Encoding> {
 }
 
 fn guess(body: &[u8]) -> &'static Encoding {
-    if str::from_utf8(body).is_ok() {
+    // The prefix of a page may end within a character.
+    if str::from_utf8(body).err().is_none_or(|error| error.error_len().is_none()) {
         return encoding_rs::UTF_8;
     }
     // A page can start with any amount of ASCII, which says nothing about its character set.

@@ -2,15 +2,15 @@
 
 use super::api::*;
 use super::html::{decode, meta_elements};
-use sdk::fetch::Fetch;
+use sdk::fetch::{Fetch, FetchOptions};
 use sdk::prelude::*;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 /// How long a preview is cached. The page is not fetched again in that time, whoever links to it.
 const HOUR: Duration = Duration::from_secs(3600);
-/// A fetch returns a whole body or nothing, so a larger page gets no preview.
-const PAGE_BYTES_MAX: usize = 8 << 20;
+/// Only this much of a page is read. Some sites put a megabyte of scripts before their metadata.
+const PAGE_BYTES_MAX: usize = 2 << 20;
 const VALUE_BYTES_MAX: usize = 1024;
 /// The URL of a page is the key of its entity, which limits its length.
 const LINK_BYTES_MAX: usize = 1024;
@@ -53,7 +53,10 @@ async fn describe(job: &Job, req: PreviewRequest) -> Result<()> {
 async fn fetch_metadata(job: &Job, url: String) -> Result<BTreeMap<String, String>> {
     let fetch = Fetch { timeout: Duration::from_secs(5), max_body: PAGE_BYTES_MAX, ..Fetch::get(url.clone()) };
     // A page that cannot be fetched gets an empty preview.
-    let page = job.fetch(fetch).await.ok().filter(|page| page.status == 200);
+    let page = match job.open(fetch, FetchOptions::default()).await {
+        Ok(page) if page.head.status == 200 => page.read_prefix(PAGE_BYTES_MAX).await.ok(),
+        _ => None,
+    };
     let mut metadata = match page {
         Some(page) => job.compute(move || tags(&page.body, page.header("content-type").unwrap_or_default())).await?,
         None => BTreeMap::new(),

@@ -160,9 +160,8 @@ fn markup_that_is_not_part_of_the_page_is_ignored() {
 #[test]
 fn a_large_page_gets_a_preview() {
     let stream = channels();
-    stream.answer_fetches(|fetch| {
-        let body = format!("<script>{}</script>{PAGE}", "a".repeat(600 << 10)).into_bytes();
-        assert!(body.len() <= fetch.max_body);
+    stream.answer_fetches(|_| {
+        let body = format!("<script>{}</script>{PAGE}{}", "a".repeat(600 << 10), "a".repeat(9 << 20)).into_bytes();
         Ok(Fetched { status: 200, body, ..Default::default() })
     });
     send(&stream, "a", "Look:\nhttps://a.example/1\nat this").unwrap();

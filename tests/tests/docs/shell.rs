@@ -47,6 +47,7 @@ impl Shell {
         let mut bash = Command::new(words[0]);
         bash.args(&words[1..]).current_dir(home.path()).process_group(0).stdin(Stdio::piped());
         bash.env_clear().env("HOME", home.path()).env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?));
+        bash.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
         let mut shell = Shell { bash: bash.spawn().context("cannot start bash")?, home, ip, port, commands_run: 0 };
         shell.send("trap 'kill -KILL 0' EXIT; export COMMONS_NODE=127.0.0.1:7070")?;
         if nodes > 0 {

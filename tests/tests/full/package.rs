@@ -41,5 +41,5 @@ fn the_package_installs_serves_upgrades_and_leaves_only_the_data() -> Result<()>
         include_str!("package.sh"),
     ]);
     apart.env("HTTP", setup.http().to_string()).env("COMMONS_NODE", setup.listen().to_string());
-    run(apart.env_remove("COMMONS_TOKEN").current_dir(setup.folder())).map(drop)
+    run(apart.env_remove("COMMONS_TOKEN").env("COMMONS_TEST_LOOPBACK_ONLY", "1").current_dir(setup.folder())).map(drop)
 }

@@ -82,7 +82,7 @@ pub fn tests() -> Result<()> {
 pub fn run_tests(node: &Path, selection: &[&str]) -> Result<()> {
     apt::install(&[apt::CURL, apt::JQ, apt::STRACE, apt::NODE, apt::NPM, apt::CHROMIUM, apt::NGINX])?;
     let mut command = cargo::with_rocksdb(Profile::Dev, &["test", "--workspace", "--no-fail-fast"])?;
-    command.args(selection).env("COMMONS_BIN", node);
+    command.args(selection).env("COMMONS_BIN", node).env("COMMONS_TEST_LOOPBACK_ONLY", "1");
     // Under plain `cargo test`, property tests and tests of real nodes draw new seeds.
     for variable in ["PROPTEST_RNG_SEED", "COMMONS_TEST_SEED"] {
         command.env(variable, std::env::var(variable).unwrap_or_else(|_| "1".into()));

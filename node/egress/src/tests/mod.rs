@@ -1,16 +1,22 @@
 //! Tests the client against real servers on loopback, with a scripted resolver.
 
+mod options;
 mod server;
 mod tls;
 
-use super::permits::Permits;
+use super::config::AGENT;
+use super::permits::Limits;
 use super::*;
-use sdk::fetch::{ANSWER_TOO_LARGE, BAD_FETCH, Method};
+use futures::future::BoxFuture;
+use sdk::Result;
+use sdk::fetch::{ANSWER_TOO_LARGE, BAD_FETCH, FORBIDDEN_ADDRESS, Fetch, Fetched, Host, Method};
 use server::{Behind, Server};
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
+use std::net::SocketAddr;
 use std::sync::Mutex;
 use std::time::Duration;
+use wire::error::Outcome;
 
 /// What each name answers, one time after the other; the last answer stays.
 #[derive(Clone, Default)]
@@ -83,7 +89,8 @@ async fn a_request_arrives_and_its_answer_comes_back() {
     assert_eq!(got.url, format!("http://one.test:{}/a?b=c", server.port()));
     let received = server.received();
     let expected = format!(
-        "POST /a?b=c HTTP/1.1\r\nhost: one.test:{}\r\nuser-agent: {AGENT}\r\nx-mine: 1\r\ncontent-length: 4\r\n\r\nbody",
+        "POST /a?b=c HTTP/1.1\r\nhost: one.test:{}\r\nuser-agent: {AGENT}\r\naccept-encoding: gzip\r\n\
+         x-mine: 1\r\ncontent-length: 4\r\n\r\nbody",
         server.port()
     );
     assert_eq!(received, [expected]);
@@ -317,7 +324,8 @@ async fn what_would_be_another_request_is_never_sent() {
 async fn who_never_has_a_turn_is_told_so() {
     let (slow, other) =
         (Server::start(|_| (String::new(), Behind::Waits)).await, Server::start(|_| (ok(""), Behind::Waits)).await);
-    let client = Client { permits: Arc::new(Permits::new(2, 1)), ..client(Reach::Private, &Book::default()) };
+    let mut client = client(Reach::Private, &Book::default());
+    client.callers.permits = Arc::new(Permits::new(Limits { node: 2, account: 2, host: 1 }));
     let long = tokio::spawn({
         let (client, url) = (client.clone(), slow.url("/"));
         async move { ask(&client, Fetch::get(url)).await }

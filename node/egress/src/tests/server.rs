@@ -16,6 +16,10 @@ pub enum Behind {
     Closes,
     /// Says this again and again, until the client leaves.
     Repeats(String),
+    /// Sends these bytes and then waits for another request on the same connection.
+    Continues(Vec<u8>),
+    /// Relays the connection to this port on loopback, as a proxy does.
+    Relays(u16),
 }
 
 /// What it saw.
@@ -94,17 +98,25 @@ impl Drop for Server {
     }
 }
 
-/// One request, one answer.
+/// Answers the requests of one connection.
 pub async fn serve(
     mut stream: impl AsyncRead + AsyncWrite + Unpin,
     answer: &(dyn Fn(&str) -> (String, Behind) + Sync),
 ) {
+    while serve_one(&mut stream, answer).await {}
+}
+
+/// Answers one request, and returns whether another may follow.
+async fn serve_one(
+    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    answer: &(dyn Fn(&str) -> (String, Behind) + Sync),
+) -> bool {
     let mut received = Vec::new();
     while !is_whole(&received) {
         let mut piece = [0; 4096];
         match stream.read(&mut piece).await {
             Ok(read) if read > 0 => received.extend_from_slice(&piece[..read]),
-            _ => return,
+            _ => return false,
         }
     }
     let (said, behind) = answer(&String::from_utf8_lossy(&received));
@@ -117,7 +129,13 @@ pub async fn serve(
                 alive = stream.write_all(more.as_bytes()).await.is_ok();
             }
         }
+        Behind::Continues(bytes) => return stream.write_all(&bytes).await.is_ok(),
+        Behind::Relays(port) => {
+            let mut target = tokio::net::TcpStream::connect(("127.0.0.1", port)).await.expect("the test's own server");
+            let _ = tokio::io::copy_bidirectional(&mut stream, &mut target).await;
+        }
     }
+    false
 }
 
 fn is_whole(received: &[u8]) -> bool {

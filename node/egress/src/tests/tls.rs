@@ -3,9 +3,10 @@
 use super::server::{Behind, serve};
 use super::*;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, IsCa, KeyPair};
-use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use tokio::net::TcpListener;
 use tokio_rustls::TlsAcceptor;
+use tokio_rustls::rustls::crypto::ring;
 use tokio_rustls::rustls::pki_types::PrivateKeyDer;
 use tokio_rustls::rustls::version::{TLS12, TLS13};
 use tokio_rustls::rustls::{ServerConfig, SupportedProtocolVersion};
@@ -73,6 +74,23 @@ async fn a_server_is_who_its_certificate_says() {
     let answer = answer.await;
     assert!(matches!(word(&answer), ("tls_failed" | "no_answer", Outcome::NotRun)), "{answer:?}");
     assert_eq!(plain.received(), [""; 0]);
+}
+
+#[tokio::test]
+async fn the_setting_adds_an_authority_without_a_restart() {
+    let issuer = authority();
+    let (port, _) = server(&issuer, "localhost", &TLS13).await;
+    let node = super::options::Node::new(Reach::Private);
+    let fetch = Fetch::get(format!("https://localhost:{port}/"));
+    assert_eq!(word(&ask(&node.client, fetch.clone()).await).0, "tls_failed");
+    node.set(&[("outbound.ca", &format!("\u{feff}{}{}", authority().pem(), issuer.pem()).replace('\n', "\r\n"))]);
+    assert_eq!(ask(&node.client, fetch.clone()).await.unwrap().body, b"safe");
+    node.set(&[]);
+    assert_eq!(word(&ask(&node.client, fetch).await).0, "tls_failed");
+    let setting = settings().into_iter().find(|setting| setting.key == "outbound.ca").unwrap();
+    for invalid in ["/etc/ssl/ca.pem".into(), issuer.pem() + &issuer.key().serialize_pem()] {
+        assert!(setting.parse(&invalid).is_err());
+    }
 }
 
 /// Release builds trust Mozilla's list, so a certificate from any other issuer is refused.

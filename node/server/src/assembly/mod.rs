@@ -218,12 +218,13 @@ impl Opened {
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources);
         let meta = member.meta();
-        let outbound = node_egress::of(
+        let outbound = node_egress::Client::for_node(
             outbound,
             Arc::new(move || {
                 let meta = meta.borrow();
                 meta.nodes.iter().flat_map(|row| node_egress::reached_at(&row.listen, &row.http)).collect()
             }),
+            &resources,
         );
         let env = Arc::new(actors::env::SystemEnv);
         let me = NodeConfig {

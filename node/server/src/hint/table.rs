@@ -125,6 +125,7 @@ pub const GENERAL: &[(&str, &str)] = &[
          private.",
     ),
     ("outbound_off", "The node was started with --outbound off, so it calls no other server."),
+    ("outbound_paused", "An operator has paused calls to other servers. Retry after they are resumed."),
     ("outbound_busy", "Too many calls to other servers are in progress. Wait a moment and retry."),
     ("no_such_link", "The link is incomplete, or what it points to no longer exists. Ask for a new link."),
     ("link_expired", "The link has expired. Ask for a new link."),

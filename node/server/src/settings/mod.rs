@@ -32,6 +32,8 @@ fn node_settings() -> Vec<&'static Setting> {
     let groups: Vec<Vec<&'static Setting>> = vec![
         // The provider layer.
         vec![&sdk::provider::RATE_LIMITS],
+        // Outbound connections.
+        node_egress::settings(),
     ];
     groups.concat()
 }

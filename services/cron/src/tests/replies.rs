@@ -2,17 +2,14 @@
 
 use super::*;
 use sdk::Format;
-use sdk::fetch::{ANSWER_TOO_LARGE, FORBIDDEN_ADDRESS};
+use sdk::fetch::FORBIDDEN_ADDRESS;
 
 const SECOND: Duration = Duration::from_secs(1);
 
 fn hourly_job_answered_by(answer: Result<Fetched>) -> World {
     let world = World::new();
     world.schedule("a", "@hourly").unwrap();
-    world.on.answer_fetches(move |fetch| match &answer {
-        Ok(answer) if answer.body.len() > fetch.max_body => Err(ANSWER_TOO_LARGE.refuse("too large")),
-        answer => answer.clone(),
-    });
+    world.on.answer_fetches(move |_| answer.clone());
     world.on.advance(HOUR);
     world
 }
@@ -26,8 +23,15 @@ fn with_retry_after(status: u16, value: &str) -> World {
 }
 
 #[test]
+fn a_large_error_page_is_a_failure() {
+    let world = hourly_job_answered_by(Ok(Fetched { status: 404, body: vec![0; 9 << 20], ..Fetched::default() }));
+    let run = world.last_run("a");
+    assert_eq!((run.status.as_str(), run.code), ("failed", 404));
+}
+
+#[test]
 fn a_large_reply_is_not_a_reason_to_call_again() {
-    for (status, bytes, code) in [(200, 2 << 20, 200), (206, 8 << 20, 206), (200, 9 << 20, 0)] {
+    for (status, bytes, code) in [(200, 2 << 20, 200), (206, 8 << 20, 206), (200, 9 << 20, 200)] {
         let world = hourly_job_answered_by(Ok(Fetched { status, body: vec![0; bytes], ..Fetched::default() }));
         world.on.advance(MINUTE);
         let run = world.last_run("a");

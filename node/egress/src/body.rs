@@ -1,0 +1,114 @@
+//! Reads the body of a response piece by piece, and decodes gzip.
+
+use crate::Permit;
+use crate::config::Config;
+use crate::exchange::Opened;
+use crate::pool::Connection;
+use flate2::write::MultiGzDecoder;
+use futures::StreamExt;
+use futures::stream::BoxStream;
+use http_body_util::BodyExt;
+use hyper::body::{Bytes, Incoming};
+use hyper::header::{CONTENT_ENCODING, HeaderValue};
+use sdk::fetch::{ANSWER_TOO_LARGE, BAD_ANSWER, Fetched, Host, Url};
+use sdk::{Error, Result};
+use std::fmt::Display;
+use std::io::{self, Write};
+use std::sync::Arc;
+use tokio::time::{Instant, timeout_at};
+use wire::error::Outcome;
+
+/// The compressed bytes that are decoded at once. Deflate expands at most about a thousandfold, so this bounds a piece.
+const GZIP_STEP: usize = 1024;
+
+/// The unread part of a response. Dropping it closes the connection.
+pub(crate) struct Reader {
+    body: Incoming,
+    gzip: Option<Gzip>,
+    url: Url,
+    connection: Connection,
+    pooled_in: Option<Arc<Config>>,
+    _permit: Permit,
+}
+
+struct Gzip {
+    decoder: MultiGzDecoder<Vec<u8>>,
+    pending: Bytes,
+    /// Whether the decoder has had input since it last finished. An empty body is not an invalid one.
+    is_started: bool,
+}
+
+impl Reader {
+    /// Splits a response into its head and its body. The head of a decoded body loses the headers of the encoded one.
+    pub(crate) fn new(opened: Opened, url: Url, wants_gzip: bool) -> (Fetched, Reader) {
+        let Opened { response, connection, pooled_in, permit } = opened;
+        let (head, body) = response.into_parts();
+        let text = |value: &HeaderValue| String::from_utf8_lossy(value.as_bytes()).into_owned();
+        let encoding = head.headers.get(CONTENT_ENCODING).map(|value| text(value).trim().to_ascii_lowercase());
+        let is_gzip = wants_gzip && matches!(encoding.as_deref(), Some("gzip" | "x-gzip"));
+        let headers = head.headers.iter().map(|(name, value)| (name.to_string(), text(value)));
+        let headers =
+            headers.filter(|(name, _)| !(is_gzip && (name == "content-encoding" || name == "content-length")));
+        let head =
+            Fetched { status: head.status.as_u16(), headers: headers.collect(), body: vec![], url: url.to_string() };
+        let gzip =
+            is_gzip.then(|| Gzip { decoder: MultiGzDecoder::new(vec![]), pending: Bytes::new(), is_started: false });
+        (head, Reader { body, gzip, url, connection, pooled_in, _permit: permit })
+    }
+
+    /// Returns the pieces of the body. They end with `late` at the deadline.
+    pub(crate) fn until(self, deadline: Instant, late: Error) -> BoxStream<'static, Result<Bytes>> {
+        let pieces = futures::stream::try_unfold((self, late), move |(mut reader, late)| async move {
+            let next = timeout_at(deadline, reader.next()).await.ok().filter(|_| Instant::now() < deadline);
+            match next.ok_or_else(|| late.clone())?? {
+                Some(piece) => Ok(Some((piece, (reader, late)))),
+                None => {
+                    if let Some(config) = reader.pooled_in {
+                        config.pool.put(&reader.url, reader.connection);
+                    }
+                    Ok(None)
+                }
+            }
+        });
+        pieces.boxed()
+    }
+
+    async fn next(&mut self) -> Result<Option<Bytes>> {
+        let Reader { body, gzip, url, .. } = self;
+        let Some(gzip) = gzip else { return receive(body, &url.host).await };
+        let invalid = |why: io::Error| broken(&url.host, format!("invalid gzip: {why}"));
+        while gzip.decoder.get_ref().is_empty() {
+            if !gzip.pending.is_empty() {
+                let step = gzip.pending.split_to(gzip.pending.len().min(GZIP_STEP));
+                gzip.is_started = true;
+                gzip.decoder.write_all(&step).and_then(|()| gzip.decoder.flush()).map_err(invalid)?;
+            } else if let Some(piece) = receive(body, &url.host).await? {
+                gzip.pending = piece;
+            } else if std::mem::take(&mut gzip.is_started) {
+                gzip.decoder.try_finish().map_err(invalid)?;
+            } else {
+                return Ok(None);
+            }
+        }
+        Ok(Some(std::mem::take(gzip.decoder.get_mut()).into()))
+    }
+}
+
+/// Returns the next bytes from the wire. Trailers are ignored.
+async fn receive(body: &mut Incoming, host: &Host) -> Result<Option<Bytes>> {
+    while let Some(frame) = body.frame().await {
+        if let Ok(piece) = frame.map_err(|why| broken(host, why))?.into_data() {
+            return Ok(Some(piece));
+        }
+    }
+    Ok(None)
+}
+
+/// The exchange failed after the request may have arrived.
+pub(crate) fn broken(host: &Host, why: impl Display) -> Error {
+    BAD_ANSWER.refuse(format!("{host}: {why}")).with_outcome(Outcome::Unknown)
+}
+
+pub(crate) fn too_large(max_body: usize) -> Error {
+    ANSWER_TOO_LARGE.refuse(format!("the response has more than {max_body} bytes")).with_outcome(Outcome::Unknown)
+}

@@ -1,0 +1,74 @@
+//! HTTP/1.1 connections, and the pool of idle ones to the operator's servers.
+
+use crate::dial::Stream;
+use crate::permits::lock;
+use http_body_util::Full;
+use hyper::body::Bytes;
+use hyper::client::conn::http1;
+use hyper_util::rt::TokioIo;
+use sdk::fetch::{Host, Url};
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+use std::time::Duration;
+use tokio::task::AbortHandle;
+use tokio::time::Instant;
+
+/// The most bytes in the head of a response.
+const HEAD_BYTES_MAX: usize = 64 << 10;
+/// How long an idle connection may be reused.
+pub(crate) const IDLE_MAX: Duration = Duration::from_secs(30);
+const IDLE_PER_SERVER: usize = 32;
+
+/// An HTTP/1.1 connection. Dropping it closes the socket.
+pub(crate) struct Connection {
+    pub sender: http1::SendRequest<Full<Bytes>>,
+    driver: AbortHandle,
+}
+
+impl Connection {
+    pub(crate) async fn over(stream: Box<dyn Stream>) -> hyper::Result<Connection> {
+        let mut builder = http1::Builder::new();
+        builder.max_buf_size(HEAD_BYTES_MAX);
+        let (sender, driver) = builder.handshake(TokioIo::new(stream)).await?;
+        Ok(Connection { sender, driver: tokio::spawn(driver).abort_handle() })
+    }
+}
+
+impl Drop for Connection {
+    fn drop(&mut self) {
+        self.driver.abort();
+    }
+}
+
+/// Whether it is TLS, the host and the port.
+type Server = (bool, Host, u16);
+
+/// The idle connections of each server, oldest first, with the time at which they became idle.
+#[derive(Default)]
+pub(crate) struct Pool(Mutex<BTreeMap<Server, Vec<(Instant, Connection)>>>);
+
+impl Pool {
+    /// Takes the server's most recently used connection, if it has been idle for less than `idle_max`.
+    pub(crate) fn take(&self, url: &Url, idle_max: Duration) -> Option<Connection> {
+        let mut servers = lock(&self.0);
+        servers.retain(|_, idle| {
+            idle.retain(|(since, connection)| since.elapsed() < IDLE_MAX && !connection.sender.is_closed());
+            !idle.is_empty()
+        });
+        Some(servers.get_mut(&server(url))?.pop_if(|(since, _)| since.elapsed() < idle_max)?.1)
+    }
+
+    /// Keeps a connection whose response has been read to its end.
+    pub(crate) fn put(&self, url: &Url, connection: Connection) {
+        let mut servers = lock(&self.0);
+        let idle = servers.entry(server(url)).or_default();
+        if idle.len() == IDLE_PER_SERVER {
+            idle.remove(0);
+        }
+        idle.push((Instant::now(), connection));
+    }
+}
+
+fn server(url: &Url) -> Server {
+    (url.https, url.host.clone(), url.port)
+}
