@@ -35,6 +35,7 @@ pub struct Cli {
 #[derive(Subcommand)]
 pub enum Command {
     /// Run a node; a single node is a complete cluster
+    #[command(after_help = super::node_config::HELP)]
     Start(Box<Start>),
     /// Run a development cluster on this machine
     Dev(Dev),
@@ -223,6 +224,9 @@ pub struct Outcome {
 
 #[derive(Args)]
 pub struct Start {
+    /// A TOML file whose keys are the names of these flags [env: COMMONS_NODE_CONFIG]
+    #[arg(long, value_name = "FILE")]
+    pub config: Option<PathBuf>,
     /// The node's data directory
     #[arg(long, value_name = "DIR", default_value = "commons-data")]
     pub data: PathBuf,
@@ -244,8 +248,9 @@ pub struct Start {
     /// The private key of --tls-cert (PEM)
     #[arg(long, value_name = "FILE", requires = "tls_cert")]
     pub tls_key: Option<PathBuf>,
-    /// Join the cluster of the node at this address; may be repeated. Ignored once the node is a member
-    #[arg(long, value_name = "ADDR")]
+    /// Join the cluster of the nodes at these addresses, separated by commas. A member keeps its cluster, and uses
+    /// them to find nodes whose addresses have changed
+    #[arg(long, value_name = "ADDR", value_delimiter = ',', value_parser = trimmed)]
     pub join: Vec<String>,
     /// Create a cluster when this many nodes have started. Give each the same --secret-file and the same --join list,
     /// which includes its own address. Ignored once the node is a member
@@ -430,6 +435,10 @@ pub fn node(text: &str) -> Result<u64, String> {
 fn address(text: &str) -> Result<SocketAddr, String> {
     let mut found = text.to_socket_addrs().map_err(|why| format!("{why}; an address looks like 127.0.0.1:8080"))?;
     found.next().ok_or_else(|| "this name has no address".into())
+}
+
+fn trimmed(text: &str) -> Result<String, std::convert::Infallible> {
+    Ok(text.trim().into())
 }
 
 fn public_url(text: &str) -> Result<String, String> {

@@ -18,6 +18,7 @@ mod help;
 mod linked;
 mod logs;
 mod mail;
+mod node_config;
 mod operate;
 mod outcome;
 mod output;
@@ -56,12 +57,16 @@ pub fn usage_error(message: String) -> ExitCode {
 pub fn main(linked: Linked) -> ExitCode {
     linked::register(linked);
     complete::answer_shell();
+    let words = fields::shielded(std::env::args_os());
     // clap prints the help and usage errors itself, and exits with 0 or 2.
-    let matches = help::command().get_matches_from(fields::shielded(std::env::args_os()));
+    let matches = match node_config::complete(help::command(), words, &std::env::vars_os().collect()) {
+        Ok((command, words)) => command.get_matches_from(words),
+        Err(why) => return usage_error(why),
+    };
     let Cli { target, output, command } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let format = output.unwrap_or(command.format());
     let done = match command {
-        Command::Start(start) => serve::start(*start),
+        Command::Start(start) => serve::start(*start, &target),
         Command::Dev(dev) => serve::dev(dev),
         Command::Call(call) => return call::run(call, target, output),
         Command::Services => on_runtime(describe::services(&target, format)),

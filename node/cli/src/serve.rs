@@ -2,9 +2,10 @@
 //! development supervisor.
 
 use super::args::{Dev, Start};
+use super::connect::ConnectArgs;
 use super::failure::Failure;
 use super::spinner::Spinner;
-use super::{logs, output, signals};
+use super::{logs, node_config, output, signals};
 use crate::dev;
 use cluster::meta::Services;
 use node_egress::Reach;
@@ -15,8 +16,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Runs a node until it is told to stop.
-pub fn start(start: Start) -> Result<(), Failure> {
+pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
     logs::start(start.log_format, Some(start.observe.logs.clone()));
+    if let Some(warning) = node_config::check(&start, connection).map_err(Failure::Usage)? {
+        tracing::warn!("{warning}");
+    }
     runtime()?.block_on(async {
         let (stopper, stop) =
             signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;

@@ -16,7 +16,7 @@ pub enum ListError {
     #[error("--expect 0: a cluster has at least one node")]
     Nobody,
     #[error(
-        "--expect {expect} wants {expect} different addresses, one --join each, this node's own among them; given are {}: {}",
+        "--expect {expect} wants {expect} different addresses in --join, this node's own among them; given are {}: {}",
         given.len(), shown(given)
     )]
     Count { expect: u16, given: BTreeSet<String> },
