@@ -118,6 +118,7 @@ impl Handlers {
     fn cx(&self, router: &Router, call: &Call) -> Cx {
         let caller = HandlerCaller {
             router: router.clone(),
+            service: call.endpoint.service,
             account: call.account.clone(),
             deadline: call.deadline,
             trace: call.trace,
@@ -132,6 +133,7 @@ impl Handlers {
 /// Makes the calls of one run of a handler or stream, under the account of its own caller.
 struct HandlerCaller {
     router: Router,
+    service: &'static str,
     account: Arc<str>,
     deadline: Instant,
     trace: Trace,
@@ -172,9 +174,10 @@ impl Caller for HandlerCaller {
     }
 
     fn under(&self, id: &str) -> Arc<dyn Caller> {
-        let HandlerCaller { router, account, deadline, trace, .. } = self;
+        let HandlerCaller { router, service, account, deadline, trace, .. } = self;
         Arc::new(HandlerCaller {
             router: router.clone(),
+            service,
             account: account.clone(),
             deadline: *deadline,
             trace: *trace,
@@ -222,7 +225,7 @@ impl Caller for HandlerCaller {
             work();
             return Box::pin(async { Ok(()) });
         };
-        Box::pin(pool.run(&self.account, work))
+        Box::pin(pool.run(self.service, &self.account, work))
     }
 
     fn publish(&self, bus: &'static str, topic: String, message: Bytes) -> BoxFuture<'static, Result<(), Error>> {

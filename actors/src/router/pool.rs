@@ -1,5 +1,8 @@
-//! The CPU pool that runs `cx.compute`. Both its threads and its queue are bounded, and no account can take all of
+//! The CPU pool that runs `cx.compute`. Both its threads and its queues are bounded, and no account can take all of
 //! either.
+//!
+//! Each service has its own queue, and one thread besides those that all services share. Slow work of one service, such
+//! as resizing pictures, therefore never makes another service's work, such as checking a password, wait for it.
 
 use sdk::Result;
 use sdk::runtime::Work;
@@ -8,20 +11,25 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Semaphore;
 use wire::error::reasons;
 
-/// Each thread may hold a decoded image, so this also bounds memory.
 const THREADS_MAX: usize = 16;
-/// The most tasks that may wait or run, in total and for one account.
+/// The most tasks of one service that may wait or run, in total and for one account.
 const TASKS_MAX: usize = 256;
 const TASKS_PER_ACCOUNT: usize = 64;
 
 pub(super) struct Pool {
-    threads: Arc<Semaphore>,
+    shared_threads: Arc<Semaphore>,
     threads_per_account: usize,
-    shares: Arc<Mutex<Shares>>,
+    queues: Arc<Mutex<Queues>>,
 }
 
-/// The accounts that have work here.
-type Shares = BTreeMap<Arc<str>, Share>;
+type Queues = BTreeMap<&'static str, Queue>;
+
+/// The work of one service.
+struct Queue {
+    own_thread: Arc<Semaphore>,
+    /// The accounts that have work here.
+    shares: BTreeMap<Arc<str>, Share>,
+}
 
 struct Share {
     tasks: usize,
@@ -30,26 +38,35 @@ struct Share {
 
 /// Counts a task as waiting or running until it is dropped.
 struct Permit {
+    service: &'static str,
     account: Arc<str>,
-    shares: Arc<Mutex<Shares>>,
+    service_thread: Arc<Semaphore>,
+    account_threads: Arc<Semaphore>,
+    queues: Arc<Mutex<Queues>>,
 }
 
 impl Pool {
     pub(super) fn new(cores: usize) -> Pool {
         let threads = cores.clamp(2, THREADS_MAX);
         Pool {
-            threads: Arc::new(Semaphore::new(threads)),
+            // With its own thread, a service that works alone can use every core.
+            shared_threads: Arc::new(Semaphore::new(threads - 1)),
             threads_per_account: threads * 3 / 4,
-            shares: Arc::default(),
+            queues: Arc::default(),
         }
     }
 
     /// Returns when the work is done. If the future is dropped while it waits, the work never runs.
-    pub(super) async fn run(&self, account: &Arc<str>, work: Work) -> Result<()> {
-        let (permit, account_thread) = self.enter(account)?;
+    pub(super) async fn run(&self, service: &'static str, account: &Arc<str>, work: Work) -> Result<()> {
+        let permit = self.enter(service, account)?;
         // The account's own limit comes first, so that its long queue does not delay other accounts.
-        let account_thread = account_thread.acquire_owned().await.expect("nobody closes it");
-        let thread = self.threads.clone().acquire_owned().await.expect("nobody closes it");
+        let account_thread = permit.account_threads.clone().acquire_owned().await.expect("nobody closes it");
+        let thread = tokio::select! {
+            biased;
+            own = permit.service_thread.clone().acquire_owned() => own,
+            shared = self.shared_threads.clone().acquire_owned() => shared,
+        };
+        let thread = thread.expect("nobody closes it");
         let running = tokio::task::spawn_blocking(move || {
             // The work holds these and not its caller, because the thread stays busy when the caller disconnects.
             let _held = (thread, account_thread, permit);
@@ -58,9 +75,11 @@ impl Pool {
         running.await.map_err(|_| reasons::STOPPING.refuse("the node is stopping"))
     }
 
-    fn enter(&self, account: &Arc<str>) -> Result<(Permit, Arc<Semaphore>)> {
+    fn enter(&self, service: &'static str, account: &Arc<str>) -> Result<Permit> {
         let full = |why| reasons::OVERLOADED.refuse(format!("the CPU pool is full: {why}")).retry_after_ms(250);
-        let mut shares = lock(&self.shares);
+        let mut queues = lock(&self.queues);
+        let new = || Queue { own_thread: Arc::new(Semaphore::new(1)), shares: BTreeMap::new() };
+        let Queue { own_thread, shares } = queues.entry(service).or_insert_with(new);
         if shares.values().map(|share| share.tasks).sum::<usize>() >= TASKS_MAX {
             return Err(full(format!("{TASKS_MAX} computations wait on this node")));
         }
@@ -70,14 +89,21 @@ impl Pool {
             return Err(full(format!("{TASKS_PER_ACCOUNT} computations of this account wait")));
         }
         share.tasks += 1;
-        Ok((Permit { account: account.clone(), shares: self.shares.clone() }, share.threads.clone()))
+        Ok(Permit {
+            service,
+            account: account.clone(),
+            service_thread: own_thread.clone(),
+            account_threads: share.threads.clone(),
+            queues: self.queues.clone(),
+        })
     }
 }
 
 impl Drop for Permit {
     fn drop(&mut self) {
-        let mut shares = lock(&self.shares);
-        if let Some(share) = shares.get_mut(&self.account) {
+        if let Some(Queue { shares, .. }) = lock(&self.queues).get_mut(self.service)
+            && let Some(share) = shares.get_mut(&self.account)
+        {
             share.tasks -= 1;
             if share.tasks == 0 {
                 shares.remove(&self.account);
@@ -86,8 +112,8 @@ impl Drop for Permit {
     }
 }
 
-fn lock(shares: &Mutex<Shares>) -> MutexGuard<'_, Shares> {
-    shares.lock().unwrap_or_else(PoisonError::into_inner)
+fn lock(queues: &Mutex<Queues>) -> MutexGuard<'_, Queues> {
+    queues.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
@@ -101,13 +127,13 @@ mod tests {
     fn hold<'p>(pool: &'p Pool, account: &str) -> (mpsc::Sender<()>, BoxFuture<'p, Result<()>>) {
         let ((release, released), account) = (mpsc::channel(), account.into());
         let work = Box::new(move || assert!(released.recv().is_err()));
-        let mut call = async move { pool.run(&account, work).await }.boxed();
+        let mut call = async move { pool.run("image", &account, work).await }.boxed();
         assert!((&mut call).now_or_never().is_none());
         (release, call)
     }
 
     async fn quick(pool: &Pool, account: &str) -> Result<()> {
-        pool.run(&account.into(), Box::new(|| ())).await
+        pool.run("image", &account.into(), Box::new(|| ())).await
     }
 
     #[tokio::test]
@@ -121,7 +147,7 @@ mod tests {
             drop(release);
             call.await.unwrap();
         }
-        assert!(lock(&pool.shares).is_empty());
+        assert!(lock(&pool.queues)["image"].shares.is_empty());
     }
 
     #[tokio::test]
@@ -130,8 +156,17 @@ mod tests {
         let (releases, calls): (Vec<_>, Vec<_>) = (0..TASKS_MAX).map(|n| hold(&pool, &n.to_string())).unzip();
         assert!(quick(&pool, "late").await.unwrap_err().detail.contains("this node"));
         drop(calls);
-        assert_eq!((lock(&pool.shares).len(), pool.threads.available_permits()), (2, 0));
+        assert_eq!((lock(&pool.queues)["image"].shares.len(), pool.shared_threads.available_permits()), (2, 0));
         drop(releases);
         quick(&pool, "late").await.unwrap();
+    }
+
+    #[tokio::test]
+    async fn a_service_that_fills_the_pool_does_not_delay_another() {
+        let pool = Pool::new(2);
+        let account = |n: usize| (n / TASKS_PER_ACCOUNT).to_string();
+        let _held: Vec<_> = (0..TASKS_MAX).map(|n| hold(&pool, &account(n))).collect();
+        assert_eq!(pool.shared_threads.available_permits(), 0);
+        pool.run("user", &account(0).into(), Box::new(|| ())).await.unwrap();
     }
 }

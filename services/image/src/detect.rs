@@ -3,7 +3,7 @@
 use super::api::DetectResponse;
 use super::edit::reduction;
 use sdk::Result;
-use service_support_picture::{Color, Decoded, Picture};
+use service_support_picture::{Color, Decoded, Footprint, Picture, WorkMemory};
 use std::collections::BTreeMap;
 use std::f64::consts::PI;
 
@@ -13,7 +13,11 @@ const SIDE: u32 = 64;
 const COMPONENTS: (u32, u32) = (4, 3);
 const BASE83: &[u8; 83] = b"0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz#$%*+,-.:;=?@[]^_{|}~";
 
-pub fn describe(decoded: Decoded) -> Result<DetectResponse> {
+pub fn describe(file: &[u8], memory: &WorkMemory) -> Result<DetectResponse> {
+    let footprint = Footprint::of(file)?;
+    let needed = footprint.to_edit(reduction(footprint.size, (SIDE, SIDE), false), (SIDE, SIDE));
+    let _reserved = footprint.reserve(memory, needed)?;
+    let decoded = Decoded::new(file)?;
     let (size, format) = (decoded.size(), decoded.format);
     let (picture, profile) = decoded.into_picture(reduction(size, (SIDE, SIDE), false));
     let small = profile.to_srgb(picture.resize(SIDE, SIDE)?);

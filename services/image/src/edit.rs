@@ -2,7 +2,9 @@
 
 use super::api::*;
 use sdk::Result;
-use service_support_picture::{Color, Decoded, Format, Orientation, Picture, QUALITY, largest, oriented};
+use service_support_picture::{
+    Color, Decoded, Footprint, Format, Orientation, Picture, QUALITY, WorkMemory, largest, oriented,
+};
 
 /// A list of edits. The default changes nothing.
 #[derive(Default, PartialEq)]
@@ -32,7 +34,9 @@ pub struct Encoded {
 }
 
 impl Encoded {
-    pub fn checked(file: Vec<u8>) -> Result<Encoded> {
+    pub fn checked(file: Vec<u8>, memory: &WorkMemory) -> Result<Encoded> {
+        let footprint = Footprint::of(&file)?;
+        let _reserved = footprint.reserve(memory, footprint.to_decode())?;
         let decoded = Decoded::new(&file)?;
         Ok(Encoded::of(file, decoded.size(), decoded.format))
     }
@@ -78,11 +82,33 @@ impl Edit {
         *self == Edit { is_stored: self.is_stored, ..Edit::default() }
     }
 
-    pub fn apply(self, file: &[u8], format: Option<Format>) -> Result<Encoded> {
-        let decoded = Decoded::new(file)?;
-        let (source, turned) = (decoded.format, self.turns.iter().copied().fold(decoded.size(), oriented));
+    /// Returns the size to which a source is resized, if it is, and the factor by which it is reduced first.
+    fn plan(&self, source: (u32, u32)) -> Result<(Option<(u32, u32)>, u32)> {
+        let turned = self.turns.iter().copied().fold(source, oriented);
         let target = self.size.map(|(width, height, fit)| target_size(turned, (width, height), fit)).transpose()?;
-        let factor = target.map_or(1, |target| reduction(turned, target, self.is_stored));
+        Ok((target, target.map_or(1, |target| reduction(turned, target, self.is_stored))))
+    }
+
+    /// Edits a file once there is enough memory for it.
+    pub fn apply(self, file: &[u8], format: Option<Format>, memory: &WorkMemory) -> Result<Encoded> {
+        let footprint = Footprint::of(file)?;
+        let needs =
+            |source| self.plan(source).map(|(target, factor)| footprint.to_edit(factor, target.unwrap_or(source)));
+        let estimate = needs(footprint.size).unwrap_or(footprint.to_decode());
+        let reserved = footprint.reserve(memory, estimate)?;
+        let decoded = Decoded::new(file)?;
+        // A picture that is smaller than its headers say can have another shape, and so a larger result.
+        let needed = needs(decoded.size())?;
+        if needed <= estimate {
+            return self.edit(decoded, format);
+        }
+        drop((decoded, reserved));
+        let _reserved = footprint.reserve(memory, needed)?;
+        self.edit(Decoded::new(file)?, format)
+    }
+
+    fn edit(self, decoded: Decoded, format: Option<Format>) -> Result<Encoded> {
+        let (source, (target, factor)) = (decoded.format, self.plan(decoded.size())?);
         let (picture, profile) = decoded.into_picture(factor);
         let mut picture = self.turns.into_iter().fold(picture, Picture::turn);
         if let Some((target, (.., fit))) = target.zip(self.size) {

@@ -9,7 +9,7 @@ use sdk::fetch::{ANSWER_TOO_LARGE, Fetch};
 use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
-use service_support_picture::{self as picture, BYTES_MAX, Decoded, Format};
+use service_support_picture::{self as picture, BYTES_MAX, Footprint, Format, WorkMemory};
 
 /// A result that is returned inline must fit in a frame as base64.
 const INLINE_BYTES_MAX: usize = 6 << 20;
@@ -29,12 +29,26 @@ impl Source {
         }
     }
 
-    /// Returns the file. This decodes base64, so it belongs in the CPU pool.
-    fn bytes(self) -> Result<Vec<u8>> {
-        match self {
-            Source::File(file) => Ok(file),
-            Source::Base64(text) => picture::from_base64(&text),
-        }
+    /// Runs `work` on the file in the CPU pool, where base64 is decoded too.
+    async fn process<T: Send + 'static>(
+        self,
+        cx: &Cx,
+        work: impl FnOnce(Vec<u8>, &WorkMemory) -> Result<T> + Send + 'static,
+    ) -> Result<T> {
+        let memory = WorkMemory::of(cx);
+        let input = memory.hold_input(match &self {
+            Source::File(file) => file.len() as u64,
+            Source::Base64(text) => text.len() as u64,
+        })?;
+        let run = move || {
+            let _input = input;
+            let file = match self {
+                Source::File(file) => file,
+                Source::Base64(text) => picture::from_base64(&text)?,
+            };
+            work(file, &memory)
+        };
+        cx.compute(run).await?
     }
 }
 
@@ -60,13 +74,19 @@ pub async fn upload(cx: Cx, req: UploadRequest) -> Result<UploadResponse> {
 pub async fn upload_v2(cx: Cx, req: UploadV2Request) -> Result<UploadResponse> {
     check_name(&req.name)?;
     let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    let check = move || {
-        let file = source.bytes()?;
-        Encoded::checked(if req.strip_metadata { picture::strip_metadata(&file)? } else { file })
+    let check = move |file: Vec<u8>, memory: &WorkMemory| {
+        Encoded::checked(if req.strip_metadata { strip_metadata(&file, memory)? } else { file }, memory)
     };
-    let mut encoded = cx.compute(check).await??;
+    let mut encoded = source.process(&cx, check).await?;
     (encoded.details.private, encoded.details.variants) = (req.private, req.variants);
     Ok(UploadResponse { url: keep(&cx, req.name, encoded, req.ttl).await? })
+}
+
+fn strip_metadata(file: &[u8], memory: &WorkMemory) -> Result<Vec<u8>> {
+    // Only a TIFF is decoded and encoded for this.
+    let tiff = Footprint::of(file).ok().filter(|footprint| footprint.format == "tiff");
+    let _reserved = tiff.map(|tiff| tiff.reserve(memory, tiff.to_edit(1, tiff.size))).transpose()?;
+    picture::strip_metadata(file)
 }
 
 pub async fn resize(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
@@ -87,7 +107,7 @@ async fn change(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
     let format = req.name.rsplit_once('.').map(|(_, extension)| Format::parse("name", extension)).transpose()?;
     let edit = Edit::of(&req)?;
     let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    let encoded = cx.compute(move || edit.apply(&source.bytes()?, format)).await??;
+    let encoded = source.process(&cx, move |file, memory| edit.apply(&file, format, memory)).await?;
     if req.output_url {
         return Ok(ResizeResponse { url: keep(&cx, req.name, encoded, 0).await?, base64: String::new() });
     }
@@ -106,7 +126,7 @@ pub fn check_inline(encoded: &Encoded) -> Result<()> {
 
 pub async fn detect(cx: Cx, req: DetectRequest) -> Result<DetectResponse> {
     let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    cx.compute(move || detect::describe(Decoded::new(&source.bytes()?)?)).await?
+    source.process(&cx, |file, memory| detect::describe(&file, memory)).await
 }
 
 /// Stores a picture and returns its URL. Ids come from commands, so that a retried call makes the same calls (P12).

@@ -6,7 +6,7 @@ use super::handlers::check_inline;
 use sdk::prelude::*;
 use sdk::public::{Links, PublicRequest, Route, Served};
 use service_support_common::inner;
-use service_support_picture::Format;
+use service_support_picture::{Format, WorkMemory};
 use std::time::Duration;
 
 pub static IMAGES: Route = Route::owned("images");
@@ -97,6 +97,8 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
     let format = (!req.format.is_empty()).then(|| Format::parse("format", &req.format)).transpose()?;
     let edit = Edit::of(&ResizeRequest { width: req.w, height: req.h, fit: req.fit, ..Default::default() })?;
     // If the pool is full, fail before reading megabytes for an anonymous visitor.
+    let memory = WorkMemory::of(cx);
+    let _input = memory.hold_input(first.size)?;
     cx.compute(|| ()).await?;
     let mut file = first.content.0;
     while (file.len() as u64) < first.size {
@@ -106,7 +108,7 @@ async fn variant(cx: &Cx, req: ServeRequest, first: Served) -> Result<Served> {
         }
         file.extend(next.content.0);
     }
-    let encoded = cx.compute(move || edit.apply(&file, format)).await??;
+    let encoded = cx.compute(move || edit.apply(&file, format, &memory)).await??;
     check_inline(&encoded)?;
     Ok(Served::content(&encoded.details.content_type, encoded.file).cached(first.max_age))
 }

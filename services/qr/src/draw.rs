@@ -3,7 +3,7 @@
 use super::api::*;
 use super::symbol::Symbol;
 use sdk::Result;
-use service_support_picture::{self as picture, Color, Picture};
+use service_support_picture::{self as picture, Color, Footprint, Picture, WorkMemory};
 
 /// The options for rendering a code.
 pub struct RenderOptions {
@@ -62,17 +62,17 @@ impl RenderOptions {
         })
     }
 
-    pub fn draw(&self, text: &str) -> Result<Vec<u8>> {
+    pub fn draw(&self, text: &str, memory: &WorkMemory) -> Result<Vec<u8>> {
         let code = Symbol::encode(text, self.level)?;
         let modules = Modules { side: code.size + 2 * self.margin, margin: self.margin, code };
         match self.format {
-            Format::Png => self.png(&modules),
+            Format::Png => self.png(&modules, memory),
             Format::Svg => Ok(self.svg(&modules).into()),
             Format::Terminal => Ok(modules.blocks().into()),
         }
     }
 
-    fn png(&self, modules: &Modules) -> Result<Vec<u8>> {
+    fn png(&self, modules: &Modules, memory: &WorkMemory) -> Result<Vec<u8>> {
         let (scale, border) = (self.size / modules.side, self.size % modules.side / 2);
         if scale == 0 {
             return Err(BAD_SIZE.because(format!("size: this text needs {} pixels at least", modules.side)));
@@ -84,7 +84,10 @@ impl RenderOptions {
         }
         // The logo covers a twenty-fifth of the modules. Level H can lose three tenths.
         let room = modules.code.size * scale / 5;
-        let logo = Picture::decode(&picture::from_base64(&self.logo)?)?.0.contain(room, room)?;
+        let file = picture::from_base64(&self.logo)?;
+        let footprint = Footprint::of(&file)?;
+        let _reserved = footprint.reserve(memory, footprint.to_edit(1, (self.size, self.size)))?;
+        let logo = Picture::decode(&file)?.0.contain(room, room)?;
         let (left, top) = ((self.size - logo.width) / 2, (self.size - logo.height) / 2);
         let pixel = |x: u32, y: u32| match (x.wrapping_sub(left), y.wrapping_sub(top)) {
             (x, y) if x < logo.width && y < logo.height => self.light.under(logo.at(x, y)),

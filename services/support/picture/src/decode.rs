@@ -19,9 +19,7 @@ pub struct Decoded {
 impl Decoded {
     /// Decodes a file. Its size is checked before any memory is allocated for the pixels.
     pub fn new(file: &[u8]) -> Result<Decoded> {
-        check_bytes(file)?;
-        let header = header::read(file).filter(|it| it.width > 0 && it.height > 0).ok_or_else(|| unrecognised(file))?;
-        check_size(header.width, header.height)?;
+        let header = checked_header(file)?;
         let mut image = match image::load_from_memory(header.stripped.as_deref().unwrap_or(file)) {
             Ok(image) => image,
             Err(ImageError::Limits(_)) => return Err(TOO_LARGE.because("image needs over 512 MB to decode")),
@@ -48,6 +46,14 @@ impl Decoded {
         let picture = if factor > 1 { reduce(self.image, factor) } else { Picture::of(self.image) };
         (picture.turn(self.orientation), Profile::new(self.icc))
     }
+}
+
+/// Reads the headers of a file that is within the limits.
+pub(crate) fn checked_header(file: &[u8]) -> Result<header::Header<'_>> {
+    check_bytes(file)?;
+    let header = header::read(file).filter(|it| it.width > 0 && it.height > 0).ok_or_else(|| unrecognised(file))?;
+    check_size(header.width, header.height)?;
+    Ok(header)
 }
 
 /// Returns the size that a picture has after `orientation` is applied.

@@ -17,6 +17,8 @@ pub struct Header<'a> {
     /// The largest width and height that any part of the file declares.
     pub width: u32,
     pub height: u32,
+    /// For JPEG and TIFF, the bytes for each pixel that the decoder buffers before it writes its output.
+    pub buffer_bytes: u64,
     pub exif: &'a [u8],
     /// The ICC colour profile, or nothing.
     pub icc: Vec<u8>,
@@ -93,16 +95,21 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
     let (mut header, mut stripped, mut rest) = (Header::of("jpeg"), file[..2].to_vec(), &file[2..]);
     // Each part of a profile starts with its number and the number of parts.
     let mut icc_parts: Vec<(&[u8], &[u8])> = vec![];
+    let mut frame = &file[..0];
     loop {
         // Cameras leave bytes between segments. They are dropped, so that the decoder finds the same segments.
         rest = &rest[rest.windows(2).position(|pair| matches!(pair, [0xff, 1..=0xfe]))?..];
         let (segment, after) = rest.split_at_checked(2 + big(rest, 2, 2)? as usize)?;
         let body = segment.get(4..)?;
         match segment[1] {
-            0xc0..=0xc2 => header.claim(big(body, 3, 2)?, big(body, 1, 2)?),
+            0xc0..=0xc2 => {
+                header.claim(big(body, 3, 2)?, big(body, 1, 2)?);
+                frame = segment;
+            }
             0xe1 => header.exif = body.strip_prefix(b"Exif\0\0").unwrap_or(header.exif),
             0xe2 => icc_parts.extend(body.strip_prefix(JPEG_ICC).and_then(|part| part.split_at_checked(2))),
             0xda => {
+                header.buffer_bytes = jpeg_buffer_bytes(frame, body);
                 icc_parts.sort_by_key(|(number, _)| *number);
                 let icc = icc_parts.iter().flat_map(|(_, part)| *part).copied().collect();
                 return Some(Header { stripped: Some([&stripped, rest].concat()), icc, ..header });
@@ -115,6 +122,17 @@ fn jpeg(file: &[u8]) -> Option<Header<'_>> {
         }
         rest = after;
     }
+}
+
+/// Unless its first scan is its only one, a JPEG is held as coefficients of up to four bytes until the last scan.
+fn jpeg_buffer_bytes(frame: &[u8], first_scan: &[u8]) -> u64 {
+    let is_progressive = frame.get(1) == Some(&0xc2);
+    if !is_progressive && frame.get(9) == first_scan.first() {
+        return 0;
+    }
+    // The second of a channel's three bytes says how many samples it has across and down, relative to the others.
+    let samples = frame.iter().skip(11).step_by(3).map(|factors| u64::from(factors >> 4) * u64::from(factors & 15));
+    (4 * samples.clone().sum::<u64>()).div_ceil(samples.max().unwrap_or(0).max(1))
 }
 
 fn gif(file: &[u8]) -> Option<Header<'_>> {

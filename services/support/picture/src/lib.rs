@@ -1,5 +1,5 @@
 //! Decoding, editing and encoding of pictures for `image`, `qr` and `avatar`. Files are untrusted, so their size is
-//! limited. All of this work belongs in `cx.compute`.
+//! limited. All of this work belongs in `cx.compute`, after its memory is reserved with `Footprint`.
 //!
 //! There is one pixel type, and the `image` crate's decoders are called only through functions that are not generic.
 //! Calling them any other way would compile all of them again in this crate.
@@ -12,6 +12,8 @@ mod decode;
 mod encode;
 #[cfg(feature = "implementation")]
 mod filter;
+#[cfg(feature = "implementation")]
+mod footprint;
 #[cfg(feature = "implementation")]
 mod header;
 #[cfg(feature = "implementation")]
@@ -32,6 +34,8 @@ pub use decode::{Decoded, oriented};
 #[cfg(feature = "implementation")]
 pub use encode::{Format, QUALITY, data_url};
 #[cfg(feature = "implementation")]
+pub use footprint::Footprint;
+#[cfg(feature = "implementation")]
 pub use image::metadata::Orientation;
 #[cfg(feature = "implementation")]
 pub use metadata::strip_metadata;
@@ -39,6 +43,8 @@ pub use metadata::strip_metadata;
 pub use pixels::*;
 #[cfg(feature = "implementation")]
 pub use profile::Profile;
+#[cfg(feature = "implementation")]
+pub use service_support_memory::WorkMemory;
 
 use sdk::Reason;
 

@@ -47,7 +47,7 @@ pub struct Palette {
 
 pub fn header(file: &[u8], number: ReadNumber) -> Option<Header<'_>> {
     let (mut header, fields) = (Header { exif: file, ..Header::of("tiff") }, fields(file, number)?);
-    let (mut has_palette, mut icc) = (false, None);
+    let (mut has_palette, mut icc, mut samples, mut bits) = (false, None, 1, 1);
     for field in &fields {
         let value = field.scalar.map(|(value, _)| value);
         match field.tag {
@@ -56,11 +56,16 @@ pub fn header(file: &[u8], number: ReadNumber) -> Option<Header<'_>> {
             // With JPEG compression each strip is a file of its own, which could have any size.
             COMPRESSION if matches!(value?, 6 | 7) => return None,
             SAMPLES_PER_PIXEL if value? > 5 => return None,
+            SAMPLES_PER_PIXEL => samples = value?,
+            // Up to two of these numbers are stored in the field itself. The decoder requires all to be equal.
+            BITS_PER_SAMPLE if field.count <= 2 => bits = value.or_else(|| number(file, field.at, 2))?,
+            BITS_PER_SAMPLE => bits = number(file, number(file, field.at, 4)? as usize, 2).unwrap_or(0),
             PHOTOMETRIC => has_palette = value == Some(PALETTE),
             ICC_PROFILE => icc = file.get(number(file, field.at, 4)? as usize..).and_then(|it| it.get(..field.count)),
             _ => {}
         }
     }
+    header.buffer_bytes = u64::from(samples) * if (1..=16).contains(&bits) { u64::from(bits.div_ceil(8)) } else { 4 };
     header.icc = icc.unwrap_or_default().to_vec();
     if has_palette {
         let palette = Palette::read(file, &fields, number)?;

@@ -49,6 +49,20 @@ fn every_format_is_read_upright_and_written_without_its_orientation() {
 }
 
 #[test]
+fn the_footprint_covers_the_decoded_pixels_and_a_decoders_buffers() {
+    let per_pixel = |name| {
+        let (file, footprint) = (file(name), Footprint::of(&file(name)).expect(name));
+        (footprint.to_decode() - 2 * file.len() as u64) / u64::from(footprint.size.0 * footprint.size.1)
+    };
+    assert_eq!(["sideways.jpeg", "sideways.png"].map(per_pixel), [3, 4]);
+    assert!(per_pixel("progressive.jpeg") >= 9 && per_pixel("sideways.tiff") >= 7);
+    let footprint = Footprint::of(&file("sideways.jpeg")).unwrap();
+    assert_eq!((footprint.size, footprint.to_edit(1, (1000, 1000))), ((32, 16), 12_000_000));
+    let refused = footprint.reserve(&WorkMemory::new(8 << 20, 0), 12_000_000).err().unwrap();
+    assert!(refused.is(&TOO_LARGE) && refused.detail.contains("needs 12 MiB, and this node has 8 MiB"), "{refused}");
+}
+
+#[test]
 fn resizing_is_pillows_lanczos() {
     let row = Picture::from_fn(8, 1, &|x, _| [[10, 200, 30, 90, 250, 0, 120, 60][x as usize], 0, 0, 255]);
     for theirs in [&[87, 125, 81][..], &[0, 135, 176, 24, 45, 212, 210, 5, 72, 113, 52]] {
