@@ -146,3 +146,18 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is close to its limit of open files"
           description: "Raise the hard limit (LimitNOFILE)."
+
+      - alert: CommonsRowsDamaged
+        expr: commons_scrub_failing == 1
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has stored rows that cannot be read"
+          description: "Its log names the damage. It replaces its data by itself once the cluster can do without it."
+
+      - alert: CommonsCertificateExpires
+        expr: commons_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "The TLS certificate of {{ $labels.instance }} expires within a week, or has expired"
+          description: "Replace the files of --tls-cert and --tls-key. The node loads them within a second."

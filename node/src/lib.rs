@@ -37,7 +37,7 @@ pub mod dev {
 
 /// The HTTP listener.
 pub mod http {
-    pub use node_server::ingress::http::{Peer, parse_origin, public_routes, serve, tls};
+    pub use node_server::ingress::http::{Peer, parse_origin, parse_proxy, public_routes, serve, tls};
 
     #[deprecated(note = "renamed to `public_routes`")]
     pub mod visit {

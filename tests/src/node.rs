@@ -217,6 +217,13 @@ impl Node {
         reply.json()
     }
 
+    /// Returns the value of a metric without labels. `name` lacks the prefix `commons_`.
+    pub async fn metric(&self, name: &str) -> Result<f64> {
+        let metrics = self.caller().get("/metrics").await?.text();
+        let value = metrics.lines().find_map(|line| line.strip_prefix(&format!("commons_{name} ")));
+        Ok(value.with_context(|| format!("there is no metric {name}"))?.parse()?)
+    }
+
     /// A file or folder of the node's.
     pub fn path(&self, name: impl AsRef<Path>) -> PathBuf {
         self.data().join(name)

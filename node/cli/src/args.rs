@@ -298,6 +298,8 @@ pub struct Start {
     /// Allow web pages of this origin to call the API, such as https://app.example.com; may be repeated
     #[arg(long, env = "COMMONS_CORS_ORIGIN", value_name = "ORIGIN", value_delimiter = ',', value_parser = parse_origin)]
     pub cors_origin: Vec<String>,
+    #[command(flatten)]
+    pub node_flags: super::node_flags::NodeFlags,
     /// Accept calls from this machine without a token
     #[arg(long, hide = true)]
     pub dev: bool,
@@ -450,7 +452,7 @@ fn public_url(text: &str) -> Result<String, String> {
     }
 }
 
-fn size(text: &str) -> Result<u64, String> {
+pub fn size(text: &str) -> Result<u64, String> {
     let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("GiB", 1 << 30), ("", 1)];
     let found = units.iter().find_map(|(unit, bytes)| Some((text.strip_suffix(unit)?, bytes)));
     let (number, bytes): (&str, &u64) = found.unwrap_or((text, &1));

@@ -19,9 +19,11 @@ mod linked;
 mod logs;
 mod mail;
 mod node_config;
+mod node_flags;
 mod operate;
 mod outcome;
 mod output;
+mod owner;
 mod recover;
 mod rotate;
 mod secret;
@@ -65,6 +67,9 @@ pub fn main(linked: Linked) -> ExitCode {
     };
     let Cli { target, output, command } = Cli::from_arg_matches(&matches).unwrap_or_else(|error| error.exit());
     let format = output.unwrap_or(command.format());
+    if let Err(failure) = owner::become_owner(&command) {
+        return failure.report(format, None);
+    }
     let done = match command {
         Command::Start(start) => serve::start(*start, &target),
         Command::Dev(dev) => serve::dev(dev),

@@ -4,8 +4,8 @@ use super::failure::Failure;
 use super::output;
 use bytes::Bytes;
 use cluster::member::kind;
-use cluster::meta::Meta;
 use cluster::meta::request::{MetaRequest, MetaResponse};
+use cluster::meta::{Meta, NodeRow};
 use cluster::transport::{self, Me};
 use cluster::trust::file::Secrets;
 use cluster::trust::rotation::{Begin, Phase, Rotation};
@@ -24,7 +24,8 @@ const SAY_EVERY: Duration = Duration::from_secs(10);
 
 pub async fn run(secrets: Secrets, address: String, window: Duration) -> Result<(), Failure> {
     let keyring = secrets.keyring().map_err(|why| Failure::Run(why.to_string()))?;
-    let new = Secret::random();
+    let (new, before) =
+        (Secret::random(), Keyring::new(keyring.current()).map_err(|why| Failure::Run(why.to_string()))?);
     let mut cluster = Cluster { address, keyring };
     let begin = Begin::new(&cluster.keyring, &new, window);
     let begun = cluster.ask(&MetaRequest::Rotate(begin)).await?;
@@ -44,6 +45,9 @@ pub async fn run(secrets: Secrets, address: String, window: Duration) -> Result<
         let Some(rotation) = meta.rotation.as_ref().filter(|rotation| rotation.number >= number) else { continue };
         match state(rotation, &meta) {
             Ok(done) => {
+                if rotation.window_s == 0 {
+                    futures::future::join_all(meta.nodes.iter().map(|row| until_refused(row, &before))).await;
+                }
                 output::line(&done);
                 return Ok(());
             }
@@ -52,6 +56,32 @@ pub async fn run(secrets: Secrets, address: String, window: Duration) -> Result<
                 said = Some((waits, Instant::now()));
             }
             Err(_) => {}
+        }
+    }
+}
+
+/// Returns once a node refuses the old secret, which it does a moment after the meta group has retired it.
+async fn until_refused(row: &NodeRow, old: &Keyring) {
+    let (node, started, mut look) = (row.node, Instant::now(), tokio::time::interval(LOOK_EVERY));
+    let mut is_reported = false;
+    loop {
+        look.tick().await;
+        let knock = transport::knock(&row.listen, old, Me::asking(None, formats::known()));
+        match tokio::time::timeout(ANSWER_WITHIN, knock).await {
+            Ok(Ok(Some(rejection))) if rejection.label() == "trust" => return,
+            Ok(Ok(_)) if is_reported || started.elapsed() < SAY_EVERY => {}
+            Ok(Ok(_)) => {
+                is_reported = true;
+                output::remark(&format!(
+                    "waiting for {node} to refuse the old secret; its log may say why it does not"
+                ));
+            }
+            Ok(Err(_)) | Err(_) => {
+                return output::remark(&format!(
+                    "{node} cannot be reached at {}, so it may still accept the old secret; see its log when it runs",
+                    row.listen
+                ));
+            }
         }
     }
 }
@@ -72,7 +102,8 @@ fn state(rotation: &Rotation, meta: &Meta) -> Result<String, String> {
              command",
             rotation.window_s / 3600
         )),
-        Phase::Use | Phase::Closed if rotation.window_s == 0 => Ok(format!(
+        Phase::Use if rotation.window_s == 0 => Err(format!("waiting for the cluster to retire the old secret {from}")),
+        Phase::Closed if rotation.window_s == 0 => Ok(format!(
             "the cluster's secret is {to} now, and {from} is no longer valid. Clients need the new CA certificate: \
              commons secret ca"
         )),

@@ -21,6 +21,12 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
     if let Some(warning) = node_config::check(&start, connection).map_err(Failure::Usage)? {
         tracing::warn!("{warning}");
     }
+    if let Some((user, _)) = super::owner::other_owner(&start.data) {
+        tracing::warn!(
+            user,
+            "this node runs as root, so the user who owns its data directory cannot open its new files"
+        );
+    }
     runtime()?.block_on(async {
         let (stopper, stop) =
             signals::on_signal().map_err(|why| Failure::Run(format!("cannot listen for signals: {why}")))?;
@@ -54,6 +60,7 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             access: if start.dev { Mode::Dev } else { Mode::Token },
         };
         let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
+        let options = start.node_flags.apply(options);
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {

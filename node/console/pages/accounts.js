@@ -102,6 +102,7 @@ export function audit({ signal }) {
   const columns = [
     ["When", (row) => moment(row.at)],
     ["Who", (row) => h("code", row.by)],
+    ["Address", (row) => row.address || "-"],
     ["Action", (row) => h("strong", row.action)],
     ["Detail", (row) => row.detail, "wrap.wide"],
   ];

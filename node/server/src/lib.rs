@@ -39,6 +39,7 @@ pub mod error;
 pub mod hint;
 pub mod ingress;
 pub mod limiter;
+mod log_throttle;
 pub mod recovery;
 pub mod request;
 pub mod settings;

@@ -7,7 +7,7 @@ mod failing;
 mod network;
 mod space;
 
-pub use bits::{crc32, cut, flip, last_written_page, segments};
+pub use bits::{crc32, cut, flip, flip_in_largest_table, last_written_page, segments};
 pub use clock::Clock;
 pub use failing::{Call, Failing, Which};
 pub use network::{Cut, Network};

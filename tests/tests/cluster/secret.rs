@@ -119,12 +119,8 @@ async fn a_node_that_missed_it_says_so_and_comes_back_with_the_command() -> Resu
     let (old_secret, old_meta) = (fs::read(nodes[2].path("secret"))?, fs::read(nodes[2].path("meta"))?);
     let asked = nodes[0].listen().to_string();
     secret("rotate", &nodes[0], &["--node", &asked, "--window", "0"]).await?;
-    let closed = || async {
-        let held: Vec<String> =
-            nodes.iter().map(|node| fs::read_to_string(node.path("secret"))).collect::<Result<_, _>>()?;
-        Ok(held.iter().all(|held| held.lines().count() == 1 && *held == held_by(&nodes[0])).then_some(()))
-    };
-    wait::until("one secret on all nodes", SOON, closed).await?;
+    // No node may hold the old secret once the command has returned.
+    ensure!(nodes.iter().map(held_by).all(|held| held.lines().count() == 1 && held == held_by(&nodes[0])));
     let refused = trusting(&nodes[0], &ca).await.err().context("the old certificate is still good")?;
     ensure!(matches!(refused, client::Error::Untrusted { .. }), "{refused:?}");
     // As if the third node had been down all the while: it has what it had.

@@ -1,3 +1,4 @@
-//! Black-box tests that need the release binary. Only `cargo xtask test --full` runs them.
+//! Black-box tests that need the release binary or take long. Only `cargo xtask test --full` runs them.
 
 mod package;
+mod scrub;

@@ -178,8 +178,8 @@ async fn five_thousand_connections_and_the_node_answers_afterwards() -> Result<(
     let limit = rustix::process::getrlimit(rustix::process::Resource::Nofile);
     let own = rustix::process::Rlimit { current: limit.maximum, ..limit };
     rustix::process::setrlimit(rustix::process::Resource::Nofile, own)?;
-    if limit.maximum.is_some_and(|files| files < 6_000) {
-        eprintln!("this machine lets nobody open 6,000 files: nothing is tested");
+    if limit.maximum.is_some_and(|files| files < 12_000) {
+        eprintln!("this machine lets nobody open 12,000 files: nothing is tested");
         return Ok(());
     }
     let few = ["sh", "-c", "ulimit -Sn 512; exec \"$@\"", "sh"];

@@ -22,6 +22,7 @@ mod mcp;
 mod nginx;
 mod npm_clients;
 mod observe;
+mod operations;
 mod outcome;
 mod parked;
 mod people;

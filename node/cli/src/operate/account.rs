@@ -159,9 +159,20 @@ async fn usage(client: &Client, account: String, days: i64, format: Format) -> R
 }
 
 async fn audit(client: &Client, cursor: String, format: Format) -> Result<(), Failure> {
-    let told = ask(client, &AuditRequest { limit: 0, cursor }).await?;
-    let row = |of: &AuditEntry| vec![moment(of.at), of.by.clone(), of.action.clone(), output::one_line(&of.detail)];
-    show(format, &told, |told| table(&["at", "by", "action", "detail"], told.entries.iter().map(row)))?;
+    let told = match ask(client, &AuditV2Request::default().cursor(cursor.clone())).await {
+        Ok(told) => told,
+        // A cluster that still has older nodes knows only the released request, which returns no addresses.
+        Err(_) => {
+            let AuditResponse { entries, cursor } = ask(client, &AuditRequest { limit: 0, cursor }).await?;
+            let extend =
+                |of: AuditEntry| AuditEntryV2::default().at(of.at).by(of.by).action(of.action).detail(of.detail);
+            AuditV2Response::default().entries(entries.into_iter().map(extend).collect()).cursor(cursor)
+        }
+    };
+    let row = |of: &AuditEntryV2| {
+        vec![moment(of.at), of.by.clone(), super::or_dash(&of.address), of.action.clone(), output::one_line(&of.detail)]
+    };
+    show(format, &told, |told| table(&["at", "by", "address", "action", "detail"], told.entries.iter().map(row)))?;
     if format == Format::Table && !told.cursor.is_empty() {
         output::remark(&format!("for the next page, add --cursor {}", told.cursor));
     }

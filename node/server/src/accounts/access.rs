@@ -5,8 +5,11 @@ use super::caller::{Caller, Proof, unauthorized};
 use super::meter::Meter;
 use super::secret;
 use super::tenant::{LOOKUP_TIMEOUT, Tenant, Tenants};
+use crate::log_throttle::LogThrottle;
 use crate::status::Status;
 use actors::call::Dispatch;
+use ipnet::IpNet;
+use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
 use subtle::ConstantTimeEq;
@@ -23,6 +26,8 @@ pub struct Access {
     ignored_token_logged: Once,
     /// The origins whose pages may read responses. Empty means all.
     allowed_origins: Vec<String>,
+    trusted_proxies: Vec<IpNet>,
+    refusals_logged: LogThrottle,
     tenants: Option<Arc<Tenants>>,
     pub(crate) meter: Arc<Meter>,
 }
@@ -36,6 +41,8 @@ impl Access {
             keyless: false,
             ignored_token_logged: Once::new(),
             allowed_origins: vec![],
+            trusted_proxies: vec![],
+            refusals_logged: LogThrottle::default(),
             tenants: None,
             meter: Arc::default(),
         }
@@ -65,6 +72,22 @@ impl Access {
         &self.allowed_origins
     }
 
+    /// Takes client addresses from the `X-Forwarded-For` header of these proxies.
+    pub(crate) fn with_trusted_proxies(self, trusted_proxies: Vec<IpNet>) -> Access {
+        Access { trusted_proxies, ..self }
+    }
+
+    pub(crate) fn trusted_proxies(&self) -> &[IpNet] {
+        &self.trusted_proxies
+    }
+
+    /// Logs that a client's token was refused, at most once a minute for each address.
+    pub(crate) fn log_refused(&self, client: IpAddr) {
+        if self.refusals_logged.is_due(client, Instant::now()) {
+            tracing::warn!(%client, "refused a token");
+        }
+    }
+
     /// Does a caller of this machine need no key?
     pub fn is_keyless(&self) -> bool {
         self.keyless
@@ -78,7 +101,7 @@ impl Access {
     /// `key` as the caller showed it; `from_loopback`: the connection came from this machine. One 401 for all that is wrong
     /// with a key; 503 when the registry cannot say.
     pub async fn check(&self, key: Option<&str>, from_loopback: bool) -> Result<Caller, Error> {
-        let root = |keyless| Ok(Caller(Proof::Root { account: self.account.clone(), keyless }));
+        let root = |keyless| Ok(Caller::new(Proof::Root { account: self.account.clone(), keyless }));
         // Clients that insist on a key send an empty or made-up one: it counts as none.
         let Some(key) = key.filter(|key| secret::is_commons_token(key)) else {
             if !(self.keyless && from_loopback) {
@@ -104,12 +127,12 @@ impl Access {
             snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
         }
         let token = snapshot.token(&digest).ok_or_else(unauthorized)?.clone();
-        Ok(Caller(Proof::Token { tenant, digest, token }))
+        Ok(Caller::new(Proof::Token { tenant, digest, token }))
     }
 
     /// Anybody, on a public route of `account`, whose quotas count. 401 when there is no such account.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
-        Ok(Caller(Proof::Anonymous { tenant: self.tenant(account).await? }))
+        Ok(Caller::new(Proof::Anonymous { tenant: self.tenant(account).await? }))
     }
 
     async fn tenant(&self, account: &str) -> Result<Arc<Tenant>, Error> {

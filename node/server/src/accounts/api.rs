@@ -19,6 +19,7 @@ endpoints! { account:
     frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
     Query   Usage(UsageRequest)   -> UsageResponse, key account;
     Query   Audit(AuditRequest)   -> AuditResponse, key(audit_log, "the audit log");
+    extends(AuditRequest) Query AuditV2(AuditV2Request) -> AuditV2Response, key(audit_log, "the audit log");
 }
 
 /// Returns the key of the entity that holds the audit log. No account can have this name.
@@ -390,6 +391,37 @@ wire::api_types! {
     pub struct ListTokensV2Response {
         /// The tokens, oldest first.
         pub tokens: Vec<TokenV2>,
+    }
+
+    /// Reads the audit log. Needs the scope `admin`.
+    pub struct AuditV2Request {
+        /// The most items to return.
+        pub limit: i64,
+        /// The cursor of the previous page. Empty starts at the first page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+    }
+
+    /// A page of the changes that were made to accounts, tokens and nodes.
+    pub struct AuditV2Response {
+        /// The entries, newest first.
+        pub entries: Vec<AuditEntryV2>,
+        /// The cursor for the next page, or empty if this is the last one.
+        pub cursor: String,
+    }
+
+    /// One entry of the audit log.
+    pub struct AuditEntryV2 {
+        /// When the action happened.
+        pub at: Time,
+        /// Who did it, as `account/token id`.
+        pub by: String,
+        /// The endpoint that was called, such as `account.CreateToken`.
+        pub action: String,
+        /// What the action was applied to.
+        pub detail: String,
+        /// The IP address of the client, or empty if it was not recorded.
+        pub address: String,
     }
 
     /// A token, without its secret.

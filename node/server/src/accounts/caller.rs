@@ -5,6 +5,7 @@ use super::quota::Share;
 use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
 use super::{interceptor, scope};
 use actors::call::Call;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons;
@@ -13,7 +14,7 @@ use wire::{Endpoint, Error, Kind};
 
 /// Cheap to clone.
 #[derive(Clone)]
-pub struct Caller(pub(super) Proof);
+pub struct Caller(pub(super) Proof, Option<IpAddr>);
 
 #[derive(Clone)]
 pub(super) enum Proof {
@@ -38,6 +39,19 @@ pub(super) fn unauthorized() -> Error {
 }
 
 impl Caller {
+    pub(super) fn new(proof: Proof) -> Caller {
+        Caller(proof, None)
+    }
+
+    pub(crate) fn with_address(self, address: Option<IpAddr>) -> Caller {
+        Caller(self.0, address)
+    }
+
+    /// Returns the client's address, for logs and the audit log. It grants nothing.
+    pub(crate) fn address(&self) -> Option<IpAddr> {
+        self.1
+    }
+
     /// Whose rows its calls are about.
     pub fn account(&self) -> &Arc<str> {
         match &self.0 {

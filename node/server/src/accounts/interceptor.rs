@@ -5,14 +5,15 @@
 
 use super::api::Actor;
 use super::meter::Meter;
-use super::private::LogRequest;
-use super::{Caller, SERVICE, SYSTEM, ask, scope, secret, storage};
+use super::private::{AnnounceRequest, LogRequest, LogV2Request};
+use super::{Caller, SERVICE, SYSTEM, ask, audit, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::account_data::{ExportRequest, ImportRequest};
 use actors::system::outcome::OutcomeRequest;
 use serde_json::json;
 use std::borrow::Cow;
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons::BAD_REQUEST_ID;
@@ -35,16 +36,28 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     Ok(Cow::Owned(endpoint))
 }
 
-/// Hands a call inside whose endpoint the caller may call.
-pub async fn dispatch(inside: &Arc<dyn Dispatch>, meter: &Meter, caller: &Caller, call: Call) -> Result<Answer, Error> {
+/// Hands a call inside whose endpoint the caller may call. `address` is the client's, for the audit log.
+pub async fn dispatch(
+    inside: &Arc<dyn Dispatch>,
+    meter: &Meter,
+    caller: &Caller,
+    address: Option<IpAddr>,
+    call: Call,
+) -> Result<Answer, Error> {
     match call.endpoint.service {
-        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), call)).await,
-        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), call)).await,
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address, call)).await,
+        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
         _ => inside.call(call).await,
     }
 }
 
-async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call) -> Result<Answer, Error> {
+async fn to_registry(
+    inside: &dyn Dispatch,
+    meter: &Meter,
+    by: Actor,
+    address: Option<IpAddr>,
+    call: Call,
+) -> Result<Answer, Error> {
     let (name, deadline) = (call.endpoint.public_name(), call.deadline);
     let mut request = (call.endpoint.request_to_json)(&call.body)?;
     let account = request["account"].as_str().filter(|name| !name.is_empty()).unwrap_or(&by.account).to_string();
@@ -59,7 +72,15 @@ async fn to_registry(inside: &dyn Dispatch, meter: &Meter, by: Actor, call: Call
     // A request that has no such field takes no notice.
     request["account"] = json!(account);
     request["by"] = json!(by);
-    let body = (call.endpoint.request_from_json)(request)?.into();
+    let body: bytes::Bytes = (call.endpoint.request_from_json)(request)?.into();
+    if let Some(address) = address.filter(|_| call.endpoint.kind == wire::Kind::Command) {
+        let announced =
+            AnnounceRequest { account: account.clone(), digest: audit::digest(&body), address: address.to_string() };
+        // A token must be revocable in any case, so a failure only costs the entry its address.
+        if let Err(error) = ask(inside, &announced, deadline).await {
+            tracing::debug!(%address, %error, "cannot store a client's address for the audit log");
+        }
+    }
     let request_id = apart(&by, &call.request_id);
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
     if name == "Delete" {
@@ -82,7 +103,12 @@ fn apart(by: &Actor, id: &RequestId) -> RequestId {
     RequestId::Caller(sdk::hex(&secret::digest(&format!("{} {} {id}", by.account, by.token))))
 }
 
-async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result<Answer, Error> {
+async fn to_runtime(
+    inside: &Arc<dyn Dispatch>,
+    by: Actor,
+    address: Option<IpAddr>,
+    call: Call,
+) -> Result<Answer, Error> {
     let (service, name) = (call.endpoint.service, call.endpoint.name);
     if name == "Outcome" {
         // It reveals the replies, and can fence the calls, of every endpoint of the service.
@@ -96,7 +122,7 @@ async fn to_runtime(inside: &Arc<dyn Dispatch>, by: Actor, call: Call) -> Result
     if let Some(act) = audited(&call)? {
         let detail = act.to_string().chars().take(DETAIL_CHARS_MAX).collect();
         // The call does not wait for its audit entry, because these calls repair a cluster that cannot write.
-        tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail)));
+        tokio::spawn(log(inside.clone(), LogRequest::new(&by, service, name, detail), address));
     }
     inside.call(call).await
 }
@@ -121,8 +147,15 @@ fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
     })
 }
 
-async fn log(inside: Arc<dyn Dispatch>, line: LogRequest) {
-    if let Err(error) = ask(&*inside, &line, Instant::now() + DEADLINE_MAX).await {
+async fn log(inside: Arc<dyn Dispatch>, line: LogRequest, address: Option<IpAddr>) {
+    let deadline = Instant::now() + DEADLINE_MAX;
+    let logged = match address {
+        Some(address) => {
+            ask(&*inside, &LogV2Request { entry: line.clone(), address: address.to_string() }, deadline).await
+        }
+        None => ask(&*inside, &line, deadline).await,
+    };
+    if let Err(error) = logged {
         tracing::warn!(by = line.by, action = line.action, detail = line.detail, %error, "this action may be missing from the audit log");
     }
 }

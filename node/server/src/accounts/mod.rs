@@ -7,6 +7,7 @@
 
 mod access;
 pub mod api;
+mod audit;
 mod caller;
 pub(crate) mod interceptor;
 pub(crate) mod meter;

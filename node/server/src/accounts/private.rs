@@ -16,6 +16,8 @@ endpoints! { account:
     internal Handler Sweep(SweepRequest) -> Done;
     Command Report(ReportRequest) -> Done, key account;
     frees Command Log(LogRequest) -> Done, key(audit_log, "the audit log");
+    since(wire::Format::V4) frees Command LogV2(LogV2Request) -> Done, key(audit_log, "the audit log");
+    since(wire::Format::V4) frees Command Announce(AnnounceRequest) -> Done, key account;
 }
 
 /// Reads everything that a node needs to authenticate the callers of an account.
@@ -135,6 +137,25 @@ pub struct LogRequest {
     pub by: String,
     pub action: String,
     pub detail: String,
+}
+
+/// Appends an entry to the audit log, with the address of its client.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct LogV2Request {
+    pub entry: LogRequest,
+    pub address: String,
+}
+
+/// Stores the address from which a request to the account is about to come, for that request's audit entry.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct AnnounceRequest {
+    pub account: String,
+    pub digest: String,
+    pub address: String,
 }
 
 impl LogRequest {

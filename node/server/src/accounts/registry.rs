@@ -2,12 +2,12 @@
 //! entry in the same commit.
 
 use super::api::*;
+use super::audit::{self, Action};
 use super::private::*;
 use super::{LOCAL, SERVICE, scope, secret, sweep, usage};
 use sdk::prelude::*;
 use sdk::public::ANYBODY;
 use std::time::Duration;
-use wire::Request;
 
 static ACCOUNT: Row<Account> = Row::new("account");
 /// By id.
@@ -46,7 +46,7 @@ pub fn service() -> Service {
         .query(snapshot)
         .query(snapshot_v2)
         .command(measured);
-    crate::settings::store::declare(sweep::declare(usage::declare(service)))
+    crate::settings::store::declare(sweep::declare(usage::declare(audit::declare(service))))
 }
 
 fn find(rows: &impl Read) -> Result<Option<Account>> {
@@ -64,6 +64,7 @@ pub(super) fn live(rows: &impl Read) -> Result<Account> {
 }
 
 fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
+    let action = Action::of(tx, &req, &req.by)?;
     if !secret::is_name(&req.account) {
         return Err(BAD_NAME.because("account: up to 32 small letters, digits and hyphens, the first no hyphen"));
     }
@@ -76,11 +77,12 @@ fn create(tx: &mut Tx, req: CreateRequest) -> Result<Account> {
         Account { account: req.account, description: req.description, created: Some(tx.now()), ..Account::default() };
     let quotas = set_quotas(&mut account, req.quotas);
     tx.put(&ACCOUNT, &account)?;
-    audit::<CreateRequest>(tx, &req.by.unwrap_or_default(), &quotas)?;
+    action.record(tx, &quotas)?;
     Ok(account)
 }
 
 fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
+    let action = Action::of(tx, &req, &req.by)?;
     let mut account = live(tx)?;
     let mut changes = set_quotas(&mut account, req.quotas);
     if let Some(description) = req.description {
@@ -92,7 +94,7 @@ fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Account> {
         account.suspended = suspended;
     }
     tx.put(&ACCOUNT, &account)?;
-    audit::<UpdateRequest>(tx, &req.by.unwrap_or_default(), &changes)?;
+    action.record(tx, &changes)?;
     Ok(account)
 }
 
@@ -114,6 +116,7 @@ fn set_quotas(account: &mut Account, quotas: Vec<Quota>) -> String {
 
 /// Leaves the name alone behind. The account's data is erased by whoever took the call, and once more by [`sweep`].
 fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
+    let action = Action::of(tx, &req, &req.by)?;
     if BUILT_IN.contains(&tx.key()) {
         return Err(BAD_NAME.because(format!("account: {} is the cluster's own, and stays", req.account)));
     }
@@ -124,7 +127,7 @@ fn delete(tx: &mut Tx, req: DeleteRequest) -> Result<Account> {
         tx.put(&ACCOUNT, &tombstone)?;
         tx.put(&REVISION, &(revision + 1))?;
         sweep::schedule(tx)?;
-        audit::<DeleteRequest>(tx, &req.by.unwrap_or_default(), "")?;
+        action.record(tx, "")?;
     }
     Ok(tombstone)
 }
@@ -136,6 +139,11 @@ fn erased(tx: &mut Tx, req: ErasedRequest) -> Result<Account> {
 }
 
 fn create_token(tx: &mut Tx, req: CreateTokenRequest) -> Result<CreateTokenResponse> {
+    let action = Action::of(tx, &req, &req.by)?;
+    mint(tx, req, action)
+}
+
+fn mint(tx: &mut Tx, req: CreateTokenRequest, action: Action) -> Result<CreateTokenResponse> {
     let by = req.by.unwrap_or_default();
     within(&by, &req.scopes)?;
     live(tx)?;
@@ -158,13 +166,14 @@ fn create_token(tx: &mut Tx, req: CreateTokenRequest) -> Result<CreateTokenRespo
     tx.put_at_until(&TOKENS, &token.id, &hashed, token.expires)?;
     tx.keep_reply_until(tx.now().plus(SECRET_KEPT));
     revise(tx)?;
-    audit::<CreateTokenRequest>(tx, &by, &format!(" token={} scopes={}", token.id, token.scopes.join(",")))?;
+    action.record(tx, &format!(" token={} scopes={}", token.id, token.scopes.join(",")))?;
     Ok(CreateTokenResponse { secret, token })
 }
 
 fn create_token_v2(tx: &mut Tx, req: CreateTokenV2Request) -> Result<CreateTokenResponse> {
+    let action = Action::of(tx, &req, &req.by)?;
     let CreateTokenV2Request { account, description, scopes, ttl, by, strict } = req;
-    let created = create_token(tx, CreateTokenRequest { account, description, scopes, ttl, by })?;
+    let created = mint(tx, CreateTokenRequest { account, description, scopes, ttl, by }, action)?;
     if strict {
         tx.put_at_until(&STRICT, &created.token.id, &true, created.token.expires)?;
     }
@@ -172,6 +181,7 @@ fn create_token_v2(tx: &mut Tx, req: CreateTokenV2Request) -> Result<CreateToken
 }
 
 fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
+    let action = Action::of(tx, &req, &req.by)?;
     let by = req.by.unwrap_or_default();
     let found = tx.get_at(&TOKENS, &req.id)?;
     let found = found.ok_or_else(|| NOT_FOUND.because(format!("id: the account {} has no such token", req.account)))?;
@@ -181,7 +191,7 @@ fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
         tx.delete_at(&STRICT, &req.id)?;
     }
     revise(tx)?;
-    audit::<RevokeTokenRequest>(tx, &by, &format!(" token={}", req.id))?;
+    action.record(tx, &format!(" token={}", req.id))?;
     Ok(Done {})
 }
 
@@ -240,10 +250,4 @@ fn measured(tx: &mut Tx, req: MeasuredRequest) -> Result<Done> {
     let account = Account { stored: req.stored, ..live(tx)? };
     tx.put(&ACCOUNT, &account)?;
     Ok(Done {})
-}
-
-fn audit<R: Request>(tx: &mut Tx, by: &Actor, what: &str) -> Result<()> {
-    let line = LogRequest::new(by, SERVICE, R::ENDPOINT, format!("account={}{what}", tx.key()));
-    tx.send(line)?.or_parked();
-    Ok(())
 }

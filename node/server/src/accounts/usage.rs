@@ -1,4 +1,4 @@
-//! The part of the registry that stores usage counts, rate-limit buckets and the audit log.
+//! The part of the registry that stores usage counts and rate-limit buckets.
 
 use super::api::*;
 use super::private::*;
@@ -12,7 +12,6 @@ static USAGE: Table<(i64, String), (i64, i64)> = Table::new("usage").expiring();
 static REPORTED: Table<u64, u64> = Table::new("reported").expiring();
 /// By bucket: until when its calls are spent (the "theoretical arrival time" of GCRA, ITU-T I.371).
 static SPENT: Table<String, Time> = Table::new("spent");
-static AUDIT: Table<u64, AuditEntry> = Table::new("audit").expiring();
 
 const SECOND: i64 = 1_000_000_000;
 const DAY: i64 = 86_400 * SECOND;
@@ -20,11 +19,11 @@ const DAY: i64 = 86_400 * SECOND;
 const BATCHES: i64 = 10;
 
 pub fn declare(service: Service) -> Service {
-    let service = service.table(&USAGE).table(&REPORTED).table(&SPENT).table(&AUDIT);
-    service.command(report).query(usage).command(lease).command(log).query(audit)
+    let service = service.table(&USAGE).table(&REPORTED).table(&SPENT);
+    service.command(report).query(usage).command(lease)
 }
 
-fn kept_until(tx: &Tx) -> Time {
+pub(super) fn kept_until(tx: &Tx) -> Time {
     wire::Rfc3339((tx.now().0 / DAY + DAYS_KEPT) * DAY)
 }
 
@@ -74,17 +73,4 @@ fn lease(tx: &mut Tx, req: LeaseRequest) -> Result<LeaseResponse> {
     }
     tx.put_at(&SPENT, &req.bucket, &wire::Rfc3339(spent))?;
     Ok(LeaseResponse { calls, wait_ms: ((early + worth).max(0) / 1_000_000) as u32 })
-}
-
-fn log(tx: &mut Tx, LogRequest { by, action, detail }: LogRequest) -> Result<Done> {
-    let next = tx.scan(&AUDIT).backwards().first()?.map_or(0, |(last, _)| last + 1);
-    let (entry, until) = (AuditEntry { at: tx.now(), by, action, detail }, kept_until(tx));
-    tx.put_at_until(&AUDIT, &next, &entry, until)?;
-    Ok(Done {})
-}
-
-fn audit(view: &View, req: AuditRequest) -> Result<AuditResponse> {
-    let (rows, cursor) =
-        view.scan(&AUDIT).backwards().page(Limit { default: 100, max: 500 }, req.limit, &req.cursor)?;
-    Ok(AuditResponse { entries: rows.into_iter().map(|(_, entry)| entry).collect(), cursor })
 }

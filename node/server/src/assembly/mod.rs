@@ -3,6 +3,7 @@
 
 mod peers;
 mod read_damage;
+pub(crate) mod scrub;
 
 use crate::VERSION;
 use crate::bootstrap::cached_meta::{self, CachedMeta};

@@ -3,6 +3,7 @@
 use cluster::meta::Meta;
 use cluster::runtime::Fatal;
 use cluster::runtime::threads::OnFatal;
+use std::cell::Cell;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -12,12 +13,25 @@ use tokio::sync::watch;
 /// For calls that met damage to be answered by others.
 const STOP_DELAY: Duration = Duration::from_millis(500);
 
+thread_local! {
+    /// The engine reports damage on the thread that reads.
+    static IS_TOLERATED: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Runs `read`. Damage that it finds is returned to it, and does not stop the node.
+pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
+    IS_TOLERATED.set(true);
+    let result = read();
+    IS_TOLERATED.set(false);
+    result
+}
+
 /// Damage that a read meets counts like damage at a start, if others have what this node has: it ends, and begins anew. A
 /// lone node goes on and answers with the error, since all else it holds is whole.
 pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
     let met = AtomicBool::new(false);
     engine.on_damage(Box::new(move |error| {
-        if meta.borrow().nodes.len() < 2 || met.swap(true, Ordering::Relaxed) {
+        if IS_TOLERATED.get() || meta.borrow().nodes.len() < 2 || met.swap(true, Ordering::Relaxed) {
             return;
         }
         tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");

@@ -7,6 +7,7 @@ use cluster::meta::Services;
 use node_egress::Reach;
 use std::net::SocketAddr;
 use std::path::PathBuf;
+use std::time::Duration;
 
 /// The configuration of a node.
 #[derive(Clone, Debug)]
@@ -56,6 +57,14 @@ pub struct Options {
     pub require_token: bool,
     /// The origins whose pages may read responses, each as [`http::parse_origin`] returns it. Empty means all.
     pub cors_origins: Vec<String>,
+    /// The memory that the node may use. By default it is the limit of its control group, or the machine's memory.
+    pub memory_bytes: Option<u64>,
+    /// The proxies whose `X-Forwarded-For` header is believed, each as [`http::parse_proxy`] returns it.
+    pub trusted_proxies: Vec<http::IpNet>,
+    /// How long an idle HTTP connection stays open, by default 75 seconds.
+    pub keep_alive: Option<Duration>,
+    /// The time between checks of all stored rows for damage, by default 24 hours. Zero turns them off.
+    pub scrub_interval: Option<Duration>,
 }
 
 impl Options {

@@ -1,7 +1,7 @@
 //! Opens the storage engines of a data directory: the log and the state engine. If they are damaged and other nodes hold
 //! the same data, they are replaced.
 
-use super::{Config, open_files};
+use super::Config;
 use crate::assembly::{NodeParts, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::error::StartError;
@@ -19,6 +19,7 @@ use wire::ids::NodeId;
 pub async fn open_or_replace(
     mut folder: DataDir,
     config: &Config,
+    settings: &Settings,
     mut cached: Option<CachedMeta>,
     keyring: &Keyring,
     token: &str,
@@ -40,8 +41,9 @@ pub async fn open_or_replace(
         }
         let opening = tokio::task::spawn_blocking({
             let (config, keyring, cached, token) = (config.clone(), keyring.clone(), cached.clone(), token.to_string());
+            let settings = settings.clone();
             move || {
-                let opened = open(&mut folder, &config, cached, keyring, token);
+                let opened = open(&mut folder, &config, &settings, cached, keyring, token);
                 (folder, opened)
             }
         });
@@ -64,6 +66,7 @@ pub async fn open_or_replace(
 fn open(
     folder: &mut DataDir,
     config: &Config,
+    settings: &Settings,
     cached: Option<CachedMeta>,
     keyring: Keyring,
     token: String,
@@ -74,8 +77,7 @@ fn open(
         return Err(StartError::KeptLost(config.data.join(cached_meta::FILE)));
     }
     let presence = if identity.complete { Presence::MustExist } else { Presence::MayCreate };
-    let settings = Settings { open_files: open_files::for_engine(), ..Settings::default() };
-    let engine = Arc::new(Rocks::open(&folder.state(), presence, &settings)?);
+    let engine = Arc::new(Rocks::open(&folder.state(), presence, settings)?);
     let disk = RealDisk::open(folder.log()).map_err(|error| StartError::LogFolder { folder: folder.log(), error })?;
     let opened = Opened::new(NodeParts {
         engine,

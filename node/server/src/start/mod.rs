@@ -10,14 +10,18 @@
 //! 6. `serve::until_stopped` answers calls, and on shutdown hands over leaderships and drains the listeners.
 //! 7. `close` stops the actors, the engines and gossip.
 
+mod budget;
 mod config;
 mod engines;
 mod identity;
+mod memory;
 mod open_files;
+mod own_name;
 #[cfg(test)]
 mod secrecy_tests;
 mod serve;
 
+pub use budget::MEMORY_MIN;
 pub use config::{Config, Mode, Options};
 
 use crate::admin::removed;
@@ -26,10 +30,12 @@ use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
 use crate::bootstrap::{discovery, duplicates, formats, token};
 use crate::error::StartError;
-use crate::ingress::{IngressState, http};
+use crate::ingress::{IngressState, http, rpc};
 use crate::recovery::damage;
 use crate::shutdown::Stop;
+use crate::telemetry::Observer;
 use crate::{accounts, disk};
+use budget::Budget;
 use cluster::gossip::Gossip;
 use cluster::runtime::threads::OnFatal;
 use cluster::trust::Keyring;
@@ -49,6 +55,8 @@ struct Listeners {
     /// With it, `http` speaks TLS only.
     tls: Option<http::tls::Tls>,
     rpc: TcpListener,
+    http_limits: http::Limits,
+    rpc_limits: rpc::Limits,
 }
 
 /// The result of the first stage. No engine is open yet.
@@ -74,7 +82,11 @@ pub async fn run_with(
     stop: Stop,
     ready: OnReady,
 ) -> Result<(), StartError> {
-    let Prepared { mut folder, expected, keyring, cached, listeners } = prepare(&mut config).await?;
+    let budget = Budget::of(&options);
+    let Prepared { mut folder, expected, keyring, cached, listeners } = prepare(&mut config, &options, budget).await?;
+    if !own_name::resolves(&config.advertised(), stop.clone()).await? {
+        return Ok(());
+    }
     let cached =
         identity::establish(&mut folder, cached, expected, &config, &keyring, &listeners.rpc, stop.clone()).await?;
     let Some(identity) = folder.identity() else {
@@ -83,12 +95,18 @@ pub async fn run_with(
     };
     let token = token::load_or_create(&config.data).map_err(|e| StartError::File("the token", e))?;
     refuse_duplicate(identity, cached.as_ref(), &config, &keyring).await?;
-    let opened = engines::open_or_replace(folder, &config, cached, &keyring, &token, stop.clone()).await?;
+    let opened =
+        engines::open_or_replace(folder, &config, &budget.engine(), cached, &keyring, &token, stop.clone()).await?;
     let Some((folder, opened)) = opened else { return Ok(()) };
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
-    let ingress = serve::ingress_state(&config, options, &node, &services, &token);
+    budget.provide(&node.resources);
+    let scrubber = serve::scrubber(&node, &options);
+    let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
+    let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
+    let ingress = serve::ingress_state(&config, options, &node, observer, &services, &token);
     let served = serve::until_stopped(listeners, ingress, &node, &services, keyring, stop, ready).await;
+    drop(scrubber);
     close(node).await;
     // The directory stays locked until the engines are closed.
     drop(folder);
@@ -96,10 +114,9 @@ pub async fn run_with(
 }
 
 /// Does everything that can fail without the engines. Sets `config.listen` to the address that was actually bound.
-async fn prepare(config: &mut Config) -> Result<Prepared, StartError> {
+async fn prepare(config: &mut Config, options: &Options, budget: Budget) -> Result<Prepared, StartError> {
     config.validate()?;
     let tls = config.tls.clone().map(http::tls::Tls::load).transpose().map_err(StartError::Tls)?;
-    open_files::raise();
     disk::make_way(&config.data);
     let folder = DataDir::open(&config.data, formats::known())?;
     let has_identity = folder.identity().is_some();
@@ -111,7 +128,13 @@ async fn prepare(config: &mut Config) -> Result<Prepared, StartError> {
     // An interrupted join may have left metadata in a directory without an identity. It is ignored.
     let cached = if has_identity { cached_meta::load(&config.data, &keyring)? } else { None };
     // The ports are bound first, because a node that cannot be reached need not open its engines.
-    let listeners = Listeners { http: listen(config.http).await?, tls, rpc: listen(config.listen).await? };
+    let listeners = Listeners {
+        http: listen(config.http).await?,
+        tls,
+        rpc: listen(config.listen).await?,
+        http_limits: budget.http(options),
+        rpc_limits: budget.rpc(),
+    };
     config.listen = listeners.rpc.local_addr().map_err(|e| StartError::Listen(config.listen, e))?;
     write_pid(&config.data).map_err(|e| StartError::File("the pid file", e))?;
     Ok(Prepared { folder, expected, keyring, cached, listeners })

@@ -1,23 +1,66 @@
-//! Raises the process's limit of open files, and computes the state engine's share of it.
+//! Raises the process's limit of open files, and divides it so that connections cannot take the files of storage.
+//!
+//! | share | use |
+//! |---|---|
+//! | a quarter | the state engine's tables |
+//! | a quarter | the log, snapshots, connections to other nodes and outbound calls |
+//! | a half | the connections of clients, including those that are being refused |
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Raises the limit as far as the system allows. Shells set 1,024, which is less than one listener's connections.
-pub fn raise() {
-    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    // `None` is no limit at all.
-    if current.is_none() || current == maximum {
-        return;
-    }
-    match setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
-        Ok(()) => tracing::debug!(?current, ?maximum, "raised the limit of open files"),
-        Err(error) => {
-            tracing::warn!(?current, %error, "cannot raise the limit of open files, so connections may be refused")
+/// The most connections of one listener, however many files the process may open.
+pub const CONNECTIONS_MAX: usize = 4_096;
+
+/// The limit of open files, divided among its uses.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Shares {
+    pub engine: usize,
+    pub http: usize,
+    pub rpc: usize,
+    /// The size of each of three allowances for excess connections: HTTP ones that are being refused, RPC ones that may
+    /// be nodes, and RPC ones that are being refused.
+    pub excess: usize,
+}
+
+impl Shares {
+    pub fn of(limit: usize) -> Shares {
+        let excess = (limit / 64).clamp(1, 64);
+        let clients = (limit / 2).saturating_sub(3 * excess);
+        let http = (clients / 4 * 3).clamp(1, CONNECTIONS_MAX);
+        // 8,192 tables hold about 50 GiB of rows.
+        Shares {
+            engine: (limit / 4).min(8_192),
+            http,
+            rpc: clients.saturating_sub(http).clamp(1, CONNECTIONS_MAX),
+            excess,
         }
     }
 }
 
-/// How many of them the state engine may keep open: a quarter, up to what some 50 GiB of rows lie in.
-pub fn for_engine() -> u64 {
-    (getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX) / 4).clamp(256, 8192)
+/// Raises the limit as far as the system allows, and returns it. Shells set 1,024.
+pub fn raise() -> usize {
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    // `None` is no limit at all.
+    if current.is_some()
+        && current != maximum
+        && let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })
+    {
+        tracing::warn!(?current, %error, "cannot raise the limit of open files");
+    }
+    getrlimit(Resource::Nofile).current.and_then(|limit| limit.try_into().ok()).unwrap_or(usize::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn connections_never_take_more_than_half() {
+        for limit in [64, 256, 1_000, 1_024, 4_096, 20_000, 1 << 20, usize::MAX] {
+            let Shares { engine, http, rpc, excess } = Shares::of(limit);
+            assert!(http + rpc + 3 * excess <= limit / 2 && engine <= limit / 4, "{limit}");
+        }
+        assert_eq!(Shares::of(1_024), Shares { engine: 256, http: 348, rpc: 116, excess: 16 });
+        assert_eq!(Shares::of(524_288), Shares { engine: 8_192, http: 4_096, rpc: 4_096, excess: 64 });
+    }
 }

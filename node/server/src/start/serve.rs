@@ -1,19 +1,22 @@
 //! The serving stage of a node: it builds the ingress, answers calls until shutdown, and then drains the listeners.
 
-use super::{Config, Listeners, Mode, OnReady, Options};
+use super::{Budget, Config, Listeners, Mode, OnReady, Options};
 use crate::accounts::{self, Access};
 use crate::assembly::Assembled;
+use crate::assembly::scrub::{self, Scrubber};
 use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
 use crate::settings::SettingsAdmin;
 use crate::shutdown;
+use crate::status::Status;
 use crate::system::SystemDispatch;
-use crate::telemetry::Observer;
+use crate::telemetry::{NodeGauge, Observer};
 use cluster::gossip::Gossip;
 use cluster::member::Member;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
 use std::io;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -22,19 +25,46 @@ const PEER_DRAIN: Duration = Duration::from_secs(3);
 /// How long a stopping node waits for other nodes to take over the groups that it leads.
 const HAND_OVER: Duration = Duration::from_secs(5);
 
-/// Starts telemetry, and builds the state that both listeners share.
+/// Starts the background check of stored rows, unless it is turned off.
+pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
+    let interval = Some(options.scrub_interval.unwrap_or(scrub::INTERVAL)).filter(|interval| !interval.is_zero())?;
+    let status = node.status.clone();
+    let is_redundant = move || status.ready().is_ok() && status.status()["tolerates_failures"].as_u64() > Some(0);
+    let started = Scrubber::start(node.status.engine.clone(), interval, Box::new(is_redundant));
+    started.inspect_err(|error| tracing::error!(%error, "cannot start the scrubber")).ok()
+}
+
+/// Returns the metrics of the parts that telemetry cannot reach by itself.
+pub fn gauges(budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
+    let mut gauges =
+        vec![NodeGauge::new("memory_budget_bytes", "The memory that this node may use", move || budget.memory_bytes)];
+    if let Some(tls) = &listeners.tls {
+        let help = "When the certificate of --tls-cert expires, in seconds since 1970";
+        gauges.push(NodeGauge::new("tls_expiry_timestamp_seconds", help, tls.expiry()));
+    }
+    if let Some(scrubber) = scrubber {
+        let (progress, help) = (scrubber.progress.clone(), "Complete checks of all rows since this node started");
+        gauges.push(NodeGauge::new("scrub_passes", help, move || progress.passes.load(Ordering::Relaxed)));
+        let (progress, help) = (scrubber.progress.clone(), "1 while the scrubber finds damaged or unreadable rows");
+        gauges.push(NodeGauge::new("scrub_failing", help, move || progress.is_failing.load(Ordering::Relaxed)));
+    }
+    gauges
+}
+
+/// Builds the state that both listeners share.
 pub fn ingress_state(
     config: &Config,
     options: Options,
     node: &Assembled,
+    observer: Arc<Observer>,
     services: &[Service],
     token: &str,
 ) -> Arc<IngressState> {
-    let observer = Observer::start(node, &config.observe);
     let access = match config.access {
         Mode::Dev if !options.require_token => Access::dev(token, accounts::LOCAL),
         Mode::Dev | Mode::Token => Access::with_token(token, accounts::LOCAL),
     };
+    let access = access.with_trusted_proxies(options.trusted_proxies);
     let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
     let dispatch = Arc::new(SystemDispatch {
         member: node.member.clone(),
@@ -72,8 +102,15 @@ pub async fn until_stopped(
     let (closer, closing) = shutdown::channel();
     let routes = http::public_routes::Routes::new(services, node.router.site().clone());
     let (http_result, rpc_result, (), ()) = tokio::join!(
-        http::serve(listeners.http, ingress.clone(), routes, listeners.tls, closing.clone()),
-        rpc::serve_with(listeners.rpc, ingress.clone(), rpc::Limits::default(), Some(trust), closing.clone()),
+        http::serve_within(
+            listeners.http,
+            ingress.clone(),
+            routes,
+            listeners.tls,
+            listeners.http_limits,
+            closing.clone()
+        ),
+        rpc::serve_with(listeners.rpc, ingress.clone(), listeners.rpc_limits, Some(trust), closing.clone()),
         hand_over(closer, stop, &node.member),
         ingress.access.meter.run(&*ingress.dispatch, closing),
     );

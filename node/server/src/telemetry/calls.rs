@@ -64,6 +64,7 @@ pub struct Observed {
     calls: Arc<Calls>,
     name: Name,
     account: Arc<str>,
+    client: Option<std::net::IpAddr>,
     request_id: Option<String>,
     began: Instant,
     deadline: Instant,
@@ -109,7 +110,17 @@ impl Calls {
         let span = parent.map(|parent| Box::new(self.span(parent, name, call.caller.account(), began)));
         call.trace = span.as_ref().map(|span| span.context).unwrap_or_default();
         let (account, deadline) = (call.caller.account().clone(), call.deadline);
-        Observed { calls: self.clone(), name, account, request_id, began, deadline, span, ended: None }
+        Observed {
+            calls: self.clone(),
+            name,
+            account,
+            client: call.caller.address(),
+            request_id,
+            began,
+            deadline,
+            span,
+            ended: None,
+        }
     }
 
     /// Counts an HTTP response. A request with a wrong key, path or body shows only here: it never becomes a call.
@@ -194,6 +205,7 @@ impl Observed {
     fn log(&self, span: &Span, code: u16) {
         tracing::warn!(
             account = &*self.account,
+            client = self.client.map(tracing::field::display),
             endpoint = &*span.name,
             took_ms = span.took.as_millis() as u64,
             code,

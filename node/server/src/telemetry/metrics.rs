@@ -33,6 +33,19 @@ pub(super) fn seconds() -> Histogram {
     Histogram::new([0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0])
 }
 
+/// A gauge that another part of the node provides.
+pub(crate) struct NodeGauge {
+    name: &'static str,
+    help: &'static str,
+    read: Box<dyn Fn() -> u64 + Send + Sync>,
+}
+
+impl NodeGauge {
+    pub fn new(name: &'static str, help: &'static str, read: impl Fn() -> u64 + Send + Sync + 'static) -> NodeGauge {
+        NodeGauge { name, help, read: Box::new(read) }
+    }
+}
+
 /// A registry that takes plain numbers.
 struct Sheet<'a>(&'a mut Registry);
 
@@ -67,6 +80,7 @@ impl Observer {
         self.calls.register(sheet.0);
         self.fsyncs.register(sheet.0);
         self.node(sheet);
+        self.gauges.iter().for_each(|gauge| sheet.gauge(gauge.name, gauge.help, (gauge.read)()));
         self.queues(sheet);
         self.storage(sheet);
         self.network(sheet);

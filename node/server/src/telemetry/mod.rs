@@ -15,9 +15,10 @@ mod spans;
 
 pub use calls::Calls;
 pub use logs::{LEVELS, Logs};
+pub(crate) use metrics::NodeGauge;
 
 use crate::assembly::Assembled;
-use crate::limiter::AdmissionLimiter;
+use crate::limiter::{AdmissionLimiter, Bounds};
 use crate::status::NodeStatus;
 use actors::call::Call;
 use actors::router::Router;
@@ -77,6 +78,7 @@ pub struct Observer {
     pub calls: Arc<Calls>,
     /// The admission limiter that the listeners use.
     pub gate: Arc<AdmissionLimiter>,
+    gauges: Vec<NodeGauge>,
     fsyncs: Arc<Fsyncs>,
     logs: Logs,
     exported: otlp::Counters,
@@ -112,6 +114,16 @@ pub fn endpoints() -> [Endpoint; 5] {
 impl Observer {
     /// Begins to watch `node`.
     pub fn start(node: &Assembled, settings: &Settings) -> Arc<Observer> {
+        Observer::start_with(node, settings, Bounds::default(), Vec::new())
+    }
+
+    /// Like [`Observer::start`], with other admission limits and with more metrics.
+    pub(crate) fn start_with(
+        node: &Assembled,
+        settings: &Settings,
+        bounds: Bounds,
+        gauges: Vec<NodeGauge>,
+    ) -> Arc<Observer> {
         let (tracer, status) = (node.router.tracer(), node.status.clone());
         let (fsyncs, exported) = (Arc::new(Fsyncs::new(tracer.clone())), otlp::Counters::default());
         let mut tasks = JoinSet::new();
@@ -121,7 +133,8 @@ impl Observer {
         }
         let observer = Arc::new(Observer {
             calls: Arc::new(Calls::new(tracer, settings)),
-            gate: AdmissionLimiter::usual(),
+            gate: AdmissionLimiter::new(bounds),
+            gauges,
             fsyncs: fsyncs.clone(),
             logs: settings.logs.clone(),
             exported,

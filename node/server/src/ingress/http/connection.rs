@@ -7,6 +7,7 @@ use super::routes::Peer;
 use super::timeout_stream::TimeoutStream;
 use super::tls::Tls;
 use crate::ingress::DRAIN;
+use crate::log_throttle::LogThrottle;
 use crate::shutdown::Stop;
 use hyper::body::Incoming;
 use hyper::service::service_fn;
@@ -28,20 +29,28 @@ use tokio_rustls::TlsAcceptor;
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     pub connections: usize,
-    /// From the connection, or from the reply before, to the last byte of a request's head; a reader that takes nothing.
+    /// How many excess connections at a time get an error response. The rest of a flood is just closed.
+    pub refusals: usize,
+    /// The time from connecting to the end of the first request's head, and the longest that a client may not read.
     pub timeout: Duration,
+    /// The time from a reply to the end of the next request's head. Load balancers commonly keep connections for 60 s.
+    pub idle: Duration,
     /// Bytes of a head.
     pub head_bytes: usize,
 }
 
 impl Default for Limits {
     fn default() -> Limits {
-        Limits { connections: 4_096, timeout: Duration::from_secs(20), head_bytes: 32 << 10 }
+        Limits {
+            connections: 4_096,
+            refusals: 64,
+            timeout: Duration::from_secs(20),
+            idle: Duration::from_secs(75),
+            head_bytes: 32 << 10,
+        }
     }
 }
 
-/// How many excess connections at a time get an error response. The rest of a flood is just closed.
-const TURNED_AWAY_MAX: usize = 64;
 /// What we sent and the peer's machine never acknowledged: that peer is gone.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(30);
 
@@ -60,7 +69,8 @@ pub async fn serve(
     mut stop: Stop,
 ) -> io::Result<()> {
     let capacity = Arc::new(Semaphore::new(limits.connections));
-    let turned_away = Arc::new(Semaphore::new(TURNED_AWAY_MAX));
+    let turned_away = Arc::new(Semaphore::new(limits.refusals));
+    let throttle = LogThrottle::default();
     let graceful = GracefulShutdown::new();
     loop {
         let accepted = tokio::select! {
@@ -79,7 +89,9 @@ pub async fn serve(
             }
         };
         let Ok(permit) = capacity.clone().try_acquire_owned() else {
-            tracing::warn!(%peer, limit = limits.connections, "refused an HTTP connection because too many are open");
+            if throttle.is_due(peer.ip(), std::time::Instant::now()) {
+                tracing::warn!(%peer, limit = limits.connections, "refused an HTTP connection because too many are open");
+            }
             // Over TLS, to say so would cost a handshake.
             if tls.is_none()
                 && let Ok(turn) = turned_away.clone().try_acquire_owned()
@@ -205,7 +217,7 @@ fn builder(limits: &Limits) -> auto::Builder<TokioExecutor> {
     builder
         .http1()
         .timer(TokioTimer::new())
-        .header_read_timeout(limits.timeout)
+        .header_read_timeout(limits.idle)
         .max_buf_size(limits.head_bytes)
         .max_headers(100);
     builder

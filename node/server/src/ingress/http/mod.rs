@@ -35,6 +35,7 @@
 
 mod body;
 mod call;
+mod client_address;
 mod compress;
 mod connection;
 mod connection_guard;
@@ -62,8 +63,12 @@ mod socket;
 mod stream;
 mod timeout_stream;
 pub mod tls;
+mod validity;
 
+pub use client_address::parse_proxy;
+pub(crate) use connection::Limits;
 pub use cors::parse_origin;
+pub use ipnet::IpNet;
 pub use routes::Peer;
 
 use crate::ingress::IngressState;
@@ -80,8 +85,20 @@ pub async fn serve(
     tls: Option<tls::Tls>,
     stop: Stop,
 ) -> io::Result<()> {
+    serve_within(listener, ingress, routes, tls, Limits::default(), stop).await
+}
+
+/// Like [`serve`], with other limits.
+pub(crate) async fn serve_within(
+    listener: TcpListener,
+    ingress: Arc<IngressState>,
+    routes: public_routes::Routes,
+    tls: Option<tls::Tls>,
+    limits: Limits,
+    stop: Stop,
+) -> io::Result<()> {
     let middleware = middleware::Middleware::new(ingress, Some(routes));
-    connection::serve(listener, tls, middleware, connection::Limits::default(), stop).await
+    connection::serve(listener, tls, middleware, limits, stop).await
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //! foreign web page (P21).
 
 use super::routes::Peer;
-use super::{handshake, headers};
+use super::{client_address, handshake, headers};
 use crate::accounts::Caller;
 use crate::accounts::secret::is_commons_token;
 use crate::hint::Credential;
@@ -22,11 +22,22 @@ pub async fn enter(ingress: &IngressState, parts: &Parts, kind: Option<Kind>) ->
     if !token.as_deref().is_some_and(is_commons_token) && in_url.is_some_and(is_commons_token) {
         return Err(reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"));
     }
-    let caller = ingress.access.check(token.as_deref(), near).await?;
+    let client = client(ingress, parts);
+    let caller = ingress.access.check(token.as_deref(), near).await.inspect_err(|error| {
+        if let Some(client) = client.filter(|_| token.is_some() && error.is(&reasons::UNAUTHORIZED)) {
+            ingress.access.log_refused(client);
+        }
+    })?;
     if caller.is_keyless() {
         refuse_foreign(parts, kind)?;
     }
-    Ok(caller)
+    Ok(caller.with_address(client))
+}
+
+/// Returns the address of the client, which may be behind trusted proxies.
+fn client(ingress: &IngressState, parts: &Parts) -> Option<IpAddr> {
+    let Peer(peer) = parts.extensions.get()?;
+    Some(client_address::of(peer.ip(), &parts.headers, ingress.access.trusted_proxies()))
 }
 
 /// Classifies what the request presents as its token.

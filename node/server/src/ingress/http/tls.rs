@@ -1,17 +1,19 @@
 //! TLS for the HTTP listener, with the operator's certificate.
 //!
 //! The certificate and key files are read again every second, so a renewal needs neither a restart nor a signal. Until
-//! the two new files match, the previous pair is served.
+//! the two new files match, the previous pair is served. A certificate that is about to expire is logged every hour.
 
+use super::validity::Validity;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject};
 use tokio_rustls::rustls::{ServerConfig, crypto::ring};
 
 const READ_EVERY: Duration = Duration::from_secs(1);
+const CHECK_EVERY: Duration = Duration::from_hours(1);
 
 /// `--tls-cert` and `--tls-key`, both PEM.
 #[derive(Clone, Debug)]
@@ -22,7 +24,19 @@ pub struct Files {
 }
 
 /// The latest pair that was good.
-pub struct Tls(watch::Receiver<TlsAcceptor>);
+pub struct Tls(watch::Receiver<Loaded>);
+
+struct Loaded {
+    acceptor: TlsAcceptor,
+    /// The validity of the first certificate, which is the server's own.
+    validity: Option<Validity>,
+}
+
+impl Loaded {
+    fn log_problem(&self) {
+        self.validity.into_iter().for_each(Validity::log_problem);
+    }
+}
 
 /// What both files hold, or why they cannot be read.
 type Contents = Result<[Vec<u8>; 2], String>;
@@ -31,28 +45,41 @@ impl Tls {
     /// Reads them, and goes on doing so until it is dropped. The error names flag and file.
     pub fn load(files: Files) -> Result<Tls, String> {
         let contents = files.read();
-        let (latest, tls) = watch::channel(files.acceptor(&contents)?);
+        let (latest, tls) = watch::channel(files.parse(&contents)?);
+        tls.borrow().log_problem();
         tokio::spawn(reload(files, contents, latest));
         Ok(Tls(tls))
     }
 
     pub(super) fn acceptor(&self) -> TlsAcceptor {
-        self.0.borrow().clone()
+        self.0.borrow().acceptor.clone()
+    }
+
+    /// Returns a function that tells when the certificate in use expires, in seconds since 1970.
+    pub(crate) fn expiry(&self) -> impl Fn() -> u64 + Send + Sync + use<> {
+        let loaded = self.0.clone();
+        move || loaded.borrow().validity.map_or(0, |validity| validity.not_after.max(0).cast_unsigned())
     }
 }
 
 /// Contents are compared, not times: renewals swap links and copy dates.
-async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<TlsAcceptor>) {
+async fn reload(files: Files, mut seen: Contents, latest: watch::Sender<Loaded>) {
+    let mut checked_at = Instant::now();
     while tokio::time::timeout(READ_EVERY, latest.closed()).await.is_err() {
+        if checked_at.elapsed() >= CHECK_EVERY {
+            checked_at = Instant::now();
+            latest.borrow().log_problem();
+        }
         let reader = files.clone();
         let Ok(contents) = tokio::task::spawn_blocking(move || reader.read()).await else { return };
         if contents == seen {
             continue;
         }
         seen = contents;
-        match files.acceptor(&seen) {
-            Ok(acceptor) => {
-                latest.send_replace(acceptor);
+        match files.parse(&seen) {
+            Ok(loaded) => {
+                loaded.log_problem();
+                latest.send_replace(loaded);
                 tracing::info!("the TLS certificate was reloaded");
             }
             Err(why) => tracing::warn!(why, "cannot reload the TLS certificate; the previous one stays in use"),
@@ -66,13 +93,14 @@ impl Files {
         Ok([read("--tls-cert", &self.cert)?, read("--tls-key", &self.key)?])
     }
 
-    fn acceptor(&self, contents: &Contents) -> Result<TlsAcceptor, String> {
+    fn parse(&self, contents: &Contents) -> Result<Loaded, String> {
         let [chain, key] = contents.as_ref().map_err(String::clone)?;
         let (cert_file, key_file) = (self.cert.display(), self.key.display());
         let chain = CertificateDer::pem_slice_iter(chain).collect::<Result<Vec<_>, _>>().unwrap_or_default();
         if chain.is_empty() {
             return Err(format!("--tls-cert {cert_file}: must be certificates in PEM"));
         }
+        let validity = Validity::of(&chain[0]);
         let key = PrivateKeyDer::from_pem_slice(key)
             .map_err(|_| format!("--tls-key {key_file}: must be a private key in PEM, without a password"))?;
         let mut config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
@@ -80,6 +108,6 @@ impl Files {
             .and_then(|builder| builder.with_no_client_auth().with_single_cert(chain, key))
             .map_err(|why| format!("--tls-key {key_file} does not go with --tls-cert {cert_file}: {why}"))?;
         config.alpn_protocols = vec![b"h2".to_vec(), b"http/1.1".to_vec()];
-        Ok(Arc::new(config).into())
+        Ok(Loaded { acceptor: Arc::new(config).into(), validity })
     }
 }

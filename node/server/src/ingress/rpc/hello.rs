@@ -64,6 +64,7 @@ pub async fn receive(
 async fn admit(hello: &Hello, peer: SocketAddr, ingress: &IngressState) -> Result<Caller, Error> {
     let key = Some(hello.token.as_str()).filter(|token| !token.is_empty());
     let caller = ingress.access.check(key, peer.ip().to_canonical().is_loopback()).await?;
+    let caller = caller.with_address(Some(peer.ip().to_canonical()));
     match hello.cluster {
         Some(wanted) if wanted != ingress.identity.cluster => {
             let detail =

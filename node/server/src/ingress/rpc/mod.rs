@@ -8,7 +8,6 @@ mod arrive;
 mod connection;
 mod flow;
 mod hello;
-mod log_throttle;
 mod socket;
 mod system;
 mod table;
@@ -17,13 +16,13 @@ mod waiting;
 pub use waiting::serve_waiting;
 
 use crate::ingress::IngressState;
+use crate::log_throttle::LogThrottle;
 use crate::shutdown::Stop;
 use arrive::{Arrived, arrive};
 use bytes::BytesMut;
 use cluster::trust::Keyring;
 use connection::Connection;
 use futures::future::BoxFuture;
-use log_throttle::LogThrottle;
 use socket::Socket;
 use std::io;
 use std::net::SocketAddr;
@@ -108,6 +107,7 @@ pub async fn serve_with(
 ) -> io::Result<()> {
     let capacity = Arc::new(Semaphore::new(limits.connections));
     let spare = Arc::new(Semaphore::new(if trust.is_some() { limits.spare } else { 0 }));
+    let refusals = Arc::new(Semaphore::new(limits.spare.max(1)));
     let ingress_listener = Arc::new(Listener { ingress, limits, trust, throttle: LogThrottle::default() });
     let mut connections = JoinSet::new();
     loop {
@@ -135,8 +135,16 @@ pub async fn serve_with(
             (Ok(slot), _) => ConnectionSlot::Client(slot),
             (_, Ok(slot)) => ConnectionSlot::Spare(slot),
             _ => {
-                tracing::warn!(%peer, limit = limits.connections, "refused an RPC connection because too many are open");
-                connections.spawn(hello::turn_away(stream));
+                if ingress_listener.throttle.is_due(peer.ip(), std::time::Instant::now()) {
+                    tracing::warn!(%peer, limit = limits.connections, "refused an RPC connection because too many are open");
+                }
+                // A refusal holds a file descriptor, so the rest of a flood is just closed.
+                if let Ok(turn) = refusals.clone().try_acquire_owned() {
+                    connections.spawn(async move {
+                        hello::turn_away(stream).await;
+                        drop(turn);
+                    });
+                }
                 continue;
             }
         };

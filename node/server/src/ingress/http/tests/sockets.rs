@@ -50,6 +50,14 @@ async fn the_slow_and_the_silent_are_let_go() {
 }
 
 #[tokio::test]
+async fn an_idle_connection_is_closed_by_its_own_limit() {
+    let edit =
+        |limits: &mut Limits| (limits.timeout, limits.idle) = (Duration::from_secs(3600), Duration::from_millis(300));
+    let node = run(Fake::echo(), edit).await;
+    assert!(talk(node.at, "GET /healthz HTTP/1.1\r\nHost: x\r\n\r\n").await.starts_with("HTTP/1.1 200"));
+}
+
+#[tokio::test]
 async fn nonsense_and_huge_heads_are_answered_or_closed() {
     let node = run(Fake::echo(), |_| {}).await;
     assert!(talk(node.at, "\x00\x01\x02 nonsense\r\n\r\n").await.starts_with("HTTP/1.1 400"));

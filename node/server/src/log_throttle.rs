@@ -1,4 +1,4 @@
-//! Limits the logging of rejected connections to one line a minute for each address.
+//! Limits the logging of refused connections and tokens to one line a minute for each address.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -1,0 +1,34 @@
+//! Keeps `sudo` from leaving files in a data directory that the node's own user cannot open.
+
+use super::args::{Command, Secret};
+use super::failure::Failure;
+use super::output;
+use rustix::thread::{Gid, Uid, set_thread_groups, set_thread_res_gid, set_thread_res_uid};
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+/// If root runs a command that writes to another user's data directory, continues as that user.
+///
+/// It changes only the calling thread and the threads that it starts later, so call it before there are others.
+pub fn become_owner(command: &Command) -> Result<(), Failure> {
+    let data = match command {
+        Command::Repair(repair) => &repair.data,
+        Command::Recover(recover) => &recover.data,
+        Command::Secret(Secret::Set { data }) => data,
+        _ => return Ok(()),
+    };
+    let Some((user, group)) = other_owner(data) else { return Ok(()) };
+    output::remark(&format!("running as user {user}, who owns {}", data.display()));
+    let (uid, gid) = (Uid::from_raw(user), Gid::from_raw(group));
+    let changed = set_thread_groups(&[])
+        .and_then(|()| set_thread_res_gid(gid, gid, gid))
+        .and_then(|()| set_thread_res_uid(uid, uid, uid));
+    changed.map_err(|why| Failure::Run(format!("cannot become user {user} ({why}); run this command as that user")))
+}
+
+/// Returns the user and group that own a node's files, if this process is root and they are another user's.
+pub fn other_owner(data: &Path) -> Option<(u32, u32)> {
+    // A node that runs as root may have its data in a volume that belongs to someone else, so its own file comes first.
+    let owner = data.join("identity").metadata().or_else(|_| data.metadata()).ok()?;
+    (rustix::process::geteuid().is_root() && owner.uid() != 0).then(|| (owner.uid(), owner.gid()))
+}

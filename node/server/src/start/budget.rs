@@ -1,0 +1,88 @@
+//! Derives the limits of a node's parts from the memory and the open files that the process may use.
+//!
+//! Caches and queues shrink with a small memory budget, and stop growing at sizes that are enough for a large node.
+//! More than a third of the budget is left for what has no limit of its own: code, logs, copies and the allocator.
+
+use super::open_files::{self, CONNECTIONS_MAX, Shares};
+use super::{Options, memory};
+use crate::ingress::{http, rpc};
+use crate::limiter::Bounds;
+use sdk::Resources;
+use sdk::provider::Providers;
+use service_support_memory::WorkMemory;
+use std::sync::Arc;
+use storage::state::rocks;
+
+const MIB: u64 = 1 << 20;
+/// With less, the parts that cannot shrink may not fit.
+pub const MEMORY_MIN: u64 = 512 * MIB;
+
+/// What the process may use.
+#[derive(Clone, Copy, Debug)]
+pub struct Budget {
+    pub memory_bytes: u64,
+    files: Shares,
+}
+
+impl Budget {
+    /// Raises the limit of open files, reads the limit of memory, and logs the result.
+    pub fn of(options: &Options) -> Budget {
+        let (open_files, available) = (open_files::raise(), memory::limit());
+        let budget = Budget { memory_bytes: options.memory_bytes.unwrap_or(available), files: Shares::of(open_files) };
+        let (memory_mib, http_connections) = (budget.memory_bytes / MIB, budget.connections(budget.files.http));
+        tracing::info!(memory_mib, open_files, http_connections, "limits of this node");
+        if budget.memory_bytes > available {
+            tracing::warn!(memory_mib, available_mib = available / MIB, "--memory is more than this process may use");
+        } else if budget.memory_bytes < MEMORY_MIN {
+            tracing::warn!(memory_mib, "a node needs {} MiB of memory to be safe under load", MEMORY_MIN / MIB);
+        }
+        if budget.files.http < CONNECTIONS_MAX {
+            tracing::info!(open_files, "raise the hard limit of open files to 20,000 to accept more connections");
+        }
+        budget
+    }
+
+    /// Returns one part in `parts` of the memory, within limits.
+    fn share(&self, parts: u64, min: u64, max: usize) -> usize {
+        (self.memory_bytes / parts).max(min).min(max as u64) as usize
+    }
+
+    fn connections(&self, by_files: usize) -> usize {
+        self.share(512 << 10, 64, usize::MAX).min(by_files)
+    }
+
+    pub fn engine(&self) -> rocks::Settings {
+        let usual = rocks::Settings::default();
+        let block_cache_bytes = self.share(32, 4 * MIB, usual.block_cache_bytes);
+        rocks::Settings { block_cache_bytes, open_files: self.files.engine as u64, ..usual }
+    }
+
+    pub fn admission(&self) -> Bounds {
+        let usual = Bounds::default();
+        Bounds {
+            // The largest request counts as text and in binary at once. Each request is copied a few times.
+            bytes: self.share(16, 48 * MIB, usual.bytes),
+            calls: self.share(128 << 10, 256, usual.calls),
+            streams: self.share(128 << 10, 256, usual.streams),
+            uploads: self.share(16 * MIB, 4, usual.uploads),
+            ..usual
+        }
+    }
+
+    /// Gives the services their shares.
+    pub fn provide(&self, resources: &Resources) {
+        let inputs = self.share(16, 32 * MIB, usize::MAX) as u64;
+        resources.insert(Arc::new(WorkMemory::new(self.memory_bytes / 8 * 3, inputs)));
+        resources.get_or_default::<Providers>().set_cache_bytes(self.share(32, MIB, 64 << 20));
+    }
+
+    pub fn http(&self, options: &Options) -> http::Limits {
+        let usual = http::Limits::default();
+        let (connections, idle) = (self.connections(self.files.http), options.keep_alive.unwrap_or(usual.idle));
+        http::Limits { connections, refusals: self.files.excess, idle, ..usual }
+    }
+
+    pub fn rpc(&self) -> rpc::Limits {
+        rpc::Limits { connections: self.connections(self.files.rpc), spare: self.files.excess, ..Default::default() }
+    }
+}

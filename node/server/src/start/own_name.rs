@@ -1,0 +1,64 @@
+//! Waits until the name in `--advertise` resolves. Container platforms publish a name some time after its process has
+//! started, and other nodes cannot reach this one before then.
+
+use crate::error::StartError;
+use crate::shutdown::Stop;
+use cluster::gossip::GossipError;
+use std::io;
+use std::time::Duration;
+use tokio::time::{Instant, timeout};
+
+const RETRY_EVERY: Duration = Duration::from_millis(500);
+const LOG_EVERY: Duration = Duration::from_secs(10);
+/// A shorter wait is logged as information and not as a warning.
+const USUAL_WAIT: Duration = Duration::from_secs(60);
+
+/// Returns `true` once `advertise` has an address, or `false` if the node is stopped first.
+pub async fn resolves(advertise: &str, stop: Stop) -> Result<bool, StartError> {
+    let waited = wait(advertise, || async { tokio::net::lookup_host(advertise).await.map(drop) }, stop).await;
+    waited.map_err(|error| GossipError::Advertise { advertise: advertise.into(), error }.into())
+}
+
+async fn wait<F: Future<Output = io::Result<()>>>(
+    advertise: &str,
+    mut look_up: impl FnMut() -> F,
+    mut stop: Stop,
+) -> io::Result<bool> {
+    let started = Instant::now();
+    let mut log_at = started;
+    loop {
+        let error = match look_up().await {
+            Ok(()) => return Ok(true),
+            // The text is not a host and a port, so waiting cannot help.
+            Err(error) if error.kind() == io::ErrorKind::InvalidInput => return Err(error),
+            Err(error) => error,
+        };
+        if Instant::now() >= log_at {
+            log_at = Instant::now() + LOG_EVERY;
+            match started.elapsed() < USUAL_WAIT {
+                true => tracing::info!(advertise, %error, "waiting for this node's name to resolve"),
+                false => tracing::warn!(advertise, %error, "this node's name does not resolve; check --advertise"),
+            }
+        }
+        if timeout(RETRY_EVERY, stop.wait()).await.is_ok() {
+            return Ok(false);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::shutdown;
+    use std::future::ready;
+
+    #[tokio::test(start_paused = true)]
+    async fn it_waits_for_a_name_but_not_for_a_malformed_address_or_after_a_stop() {
+        let ((stopper, stop), unknown) = (shutdown::channel(), || Err(io::Error::other("unknown name")));
+        let mut answers = (0..200).map(|_| unknown()).chain([Ok(())]);
+        assert!(wait("a:1", || ready(answers.next().unwrap()), stop.clone()).await.unwrap());
+        assert!(resolves("no-port", stop.clone()).await.is_err());
+        stopper.stop();
+        assert!(!wait("a:1", || ready(unknown()), stop).await.unwrap());
+    }
+}
