@@ -51,6 +51,19 @@ echo 'COMMONS_FLAGS=--wrong' >/etc/default/commons
 systemctl restart commons || true
 soon is ActiveState failed
 
+: Settings come from variables and from a file.
+echo 'memory = "512MiB"' >/etc/commons.toml
+printf '%s\n' COMMONS_NODE_CONFIG=/etc/commons.toml COMMONS_HTTP=127.0.0.1:8090 >/etc/default/commons
+systemctl restart commons
+soon curl -fs localhost:8090/readyz
+curl -fs -H "Authorization: Bearer $(cat $COMMONS_TOKEN_FILE)" localhost:8090/metrics | grep '^commons_memory_budget_bytes 536870912'
+
+: Commands that root runs leave the data directory usable.
+systemctl stop commons
+commons repair --data /var/lib/commons
+commons secret show --data /var/lib/commons | commons secret set --data /var/lib/commons
+test -z "$(find /var/lib/commons ! -user commons)"
+
 : HTTPS on a low port, with a certificate that is renewed.
 mkdir /etc/tls
 certify
@@ -60,6 +73,7 @@ has_its_data
 certify
 soon get /readyz
 get /metrics | grep '^process_'
+get /metrics | grep '^commons_tls_expiry_timestamp_seconds [1-9]'
 
 : It comes back after a kill and after an upgrade.
 for signal in KILL HUP; do
@@ -82,5 +96,6 @@ dpkg --install /dist/*-2_*.deb
 systemctl enable --now commons
 has_its_data
 dpkg --purge commons
+rm /etc/commons.toml
 test "$(find / -xdev -path /dist -prune -o -name '*commons*' -print -prune)" = /var/lib/commons
 touch /out/passed
