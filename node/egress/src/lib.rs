@@ -90,6 +90,12 @@ impl Client {
         client
     }
 
+    /// Lowers the number of concurrent calls, for a process that may open few files. Call it once, at startup.
+    pub fn limit_calls(&self, calls: usize) {
+        self.callers.permits.reduce(calls / 3);
+        self.operator.permits.reduce(calls / 3 * 2);
+    }
+
     fn system(reach: Reach, own: Own, resources: &Resources) -> Client {
         let resolver = || Arc::new(SystemNames::default()) as Arc<dyn Names>;
         Client::from_parts(reach, [resolver(), resolver()], own, Trust::system(), resources)

@@ -1,6 +1,7 @@
 //! Limits the number of concurrent outbound calls, for the whole node, for each account and for each host.
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
@@ -19,6 +20,8 @@ pub(super) const OPERATOR: Limits = Limits { node: 1024, account: 512, host: 128
 
 pub(super) struct Permits {
     limits: Limits,
+    /// `limits.account`, unless [`Permits::reduce`] has lowered it.
+    account: AtomicUsize,
     node: Arc<Semaphore>,
     queues: Arc<Mutex<Queues>>,
 }
@@ -44,14 +47,26 @@ struct Place {
 
 impl Permits {
     pub(super) fn new(limits: Limits) -> Permits {
-        Permits { limits, node: Arc::new(Semaphore::new(limits.node)), queues: Arc::default() }
+        Permits {
+            limits,
+            account: limits.account.into(),
+            node: Arc::new(Semaphore::new(limits.node)),
+            queues: Arc::default(),
+        }
+    }
+
+    /// Lowers the node's limit to `calls`, of which one account gets half. Call it once, at startup.
+    pub(super) fn reduce(&self, calls: usize) {
+        let calls = calls.max(2);
+        self.node.forget_permits(self.limits.node.saturating_sub(calls));
+        self.account.fetch_min(calls / 2, Ordering::Relaxed);
     }
 
     /// Takes the narrowest permit first, so that a call that waits for a slow host holds nothing that others need.
     pub(super) async fn take(&self, account: Option<&Arc<str>>, host: String) -> Permit {
         let of_host = self.wait((account.cloned(), Some(host)), self.limits.host).await;
         let of_account = match account {
-            Some(account) => Some(self.wait((Some(account.clone()), None), self.limits.account).await),
+            Some(account) => Some(self.wait((Some(account.clone()), None), self.account.load(Ordering::Relaxed)).await),
             None => None,
         };
         Permit { _host: of_host, _account: of_account, _node: acquire(self.node.clone()).await }
@@ -119,5 +134,17 @@ mod tests {
         assert!(take("bob", "a").is_some());
         drop(held);
         assert!(lock(&permits.queues).is_empty());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_reduced_limit_still_leaves_room_for_other_accounts() {
+        let permits = Permits::new(CALLERS);
+        permits.reduce(2);
+        let take = async |account: &str| {
+            let (account, wait) = (account.into(), std::time::Duration::from_secs(1));
+            tokio::time::timeout(wait, permits.take(Some(&account), "host".into())).await.ok()
+        };
+        let taken = [take("a").await, take("a").await, take("b").await, take("c").await];
+        assert_eq!(taken.each_ref().map(Option::is_some), [true, false, true, false]);
     }
 }

@@ -74,6 +74,9 @@ impl Budget {
         let inputs = self.share(16, 32 * MIB, usize::MAX) as u64;
         resources.insert(Arc::new(WorkMemory::new(self.memory_bytes / 8 * 3, inputs)));
         resources.get_or_default::<Providers>().set_cache_bytes(self.share(32, MIB, 64 << 20));
+        if let Some(client) = resources.get::<node_egress::Client>() {
+            client.limit_calls(self.files.outbound);
+        }
     }
 
     pub fn http(&self, options: &Options) -> http::Limits {

@@ -3,7 +3,8 @@
 //! | share | use |
 //! |---|---|
 //! | a quarter | the state engine's tables |
-//! | a quarter | the log, snapshots, connections to other nodes and outbound calls |
+//! | an eighth | the log, snapshots, connections to other nodes and idle connections to providers |
+//! | an eighth | outbound calls |
 //! | a half | the connections of clients, including those that are being refused |
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
@@ -15,6 +16,7 @@ pub const CONNECTIONS_MAX: usize = 4_096;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Shares {
     pub engine: usize,
+    pub outbound: usize,
     pub http: usize,
     pub rpc: usize,
     /// The size of each of three allowances for excess connections: HTTP ones that are being refused, RPC ones that may
@@ -30,6 +32,7 @@ impl Shares {
         // 8,192 tables hold about 50 GiB of rows.
         Shares {
             engine: (limit / 4).min(8_192),
+            outbound: limit / 8,
             http,
             rpc: clients.saturating_sub(http).clamp(1, CONNECTIONS_MAX),
             excess,
@@ -57,10 +60,13 @@ mod tests {
     #[test]
     fn connections_never_take_more_than_half() {
         for limit in [64, 256, 1_000, 1_024, 4_096, 20_000, 1 << 20, usize::MAX] {
-            let Shares { engine, http, rpc, excess } = Shares::of(limit);
-            assert!(http + rpc + 3 * excess <= limit / 2 && engine <= limit / 4, "{limit}");
+            let Shares { engine, outbound, http, rpc, excess } = Shares::of(limit);
+            assert!(http + rpc + 3 * excess <= limit / 2 && engine + outbound <= limit / 8 * 3 + 1, "{limit}");
         }
-        assert_eq!(Shares::of(1_024), Shares { engine: 256, http: 348, rpc: 116, excess: 16 });
-        assert_eq!(Shares::of(524_288), Shares { engine: 8_192, http: 4_096, rpc: 4_096, excess: 64 });
+        assert_eq!(Shares::of(1_024), Shares { engine: 256, outbound: 128, http: 348, rpc: 116, excess: 16 });
+        assert_eq!(
+            Shares::of(524_288),
+            Shares { engine: 8_192, outbound: 65_536, http: 4_096, rpc: 4_096, excess: 64 }
+        );
     }
 }
