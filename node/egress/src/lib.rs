@@ -10,14 +10,17 @@
 //! Proxy environment variables, cookies and HTTP/2 are not supported.
 
 mod body;
+mod browser;
 mod config;
 mod dial;
 mod exchange;
 mod guard;
+mod icmp;
 mod names;
 mod permits;
 mod pool;
 mod proxy;
+mod sockets;
 #[cfg(test)]
 mod tests;
 
@@ -32,6 +35,8 @@ use permits::Permits;
 use sdk::Resources;
 use sdk::fetch::ChosenBy;
 use sdk::runtime::{Offline, Outbound};
+use service_support_network::Network;
+use service_support_network::browser::NodeBrowser;
 use std::sync::Arc;
 use tokio_rustls::rustls::RootCertStore;
 
@@ -83,10 +88,13 @@ impl Client {
         Client::from_parts(reach, [names.clone(), names], own, Trust::only(roots), &Resources::default())
     }
 
-    /// Creates the client of a node and adds it to `resources`, which must already hold the node's settings.
+    /// Creates the client of a node and adds it to `resources`, with the sockets and the browser that services use.
+    /// `resources` must already hold the node's settings.
     pub fn for_node(reach: Reach, own: Own, resources: &Resources) -> Arc<Client> {
         let client = Arc::new(Client::system(reach, own, resources));
         resources.insert(client.clone());
+        resources.insert(Arc::new(Network(client.clone())));
+        resources.insert(Arc::new(NodeBrowser(Arc::new(browser::Chromium::new(Client::clone(&client))))));
         client
     }
 

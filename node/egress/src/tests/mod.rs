@@ -1,7 +1,8 @@
 //! Tests the client against real servers on loopback, with a scripted resolver.
 
-mod options;
+pub mod options;
 mod server;
+mod sockets;
 mod tls;
 
 use super::config::AGENT;

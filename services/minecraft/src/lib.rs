@@ -1,0 +1,17 @@
+//! The `minecraft` service asks a Java Edition server (1.7 or later) for its status, as the game's server list does.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod ping;
+#[cfg(feature = "implementation")]
+mod protocol;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(feature = "implementation")]
+mod status;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,13 @@
+//! The `ping` service checks a target over ICMP, TCP or HTTP. A target that is down is an answer and not an error.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod checks;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,76 @@
+//! Reads hosts and URLs as people type them. Errors say what is wrong with the text.
+
+use core::net::IpAddr;
+use sdk::fetch::{Host, Url};
+
+/// Parses `host` or `host:port`. An international name is converted to ASCII.
+pub fn host_and_port(text: &str) -> Result<(Host, Option<u16>), String> {
+    let text = trim(text);
+    if let Ok(address) = text.parse::<IpAddr>() {
+        return Ok((Host::Address(address), None));
+    }
+    if text.contains(['/', '?', '#', '@']) {
+        return Err("expected a host name or an IP address, not a URL".into());
+    }
+    let (host, port) = match text.rsplit_once(':').filter(|_| !text.ends_with(']')) {
+        Some((host, port)) => {
+            let port = port.parse::<u16>().ok().filter(|port| *port > 0);
+            (host, Some(port.ok_or("the port must be a number from 1 to 65535")?))
+        }
+        None => (text, None),
+    };
+    let host = url::Host::parse(host).map_err(|why| why.to_string())?;
+    Ok((Url::parse(&format!("http://{host}/"))?.host, port))
+}
+
+/// Parses an `http` or `https` URL as a browser does. Without a scheme it is `https`.
+pub fn web_url(text: &str) -> Result<url::Url, String> {
+    let text = trim(text);
+    let has_scheme = text.split_once("://").is_some_and(|(front, _)| !front.contains(['/', '?', '#']));
+    let text = if has_scheme { text.into() } else { format!("https://{text}") };
+    let url = url::Url::parse(&text).map_err(|why| why.to_string())?;
+    strict(&url).map(|_| url)
+}
+
+/// Converts a URL to the form that the node's HTTP client takes.
+pub fn strict(url: &url::Url) -> Result<Url, String> {
+    // Browsers leave these two in a query as they are.
+    Url::parse(&url[..url::Position::AfterQuery].replace('\\', "%5C").replace('`', "%60"))
+}
+
+/// Removes blanks and a byte order mark around a value.
+pub fn trim(text: &str) -> &str {
+    text.trim_matches(|c: char| c.is_whitespace() || c == '\u{feff}')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn hosts_are_read_as_typed() {
+        for (text, host, port) in [
+            (" Example.TEST:25565\r\n", "example.test", Some(25565)),
+            ("bücher.test", "xn--bcher-kva.test", None),
+            ("::1", "[::1]", None),
+            ("[::1]", "[::1]", None),
+            ("[::1]:80", "[::1]", Some(80)),
+            ("0x7f.1:80", "127.0.0.1", Some(80)),
+        ] {
+            assert_eq!(host_and_port(text).map(|(host, port)| (host.to_string(), port)), Ok((host.into(), port)));
+        }
+        for invalid in ["", "a.test:", "a.test:0", "a.test:65536", "a b", "https://a.test", "me@a.test", "a..test"] {
+            assert!(host_and_port(invalid).is_err(), "{invalid}");
+        }
+    }
+
+    #[test]
+    fn only_web_urls_are_accepted() {
+        let read = |text| web_url(text).and_then(|url| strict(&url)).map(|url| url.to_string());
+        assert_eq!(read("a.test:8080/ü x?to=http://b`#top").unwrap(), "https://a.test:8080/%C3%BC%20x?to=http://b%60");
+        for invalid in ["file:///tmp/a", "javascript:alert(1)", "data:text/html,a", "http://me:pw@a.test", "--a=b", ""]
+        {
+            assert!(read(invalid).is_err(), "{invalid}");
+        }
+    }
+}

@@ -1,0 +1,13 @@
+//! The `thumbnail` service loads a web page in the node's browser and stores a screenshot through `image`.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod screenshot;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;
