@@ -1,6 +1,8 @@
 //! The services linked into this program: the catalogue, and those of whoever built it.
 
 use sdk::Service;
+use services::email::{Fallback, with_fallback};
+use services::sms::without_outbox;
 use services::user::MailProvider;
 use std::sync::OnceLock;
 
@@ -25,9 +27,17 @@ pub fn services() -> Vec<Service> {
     services::all().into_iter().chain(OWN.get().into_iter().flatten().cloned()).collect()
 }
 
-/// All of them, with `user` sending its mails through `provider`.
+/// Returns all services, with `provider` for mail until the cluster's settings name another. Text messages go to an
+/// outbox only if mail does.
 pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
-    services::user::with_mail(services(), provider)
+    let (all, fallback) = match provider.clone() {
+        MailProvider::Outbox => (services(), Fallback::Outbox),
+        MailProvider::None => (without_outbox(services()), Fallback::None),
+        MailProvider::SendGrid { url, key, from } => {
+            (without_outbox(services()), Fallback::SendGrid { url, key, from })
+        }
+    };
+    services::user::with_mail(with_fallback(all, fallback), provider)
 }
 
 #[cfg(test)]

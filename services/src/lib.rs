@@ -31,6 +31,7 @@ macro_rules! catalogue {
 }
 
 catalogue! {
+    "ai" => service_ai as ai,
     "analytics" => service_analytics as analytics,
     "avatar" => service_avatar as avatar,
     "cache" => service_cache as cache,
@@ -40,6 +41,7 @@ catalogue! {
     "cron" => service_cron as cron,
     "db" => service_db as db,
     "dns" => service_dns as dns,
+    "email" => service_email as email,
     "emoji" => service_emoji as emoji,
     "event" => service_event as event,
     "file" => service_file as file,
@@ -60,12 +62,14 @@ catalogue! {
     "search" => service_search as search,
     "secret" => service_secret as secret,
     "sentiment" => service_sentiment as sentiment,
+    "sms" => service_sms as sms,
     "space" => service_space as space,
     "spam" => service_spam as spam,
     "stream" => service_stream as stream,
     "thumbnail" => service_thumbnail as thumbnail,
     "time" => service_time as time,
     "tunnel" => service_tunnel as tunnel,
+    "translate" => service_translate as translate,
     "url" => service_url as url,
     "user" => service_user as user,
     "wallet" => service_wallet as wallet,

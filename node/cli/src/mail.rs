@@ -1,4 +1,4 @@
-//! This module defines the flags of `commons start` that choose how the `user` service sends email.
+//! This module defines the flags of `commons start` that choose how email is sent while no setting names a provider.
 
 use super::failure::Failure;
 use clap::{Args, ValueEnum};
@@ -16,7 +16,7 @@ pub enum Mail {
 
 #[derive(Args)]
 pub struct MailFlags {
-    /// How the `user` service sends email; use the same value on every node [default: none]
+    /// How email is sent until `commons config` names a provider; use the same value on every node [default: none]
     #[arg(long, value_name = "PROVIDER")]
     mail: Option<Provider>,
     /// The sender's address, for --mail sendgrid
@@ -34,7 +34,7 @@ pub struct MailFlags {
 enum Provider {
     /// Refuse calls that would send email
     None,
-    /// Store email without sending it, as `commons dev` does; user.Outbox lists it
+    /// Store email and SMS without sending them, as `commons dev` does; each service has an Outbox
     Outbox,
     /// Send email through SendGrid or a compatible server
     Sendgrid,

@@ -20,6 +20,7 @@ mod names;
 mod permits;
 mod pool;
 mod proxy;
+mod smtp;
 mod sockets;
 #[cfg(test)]
 mod tests;
@@ -92,6 +93,7 @@ impl Client {
     /// `resources` must already hold the node's settings.
     pub fn for_node(reach: Reach, own: Own, resources: &Resources) -> Arc<Client> {
         let client = Arc::new(Client::system(reach, own, resources));
+        resources.insert(Arc::new(service_support_smtp::Smtp(Box::new(Client::clone(&client)))));
         resources.insert(client.clone());
         resources.insert(Arc::new(Network(client.clone())));
         resources.insert(Arc::new(NodeBrowser(Arc::new(browser::Chromium::new(Client::clone(&client))))));

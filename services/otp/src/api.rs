@@ -1,10 +1,11 @@
 //! The public API of the `otp` service: its endpoints, error reasons, requests and responses.
 
+use internal::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use service_support_common::hidden;
 use wire::limits::Bound;
-use wire::{Reason, Rfc3339, endpoints};
+use wire::{Format, Reason, Rfc3339, api_types, endpoints};
 
 endpoints! { otp:
     sensitive Command Generate(GenerateRequest) -> GenerateResponse, key(|r: &GenerateRequest| trimmed(&r.id), "id, trimmed");
@@ -12,6 +13,9 @@ endpoints! { otp:
     sensitive Command Enroll(EnrollRequest)     -> EnrollResponse,   key(|r: &EnrollRequest| trimmed(&r.id), "id, trimmed");
     sensitive Command Verify(VerifyRequest)     -> VerifyResponse,   key(|r: &VerifyRequest| trimmed(&r.id), "id, trimmed");
     frees sensitive Command Unenroll(UnenrollRequest) -> UnenrollResponse, key(|r: &UnenrollRequest| trimmed(&r.id), "id, trimmed");
+    since(Format::V4) sensitive Handler Send(SendRequest) -> SendResponse;
+    internal since(Format::V4) sensitive Command Draw(DrawRequest) -> GenerateResponse, key(|r: &DrawRequest| trimmed(&r.options.id), "id, trimmed");
+    internal since(Format::V4) sensitive Command Store(StoreRequest) -> StoreResponse, key(|r: &StoreRequest| trimmed(&r.id), "id, trimmed");
 }
 
 fn trimmed(id: &str) -> String {
@@ -33,6 +37,10 @@ pub const BAD_SIZE: Reason = Reason::bad_request("bad_size");
 pub const BAD_EXPIRY: Reason = Reason::bad_request("bad_expiry");
 /// There is no such alphabet.
 pub const BAD_ALPHABET: Reason = Reason::bad_request("bad_alphabet");
+/// The recipient is neither an email address nor a phone number.
+pub const BAD_RECIPIENT: Reason = Reason::bad_request("bad_recipient");
+/// The text of a message has no `$code`.
+pub const BAD_TEXT: Reason = Reason::bad_request("bad_text");
 /// [`PER_MINUTE`] codes were generated within a minute. The error says when to try again.
 pub const TOO_MANY: Reason = Reason::too_many("too_many_codes");
 
@@ -165,5 +173,83 @@ pub struct UnenrollRequest {
 /// The app is removed.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnenrollResponse {}
+
+api_types! {
+    /// Generate a one-time code and send it by email or SMS. It replaces the id's previous code.
+    ///
+    /// The reply does not contain the code. If the message is certainly not sent, the previous code stays valid, and
+    /// the error is that of the `email` or `sms` service.
+    pub struct SendRequest {
+        /// The id, email address or user that the code is for. Surrounding spaces are ignored, but case matters.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// An email address, or a phone number such as `+447700900123`. The default is the id.
+        #[schemars(transform = Bound::bytes(0, 320).on())]
+        pub to: String,
+        /// The sender's name, which an SMS requires.
+        #[schemars(transform = LABEL.on())]
+        pub from: String,
+        /// The subject of a mail. The default is `Your code`.
+        #[schemars(transform = Bound::bytes(0, 998).on())]
+        pub subject: String,
+        /// The text, in which `$code` is replaced by the code. The default is `Your code is $code`.
+        #[schemars(transform = Bound::bytes(0, 16 << 10).on())]
+        pub text: String,
+        /// The number of characters, from 4 to 10. The default is 6.
+        #[schemars(transform = SIZE.on())]
+        pub size: i64,
+        /// The lifetime in seconds, from 10 to 86,400. The default is 300.
+        #[schemars(transform = EXPIRY.on())]
+        pub expiry: i64,
+        /// The flow that the code is for, such as `login`. An id can have one code for each purpose.
+        #[schemars(transform = PURPOSE.on())]
+        pub purpose: String,
+        /// The alphabet: `digits` (the default), `letters` (A-Z) or `base32` (digits and letters without I, L, O and U).
+        #[schemars(transform = ALPHABET.on())]
+        pub alphabet: String,
+    }
+
+    /// The code is on its way.
+    pub struct SendResponse {
+        /// The id for `email.Status` or `sms.Status`.
+        pub message_id: String,
+        /// `sent`, `queued` if the mail provider has not answered yet, or `stored` for the development outbox.
+        pub status: String,
+        /// The time at which the code expires.
+        pub expires_at: Rfc3339,
+        /// The number of wrong attempts that cancels the code.
+        pub attempts_left: i32,
+    }
+}
+
+pub(super) mod internal {
+    use super::*;
+
+    api_types! {
+        /// Draw a code without making it valid.
+        pub struct DrawRequest {
+            /// What kind of code to draw.
+            pub options: GenerateRequest,
+        }
+
+        /// Make a code valid.
+        pub struct StoreRequest {
+            /// The id that the code is for.
+            #[schemars(transform = ID.on())]
+            pub id: String,
+            /// The purpose that the code is for.
+            #[schemars(transform = PURPOSE.on())]
+            pub purpose: String,
+            /// The code.
+            #[schemars(transform = CODE.on())]
+            pub code: String,
+            /// The time at which the code expires.
+            pub expires_at: Rfc3339,
+        }
+
+        /// The code is valid.
+        pub struct StoreResponse {}
+    }
+}
 
 hidden!(GenerateResponse, ValidateRequest, EnrollResponse, VerifyRequest);

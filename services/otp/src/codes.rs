@@ -33,6 +33,19 @@ pub struct Made {
 }
 
 pub fn generate(tx: &mut Tx, req: GenerateRequest) -> Result<GenerateResponse> {
+    let generated = new_code(tx, &req)?;
+    store(tx, &req.purpose, &generated.code, generated.expires_at)?;
+    Ok(generated)
+}
+
+/// Makes `code` the valid one for this purpose.
+pub fn store(tx: &mut Tx, purpose: &String, code: &str, due: Time) -> Result<()> {
+    let digest = digest(tx, purpose, code);
+    tx.put_at_until(&CODES, purpose, &Code { digest, wrong: 0 }, due)
+}
+
+/// Draws a code and counts it, without making it valid.
+pub fn new_code(tx: &mut Tx, req: &GenerateRequest) -> Result<GenerateResponse> {
     need_id(tx)?;
     let size = given(req.size, 4, 10, || BAD_SIZE.because(BAD_SIZE_DETAIL))?.map_or(SIZE_DEFAULT, |size| size as usize);
     let bad_expiry = || BAD_EXPIRY.because(BAD_EXPIRY_DETAIL);
@@ -43,8 +56,6 @@ pub fn generate(tx: &mut Tx, req: GenerateRequest) -> Result<GenerateResponse> {
 
     let code = draw::code(tx, alphabet, size);
     let due = tx.now().plus(Duration::from_secs(expiry));
-    let digest = digest(tx, &req.purpose, &code);
-    tx.put_at_until(&CODES, &req.purpose, &Code { digest, wrong: 0 }, due)?;
     // What is kept of this reply under the call's request id has the code in it.
     tx.keep_reply_until(due);
     Ok(GenerateResponse { code, expires_at: due, attempts_left: ATTEMPTS.into() })

@@ -4,7 +4,7 @@
 //! so neither a disk nor a backup reveals a code. All failures look the same, so a caller cannot tell whether an id has
 //! a code.
 //!
-//! The service does not send codes: `send_to` and `template` are not implemented.
+//! `Send` delivers a code through the `email` or `sms` service.
 
 mod api;
 #[cfg(feature = "implementation")]
@@ -15,6 +15,8 @@ mod codes;
 #[cfg(feature = "implementation")]
 #[doc(hidden)] // Shared with `user`.
 pub mod draw;
+#[cfg(feature = "implementation")]
+mod send;
 #[cfg(feature = "implementation")]
 mod service;
 #[cfg(all(test, feature = "implementation"))]

@@ -3,6 +3,7 @@
 use super::api::*;
 use super::apps::{APP, NEXT, WRONG, enroll, unenroll, verify};
 use super::codes::{CODES, MADE, generate, validate};
+use super::send;
 use sdk::Service;
 
 /// Returns the `otp` service.
@@ -23,6 +24,9 @@ pub fn service() -> Service {
         .command(enroll)
         .command(verify)
         .command(unenroll)
+        .handler(send::send)
+        .command(send::draw)
+        .command(send::store)
         .example(
             "Make a code",
             GenerateRequest { id: id(), size: 6, expiry: 120, ..Default::default() },
@@ -56,4 +60,14 @@ pub fn service() -> Service {
             VerifyResponse { success: true, recovery: false, recovery_left: 10 },
         )
         .example("Remove the app", UnenrollRequest { id: id() }, UnenrollResponse {})
+        .example(
+            "Send a code by email",
+            SendRequest { id: id(), from: "Example".into(), ..Default::default() },
+            SendResponse {
+                message_id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
+                status: "stored".into(),
+                expires_at: wire::Rfc3339(300_000_000_000),
+                attempts_left: 5,
+            },
+        )
 }

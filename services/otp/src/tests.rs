@@ -4,6 +4,7 @@ mod apps;
 mod codes;
 mod model;
 mod rules;
+mod send;
 
 use super::*;
 use sdk::{Result, Sandbox};
@@ -45,4 +46,9 @@ fn other(code: &str) -> String {
 /// In hex, as [`Sandbox::dump`] shows rows.
 fn hex(text: &str) -> String {
     text.bytes().map(|byte| format!("{byte:02x}")).collect()
+}
+
+#[test]
+fn examples() {
+    otp().beside(&Sandbox::new(service_email::service())).run_examples();
 }

@@ -38,7 +38,8 @@ fn word(part: &Value) -> String {
     if let Some(path) = part["$ref"].as_str() {
         return path.trim_start_matches("#/$defs/").to_string();
     }
-    match (part["type"].as_str().unwrap_or_default(), part["format"].as_str()) {
+    // A scalar that may be left out has a list of types, of which the second is `null`.
+    match (part["type"].as_str().or(part["type"][0].as_str()).unwrap_or_default(), part["format"].as_str()) {
         ("integer" | "number", Some(format)) => format.to_string(),
         ("string", Some("byte")) => "bytes".to_string(),
         ("boolean", _) => "bool".to_string(),

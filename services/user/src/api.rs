@@ -94,7 +94,7 @@ pub const UNKNOWN_EMAIL: Reason = Reason::bad_request("unknown_email");
 pub const BAD_TOKEN: Reason = Reason::bad_request("bad_token");
 /// A header, the text or a URL of the mail cannot be sent. The detail names the field.
 pub const BAD_MAIL: Reason = Reason::bad_request("bad_mail");
-/// The node was started without `--mail`.
+/// The cluster has no mail provider, and the node was started without `--mail`.
 pub const MAIL_NOT_CONFIGURED: Reason = Reason::unavailable("mail_not_configured");
 /// The provider did not accept the mail, and its token is cancelled. If the outcome is `unknown`, the provider may have
 /// accepted it, and the token stays valid.

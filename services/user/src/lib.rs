@@ -4,7 +4,7 @@
 //! A user is one entity, which holds the password, the sessions and the tokens. Each email address and each username is
 //! another entity, which records the user that has it.
 //!
-//! Passkeys, the time of a session's last use and mail by SMTP are not implemented.
+//! Passkeys and the time of a session's last use are not implemented.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
 #![recursion_limit = "512"]

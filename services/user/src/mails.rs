@@ -1,8 +1,8 @@
 //! The three kinds of mail. Each issues a token, inserts it into the caller's text and sends the result.
 //!
-//! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The same mail
-//! goes out twice only if no result is recorded: a node failed before recording it, the provider did not answer, or the
-//! repeat overlaps the first call.
+//! A call that is repeated under its request id finds the recorded result of its mail and sends no other. The `email`
+//! service never sends it twice. With `--mail sendgrid` it goes out twice if no result is recorded: a node failed before
+//! recording it, the provider did not answer, or the repeat overlaps the first call.
 
 use super::api::{internal::*, *};
 use super::limits::Rate;
@@ -92,7 +92,7 @@ fn check_url(field: &str, url: &str) -> Result<()> {
 type Fill<'a> = &'a (dyn Fn(&str, &str) -> String + Sync);
 
 async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest, fill: Fill<'_>) -> Result<Done> {
-    provider.check()?;
+    let destination = provider.destination(cx)?;
     let name = email::key(&mail.to);
     let Found { key } = inner::call(cx, AllowRequest { name: name.clone() }).await?;
     let Issued { token, mail_id } =
@@ -102,7 +102,7 @@ async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest,
         Some(false) => return Err(MAIL_NOT_SENT.because("mail not sent: try again under a new request id")),
         None => {}
     }
-    let sent = match provider.send(cx, Mail { text: fill(&mail.text, &token), ..mail }, &token).await {
+    let sent = match destination.send(cx, &mail_id, Mail { text: fill(&mail.text, &token), ..mail }, &token).await {
         Err(error) if !error.is(&MAIL_NOT_SENT) => return Err(error),
         sent => sent,
     };
@@ -112,7 +112,7 @@ async fn send(cx: &Cx, provider: &MailProvider, mail: Mail, issue: IssueRequest,
         let _ = inner::call(cx, RefundMailRequest { name }).await;
     }
     if sent.as_ref().is_err_and(|error| error.outcome == Outcome::Unknown) {
-        // The mail may arrive, so its token stays valid. Nothing is recorded, so a retry sends the same mail again.
+        // The mail may arrive, so its token stays valid. Nothing is recorded, so a retry hands it over again.
         return sent.map(|()| Done {});
     }
     let posted = inner::call(cx, PostedRequest { key, mail_id, token, sent: sent.is_ok() }).await;

@@ -1,10 +1,12 @@
-//! The mail provider, which the operator chooses with `commons start --mail`.
+//! The way out for mail: the `email` service if the cluster's settings name a provider, and otherwise the provider of
+//! `commons start --mail`.
 
 use super::api::{internal::KeepRequest, *};
 use super::email;
-use sdk::fetch::{Fetch, Fetched, Url};
+use sdk::fetch::{Fetch, FetchOptions, Fetched, Redirects};
 use sdk::prelude::*;
 use serde_json::json;
+use service_email::{Route, SubmitRequest};
 use service_support_common::hidden;
 use service_support_common::inner;
 use std::time::Duration;
@@ -33,25 +35,43 @@ pub enum MailProvider {
 
 hidden!(MailProvider);
 
-impl MailProvider {
-    pub(super) fn check(&self) -> Result<()> {
-        let how = "mail not sent: no provider is configured. Start the nodes with --mail sendgrid, or --mail outbox to try it out";
-        if matches!(self, MailProvider::None) { Err(MAIL_NOT_CONFIGURED.because(how)) } else { Ok(()) }
-    }
+/// Where the mail of one call goes.
+pub enum Destination<'a> {
+    EmailService,
+    Outbox,
+    SendGrid { url: &'a str, key: &'a str, from: &'a str },
+}
 
+impl MailProvider {
+    pub(super) fn destination(&self, cx: &Cx) -> Result<Destination<'_>> {
+        let route = if cx.is_active(sdk::Format::V4) { service_email::route(cx)? } else { None };
+        match (route, self) {
+            (Some(Route::Outbox), _) | (None, MailProvider::Outbox) => Ok(Destination::Outbox),
+            (Some(_), _) => Ok(Destination::EmailService),
+            (None, MailProvider::SendGrid { url, key, from }) => Ok(Destination::SendGrid { url, key, from }),
+            (None, MailProvider::None) => Err(MAIL_NOT_CONFIGURED.because(
+                "mail not sent: no provider is configured. Run `commons config set email.smtp_url`, or start the nodes \
+                 with --mail outbox to try it out",
+            )),
+        }
+    }
+}
+
+impl Destination<'_> {
     /// Hands a mail that contains `token` to the provider.
     ///
     /// The error [`MAIL_NOT_SENT`] has the outcome `unknown` if the provider may have accepted the mail. It names only
     /// the provider's status. The provider's own text is for the operator and goes to the log.
-    pub(super) async fn send(&self, cx: &Cx, mail: Mail, token: &str) -> Result<()> {
-        let (fetch, url, key) = match self {
-            MailProvider::None => return self.check(),
-            MailProvider::Outbox => return inner::call(cx, KeepRequest { mail }).await.map(drop),
-            MailProvider::SendGrid { url, key, from } => (to_sendgrid(url, key, from, &mail), url, key),
+    pub async fn send(self, cx: &Cx, mail_id: &str, mail: Mail, token: &str) -> Result<()> {
+        let (fetch, key) = match self {
+            Destination::EmailService => return submit(cx, mail_id, mail).await,
+            Destination::Outbox => return inner::call(cx, KeepRequest { mail }).await.map(drop),
+            Destination::SendGrid { url, key, from } => (to_sendgrid(url, key, from, &mail), key),
         };
-        let (why, text, is_unknown) = match cx.fetch(fetch).await {
+        let answer = async { cx.open(fetch, FetchOptions::default().redirects(Redirects::Return)).await?.read().await };
+        let (why, text, is_unknown) = match answer.await {
             Ok(answer) => {
-                let Some(why) = refusal(url, &answer) else { return Ok(()) };
+                let Some(why) = refusal(&answer) else { return Ok(()) };
                 // A gateway that timed out may have passed the mail on.
                 (why, String::from_utf8_lossy(&answer.body).into_owned(), answer.status == 504)
             }
@@ -70,16 +90,33 @@ impl MailProvider {
     }
 }
 
+/// Sends a mail through the `email` service, which sends it at most once for each `mail_id`.
+async fn submit(cx: &Cx, mail_id: &str, mail: Mail) -> Result<()> {
+    let request =
+        SubmitRequest::default().from(mail.from_name).to(email::ascii(&mail.to)).subject(mail.subject).text(mail.text);
+    let unknown = |why| MAIL_NOT_SENT.because(format!("mail may have been sent: {why}")).with_outcome(Outcome::Unknown);
+    match inner::call(&cx.under(&format!(" mail {mail_id}")), request).await {
+        Ok(sent) if sent.status == "queued" => {
+            Err(unknown(format!("the provider has not answered for email {}", sent.id)))
+        }
+        Ok(_) => Ok(()),
+        Err(error) if error.outcome == Outcome::Unknown => Err(unknown(error.detail)),
+        Err(error) if error.is_refusal() || error.is(&sdk::provider::ALLOWANCE_USED) => {
+            Err(MAIL_NOT_SENT.because(format!("mail not sent: {}", error.detail)).retry_after_ms(error.retry_after_ms))
+        }
+        // An earlier attempt at this call may have sent the mail, so its token is not cancelled.
+        Err(error) => Err(error),
+    }
+}
+
 /// Returns what the provider did instead of accepting the mail, or `None` if it accepted it.
 ///
 /// SendGrid accepts with 202, and compatible servers may use another 2xx status. Such a status does not count if it
-/// comes with a web page or after a redirect, which usually turns the POST into a GET without the mail.
-fn refusal(url: &str, answer: &Fetched) -> Option<String> {
-    let is_redirected = Url::parse(&answer.url).is_ok_and(|last| Url::parse(url).is_ok_and(|first| first != last));
+/// comes with a web page.
+fn refusal(answer: &Fetched) -> Option<String> {
     let is_page = answer.header("content-type").is_some_and(|kind| kind.starts_with("text/html"));
     match answer.status {
         202 => None,
-        status if is_redirected => Some(format!("redirected to an address that answered {status}")),
         status @ 200..300 => (is_page && !answer.body.is_empty()).then(|| format!("answered {status} with a web page")),
         status => Some(format!("answered {status}")),
     }

@@ -212,7 +212,7 @@ pub const SERVICES: &[(&str, &str, &str)] = &[
     ("user", "bad_token", "A code works once and for a limited time. Request a new email and use the code in it."),
     ("user", "email_taken", "Another user has this email address. Log in with user.Login, or reset the password."),
     ("user", "id_taken", "Another user has this id. Leave `id` out to get a new one."),
-    ("user", "mail_not_configured", "The node has no mail provider. Start it with --mail."),
+    ("user", "mail_not_configured", "Add a mail server with `commons config set email.smtp_url`."),
     (
         "user",
         "not_found",

@@ -28,9 +28,8 @@ fn a_code_is_cancelled_only_if_its_mail_was_certainly_not_accepted() {
     for (reply, failure) in [
         (answer(202, URL), None),
         (answer(200, "https://mail.example/send"), None),
-        (answer(202, "https://mail.example/v2/send"), None),
-        (answer(200, "https://mail.example/login"), Some(Outcome::Ran)),
         (answer(302, URL), Some(Outcome::Ran)),
+        (answer(307, URL), Some(Outcome::Ran)),
         (Ok(page), Some(Outcome::Ran)),
         (Err(UNREACHABLE.refuse("refused")), Some(Outcome::Ran)),
         (Err(NO_ANSWER.refuse("late").with_outcome(Outcome::Unknown)), Some(Outcome::Unknown)),
@@ -74,4 +73,45 @@ fn the_logged_text_is_bounded_and_has_no_secrets() {
     let logged = |text: &str| crate::provider::loggable(text.into(), ["SG.key", "Jy1Fg7UQ"]);
     assert_eq!(logged("bad key SG.key in 'Code: Jy1Fg7UQ'"), "bad key [redacted] in 'Code: [redacted]'");
     assert_eq!(logged(&"€".repeat(1000)).len(), 1023);
+}
+
+/// Returns `user` with the outbox as its flag, and `email` with SendGrid in the settings that they share.
+fn with_email_service() -> (Sandbox, Sandbox) {
+    let email = Sandbox::new(service_email::service());
+    email.configure("email.key", "KEY");
+    email.configure("email.email_from", "us@example.com");
+    let on = with_joe(service()).beside(&email);
+    on.provide(email.cx().settings());
+    (on, email)
+}
+
+#[test]
+fn the_settings_take_over_from_the_flags_in_format_4() {
+    let (on, email) = with_email_service();
+    email.answer_fetches(|_| answer(202, URL));
+    let send = || {
+        on.call(reset_mail(0)).unwrap();
+        (on.call(OutboxRequest::default()).unwrap().mails.len(), email.fetches().len())
+    };
+    on.set_format(sdk::Format::V3);
+    assert_eq!(send(), (1, 0));
+    on.set_format(sdk::Format::V4);
+    assert_eq!(send(), (1, 1));
+    email.configure("email.provider", "outbox");
+    assert_eq!(send(), (2, 1));
+}
+
+#[test]
+fn the_email_service_tries_a_code_once_and_a_certain_failure_cancels_it() {
+    for (status, failure) in [(202, None), (503, Some(Outcome::Ran)), (504, Some(Outcome::Unknown))] {
+        let (on, email) = with_email_service();
+        email.answer_fetches(move |_| answer(status, URL));
+        let error = on.call(reset_mail(0)).err();
+        assert!(error.iter().all(|error| error.is(&MAIL_NOT_SENT)));
+        assert_eq!(error.map(|error| error.outcome), failure);
+        email.advance(secs(3600));
+        assert_eq!(email.fetches().len(), 1);
+        let is_valid = reset(&on, JOE, last_sent(&email)["content"][0]["value"].as_str().unwrap()).is_ok();
+        assert_eq!(is_valid, failure != Some(Outcome::Ran), "{status}");
+    }
 }

@@ -1,0 +1,23 @@
+//! The `ai` service passes chat, embedding, moderation and picture requests to any server with OpenAI's API.
+//!
+//! It stores nothing but each account's daily usage, and it never tells the server which account is calling.
+//!
+//! Tool calls, pictures in prompts and stored conversations are not supported.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod chat;
+#[cfg(feature = "implementation")]
+mod provider;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(feature = "implementation")]
+mod stream;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+#[cfg(feature = "implementation")]
+mod tools;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,124 @@
+//! The endpoints, errors, requests and responses of the `sms` service.
+
+use wire::limits::Bound;
+use wire::{Format, Reason, Rfc3339, api_types, endpoints};
+
+endpoints! { sms:
+    since(Format::V4) sensitive Handler Send(SendRequest) -> SendResponse;
+    since(Format::V4) Query Status(StatusRequest) -> StatusResponse, key id;
+    since(Format::V4) sensitive Handler Outbox(OutboxRequest) -> OutboxResponse;
+    internal since(Format::V4) sensitive Command Count(CountRequest) -> CountResponse, key(|_| "limits".into(), "the account's limits");
+}
+
+/// A required field is empty. The detail names it.
+pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
+/// The number is not in the E.164 form.
+pub const BAD_NUMBER: Reason = Reason::bad_request("bad_number");
+/// The sender's name is not one line.
+pub const BAD_SENDER: Reason = Reason::bad_request("bad_sender");
+/// The sender's name or the message has a word that the operator blocks.
+pub const BLOCKED: Reason = Reason::bad_request("blocked");
+/// The text does not fit into one SMS.
+pub const TOO_LONG: Reason = Reason::bad_request("too_long");
+/// The account has sent too many messages to this number. The error says when to try again.
+pub const TOO_MANY: Reason = Reason::too_many("too_many_messages");
+/// The provider did not accept the message.
+pub const NOT_SENT: Reason = Reason { code: 502, word: "not_sent" };
+/// The provider may have accepted the message. It will not be sent again under this request id.
+pub const DELIVERY_UNKNOWN: Reason = Reason::conflict("delivery_unknown");
+/// The provider has not answered yet. Repeat the call under the same request id, or call `Status`.
+pub const STILL_SENDING: Reason = Reason::timeout("still_sending");
+/// The account has no such message, or its record has expired.
+pub const NOT_FOUND: Reason = Reason::not_found("not_found");
+
+const NUMBER: Bound = Bound::bytes(0, 32);
+const MESSAGE: Bound =
+    Bound::chars(1, 160).missing(MISSING_FIELD, "message is blank").refused(TOO_LONG, "message is too long");
+
+api_types! {
+    /// Send a text message.
+    ///
+    /// It is sent at most once for each request id. The recipient sees the message, two spaces, `Sent from` and the
+    /// sender's name. All of that must fit into 160 characters of the GSM alphabet, or into 70 if it has any other.
+    pub struct SendRequest {
+        /// The sender's name. The sender's number is the operator's.
+        #[schemars(transform = Bound::chars(1, 32).missing(MISSING_FIELD, "require from field").on())]
+        pub from: String,
+        /// The recipient's number with `+` and the country code, such as `+447700900123`.
+        #[schemars(transform = Bound::bytes(1, 32).missing(MISSING_FIELD, "require to field").on())]
+        pub to: String,
+        /// The message.
+        #[schemars(transform = MESSAGE.on())]
+        pub message: String,
+    }
+
+    /// The provider has accepted the message.
+    pub struct SendResponse {
+        /// Always `ok`.
+        pub status: String,
+        /// Empty, or `not sent: development outbox`.
+        pub info: String,
+        /// The id for `Status`.
+        pub id: String,
+    }
+
+    /// Read what happened to a message. Its record is kept for 90 days.
+    pub struct StatusRequest {
+        /// The id that `Send` returned.
+        #[schemars(transform = Bound::bytes(1, 64).missing(MISSING_FIELD, "missing id").on())]
+        pub id: String,
+    }
+
+    /// The record of a message.
+    pub struct StatusResponse {
+        /// `queued`, `sent`, `stored`, `failed`, or `unknown` if the provider may have accepted the message.
+        pub status: String,
+        /// The reason why it failed.
+        pub detail: String,
+        /// The last four digits of the recipient's number.
+        pub to: String,
+        /// Twilio's id of the message.
+        pub provider_id: String,
+        /// When `Send` was called.
+        pub created: Rfc3339,
+    }
+
+    /// Read the messages that were stored instead of sent, as in `commons dev`.
+    ///
+    /// The outbox keeps the last 100 messages for a day.
+    pub struct OutboxRequest {
+        /// List only messages to this number. Leave it empty to list all messages.
+        #[schemars(transform = NUMBER.on())]
+        pub to: String,
+    }
+
+    /// The messages in the outbox.
+    pub struct OutboxResponse {
+        /// The messages, newest first.
+        pub messages: Vec<Message>,
+    }
+
+    /// A text message.
+    pub struct Message {
+        /// The recipient's number.
+        pub to: String,
+        /// The text that the recipient sees.
+        pub text: String,
+    }
+
+    /// Count a message to a number, or fail if the number has had too many.
+    pub struct CountRequest {
+        /// The recipient's number.
+        #[schemars(transform = NUMBER.on())]
+        pub to: String,
+        /// The most messages in an hour.
+        #[schemars(transform = Bound::any().on())]
+        pub per_hour: i64,
+        /// The least time between two messages, in seconds.
+        #[schemars(transform = Bound::any().on())]
+        pub interval: i64,
+    }
+
+    /// The message is counted.
+    pub struct CountResponse {}
+}

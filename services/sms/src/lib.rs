@@ -1,0 +1,24 @@
+//! The `sms` service sends text messages through Twilio or the operator's Kannel gateway.
+//!
+//! `service-support-delivery` makes sure that a message is sent at most once. Its text is deleted when the provider has
+//! answered, and only the last four digits of its number are kept.
+//!
+//! Messages of several segments, delivery receipts and incoming messages are not supported.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod limits;
+#[cfg(feature = "implementation")]
+mod provider;
+#[cfg(feature = "implementation")]
+mod send;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+#[cfg(feature = "implementation")]
+mod text;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::{service, without_outbox};

@@ -1,0 +1,123 @@
+"""Tests `ai` against llama.cpp with two small models, and its requests against OpenAI's schema."""
+
+import json
+import lzma
+import shutil
+
+from harness import PeerTest, cached, conda, fetch, free_port, inputs, pip, validate
+
+FRANCE = "What is the capital of France?"
+PATIENT = {"Commons-Timeout-Ms": "60000"}
+
+
+def model(repository):
+    """Downloads a model and returns the path of its GGUF file."""
+    pip("models", "gguf==0.17.1", "huggingface_hub==0.36.0")
+
+    def install(folder):
+        from gguf_model import convert
+        from huggingface_hub import hf_hub_download
+
+        for file in "config.json", "tokenizer.json", "tokenizer_config.json", "model.safetensors":
+            hf_hub_download(repository, file, local_dir=folder / "source")
+        convert(folder / "source", folder / "model.gguf")
+        shutil.rmtree(folder / "source")
+
+    return cached(repository.split("/")[1], [repository], install) / "model.gguf"
+
+
+def events(body):
+    """Returns the items of a stream."""
+    return [json.loads(line) for line in body.splitlines() if line.strip()]
+
+
+class LlamaCpp(PeerTest):
+    @classmethod
+    def start_server(cls, repository, *flags):
+        program, port = conda("llama.cpp", "llama.cpp=9222=cpu*") / "llama-server", free_port()
+        command = [program, "--offline", "--no-webui", "--host", "127.0.0.1", "--port", port, "--threads", 1]
+        process = cls.start([*command, "--ctx-size", 512, "--parallel", 1, "--model", model(repository), *flags])
+        process.wait_for(lambda: fetch(f"http://127.0.0.1:{port}/health")[0] == 200, "the model")
+        return f"http://127.0.0.1:{port}/v1"
+
+    @classmethod
+    def setUpClass(cls):
+        cls.settings = {
+            "ai.api": cls.start_server("HuggingFaceTB/SmolLM2-135M-Instruct", "--api-key", "the-right-key"),
+            "ai.api_key": "the-right-key",
+            "ai.embedding_api": cls.start_server("sentence-transformers/all-MiniLM-L6-v2", "--embeddings"),
+            "ai.max_tokens": 10,
+            "ai.tokens_per_day": None,
+        }
+        cls.node = cls.start_node()
+
+    def setUp(self):
+        self.node.configure(self.settings)
+
+    def ask(self, endpoint, **fields):
+        status, body = self.node.send(endpoint, fields, PATIENT)
+        self.assertEqual(status, 200, body)
+        return events(body)
+
+    def test_chat_and_stream_give_the_same_reply(self):
+        [whole] = self.ask("ai/Chat", messages=[{"role": "user", "content": FRANCE}], temperature=0)
+        self.assertIn("Paris", whole["reply"])
+        *pieces, last = self.ask("ai/Stream", prompt=FRANCE, temperature=0)
+        self.assertGreater(len(pieces), 3)
+        self.assertEqual([piece["words"][0] for piece in pieces], last["words"])
+        self.assertEqual(
+            ("".join(last["words"]), last["partial"], last["usage"]), (whole["reply"], False, whole["usage"])
+        )
+
+    def test_a_cut_reply_says_so(self):
+        [reply] = self.ask("ai/Chat", prompt=FRANCE, max_tokens=2, temperature=0)
+        self.assertEqual((reply["finish_reason"], reply["usage"]["completion_tokens"]), ("length", 2))
+
+    def test_similar_texts_get_similar_vectors(self):
+        texts = ["The weather is lovely today.", "It's so sunny outside!", "He drove to the stadium."]
+        weather, *others = self.ask("ai/Embed", texts=texts)[0]["vectors"]
+        sunny, stadium = (sum(a * b for a, b in zip(weather, other, strict=True)) for other in others)
+        self.assertAlmostEqual(sunny, 0.666, delta=0.01)
+        self.assertAlmostEqual(stadium, 0.105, delta=0.01)
+
+    def test_errors_name_their_cause(self):
+        self.assertEqual(self.node.check("ai")["status"], "ok")
+        for endpoint in "ai/Chat", "ai/Stream":
+            self.assertEqual(self.node.error(endpoint, prompt="word " * 2000)["reason"], "too_long")
+        for endpoint in "ai/Moderate", "ai/Generate":
+            self.assertEqual(self.node.error(endpoint, text="a cat")["reason"], "not_offered")
+        self.node.configure({"ai.embedding_api": None})
+        self.assertEqual(self.node.error("ai/Embed", texts=["a cat"])["reason"], "not_offered")
+        self.node.configure({"ai.api_key": "the-wrong-key"})
+        self.assertEqual(self.node.error("ai/Chat", prompt=FRANCE)["reason"], "provider_unauthorized")
+        self.node.configure({"ai.tokens_per_day": 1})
+        self.assertEqual(self.node.error("ai/Chat", prompt=FRANCE)["code"], 429)
+
+
+class OpenAiSchema(PeerTest):
+    @classmethod
+    def setUpClass(cls):
+        cls.api = json.loads(lzma.decompress(inputs("openai+openai-openapi/openapi.json.xz").read_bytes()))
+        url, cls.requests = cls.serve(cls.answer)
+        cls.node = cls.start_node(settings={"ai.api": url, "ai.api_key": "test-key"})
+
+    @classmethod
+    def answer(cls, request):
+        """Answers with the first example of the operation, where the schema has one that is JSON."""
+        examples = cls.api["paths"][request.path]["post"]["x-oaiMeta"]["examples"]
+        return (examples[0] if isinstance(examples, list) else examples)["response"]
+
+    def test_requests_follow_the_schema(self):
+        history = {"messages": [{"role": "system", "content": "Be brief."}], "temperature": 0.5, "max_tokens": 5}
+        self.assertTrue(self.node.call("ai/Chat", prompt="Hello!", json=True, **history)["reply"])
+        self.assertTrue(self.node.call("ai/Edit", text="Helo")["text"])
+        self.assertEqual(len(self.node.call("ai/Generate", text="An otter")["images"]), 1)
+        self.assertIn("violence", self.node.call("ai/Moderate", text="Some text")["scores"])
+        # The schema's example replies for these two are abbreviated, so only the requests are checked.
+        self.node.send("ai/Stream", {"prompt": "Hello!", **history})
+        self.node.send("ai/Embed", {"texts": ["a", "b"]})
+        self.assertEqual(len(self.requests), 6)
+        for request in self.requests:
+            body = self.api["paths"][request.path]["post"]["requestBody"]["content"]["application/json"]
+            validate(json.loads(request.body), body["schema"], self.api)
+            self.assertEqual(request.headers["authorization"], "Bearer test-key")
