@@ -210,8 +210,8 @@ impl ShardDriver {
             // The current leader fires them. Anything that this shard proposed would be rejected.
             return;
         }
-        let TimerBlockers { clock_off, disk_full } = self.config.relay.timer_blockers(self.config.group.id());
-        if clock_off {
+        let TimerBlockers { clock_off, paused, disk_full } = self.config.relay.timer_blockers(self.config.group.id());
+        if clock_off || paused {
             return;
         }
         let (shard, random) = (&mut self.shard, &mut self.random);

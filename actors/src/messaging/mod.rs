@@ -115,6 +115,8 @@ pub trait OutboxRelay: Send + Sync + 'static {
 pub struct TimerBlockers {
     /// The node's clock is off, which blocks all timers.
     pub clock_off: bool,
+    /// The cluster was restored from a backup and has not been resumed, which blocks all timers (P24).
+    pub paused: bool,
     /// The disk is full, which blocks all timers except those that free space.
     pub disk_full: Option<Error>,
 }

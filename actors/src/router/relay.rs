@@ -54,14 +54,16 @@ impl OutboxRelay for RouterRelay {
     }
 
     fn launch(&self, launch: Launch) {
-        let Some(router) = self.router() else { return };
+        // A job whose launch is dropped is launched again by its timer.
+        let Some(router) = self.router().filter(|router| !router.meta().backups.paused) else { return };
         self.runtime.spawn(run_launched(router, self.launch_permits.clone(), launch));
     }
 
     fn timer_blockers(&self, group: GroupId) -> TimerBlockers {
         let Some(router) = self.router() else { return TimerBlockers::default() };
         let peers = &router.parts.cluster.peers;
-        TimerBlockers { clock_off: peers.clock_off().is_some(), disk_full: peers.no_room(group) }
+        let paused = router.meta().backups.paused;
+        TimerBlockers { clock_off: peers.clock_off().is_some(), paused, disk_full: peers.no_room(group) }
     }
 }
 

@@ -41,6 +41,8 @@ pub mod kind {
     pub const META: u8 = 2;
     /// A bootstrap call between nodes that have no cluster yet.
     pub const FORM: u8 = 3;
+    /// A step of a backup. Format 4 introduced it.
+    pub const BACKUP: u8 = 8;
     /// A request for a node's spans, log lines or counters.
     pub const OBSERVE: u8 = 9;
 }

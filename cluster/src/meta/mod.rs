@@ -1,6 +1,7 @@
 //! *Meta* is the cluster's metadata: the node registry, the topology and the cluster's keys. It is stored as ordinary
 //! rows in a Raft group of its own, the meta group.
 
+mod backups;
 pub mod controller;
 pub mod desired_state;
 mod key;
@@ -13,6 +14,7 @@ mod rows;
 pub(crate) mod tests;
 mod update;
 
+pub use backups::{Backups, LastBackup};
 pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
 pub use update::{bootstrap, update};
@@ -86,6 +88,8 @@ pub struct Meta {
     pub topology: Topology,
     pub nodes: Vec<NodeRow>,
     pub data_key: DataKey,
+    /// The last backup, and whether the cluster is paused after a restore.
+    pub backups: Backups,
     /// The format that all nodes support and write.
     pub active: Format,
     /// The current or most recent rotation of the cluster secret.
@@ -116,7 +120,16 @@ impl Meta {
     pub fn founding(me: NodeRow, topology: Topology, data_key: DataKey) -> Meta {
         let active = me.formats.newest;
         let (duties, removed) = (BTreeMap::new(), BTreeSet::new());
-        Meta { topology, nodes: vec![me], data_key, active, rotation: None, duties, removed }
+        Meta {
+            topology,
+            nodes: vec![me],
+            data_key,
+            backups: Backups::default(),
+            active,
+            rotation: None,
+            duties,
+            removed,
+        }
     }
 
     /// Returns the version, which every change increments.

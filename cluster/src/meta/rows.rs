@@ -5,7 +5,7 @@
 //! that introduced them is active ([`wire::format`]), so no node meets a row that it cannot read. A missing optional
 //! row has its default value.
 
-use super::{DataKey, Meta, MetaError, NodeRow, key, put};
+use super::{Backups, DataKey, Meta, MetaError, NodeRow, key, put};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, de::DeserializeOwned, ser};
 use std::collections::BTreeMap;
 use storage::state::Op;
@@ -17,6 +17,7 @@ pub(super) type Rows = BTreeMap<Vec<u8>, Vec<u8>>;
 
 const TOPOLOGY: &str = "topology";
 const DATA_KEY: &str = "data_key";
+const BACKUPS: &str = "backups";
 const FORMAT: &str = "format";
 const ROTATION: &str = "rotation";
 const DUTIES: &str = "duties";
@@ -32,12 +33,15 @@ impl Meta {
     /// Encodes all of meta as rows.
     pub(super) fn rows(&self) -> Result<Rows, codec::CodecError> {
         // Destructure, so that a new field without a row does not compile.
-        let Meta { topology, nodes, data_key, active, rotation, duties, removed } = self;
+        let Meta { topology, nodes, data_key, backups, active, rotation, duties, removed } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
             (DATA_KEY.into(), key_row(data_key)?),
             (FORMAT.into(), row(active)?),
         ]);
+        if *backups != Backups::default() {
+            rows.insert(BACKUPS.into(), row(backups)?);
+        }
         if let Some(rotation) = rotation {
             rows.insert(ROTATION.into(), row(rotation)?);
         }
@@ -56,7 +60,7 @@ impl Meta {
     /// Returns the operations that replace any existing rows with these.
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
-        ops.extend([ROTATION, DUTIES, REMOVED].map(|name| Op::Delete { key: key(name.as_bytes()).into() }));
+        ops.extend([BACKUPS, ROTATION, DUTIES, REMOVED].map(|name| Op::Delete { key: key(name.as_bytes()).into() }));
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
         Ok(ops)
     }
@@ -71,6 +75,7 @@ impl Meta {
             topology: get(rows, TOPOLOGY)?.ok_or(MetaError::Missing(TOPOLOGY))?,
             nodes,
             data_key: key_in(rows.get(DATA_KEY.as_bytes()).ok_or(MetaError::Missing(DATA_KEY))?)?,
+            backups: get(rows, BACKUPS)?.unwrap_or_default(),
             active: get(rows, FORMAT)?.unwrap_or(Format(2)),
             rotation: get(rows, ROTATION)?,
             duties: get(rows, DUTIES)?.unwrap_or_default(),
@@ -139,6 +144,7 @@ mod tests {
 
     fn full() -> Meta {
         let mut meta = meta(3);
+        meta.backups.paused = true;
         meta.duties.insert(NodeId(2), DesiredState::Drain);
         meta.removed.insert(NodeId(9));
         meta

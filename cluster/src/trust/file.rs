@@ -89,7 +89,7 @@ pub fn load(path: &Path) -> Result<Secrets, FileError> {
 
 fn parse(path: &Path, text: &str) -> Result<Secrets, FileError> {
     let mut secrets = Vec::new();
-    for (at, line) in text.lines().enumerate() {
+    for (at, line) in text.trim_start_matches('\u{feff}').lines().enumerate() {
         let line = line.trim();
         if line.is_empty() || line.starts_with('#') {
             continue;

@@ -67,6 +67,7 @@ mod tests {
             data_key: DataKey::Plain([0; 32]),
             active: Default::default(),
             rotation,
+            backups: Default::default(),
             duties,
             removed,
         }
