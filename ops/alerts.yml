@@ -139,6 +139,30 @@ groups:
           summary: "Timers of {{ $labels.service }} are over a minute late"
           description: "`commons timers` lists them. A full disk or a wrong clock holds them back."
 
+      - alert: CommonsBackupOld
+        expr: min by (job) (commons_backup_age_seconds) > 26 * 3600
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The last backup of {{ $labels.job }} is over 26 hours old"
+          description: "Run `commons backup create`. If a schedule is set, `commons logs` shows why it fails."
+
+      - alert: CommonsNoBackup
+        expr: max by (job) (commons_paused) unless max by (job) (commons_backup_age_seconds)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has never been backed up"
+          description: "Run `commons backup create`, or set a schedule."
+
+      - alert: CommonsPaused
+        expr: max by (job) (commons_paused) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} was restored, and its timers, jobs and outbound calls are paused"
+          description: "Run `commons resume`, unless this cluster is a drill."
+
       - alert: CommonsFilesRunOut
         expr: process_open_fds{job=~"commons.*"} / process_max_fds > 0.8
         for: 5m

@@ -91,6 +91,13 @@ pub enum Command {
     Export(super::account_data::Export),
     /// Load an export into an empty account, on any cluster
     Import(super::account_data::Import),
+    /// Create, list, verify and prune backups of the whole cluster
+    #[command(subcommand)]
+    Backup(super::backups::Verb),
+    /// Build the data directory of a new cluster from a backup
+    Restore(super::backups::Restore),
+    /// Start a restored cluster's timers, jobs and outbound calls
+    Resume,
     /// Truncate a single node's damaged log, and report what is lost
     Repair(Repair),
     /// Make a new cluster from one survivor after most nodes are lost

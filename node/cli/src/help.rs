@@ -5,7 +5,7 @@ use crate::args::Cli;
 use clap::{Command, CommandFactory};
 
 /// Each heading with the names of its commands. A test checks that every command is listed once.
-const GROUPS: [(&str, &[&str]); 5] = [
+const GROUPS: [(&str, &[&str]); 6] = [
     ("For application developers", &["dev", "services", "describe", "call", "outcome"]),
     ("For account administrators", &["account", "token", "export", "import"]),
     (
@@ -19,6 +19,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "parked", "tree",
         ],
     ),
+    ("For operators, to back up a cluster", &["backup", "restore", "resume"]),
     ("For everyone", &["context", "completion", "version", "help"]),
 ];
 

@@ -5,6 +5,7 @@
 
 mod account_data;
 mod args;
+mod backups;
 mod call;
 mod complete;
 mod connect;
@@ -95,6 +96,9 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Secret(wanted) => secret::run(wanted, &target),
         Command::Export(asked) => on_runtime(account_data::export(&target, &asked, format)),
         Command::Import(asked) => on_runtime(account_data::import(&target, &asked, format)),
+        Command::Backup(verb) => on_runtime(backups::run(&target, verb, format)),
+        Command::Restore(asked) => on_runtime(backups::restore(&asked, format)),
+        Command::Resume => on_runtime(backups::resume(&target, format)),
         Command::Repair(repair) => serve::repair(&repair.data),
         Command::Recover(asked) => recover::run(&asked),
         Command::Context(verb) => context::run(verb, &target, format),

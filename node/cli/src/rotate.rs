@@ -7,11 +7,12 @@ use cluster::member::kind;
 use cluster::meta::request::{MetaRequest, MetaResponse};
 use cluster::meta::{Meta, NodeRow};
 use cluster::transport::{self, Me};
-use cluster::trust::file::Secrets;
+use cluster::trust::file::{self, Secrets};
 use cluster::trust::rotation::{Begin, Phase, Rotation};
 use cluster::trust::{Keyring, Secret};
 use node_server::bootstrap::formats;
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::{Duration, Instant};
 use wire::ids::NodeId;
 
@@ -22,11 +23,14 @@ const LOOK_EVERY: Duration = Duration::from_millis(500);
 /// An unchanged progress message is repeated after this long.
 const SAY_EVERY: Duration = Duration::from_secs(10);
 
-pub async fn run(secrets: Secrets, address: String, window: Duration) -> Result<(), Failure> {
+pub async fn run(secrets: Secrets, address: String, window: Duration, data: &Path) -> Result<(), Failure> {
     let keyring = secrets.keyring().map_err(|why| Failure::Run(why.to_string()))?;
     let (new, before) =
         (Secret::random(), Keyring::new(keyring.current()).map_err(|why| Failure::Run(why.to_string()))?);
     let mut cluster = Cluster { address, keyring };
+    if cluster.ask(&MetaRequest::Get { newer_than: 0 }).await?.backups.last.is_some() {
+        keep_for_backups(cluster.keyring.current(), data)?;
+    }
     let begin = Begin::new(&cluster.keyring, &new, window);
     let begun = cluster.ask(&MetaRequest::Rotate(begin)).await?;
     let number = begun.rotation.as_ref().map_or(0, |rotation| rotation.number);
@@ -84,6 +88,19 @@ async fn until_refused(row: &NodeRow, old: &Keyring) {
             }
         }
     }
+}
+
+/// Saves the old secret, which the nodes delete when the rotation ends, and warns that backups need it.
+fn keep_for_backups(old: Secret, data: &Path) -> Result<(), Failure> {
+    let id = old.key_id();
+    let path = data.join(format!("secret-{id}"));
+    file::save(&path, &Secrets::new(old, Vec::new())).map_err(|why| Failure::Run(why.to_string()))?;
+    output::remark(&format!(
+        "warning: existing backups can be restored only with the old secret {id}, which is now saved in {}. Keep a copy \
+         elsewhere for as long as you keep them. Store the new secret too (commons secret show), and make a new backup",
+        path.display()
+    ));
+    Ok(())
 }
 
 /// Returns the final message as `Ok`, or a progress message as `Err`.

@@ -33,7 +33,7 @@ pub fn run(secret: Secret, target: &ConnectArgs) -> Result<(), Failure> {
         Secret::Rotate { data, window } => {
             let secrets = file::load(&data.join(FILE)).map_err(unread)?;
             let window = Duration::from_secs(u64::from(window) * 3600);
-            return on_runtime(rotate::run(secrets, target.address()?, window));
+            return on_runtime(rotate::run(secrets, target.address()?, window, &data));
         }
         Secret::Set { data } => {
             let mut text = String::new();

@@ -11,6 +11,7 @@ import { badge, card, heading, notice, stat, table } from "../lib/widgets.js";
 const MAP_EVERY_MS = 300;
 const TRAFFIC_EVERY_MS = 2000;
 const TRAFFIC_POINTS = 31;
+const BACKUP_OLD_SECONDS = 26 * 3600;
 
 export function overview({ signal }) {
   return [
@@ -54,7 +55,16 @@ function figures(status) {
     stat("Groups", groups.length, ...(leaderless ? [`${leaderless} without a leader`, "bad"] : [led, "good"])),
     stat("Fault tolerance", plural(spare, "node"), ...(spare ? ["Can fail without an outage", "good"] : ["A failure would cause an outage", "warn"])),
     stat("Free disk", bytes(disk.free_bytes), `On ${nodeName(status.node)}`, { low: "warn", full: "bad" }[disk.level] ?? "good"),
+    backup(status.last_backup),
   ];
+}
+
+function backup(last) {
+  if (!last) return stat("Last backup", "Never", "See commons backup create", "warn");
+  const units = [[86400, "day"], [3600, "hour"], [60, "minute"]];
+  const [seconds, unit] = units.find(([seconds]) => last.age_seconds >= seconds) ?? [];
+  const age = unit ? `${plural(Math.floor(last.age_seconds / seconds), unit)} ago` : "Just now";
+  return stat("Last backup", age, last.name, last.age_seconds > BACKUP_OLD_SECONDS ? "warn" : "good");
 }
 
 function nodeTile(status, node) {

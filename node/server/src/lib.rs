@@ -15,9 +15,10 @@
 //! | `system` | the dispatcher of the operator's service `_` |
 //! | [`telemetry`] | metrics, traces and log lines |
 //! | [`admin`] | the operator's endpoints for nodes, groups and replica moves |
-//! | [`recovery`] | replacing damaged engines, `commons repair` and `commons recover` |
+//! | [`recovery`] | replacing damaged engines, `commons repair`, `commons recover` and `commons restore` |
 //! | [`error`] | why a node did not start |
 //! | [`assembly`] | the wiring of engines, consensus, network and actors |
+//! | [`backups`] | the node's part in backups, their schedule and their age |
 //! | [`bootstrap`] | creating or joining a cluster, and the files that record membership |
 //! | [`settings`] | cluster settings and `commons config` |
 //! | [`request`] | an authenticated request |
@@ -32,6 +33,7 @@ extern crate self as node_server;
 pub mod accounts;
 pub mod admin;
 pub mod assembly;
+pub mod backups;
 pub mod bootstrap;
 pub mod deadline;
 mod disk;

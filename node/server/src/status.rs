@@ -1,6 +1,6 @@
 //! A node's report on itself and its cluster, for `GET /status` and `GET /readyz`.
 
-use crate::VERSION;
+use crate::{VERSION, backups};
 use actors::system::hot::HotEntities;
 use cluster::gossip::{Gossip, Liveness};
 use cluster::group::Group;
@@ -89,6 +89,8 @@ impl Status for NodeStatus {
             "cut_off": self.member.cut_off(CUT_OFF),
             "clock": self.member.clock().describe(),
             "stopping": self.member.is_stopping(),
+            "paused": meta.backups.paused,
+            "last_backup": meta.backups.last.as_ref().map(|last| json!({ "name": last.name, "age_seconds": backups::age(last).as_secs() })),
             "rows": engine.rows,
             "hottest": self.hot.busiest(Instant::now()),
             "disk": json!({ "level": format!("{:?}", room.level()).to_lowercase(), "free_bytes": room.free_bytes() }),

@@ -7,6 +7,7 @@
 //! listener answers `Status`, `Topology` and `Services`, which are JSON only and in no catalogue.
 
 use crate::admin;
+use crate::backups::Backups;
 use crate::settings::{self, SettingsAdmin};
 use crate::telemetry::{self, Observer};
 use actors::call::{Answer, Call, Dispatch, Pending};
@@ -20,6 +21,7 @@ use wire::{Endpoint, Kind};
 pub fn endpoints() -> impl Iterator<Item = Endpoint> {
     Router::system_endpoints()
         .into_iter()
+        .chain(backup::api::endpoints())
         .chain(admin::endpoints())
         .chain(telemetry::endpoints())
         .chain(settings::endpoints())
@@ -31,6 +33,7 @@ pub struct SystemDispatch {
     pub router: Arc<dyn Dispatch>,
     pub observer: Arc<Observer>,
     pub settings: Arc<SettingsAdmin>,
+    pub backups: Arc<Backups>,
     /// The names of this binary's services.
     pub services: Arc<[&'static str]>,
 }
@@ -58,8 +61,14 @@ impl Dispatch for SystemDispatch {
             let observer = self.observer.clone();
             return Box::pin(async move { observer.answer(&call).await.map(Answer::Reply) });
         }
+        let backups = self.backups.clone();
+        if is_among(&backup::api::endpoints()) {
+            return Box::pin(async move { backups.answer(&call).await.map(Answer::Reply) });
+        }
         let (member, router, services) = (self.member.clone(), self.router.clone(), self.services.clone());
-        Box::pin(async move { admin::answer(&member, &*router, &services, &call).await.map(Answer::Reply) })
+        Box::pin(async move {
+            backups.add_findings(&call, admin::answer(&member, &*router, &services, &call).await?).map(Answer::Reply)
+        })
     }
 }
 

@@ -69,8 +69,10 @@ impl World {
         };
         let (incarnation, services) = (Incarnation(self.machines[machine].lives), self.services.clone());
         let Some(way) = self.crowd.as_ref().map(|crowd| crowd.way_out()) else { return };
+        let backups = self.backups;
         let life = self.living(machine);
-        if life.tasks.as_ref().is_some_and(|tasks| !tasks.has_router()) {
+        if let Some(tasks) = life.tasks.as_mut().filter(|tasks| !tasks.has_router()) {
+            tasks.backups = backups;
             life.begin_router(node, incarnation, &meta, (services(), way));
         }
     }

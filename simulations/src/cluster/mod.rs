@@ -8,6 +8,7 @@
 //! Clients propose fenced entries to the leader and read through it. Checkers inspect every entry that any replica
 //! applies.
 
+mod backups;
 mod calls;
 mod checkers;
 mod clients;

@@ -1,6 +1,7 @@
 //! The asynchronous half of a node: its router, actors and services. This is unmodified production code, on a tokio
 //! runtime whose clock the world advances. When the machine stops, the runtime and all its tasks are dropped.
 
+use super::backups;
 use super::process::NodeProcess;
 use crate::consensus::Rng;
 use crate::node::Queue;
@@ -84,6 +85,8 @@ pub struct Tasks {
     pub calls: u64,
     pub standing: Arc<ClusterView>,
     visits: BTreeMap<u64, AbortHandle>,
+    pub(super) backups: Option<backups::Mode>,
+    agent: Option<backup::cut::Agent>,
 }
 
 /// The node's view of the cluster, as its membership logic reports it.
@@ -149,6 +152,8 @@ impl Tasks {
             calls: 0,
             standing: Arc::default(),
             visits: BTreeMap::new(),
+            backups: None,
+            agent: None,
         }
     }
 
@@ -176,11 +181,12 @@ impl Tasks {
 
     /// Another router's call.
     pub fn remote(&self, from: NodeId, who: Caller, body: Bytes, left: Duration) {
-        let (router, out) = (self.router.get().cloned(), self.out.clone());
+        let (router, agent, out) = (self.router.get().cloned(), self.agent.clone(), self.out.clone());
         self.runtime.spawn(async move {
-            let answer = match router {
-                Some(router) => router.remote(from, body, left).await,
-                None => Err(starting()),
+            let answer = match (body.strip_prefix(backups::PREFIX), agent, router) {
+                (Some(request), Some(agent), _) => agent.serve(request).await,
+                (None, _, Some(router)) => router.remote(from, body.clone(), left).await,
+                _ => Err(starting()),
             };
             out.put(TaskOutput::Answer { to: who, answer });
         });
@@ -189,11 +195,15 @@ impl Tasks {
     /// A client's call.
     pub fn visit(&mut self, visit: u64, asked: ClientCall) {
         let (router, out) = (self.router.get().cloned(), self.out.clone());
+        let agent = self.agent.clone().filter(|_| backups::answers(&asked.endpoint));
         let say = move |what| out.put(TaskOutput::Back { visit, what });
         let task = self.runtime.spawn(async move {
             let Some(router) = router else { return say(ClientEvent::Reply(Err(starting()))) };
             let ClientCall { account, endpoint, request_id, body, left } = asked;
             let deadline = tokio::time::Instant::now().into_std() + left;
+            if let Some(agent) = agent {
+                return say(ClientEvent::Reply(agent.answer(&endpoint, &body, deadline).await));
+            }
             let trace = Default::default();
             let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok: false };
             let mut items = match router.call(call).await {
@@ -240,11 +250,12 @@ impl NodeProcess {
         let seat = |(group, handle): (&GroupId, &cluster::runtime::GroupHandle)| {
             (*group, GroupEntry { handle: Arc::new(handle.clone()), rows: self.slots[group].clone() })
         };
-        let groups = self.handles.iter().map(seat).collect();
+        let mut groups = self.handles.iter().map(seat).collect();
         let (sender, meta) = watch::channel(meta.clone());
         tasks.meta = Some(sender);
         let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
         let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
+        tasks.agent = tasks.backups.map(|mode| mode.agent(&mut groups, meta.clone(), peers.clone(), env.clone()));
         let me = NodeConfig {
             node,
             incarnation,

@@ -157,6 +157,8 @@ pub struct World {
     /// What nodes run, and who calls it; without them a world has no routers.
     pub(super) services: Services,
     pub(super) crowd: Option<WorkloadRunner>,
+    /// How nodes take part in backups, if they do.
+    pub(super) backups: Option<super::backups::Mode>,
     pub checkers: Checkers,
     /// The newest meta that anybody knew.
     /// Who has which worker number.
@@ -190,6 +192,7 @@ impl World {
             clients: Vec::new(),
             services: Arc::new(Vec::new),
             crowd: None,
+            backups: None,
             checkers: Checkers::default(),
             holders: BTreeMap::new(),
             calls: 0,

@@ -2,6 +2,7 @@
 //! most tests.
 
 mod accounts;
+mod backups;
 mod browser;
 mod clocks;
 mod cron;

@@ -1,4 +1,5 @@
 //! Black-box tests that need the release binary or take long. Only `cargo xtask test --full` runs them.
 
+mod backups;
 mod package;
 mod scrub;

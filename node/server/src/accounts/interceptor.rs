@@ -21,7 +21,7 @@ use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
 use wire::{Endpoint, Error, Outcome};
 
 /// Endpoints of `_` that go into the audit log.
-const AUDITED: &[&str] = &["Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
+const AUDITED: &[&str] = &["BeginBackup", "Resume", "Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
 const DETAIL_CHARS_MAX: usize = 1024;
 
 /// What a call is to its account's quotas. They spare `_`, but `_.Outcome` is every tenant's and works in all groups: it counts

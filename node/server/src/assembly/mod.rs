@@ -6,6 +6,7 @@ mod read_damage;
 pub(crate) mod scrub;
 
 use crate::VERSION;
+use crate::backups::{self, Backups};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formats;
 use crate::disk;
@@ -97,6 +98,7 @@ pub struct Assembled {
     pub member: Member,
     pub(crate) settings: Arc<Replica>,
     reading_settings: tokio::task::JoinHandle<()>,
+    pub backups: Arc<Backups>,
     watch: disk::Watch,
     running: Running,
     living: tokio::task::JoinHandle<()>,
@@ -214,10 +216,13 @@ impl Opened {
         if alone {
             wait_alone(&running, &member).await;
         }
+        let (agent, groups) = backups::agent(&node_parts, key, seats(&running), &member, &network);
+        let _ = incoming.backup.set(agent.clone());
         let NodeParts { node, incarnation, outbound, public_url, .. } = node_parts;
         let others = PeerClient { me: node, network: network.clone(), member: member.clone() };
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources);
+        let backups = Backups::start(agent, &member, &running, node_parts.cluster, &resources);
         let meta = member.meta();
         let outbound = node_egress::Client::for_node(
             outbound,
@@ -236,7 +241,7 @@ impl Opened {
             env,
             resources: resources.clone(),
         };
-        let router = Router::start(services, seats(&running), member.meta(), key, Arc::new(others), me).await?;
+        let router = Router::start(services, groups, member.meta(), key, Arc::new(others), me).await?;
         let _ = incoming.router.set(router.clone());
         let reading_settings = tokio::spawn(settings.clone().run(router.clone(), member.meta()));
         let status = NodeStatus {
@@ -256,6 +261,7 @@ impl Opened {
             resources,
             settings,
             reading_settings,
+            backups,
             status: Arc::new(status),
             network,
             member,
@@ -277,6 +283,7 @@ impl Assembled {
     /// Lets actors and threads finish their work, then closes the engines. Close the listeners first.
     pub fn stop(self) {
         self.reading_settings.abort();
+        self.backups.stop();
         self.router.stop();
         self.living.abort();
         self.network.stop();

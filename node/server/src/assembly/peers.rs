@@ -29,6 +29,7 @@ pub struct Incoming {
     pub receiver: OnceLock<Receiver>,
     pub member: OnceLock<Member>,
     pub router: OnceLock<Router>,
+    pub backup: OnceLock<backup::cut::Agent>,
     pub telemetry: OnceLock<OnTelemetry>,
 }
 
@@ -58,6 +59,7 @@ impl Inbound for PeerHandler {
         match what {
             kind::ROUTER => incoming.router.get().ok_or_else(starting)?.remote(from, body, time_left).await,
             kind::META => incoming.member.get().ok_or_else(starting)?.answer(&body).await,
+            kind::BACKUP => incoming.backup.get().ok_or_else(starting)?.serve(&body).await,
             kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
             // Whatever it is of the list of: no cluster is founded while there is one.
             kind::FORM => formation::member(),

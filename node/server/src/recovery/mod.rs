@@ -11,3 +11,4 @@
 pub(crate) mod damage;
 pub mod lost_quorum;
 pub mod repair;
+pub mod restore;

@@ -30,6 +30,8 @@ use wire::{Endpoint, Error, Request};
 /// Returns the settings of the node itself, as opposed to those of its services.
 fn node_settings() -> Vec<&'static Setting> {
     let groups: Vec<Vec<&'static Setting>> = vec![
+        // Scheduled backups.
+        crate::backups::SETTINGS.into(),
         // The provider layer.
         vec![&sdk::provider::RATE_LIMITS],
         // Outbound connections.

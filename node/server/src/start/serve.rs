@@ -71,6 +71,7 @@ pub fn ingress_state(
         router: Arc::new(node.router.clone()),
         observer,
         settings: Arc::new(SettingsAdmin::new(services, Arc::new(node.router.clone()), node.settings.clone())),
+        backups: node.backups.clone(),
         services: services.iter().map(Service::name).collect(),
     });
     Arc::new(IngressState {

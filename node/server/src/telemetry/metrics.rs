@@ -6,7 +6,7 @@
 use super::{Observer, process};
 use crate::limiter::Counted;
 use crate::status::Status;
-use crate::{VERSION, admin};
+use crate::{VERSION, admin, backups};
 use actors::system::backlog::Backlog;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
@@ -85,6 +85,7 @@ impl Observer {
         self.storage(sheet);
         self.network(sheet);
         super::providers::register(&self.providers, sheet.0);
+        self.backups(sheet);
         if let Ok(Ok(MetaResponse::Overview(overview))) = overview {
             cluster(sheet, &overview);
         }
@@ -173,6 +174,14 @@ impl Observer {
             "1 while the disk is too full for writes",
             matches!(room.level(), DiskLevel::Full | DiskLevel::Spent).into(),
         );
+    }
+
+    fn backups(&self, sheet: &mut Sheet) {
+        let state = self.status.member.meta().borrow().backups.clone();
+        sheet.gauge("paused", "1 from a restore until `commons resume`", state.paused.into());
+        if let Some(last) = state.last {
+            sheet.gauge("backup_age_seconds", "The age of the last complete backup", backups::age(&last).as_secs());
+        }
     }
 
     fn network(&self, sheet: &mut Sheet) {

@@ -1,0 +1,119 @@
+//! The endpoints of the system service `_` with which a client copies a backup out of a cluster. Everything that they
+//! return about the cluster's data is encrypted.
+
+use wire::{Bytes, Endpoint, Error, Format, Reason, Request};
+
+/// The groups did not stand still together, or one of them has no leader. Nothing was changed.
+pub const NO_CUT: Reason = Reason::unavailable("no_cut");
+/// The node has restarted, or has released the cut because nobody read it. The backup must begin again.
+pub const CUT_GONE: Reason = Reason::conflict("cut_gone");
+
+macro_rules! endpoints {
+    ($($name:literal: $request:ty => $response:ty;)*) => {
+        $(impl Request for $request {
+            type Response = $response;
+            type Kind = wire::endpoint::kind::Handler;
+            const SERVICE: &'static str = "_";
+            const ENDPOINT: &'static str = $name;
+            const SINCE: Format = Format::V4;
+        })*
+
+        /// The endpoints, for the catalogue.
+        pub fn endpoints() -> Vec<Endpoint> {
+            vec![$(Endpoint::of::<$request>()),*]
+        }
+    };
+}
+
+endpoints! {
+    "BeginBackup": BeginBackupRequest => BackupCut;
+    "ReadBackup": ReadBackupRequest => BackupChunk;
+    "EndBackup": EndBackupRequest => EndBackupResponse;
+    "Resume": ResumeRequest => ResumeResponse;
+}
+
+/// Something that calls these endpoints: a client, or a node itself.
+pub trait Cluster: Sync {
+    fn call<R: Request>(&self, request: R) -> impl Future<Output = Result<R::Response, Error>> + Send;
+}
+
+wire::api_types! {
+    /// Takes a cut: the rows of all groups at one moment. `commons backup create` calls this.
+    pub struct BeginBackupRequest {}
+
+    /// A cut. Nodes hold it until `EndBackup`, or until it has not been read for two minutes.
+    pub struct BackupCut {
+        /// The id of the cut.
+        pub cut: String,
+        /// The id of the cluster.
+        pub cluster: String,
+        /// The moment of the cut, in nanoseconds since 1970.
+        pub taken_ns: i64,
+        /// The id of the cluster secret that decrypts the backup.
+        pub secret: String,
+        /// The encrypted header of the backup.
+        pub header: Bytes,
+        /// All groups, in order.
+        pub groups: Vec<BackupGroup>,
+    }
+
+    /// One group of a cut.
+    pub struct BackupGroup {
+        /// The group's id.
+        pub group: u64,
+        /// The node that holds its rows.
+        pub node: u64,
+        /// The estimated size of its rows.
+        pub bytes: u64,
+    }
+
+    /// Reads one chunk of a cut. A group's chunks are read in order, and the latest one can be read again.
+    pub struct ReadBackupRequest {
+        /// The id of the cut.
+        pub cut: String,
+        /// The group's id.
+        pub group: u64,
+        /// The node that holds the group's rows.
+        pub node: u64,
+        /// The number of the chunk, from 0.
+        pub chunk: u64,
+        /// Leaves out the data, for a caller that may have the chunk already.
+        pub hash_only: bool,
+    }
+
+    /// One chunk of a cut.
+    pub struct BackupChunk {
+        /// The SHA-256 hash of the data, in hexadecimal.
+        pub hash: String,
+        /// The size of the data.
+        pub bytes: u64,
+        /// The encrypted rows.
+        pub data: Bytes,
+        /// Set on a group's last chunk. It authenticates the list of the group's chunks.
+        pub tag: String,
+    }
+
+    /// Releases a cut, and records the backup if it was completed.
+    pub struct EndBackupRequest {
+        /// The id of the cut.
+        pub cut: String,
+        /// The name of the completed backup. Empty if it failed.
+        pub name: String,
+        /// The moment of the cut, as `BeginBackup` returned it.
+        pub taken_ns: i64,
+        /// Whether the schedule made the backup.
+        pub scheduled: bool,
+    }
+
+    /// The cut is released.
+    pub struct EndBackupResponse {}
+
+    /// Starts the timers, jobs and outbound calls of a cluster that was restored from a backup.
+    pub struct ResumeRequest {}
+
+    /// The cluster is running.
+    pub struct ResumeResponse {
+        /// Whether it was paused before this call.
+        pub was_paused: bool,
+    }
+}

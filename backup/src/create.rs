@@ -1,0 +1,180 @@
+//! Copies a cut from a cluster to a store. This needs no secret, and holds a few chunks in memory at a time.
+
+use crate::api::{BackupCut, BackupGroup, BeginBackupRequest, Cluster, EndBackupRequest, ReadBackupRequest};
+use crate::keys::hash;
+use crate::manifest::{CHUNKS, Chunk, Group, MANIFESTS, Manifest, RUNNING};
+use crate::store::Store;
+use crate::{Error, Progress, read};
+use futures::{StreamExt, TryStreamExt, stream};
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+/// How many groups are copied at a time.
+const CONCURRENCY: usize = 4;
+/// How many cuts are tried if nodes fail during the copy.
+const ATTEMPTS: usize = 3;
+
+/// How a backup is made.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// The name, from [`crate::manifest::new_name`].
+    pub name: String,
+    /// Copies every chunk, even if an earlier backup has it.
+    pub full: bool,
+    /// Whether the schedule makes it.
+    pub scheduled: bool,
+}
+
+/// A complete backup.
+#[derive(Debug)]
+pub struct Created {
+    pub manifest: Manifest,
+    /// Why the cluster could not record it as its last backup.
+    pub unrecorded: Option<wire::Error>,
+}
+
+/// Makes a backup. When this returns `Ok`, all of it is durable in the store.
+pub async fn create<C: Cluster>(
+    cluster: &C,
+    store: &dyn Store,
+    options: &Options,
+    progress: Progress<'_>,
+) -> Result<Created, Error> {
+    // While the marker exists, no chunk is pruned, so it comes before the look at earlier backups.
+    let marker = format!("{RUNNING}/{}", options.name);
+    store.put(&marker, "This backup is being written, or was interrupted.\n".into()).await?;
+    let created = copy_and_commit(cluster, store, options, progress, &marker).await;
+    if let Err(error) = store.delete(&marker).await {
+        tracing::warn!(%error, "could not delete the marker of a backup");
+    }
+    created
+}
+
+async fn copy_and_commit<C: Cluster>(
+    cluster: &C,
+    store: &dyn Store,
+    options: &Options,
+    progress: Progress<'_>,
+    marker: &str,
+) -> Result<Created, Error> {
+    let stored = if options.full { BTreeMap::new() } else { store.sizes(CHUNKS).await? };
+    let copier = Copier { cluster, store, options, progress, known: Mutex::default(), done: AtomicU64::new(0) };
+    let mut attempt = 0;
+    loop {
+        attempt += 1;
+        let cut = cluster.call(BeginBackupRequest::default()).await?;
+        let end = EndBackupRequest::default().cut(cut.cut.clone());
+        let committed = async {
+            let manifest = copier.copy(cut, &stored).await?;
+            commit(store, &manifest, marker).await.map(|()| manifest)
+        };
+        match committed.await {
+            Ok(manifest) => {
+                let end = end.name(manifest.name.clone()).taken_ns(manifest.taken_ns).scheduled(options.scheduled);
+                return Ok(Created { manifest, unrecorded: cluster.call(end).await.err() });
+            }
+            Err(error) => {
+                // If this fails too, the nodes release the cut after a while.
+                let _ = cluster.call(end).await;
+                if attempt == ATTEMPTS || !matches!(error, Error::Cluster(_)) {
+                    return Err(error);
+                }
+            }
+        }
+    }
+}
+
+/// Writes the manifest. If the marker still exists afterwards, no chunk has been pruned, and every later prune sees the
+/// manifest.
+async fn commit(store: &dyn Store, manifest: &Manifest, marker: &str) -> Result<(), Error> {
+    let path = format!("{MANIFESTS}/{}", manifest.name);
+    store.put(&path, manifest.encode().into()).await?;
+    if store.get(marker).await?.is_none() {
+        store.delete(&path).await?;
+        return Err(Error::Abandoned(manifest.name.clone()));
+    }
+    Ok(())
+}
+
+struct Copier<'a, C> {
+    cluster: &'a C,
+    store: &'a dyn Store,
+    options: &'a Options,
+    progress: Progress<'a>,
+    /// The chunks that need not be copied, by hash.
+    known: Mutex<BTreeMap<String, Chunk>>,
+    done: AtomicU64,
+}
+
+impl<C: Cluster> Copier<'_, C> {
+    /// `stored` has the size of each chunk in the store.
+    async fn copy(&self, cut: BackupCut, stored: &BTreeMap<String, u64>) -> Result<Manifest, Error> {
+        if !stored.is_empty()
+            && let Some(base) = read::newest_under(self.store, &cut.secret).await?
+        {
+            let present = base.chunks().filter(|chunk| stored.get(&chunk.path()) == Some(&chunk.bytes));
+            self.known().extend(present.map(|chunk| (chunk.hash.clone(), chunk.clone())));
+        }
+        self.done.store(0, Ordering::Relaxed);
+        let (hash_only, total) = (!self.known().is_empty(), cut.groups.iter().map(|group| group.bytes).sum());
+        let copies: Vec<_> =
+            cut.groups.iter().map(|group| self.copy_group(&cut.cut, group, hash_only, total)).collect();
+        let groups: BTreeMap<u64, Group> = stream::iter(copies).buffer_unordered(CONCURRENCY).try_collect().await?;
+        let BackupCut { cluster, taken_ns, secret, header, .. } = cut;
+        let (name, groups) = (self.options.name.clone(), groups.into_values().collect());
+        Ok(Manifest { name, cluster, taken_ns, secret, header, groups })
+    }
+
+    async fn copy_group(
+        &self,
+        cut: &str,
+        group: &BackupGroup,
+        hash_only: bool,
+        total: u64,
+    ) -> Result<(u64, Group), Error> {
+        let request = ReadBackupRequest::default().cut(cut.into()).group(group.group).node(group.node);
+        let mut chunks = Vec::new();
+        loop {
+            let request = request.clone().chunk(chunks.len() as u64);
+            let mut read = self.cluster.call(request.clone().hash_only(hash_only)).await?;
+            let chunk = match self.reusable(&read.hash).await? {
+                Some(chunk) => chunk,
+                None => {
+                    if hash_only {
+                        read = self.cluster.call(request).await?;
+                    }
+                    self.write(&read.hash, read.data.0).await?
+                }
+            };
+            let done = self.done.fetch_add(chunk.bytes, Ordering::Relaxed) + chunk.bytes;
+            (self.progress)(done, total.max(done));
+            chunks.push(chunk);
+            if !read.tag.is_empty() {
+                return Ok((group.group, Group { chunks, tag: read.tag }));
+            }
+        }
+    }
+
+    /// Returns the stored chunk with this hash. Where reading is cheap, damage is not passed on to the new backup.
+    async fn reusable(&self, wanted: &str) -> Result<Option<Chunk>, Error> {
+        let Some(chunk) = self.known().get(wanted).cloned() else { return Ok(None) };
+        let is_intact =
+            !self.store.is_local() || self.store.get(&chunk.path()).await?.is_some_and(|data| hash(&data) == wanted);
+        Ok(is_intact.then_some(chunk))
+    }
+
+    async fn write(&self, expected: &str, data: Vec<u8>) -> Result<Chunk, Error> {
+        let chunk = Chunk { backup: self.options.name.clone(), hash: hash(&data), bytes: data.len() as u64 };
+        if chunk.hash != expected {
+            return Err(wire::error::reasons::STORAGE.refuse("a chunk was damaged on its way from the node").into());
+        }
+        self.store.put(&chunk.path(), data.into()).await?;
+        self.known().insert(chunk.hash.clone(), chunk.clone());
+        Ok(chunk)
+    }
+
+    fn known(&self) -> MutexGuard<'_, BTreeMap<String, Chunk>> {
+        self.known.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

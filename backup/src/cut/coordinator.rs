@@ -1,0 +1,160 @@
+//! The node that receives a call leads the other nodes through it. It keeps no state, so any node can take the next
+//! call.
+
+use super::{Agent, Change, Mutant, PAUSE_MAX, PeerRequest};
+use crate::api::{
+    BackupChunk, BackupCut, BackupGroup, EndBackupRequest, EndBackupResponse, NO_CUT, ReadBackupRequest, ResumeResponse,
+};
+use crate::keys::{Content, Keys};
+use crate::manifest::{Header, is_name};
+use cluster::meta::LastBackup;
+use futures::StreamExt;
+use futures::future::try_join_all;
+use futures::stream::FuturesUnordered;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+use wire::Error;
+use wire::error::reasons;
+use wire::ids::{GroupId, NodeId};
+
+/// The wait after a failed attempt, in which the calls that it held back catch up.
+const RETRY_WAIT: Duration = Duration::from_secs(1);
+/// How long a node gets to say what it leads, or to write to meta.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a node gets to produce a chunk. After that it counts as lost, and the backup begins again.
+const READ_TIMEOUT: Duration = Duration::from_secs(15);
+
+impl Agent {
+    pub(super) async fn begin(&self, deadline: Instant) -> Result<BackupCut, Error> {
+        let attempt = || async {
+            let cut = format!("{:016x}", self.parts.host.random());
+            self.take_cut(&cut).await.inspect_err(|_| self.release(&cut))
+        };
+        let failed = |error: Error| {
+            let detail = format!("no consistent cut could be taken: {}", error.detail);
+            NO_CUT.refuse(detail).retry_after_ms(RETRY_WAIT.as_millis() as u32)
+        };
+        retry(deadline, attempt).await.map_err(failed)
+    }
+
+    async fn take_cut(&self, cut: &str) -> Result<BackupCut, Error> {
+        let secrets = self.parts.host.secrets();
+        let secret = secrets.first().ok_or_else(|| NO_CUT.refuse("this node has no cluster secret"))?;
+        let leaders = self.leaders(&self.parts.groups.keys().copied().collect::<Vec<_>>()).await?;
+        // The other nodes' pauses would have ended by then.
+        let until = Instant::now() + PAUSE_MAX;
+        let confirm = |node| self.ask::<()>(node, PeerRequest::Confirm(cut.into()), until + ANSWER_TIMEOUT);
+        let pin = |node: NodeId, groups: Vec<GroupId>| async move {
+            let request = PeerRequest::Pin { cut: cut.into(), secret: secret.key_id(), groups: groups.clone() };
+            let sizes: Vec<u64> = self.ask(node, request, until).await?;
+            if self.has(Mutant::ConfirmEarly) {
+                confirm(node).await?;
+            }
+            let group = move |(group, bytes): (GroupId, u64)| BackupGroup { group: group.0, node: node.0, bytes };
+            Ok::<_, Error>(groups.into_iter().zip(sizes).map(group).collect::<Vec<_>>())
+        };
+        let pins: Vec<_> = leaders.iter().map(|(node, groups)| pin(*node, groups.clone())).collect();
+        let mut groups = try_join_all(pins).await?.concat();
+        // This is the moment of the cut.
+        let taken_ns = self.parts.host.now_ns();
+        if !self.has(Mutant::ConfirmEarly) {
+            try_join_all(leaders.keys().copied().map(confirm).collect::<Vec<_>>()).await?;
+        }
+        groups.sort_by_key(|group| group.group);
+        let (cluster, token, data_key) =
+            (self.parts.cluster.to_string(), self.parts.token.clone(), self.parts.data_key);
+        let header = Header { cut: cut.into(), cluster, taken_ns, groups: self.parts.groups.len(), token, data_key };
+        let encrypted = Keys::of(secret).encrypt(Content::Header, serde_json::to_vec(&header).expect("it encodes"));
+        let Header { cut, cluster, .. } = header;
+        Ok(BackupCut {
+            cut,
+            cluster,
+            taken_ns,
+            secret: secret.key_id().to_string(),
+            header: wire::Bytes(encrypted),
+            groups,
+        })
+    }
+
+    /// Finds a node that claims to lead each of `groups`, and returns the groups by node.
+    async fn leaders(&self, groups: &[GroupId]) -> Result<BTreeMap<NodeId, Vec<GroupId>>, Error> {
+        let until = Instant::now() + ANSWER_TIMEOUT;
+        let ask = |node| async move { (node, self.ask::<Vec<GroupId>>(node, PeerRequest::Led, until).await) };
+        let mut answers: FuturesUnordered<_> = self.nodes().into_iter().map(ask).collect();
+        let (mut missing, mut leaders) = (groups.to_vec(), BTreeMap::new());
+        while let Some((node, led)) = answers.next().await {
+            let led = led.unwrap_or_default();
+            let found: Vec<_> = missing.extract_if(.., |group| led.contains(group)).collect();
+            leaders.extend((!found.is_empty()).then_some((node, found)));
+            // Nodes that are down need not be waited for.
+            if missing.is_empty() {
+                return Ok(leaders);
+            }
+        }
+        let missing: Vec<_> = missing.iter().map(|group| group.0.to_string()).collect();
+        Err(reasons::NO_LEADER.refuse(format!("these groups have no reachable leader: {}", missing.join(", "))))
+    }
+
+    pub(super) async fn read(&self, request: ReadBackupRequest, deadline: Instant) -> Result<BackupChunk, Error> {
+        let (node, until) = (NodeId(request.node), deadline.min(Instant::now() + READ_TIMEOUT));
+        if !self.nodes().contains(&node) {
+            return Err(crate::api::CUT_GONE.refuse(format!("{node} is not a node of this cluster")));
+        }
+        // Clients would repeat a call that is merely unavailable, but a cut does not survive the loss of its node.
+        let gone = |error: Error| crate::api::CUT_GONE.refuse(format!("cannot read from {node}: {}", error.detail));
+        self.ask(node, PeerRequest::Read(request), until).await.map_err(gone)
+    }
+
+    pub(super) async fn end(&self, request: EndBackupRequest, deadline: Instant) -> Result<EndBackupResponse, Error> {
+        let EndBackupRequest { cut, name, taken_ns, scheduled } = request;
+        if !name.is_empty() && !is_name(&name) {
+            return Err(reasons::BAD_FIELD.refuse("name: must be the name of a backup"));
+        }
+        self.release(&cut);
+        if !name.is_empty() {
+            // A time in the future would hide that later backups are missing.
+            let backup = LastBackup { name, taken_ns: taken_ns.clamp(0, self.parts.host.now_ns()) };
+            self.record(Change::Completed { backup, scheduled }, deadline).await?;
+        }
+        Ok(EndBackupResponse {})
+    }
+
+    pub(super) async fn resume(&self, deadline: Instant) -> Result<ResumeResponse, Error> {
+        Ok(ResumeResponse { was_paused: self.record(Change::Resume, deadline).await? })
+    }
+
+    /// Changes meta, and returns whether the cluster was paused before.
+    async fn record(&self, change: Change, deadline: Instant) -> Result<bool, Error> {
+        let attempt = || async {
+            let leader = self.leaders(&[GroupId::META]).await?.into_keys().next().unwrap_or(self.parts.me);
+            self.ask::<(bool, u64)>(leader, PeerRequest::Record(change.clone()), Instant::now() + ANSWER_TIMEOUT).await
+        };
+        let (was_paused, version) = retry(deadline, attempt).await?;
+        // The caller's next call to this node should see the change.
+        let mut meta = self.parts.meta.clone();
+        let until = deadline.min(Instant::now() + ANSWER_TIMEOUT);
+        let _ = timeout_at(until, meta.wait_for(|meta| meta.version() >= version)).await;
+        Ok(was_paused)
+    }
+
+    fn release(&self, cut: &str) {
+        self.cuts().remove(cut);
+        self.announce(&PeerRequest::Release(cut.into()));
+    }
+}
+
+/// Repeats `attempt` for as long as another one can end before the deadline, and returns the last result.
+async fn retry<T, F: Future<Output = Result<T, Error>>>(
+    deadline: Instant,
+    attempt: impl Fn() -> F,
+) -> Result<T, Error> {
+    loop {
+        match attempt().await {
+            Err(_) if Instant::now() + RETRY_WAIT + 2 * ANSWER_TIMEOUT + PAUSE_MAX < deadline => {}
+            result => return result,
+        }
+        // tidy: sleep because elections and held calls need time, and no event reports their end
+        tokio::time::sleep(RETRY_WAIT).await;
+    }
+}

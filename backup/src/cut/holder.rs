@@ -1,0 +1,222 @@
+//! A node's share of a cut: it pins and confirms some groups, and then serves their chunks.
+
+use super::snapshot::Snapshot;
+use super::{Agent, Change, Gate, Mutant, PAUSE_MAX, PeerRequest};
+use crate::api::{BackupChunk, CUT_GONE, NO_CUT, ReadBackupRequest};
+use crate::chunk;
+use crate::keys::{Keys, Tag, hash};
+use bytes::Bytes;
+use cluster::group::Group;
+use cluster::meta::{self, Meta};
+use cluster::trust::KeyId;
+use futures::future::try_join_all;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use storage::replica::ReplicaStore;
+use tokio::sync::oneshot;
+use tokio::time::{Instant, timeout};
+use wire::Error;
+use wire::error::reasons;
+use wire::ids::{GroupId, Index};
+
+/// A cut that nobody reads is released after this long, because its views keep deleted rows on disk.
+const IDLE_MAX: Duration = Duration::from_secs(120);
+/// How often a node whose groups are being read reminds the other nodes to keep theirs.
+const KEEP_EVERY: Duration = Duration::from_secs(20);
+/// The most cuts on one node. A further one replaces the one that was used least recently.
+const CUTS_MAX: usize = 4;
+
+/// The cuts on this node, each with the time of its last use.
+pub(super) type Cuts = BTreeMap<String, (Instant, Arc<HeldCut>)>;
+
+pub(super) struct HeldCut {
+    keys: Arc<Keys>,
+    groups: BTreeMap<GroupId, Pinned>,
+    /// Dropping the sender ends the pause.
+    pause: Mutex<Option<oneshot::Sender<()>>>,
+    /// When the other nodes were last reminded.
+    reminded: Mutex<Instant>,
+}
+
+struct Pinned {
+    store: ReplicaStore,
+    index: Index,
+    reader: tokio::sync::Mutex<Reader>,
+}
+
+/// The position in a group's chunks.
+struct Reader {
+    /// The view and the key at which the next chunk begins, until the last chunk has been read.
+    rest: Option<(Snapshot, Bytes)>,
+    count: u64,
+    latest: BackupChunk,
+    tag: Tag,
+}
+
+impl Agent {
+    pub(super) fn cuts(&self) -> MutexGuard<'_, Cuts> {
+        lock(&self.cuts)
+    }
+
+    /// Returns a cut, and counts it as used.
+    pub(super) fn held(&self, cut: &str) -> Result<Arc<HeldCut>, Error> {
+        let mut cuts = self.cuts();
+        let (used, held) = cuts.get_mut(cut).ok_or_else(|| CUT_GONE.refuse("the node no longer holds this cut"))?;
+        *used = Instant::now();
+        Ok(held.clone())
+    }
+
+    pub(super) fn led(&self) -> Vec<GroupId> {
+        let led = self.parts.groups.iter().filter(|(_, (gate, _))| gate.leading().is_some());
+        led.map(|(group, _)| *group).collect()
+    }
+
+    fn replica(&self, group: GroupId) -> Result<(&Arc<Gate>, ReplicaStore), Error> {
+        let found = self.parts.groups.get(&group).and_then(|(gate, cell)| Some((gate, cell.get()?)));
+        found.ok_or_else(|| NO_CUT.refuse(format!("{} has no replica of group {}", self.parts.me, group.0)))
+    }
+
+    pub(super) async fn pin(&self, cut: String, secret: KeyId, groups: Vec<GroupId>) -> Result<Vec<u64>, Error> {
+        let found = self.parts.host.secrets().into_iter().find(|known| known.key_id() == secret);
+        let unknown = || NO_CUT.refuse(format!("{} does not have the secret {secret} yet", self.parts.me));
+        let keys = Arc::new(Keys::of(&found.ok_or_else(unknown)?));
+        let replicas = groups.iter().map(|group| self.replica(*group)).collect::<Result<Vec<_>, _>>()?;
+        let sizes = replicas.iter().map(|(_, store)| store.bytes()).collect();
+        let pause = pause(replicas.iter().map(|(gate, _)| (*gate).clone()).collect()).await?;
+        let pin = |group: GroupId, store: ReplicaStore| {
+            let tag = keys.tag(&cut, group.0);
+            async move {
+                let (snapshot, index) = Snapshot::take(store.clone(), self.parts.snapshots).await?;
+                let reader = Reader { rest: Some((snapshot, Bytes::new())), count: 0, latest: Default::default(), tag };
+                Ok::<_, String>((group, Pinned { store, index, reader: reader.into() }))
+            }
+        };
+        let pins: Vec<_> = replicas.into_iter().map(|(gate, store)| pin(gate.id(), store)).collect();
+        let groups = try_join_all(pins).await.map_err(|why| NO_CUT.refuse(why))?.into_iter().collect();
+        self.hold(cut, HeldCut { keys, groups, pause: Mutex::new(Some(pause)), reminded: Mutex::new(Instant::now()) });
+        Ok(sizes)
+    }
+
+    /// Keeps a cut until it is released or idle.
+    fn hold(&self, cut: String, held: HeldCut) {
+        let mut cuts = self.cuts();
+        if cuts.len() >= CUTS_MAX
+            && let Some(oldest) = cuts.iter().min_by_key(|(_, (used, _))| *used).map(|(cut, _)| cut.clone())
+        {
+            cuts.remove(&oldest);
+        }
+        cuts.insert(cut.clone(), (Instant::now(), Arc::new(held)));
+        let cuts = self.cuts.clone();
+        tokio::spawn(async move {
+            let expiry = || lock(&cuts).get(&cut).map(|(used, _)| *used + IDLE_MAX);
+            while let Some(expiry) = expiry().filter(|expiry| *expiry > Instant::now()) {
+                // tidy: sleep because a client that was killed sends nothing
+                tokio::time::sleep_until(expiry).await;
+            }
+            lock(&cuts).remove(&cut);
+        });
+    }
+
+    pub(super) async fn confirm(&self, cut: &str) -> Result<(), Error> {
+        let held = self.held(cut)?;
+        let _pause = lock(&held.pause).take();
+        let checks: Vec<_> = held.groups.iter().map(|(group, pinned)| self.confirm_group(*group, pinned)).collect();
+        try_join_all(checks).await.map(drop)
+    }
+
+    /// Succeeds only if no entry after the pinned one was committed before this call.
+    async fn confirm_group(&self, group: GroupId, pinned: &Pinned) -> Result<(), Error> {
+        let failed = |why: &str| NO_CUT.refuse(format!("group {} {why}", group.0));
+        if !self.has(Mutant::ConfirmLocally) {
+            meta::caught_up(&**self.replica(group)?.0).await.map_err(|_| failed("has no quorum"))?;
+        }
+        let applied = pinned.store.view(|rows| Ok(rows.state().applied)).map_err(|_| failed("cannot be read"))?;
+        // A read that a successor of the pinned replica answered says nothing about these rows (P4).
+        if self.replica(group)?.1.replica() != pinned.store.replica() {
+            return Err(failed("has moved"));
+        }
+        match applied == pinned.index || self.has(Mutant::IgnoreMoves) {
+            true => Ok(()),
+            false => Err(failed("changed while the cut was taken")),
+        }
+    }
+
+    pub(super) async fn read_chunk(&self, request: &ReadBackupRequest) -> Result<BackupChunk, Error> {
+        let held = self.held(&request.cut)?;
+        if lock(&held.reminded).elapsed() >= KEEP_EVERY {
+            *lock(&held.reminded) = Instant::now();
+            self.announce(&PeerRequest::Keep(request.cut.clone()));
+        }
+        let pinned = held.groups.get(&GroupId(request.group));
+        let mut reader =
+            pinned.ok_or_else(|| CUT_GONE.refuse("the node does not hold this group"))?.reader.lock().await;
+        if request.chunk == reader.count {
+            reader.advance(held.keys.clone()).await.map_err(|why| reasons::STORAGE.refuse(why))?;
+        }
+        if reader.count.checked_sub(1) != Some(request.chunk) {
+            return Err(CUT_GONE.refuse("the chunks of a group must be read in order"));
+        }
+        let chunk = reader.latest.clone();
+        Ok(if request.hash_only { chunk.data(Default::default()) } else { chunk })
+    }
+
+    pub(super) async fn write_meta(&self, change: Change) -> Result<(bool, u64), Error> {
+        let ((gate, store), host) = (self.replica(GroupId::META)?, &self.parts.host);
+        let apply = |Meta { backups, .. }: &mut Meta| {
+            let was_paused = backups.paused;
+            match change {
+                Change::Completed { backup, scheduled } => {
+                    backups.scheduled_ns = if scheduled { backup.taken_ns } else { backups.scheduled_ns };
+                    backups.last = Some(backup);
+                }
+                Change::Resume => backups.paused = false,
+            }
+            Ok(was_paused)
+        };
+        let updated = meta::update(&**gate, &store, host.random(), host.now_ns(), apply).await;
+        let (was_paused, meta) = updated.map_err(|why| reasons::NO_LEADER.refuse(why.to_string()))?;
+        Ok((was_paused, meta.version()))
+    }
+}
+
+impl Reader {
+    /// Encodes the next chunk, if there is one. Nothing changes if the future is dropped.
+    async fn advance(&mut self, keys: Arc<Keys>) -> Result<(), String> {
+        let Some((snapshot, from)) = &self.rest else { return Ok(()) };
+        let from = from.clone();
+        let encode = move |rows: &dyn storage::state::View| {
+            chunk::encode(rows, &from, &keys).map(|encoded| (hash(&encoded.data), encoded))
+        };
+        let (hash, chunk::Encoded { data, next }) = snapshot.read(encode).await?;
+        self.tag.add(&hash);
+        self.count += 1;
+        self.rest = self.rest.take().zip(next).map(|((snapshot, _), next)| (snapshot, next));
+        let tag = if self.rest.is_none() { self.tag.finish() } else { String::new() };
+        self.latest = BackupChunk { hash, bytes: data.len() as u64, data: wire::Bytes(data), tag };
+        Ok(())
+    }
+}
+
+/// Closes the gates, and waits for the proposals that have passed them. The gates open when the result is dropped, or
+/// after [`PAUSE_MAX`].
+async fn pause(gates: Vec<Arc<Gate>>) -> Result<oneshot::Sender<()>, Error> {
+    let closed: Option<Vec<_>> = gates.iter().map(Gate::close).collect();
+    let closed = closed.ok_or_else(|| NO_CUT.refuse("another backup is taking its cut"))?;
+    let (pause, ended) = oneshot::channel();
+    let ended = timeout(PAUSE_MAX, ended);
+    tokio::spawn(async move {
+        let _ = ended.await;
+        drop(closed);
+    });
+    let give_up = Instant::now() + PAUSE_MAX / 2;
+    while !gates.iter().all(|gate| gate.is_drained()) && Instant::now() < give_up {
+        // tidy: sleep because a notification would cost every proposal something, and backups are rare
+        tokio::time::sleep(Duration::from_millis(1)).await;
+    }
+    Ok(pause)
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}

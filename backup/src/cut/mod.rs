@@ -1,0 +1,198 @@
+//! Takes a consistent cut of all groups (P24), and hands it out as encrypted chunks.
+//!
+//! 1. *Pin.* One replica of each group keeps a view of its rows, at some applied index.
+//! 2. *Confirm.* After **all** groups are pinned, each of those replicas makes a linearizable read, and checks that its
+//!    applied index has not moved.
+//!
+//! Take any moment between the two steps. Each pinned entry had been committed by then, and step 2 shows that no later
+//! one had. The views are therefore the state of the whole cluster at that moment, including the messages in outboxes.
+//!
+//! The argument uses no clock, and does not care who leads. To make it likely that step 2 succeeds, the views are taken
+//! on the leaders, and those hold back new proposals in a [`Gate`] meanwhile. If anything moves, the cut is discarded.
+
+mod coordinator;
+mod gate;
+mod holder;
+mod snapshot;
+
+pub use gate::Gate;
+pub use snapshot::Snapshots;
+
+use crate::api::{BeginBackupRequest, Cluster, EndBackupRequest, ReadBackupRequest, ResumeRequest};
+use bytes::Bytes;
+use cluster::meta::{LastBackup, Meta};
+use cluster::runtime::ReplicaCell;
+use cluster::trust::{KeyId, Secret};
+use futures::future::BoxFuture;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::{Instant, timeout_at};
+use wire::endpoint::{decode, encode};
+use wire::error::reasons;
+use wire::ids::{ClusterId, GroupId, NodeId};
+use wire::{Endpoint, Error, Request};
+
+/// The longest time for which a cut holds back proposals.
+const PAUSE_MAX: Duration = Duration::from_millis(800);
+/// The time limit of the calls that a node makes for its own backups.
+const OWN_CALL_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// The node's network, clock, randomness and secrets, which simulations replace.
+pub trait Host: Send + Sync + 'static {
+    /// Sends a request to [`Agent::serve`] on another node.
+    fn call(&self, to: NodeId, body: Bytes, deadline: std::time::Instant) -> BoxFuture<'static, Result<Bytes, Error>>;
+    /// The wall time in nanoseconds since 1970.
+    fn now_ns(&self) -> i64;
+    fn random(&self) -> u64;
+    /// The cluster secret in use, followed by those that are also accepted.
+    fn secrets(&self) -> Vec<Secret>;
+}
+
+/// What an [`Agent`] is made from.
+pub struct Parts {
+    pub me: NodeId,
+    pub cluster: ClusterId,
+    /// The operator's token.
+    pub token: String,
+    pub data_key: [u8; 32],
+    /// Every group of the cluster. The node's shards must propose through these gates.
+    pub groups: BTreeMap<GroupId, (Arc<Gate>, Arc<ReplicaCell>)>,
+    pub meta: watch::Receiver<Arc<Meta>>,
+    pub host: Arc<dyn Host>,
+    pub snapshots: Snapshots,
+    /// Has no effect without the feature `mutants`.
+    pub mutant: Option<Mutant>,
+}
+
+/// A rule that is left out, so that the simulations can prove that they notice.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Mutant {
+    /// A cut is accepted although an applied index has moved.
+    IgnoreMoves,
+    /// The applied index is compared without a linearizable read.
+    ConfirmLocally,
+    /// A node confirms its groups before all other groups are pinned.
+    ConfirmEarly,
+}
+
+/// The part of a node that takes part in backups. Clones share the state.
+#[derive(Clone)]
+pub struct Agent {
+    parts: Arc<Parts>,
+    cuts: Arc<Mutex<holder::Cuts>>,
+}
+
+/// A request between nodes. Variants are encoded by position, so their order must not change.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum PeerRequest {
+    /// Returns the groups that the node leads.
+    Led,
+    /// Pauses and pins these groups, and returns the estimated size of each.
+    Pin {
+        cut: String,
+        secret: KeyId,
+        groups: Vec<GroupId>,
+    },
+    /// Checks that the pinned groups have not moved, and ends the pause.
+    Confirm(String),
+    Read(ReadBackupRequest),
+    /// The cut is still being read, on another node.
+    Keep(String),
+    Release(String),
+    /// Changes meta on its leader. Returns whether the cluster was paused before, and meta's new version.
+    Record(Change),
+}
+
+/// A change of what meta records about backups. It can be repeated.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) enum Change {
+    Completed { backup: LastBackup, scheduled: bool },
+    Resume,
+}
+
+impl Agent {
+    pub fn new(parts: Parts) -> Agent {
+        Agent { parts: Arc::new(parts), cuts: Arc::default() }
+    }
+
+    /// Answers a call of one of [`crate::api::endpoints`].
+    pub async fn answer(&self, endpoint: &Endpoint, body: &[u8], deadline: std::time::Instant) -> Result<Bytes, Error> {
+        let deadline = Instant::from_std(deadline);
+        // Older nodes do not know the requests below.
+        endpoint.check_format(self.meta().active)?;
+        let reply = match endpoint.name {
+            BeginBackupRequest::ENDPOINT => encode(&self.begin(deadline).await?),
+            ReadBackupRequest::ENDPOINT => encode(&self.read(decode(body)?, deadline).await?),
+            EndBackupRequest::ENDPOINT => encode(&self.end(decode(body)?, deadline).await?),
+            ResumeRequest::ENDPOINT => encode(&self.resume(deadline).await?),
+            name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("backups have no endpoint {name:?}"))),
+        };
+        reply.map(Bytes::from)
+    }
+
+    /// Answers a request that another node sent with [`Host::call`].
+    pub async fn serve(&self, body: &[u8]) -> Result<Bytes, Error> {
+        self.handle(decode(body)?).await
+    }
+
+    /// Releases all cuts, so that the state engine can be closed.
+    pub fn stop(&self) {
+        self.cuts().clear();
+    }
+
+    async fn handle(&self, request: PeerRequest) -> Result<Bytes, Error> {
+        let reply = match request {
+            PeerRequest::Led => encode(&self.led()),
+            PeerRequest::Pin { cut, secret, groups } => encode(&self.pin(cut, secret, groups).await?),
+            PeerRequest::Confirm(cut) => encode(&self.confirm(&cut).await?),
+            PeerRequest::Read(request) => encode(&self.read_chunk(&request).await?),
+            PeerRequest::Keep(cut) => encode(&self.held(&cut).is_ok()),
+            PeerRequest::Release(cut) => encode(&self.cuts().remove(&cut).is_some()),
+            PeerRequest::Record(change) => encode(&self.write_meta(change).await?),
+        };
+        reply.map(Bytes::from)
+    }
+
+    /// Sends a request to a node, which may be this one.
+    async fn ask<T: DeserializeOwned>(&self, node: NodeId, request: PeerRequest, until: Instant) -> Result<T, Error> {
+        let reply = async {
+            match node == self.parts.me {
+                true => self.handle(request).await,
+                false => self.parts.host.call(node, encode(&request)?.into(), until.into_std()).await,
+            }
+        };
+        let late = |_| reasons::DEADLINE.refuse(format!("{node} did not answer in time"));
+        decode(&timeout_at(until, reply).await.map_err(late)??)
+    }
+
+    /// Sends a request to all other nodes, and does not wait for them.
+    fn announce(&self, request: &PeerRequest) {
+        let Ok(body) = encode(request).map(Bytes::from) else { return };
+        for node in self.nodes().into_iter().filter(|node| *node != self.parts.me) {
+            tokio::spawn(self.parts.host.call(node, body.clone(), (Instant::now() + OWN_CALL_TIMEOUT).into_std()));
+        }
+    }
+
+    fn meta(&self) -> Arc<Meta> {
+        self.parts.meta.borrow().clone()
+    }
+
+    fn nodes(&self) -> Vec<NodeId> {
+        self.meta().nodes.iter().map(|row| row.node).collect()
+    }
+
+    fn has(&self, mutant: Mutant) -> bool {
+        cfg!(feature = "mutants") && self.parts.mutant == Some(mutant)
+    }
+}
+
+impl Cluster for Agent {
+    async fn call<R: Request>(&self, request: R) -> Result<R::Response, Error> {
+        let (body, deadline) = (encode(&request)?, (Instant::now() + OWN_CALL_TIMEOUT).into_std());
+        decode(&self.answer(&Endpoint::of::<R>(), &body, deadline).await?)
+    }
+}

@@ -1,0 +1,32 @@
+//! The errors of working with a store of backups.
+
+/// Why a backup could not be made, read or removed.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The cluster did not deliver its data.
+    #[error("{0}")]
+    Cluster(#[from] wire::Error),
+    /// The directory or bucket cannot be used.
+    #[error("{0}")]
+    Store(String),
+    #[error("{0} holds no complete backup")]
+    Empty(String),
+    #[error("{store} holds no backup named {name}; `commons backup list` shows the names")]
+    Unknown { store: String, name: String },
+    #[error("backup {0} is incomplete: it was interrupted, or is still being written")]
+    Incomplete(String),
+    #[error("backup {name} is damaged: {why}")]
+    Damaged { name: String, why: String },
+    #[error("backup {0} was written by a newer release of Commons; use that release or a later one")]
+    Newer(String),
+    #[error("backup {name} needs the cluster secret {needed}, but the secret file holds {given}")]
+    OtherSecret { name: String, needed: String, given: String },
+    #[error("backup {0} was abandoned, because `commons backup prune` took it for an interrupted one")]
+    Abandoned(String),
+}
+
+impl Error {
+    pub(crate) fn damaged(name: &str, why: impl Into<String>) -> Error {
+        Error::Damaged { name: name.into(), why: why.into() }
+    }
+}

@@ -1,0 +1,31 @@
+//! Backups of a running cluster (P24). `docs/internals/backups.md` explains the design and the stored format.
+//!
+//! Nodes take a *cut*, which is the rows of all groups at one moment, and hand it out as encrypted *chunks*. A client
+//! that needs no secret copies the chunks to a *store*, and finally writes a *manifest* that lists them.
+//!
+//! | module | job |
+//! |---|---|
+//! | [`cut`] | The part that runs on nodes: taking a cut and reading it. |
+//! | [`api`] | The endpoints between the client and the nodes. |
+//! | [`create`], [`prune`] | Adding a backup to a store, and removing old ones. |
+//! | [`read`] | Listing, verifying and decrypting backups. |
+//! | [`manifest`], `chunk`, `keys` | The stored format. |
+//! | [`store`] | Directories and S3 buckets. |
+
+pub mod api;
+mod chunk;
+pub mod create;
+pub mod cut;
+mod error;
+mod keys;
+pub mod manifest;
+pub mod prune;
+pub mod read;
+pub mod store;
+#[cfg(test)]
+mod tests;
+
+pub use error::Error;
+
+/// Receives the bytes that are done, and the total. The total of a new backup is an estimate.
+pub type Progress<'a> = &'a (dyn Fn(u64, u64) + Sync);

@@ -1,0 +1,126 @@
+//! The layout of a store, and the manifest that makes a backup complete.
+//!
+//! | path | content |
+//! |---|---|
+//! | `manifests/NAME` | The manifest. It is written last. |
+//! | `chunks/NAME/HASH` | A chunk that the backup `NAME` wrote. Later backups refer to it while it is unchanged. |
+//! | `running/NAME` | Marks a backup that is being written, or was interrupted. |
+
+use crate::Error;
+use crate::keys::hash;
+use serde::{Deserialize, Serialize};
+use wire::Bytes;
+
+pub(crate) const MANIFESTS: &str = "manifests";
+pub(crate) const CHUNKS: &str = "chunks";
+pub(crate) const RUNNING: &str = "running";
+
+const MAGIC: &str = "commons-backup";
+const VERSION: u32 = 1;
+
+/// The description of a complete backup. It can be read without the secret.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Manifest {
+    pub name: String,
+    /// The id of the cluster.
+    pub cluster: String,
+    /// The moment that the backup holds, in nanoseconds since 1970.
+    pub taken_ns: i64,
+    /// The id of the cluster secret that decrypts it.
+    pub secret: String,
+    /// The encrypted [`Header`].
+    pub header: Bytes,
+    /// All groups in the order of their ids, which begin with the meta group's 0.
+    pub groups: Vec<Group>,
+}
+
+/// The rows of one group.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Group {
+    pub chunks: Vec<Chunk>,
+    /// Authenticates the list of chunks.
+    pub tag: String,
+}
+
+/// A reference to a chunk.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Chunk {
+    /// The name of the backup that wrote it.
+    pub backup: String,
+    pub hash: String,
+    pub bytes: u64,
+}
+
+/// The encrypted part of a manifest.
+#[derive(Serialize, Deserialize)]
+pub struct Header {
+    pub(crate) cut: String,
+    pub(crate) cluster: String,
+    pub(crate) taken_ns: i64,
+    pub(crate) groups: usize,
+    /// The operator's token.
+    pub token: String,
+    /// The key under which the secrets in rows are encrypted.
+    pub data_key: [u8; 32],
+}
+
+impl Chunk {
+    pub(crate) fn path(&self) -> String {
+        format!("{CHUNKS}/{}/{}", self.backup, self.hash)
+    }
+}
+
+impl Manifest {
+    pub(crate) fn chunks(&self) -> impl Iterator<Item = &Chunk> {
+        self.groups.iter().flat_map(|group| &group.chunks)
+    }
+
+    /// The size of all its chunks.
+    pub fn bytes(&self) -> u64 {
+        self.chunks().fold(0, |sum, chunk| chunk.bytes.saturating_add(sum))
+    }
+
+    /// The size of the chunks that it did not take over from an earlier backup.
+    pub fn new_bytes(&self) -> u64 {
+        self.chunks().filter(|chunk| chunk.backup == self.name).fold(0, |sum, chunk| chunk.bytes.saturating_add(sum))
+    }
+
+    /// The first line has the version and the hash of the rest, which is JSON.
+    pub(crate) fn encode(&self) -> Vec<u8> {
+        let json = serde_json::to_string(self).expect("strings and numbers encode") + "\n";
+        format!("{MAGIC} {VERSION} {}\n{json}", hash(json.as_bytes())).into_bytes()
+    }
+
+    pub(crate) fn decode(name: &str, file: &[u8]) -> Result<Manifest, Error> {
+        let damaged = |why: &str| Error::damaged(name, format!("its manifest {why}"));
+        let (first, json) = str::from_utf8(file).ok().and_then(|text| text.split_once('\n')).unwrap_or_default();
+        let [MAGIC, version, checksum] = first.split(' ').collect::<Vec<_>>()[..] else {
+            return Err(damaged("is cut short or is not a manifest"));
+        };
+        match version.parse::<u32>() {
+            Ok(VERSION) if checksum == hash(json.as_bytes()) => {}
+            Ok(version) if version > VERSION => return Err(Error::Newer(name.into())),
+            _ => return Err(damaged("does not match its checksum")),
+        }
+        let manifest: Manifest = serde_json::from_str(json).map_err(|why| damaged(&format!("is invalid: {why}")))?;
+        if manifest.name != name {
+            return Err(damaged("has another name inside; was the file renamed?"));
+        }
+        // These become paths.
+        if !manifest.chunks().all(|chunk| is_name(&chunk.backup) && is_name(&chunk.hash)) {
+            return Err(damaged("names an invalid chunk"));
+        }
+        Ok(manifest)
+    }
+}
+
+/// Returns the name for a backup that begins now, such as `20260301T020000Z-3fa91c`.
+pub fn new_name(now_ns: i64, random: u32) -> String {
+    let second = wire::Rfc3339(now_ns - now_ns.rem_euclid(1_000_000_000)).to_string();
+    format!("{}-{:06x}", second.replace(['-', ':'], ""), random & 0xff_ffff)
+}
+
+/// Whether `text` can be the name of a backup or a chunk. Other files in a store are left alone.
+pub(crate) fn is_name(text: &str) -> bool {
+    (1..=64).contains(&text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-')
+}

@@ -1,0 +1,112 @@
+//! Removes old backups, and the chunks that no remaining backup needs. It is safe while backups are being written.
+
+use crate::manifest::{CHUNKS, MANIFESTS, RUNNING, is_name};
+use crate::store::Store;
+use crate::{Error, read};
+use futures::{StreamExt, TryStreamExt, stream};
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
+
+/// A backup that has been running for this long counts as interrupted.
+const INTERRUPTED_AFTER_NS: i64 = 24 * 3600 * 1_000_000_000;
+/// How many chunks are deleted at a time.
+const CONCURRENCY: usize = 8;
+
+/// What to remove.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// How many of the newest backups of each cluster stay.
+    pub keep: NonZeroUsize,
+    /// Removes only backups of the cluster with this id.
+    pub cluster: Option<String>,
+    /// Treats every incomplete backup as interrupted. One that is still running then fails.
+    pub incomplete: bool,
+    /// The current time, in nanoseconds since 1970.
+    pub now_ns: i64,
+}
+
+/// What was removed.
+#[derive(Clone, Debug, Default, PartialEq, serde::Serialize)]
+pub struct Pruned {
+    pub removed: Vec<String>,
+    pub freed_bytes: u64,
+    /// Backups that may still be running. If there is one, no chunk was deleted.
+    pub running: Vec<String>,
+}
+
+/// Removes nothing if a manifest is unreadable, or if a backup that would stay lacks a chunk.
+pub async fn prune(store: &dyn Store, options: &Options) -> Result<Pruned, Error> {
+    // The manifests are listed first, so that all their chunks are in the listing that follows.
+    let names = read::complete(store).await?;
+    // A backup that begins after the look at the markers below writes none of these.
+    let mut unused = store.sizes(CHUNKS).await?;
+    unused.retain(|path, _| is_chunk(path));
+    let mut pruned = Pruned { removed: expired(store, &names, &unused, options).await?, ..Pruned::default() };
+    for name in &pruned.removed {
+        store.delete(&format!("{MANIFESTS}/{name}")).await?;
+    }
+    spare(store, read::complete(store).await?.iter(), &mut unused).await?;
+    for marker in store.list(RUNNING).await? {
+        let Some(name) = marker.path.rsplit('/').next().filter(|name| is_name(name)) else { continue };
+        if options.incomplete || options.now_ns.saturating_sub(marker.modified_ns) > INTERRUPTED_AFTER_NS {
+            store.delete(&marker.path).await?;
+            pruned.removed.extend((!names.contains(name)).then(|| name.to_string()));
+        } else {
+            pruned.running.push(name.into());
+        }
+    }
+    if !pruned.running.is_empty() {
+        return Ok(pruned);
+    }
+    // A backup whose marker was already gone may have been completed in the meantime.
+    spare(store, read::complete(store).await?.difference(&names), &mut unused).await?;
+    pruned.freed_bytes = unused.values().sum();
+    let deletes = stream::iter(unused.into_keys()).map(|path| async move { store.delete(&path).await });
+    deletes.buffer_unordered(CONCURRENCY).try_collect::<()>().await?;
+    Ok(pruned)
+}
+
+/// Takes the chunks of these backups out of `unused`.
+async fn spare(
+    store: &dyn Store,
+    names: impl Iterator<Item = &String>,
+    unused: &mut BTreeMap<String, u64>,
+) -> Result<(), Error> {
+    for name in names {
+        read::manifest(store, name).await?.chunks().for_each(|chunk| _ = unused.remove(&chunk.path()));
+    }
+    Ok(())
+}
+
+/// Returns the backups that are older than those to keep. `stored` has the size of each chunk in the store.
+async fn expired(
+    store: &dyn Store,
+    names: &BTreeSet<String>,
+    stored: &BTreeMap<String, u64>,
+    options: &Options,
+) -> Result<Vec<String>, Error> {
+    let mut clusters: BTreeMap<String, Vec<_>> = BTreeMap::new();
+    for name in names {
+        let manifest = read::manifest(store, name).await?;
+        let missing = manifest.chunks().find(|chunk| stored.get(&chunk.path()) != Some(&chunk.bytes));
+        let missing = missing.map(|chunk| chunk.path());
+        clusters.entry(manifest.cluster).or_default().push((manifest.taken_ns, manifest.name, missing));
+    }
+    clusters.retain(|cluster, _| options.cluster.as_ref().is_none_or(|only| only == cluster));
+    let mut expired = Vec::new();
+    for mut backups in clusters.into_values() {
+        backups.sort();
+        let kept = backups.split_off(backups.len().saturating_sub(options.keep.get()));
+        if let Some((_, name, Some(path))) = kept.iter().find(|(.., missing)| missing.is_some()) {
+            return Err(Error::damaged(name, format!("{path} is missing or has the wrong size")));
+        }
+        expired.extend(backups.into_iter().map(|(_, name, _)| name));
+    }
+    Ok(expired)
+}
+
+/// Whether a backup wrote this file. An interrupted write leaves a suffix after the hash.
+fn is_chunk(path: &str) -> bool {
+    let [CHUNKS, backup, file] = path.split('/').collect::<Vec<_>>()[..] else { return false };
+    is_name(backup) && file.get(..64).is_some_and(|hash| hash.bytes().all(|byte| byte.is_ascii_hexdigit()))
+}

@@ -1,0 +1,158 @@
+//! Finds, verifies and decrypts the backups in a store.
+
+use crate::chunk::{self, Row};
+use crate::keys::{Content, Keys, hash};
+use crate::manifest::{Chunk, Header, MANIFESTS, Manifest, RUNNING, is_name};
+use crate::store::Store;
+use crate::{Error, Progress};
+use bytes::Bytes;
+use cluster::trust::Secret;
+use futures::{Stream, StreamExt, TryStreamExt, stream};
+use std::collections::BTreeSet;
+
+/// How many chunks are fetched at a time.
+const CONCURRENCY: usize = 8;
+
+/// Returns the names of the files in a folder of the store, in order.
+async fn names(store: &dyn Store, folder: &str) -> Result<BTreeSet<String>, Error> {
+    let files = store.list(folder).await?;
+    let names = files.iter().filter_map(|file| file.path.strip_prefix(folder)?.strip_prefix('/'));
+    Ok(names.filter(|name| is_name(name)).map(String::from).collect())
+}
+
+/// Returns the names of the backups that have a manifest, in the order of the seconds in which they began.
+pub async fn complete(store: &dyn Store) -> Result<BTreeSet<String>, Error> {
+    names(store, MANIFESTS).await
+}
+
+/// Returns the names of all backups, including incomplete ones.
+pub async fn all(store: &dyn Store) -> Result<BTreeSet<String>, Error> {
+    let mut all = names(store, RUNNING).await?;
+    all.extend(complete(store).await?);
+    Ok(all)
+}
+
+/// Reads the manifest of a backup.
+pub async fn manifest(store: &dyn Store, name: &str) -> Result<Manifest, Error> {
+    let unknown = || Error::Unknown { store: store.to_string(), name: name.into() };
+    if !is_name(name) {
+        return Err(unknown());
+    }
+    match store.get(&format!("{MANIFESTS}/{name}")).await? {
+        Some(file) => Manifest::decode(name, &file),
+        None if store.get(&format!("{RUNNING}/{name}")).await?.is_some() => Err(Error::Incomplete(name.into())),
+        None => Err(unknown()),
+    }
+}
+
+/// Reads the manifest of the newest complete backup. If that may be a damaged one, this fails instead of silently
+/// returning older data.
+pub async fn newest(store: &dyn Store) -> Result<Manifest, Error> {
+    let mut newest: Option<Manifest> = None;
+    let second = |name: &str| name.split('-').next().map(String::from);
+    for name in complete(store).await?.iter().rev() {
+        match manifest(store, name).await {
+            Ok(found) if newest.as_ref().is_none_or(|newest| found.taken_ns > newest.taken_ns) => newest = Some(found),
+            Ok(_) => {}
+            Err(error @ Error::Store(_)) => return Err(error),
+            Err(error) if newest.as_ref().is_none_or(|newest| second(&newest.name) <= second(name)) => {
+                return Err(error);
+            }
+            Err(_) => {}
+        }
+    }
+    match newest {
+        Some(newest) => Ok(newest),
+        None => Err(all(store).await?.pop_last().map_or_else(|| Error::Empty(store.to_string()), Error::Incomplete)),
+    }
+}
+
+/// Returns the latest readable manifest that is encrypted under this secret.
+pub(crate) async fn newest_under(store: &dyn Store, secret: &str) -> Result<Option<Manifest>, Error> {
+    for name in complete(store).await?.iter().rev() {
+        match manifest(store, name).await {
+            Ok(found) if found.secret == secret => return Ok(Some(found)),
+            Err(error @ Error::Store(_)) => return Err(error),
+            _ => {}
+        }
+    }
+    Ok(None)
+}
+
+/// Fetches a chunk and checks its hash.
+async fn fetch(store: &dyn Store, manifest: &Manifest, chunk: &Chunk) -> Result<Bytes, Error> {
+    let damaged = |why: &str| Error::damaged(&manifest.name, format!("{} {why}", chunk.path()));
+    let data = store.get(&chunk.path()).await?.ok_or_else(|| damaged("is missing"))?;
+    if hash(&data) == chunk.hash { Ok(data) } else { Err(damaged("does not match its checksum")) }
+}
+
+/// Checks the hash of every chunk of a backup, which needs no secret. Chunks whose paths are in `verified` are skipped,
+/// and the others are added to it.
+pub async fn verify(
+    store: &dyn Store,
+    manifest: &Manifest,
+    verified: &mut BTreeSet<String>,
+    progress: Progress<'_>,
+) -> Result<(), Error> {
+    let chunks: Vec<&Chunk> = manifest.chunks().filter(|chunk| !verified.contains(&chunk.path())).collect();
+    let (mut done, total) = (0, chunks.iter().fold(0, |sum, chunk| chunk.bytes.saturating_add(sum)));
+    let check = async |chunk| fetch(store, manifest, chunk).await.map(|data| (chunk, data.len()));
+    let mut checked = stream::iter(chunks).map(check).buffered(CONCURRENCY);
+    while let Some((chunk, bytes)) = checked.try_next().await? {
+        verified.insert(chunk.path());
+        done += bytes as u64;
+        progress(done, total);
+    }
+    Ok(())
+}
+
+/// A backup whose manifest has been authenticated with its secret.
+pub struct Unlocked {
+    pub manifest: Manifest,
+    pub header: Header,
+    pub secret: Secret,
+    keys: Keys,
+}
+
+impl Unlocked {
+    /// Proves that the manifest lists exactly the chunks that the nodes produced for one cut. Together with [`verify`],
+    /// this authenticates the whole backup.
+    pub fn new(manifest: Manifest, secrets: &[Secret]) -> Result<Unlocked, Error> {
+        let id = |secret: &Secret| secret.key_id().to_string();
+        let Some(secret) = secrets.iter().find(|secret| id(secret) == manifest.secret).cloned() else {
+            let given = secrets.iter().map(id).collect::<Vec<_>>().join(" and ");
+            return Err(Error::OtherSecret { name: manifest.name, needed: manifest.secret, given });
+        };
+        let (keys, altered) = (Keys::of(&secret), || Error::damaged(&manifest.name, "its manifest was altered"));
+        let header = keys.decrypt(Content::Header, &manifest.header.0).ok_or_else(altered)?;
+        let header: Header = serde_json::from_slice(&header).map_err(|_| altered())?;
+        if (&header.cluster, header.taken_ns, header.groups)
+            != (&manifest.cluster, manifest.taken_ns, manifest.groups.len())
+        {
+            return Err(altered());
+        }
+        for (id, group) in (0..).zip(&manifest.groups) {
+            let mut tag = keys.tag(&header.cut, id);
+            group.chunks.iter().for_each(|chunk| tag.add(&chunk.hash));
+            if tag.finish() != group.tag {
+                return Err(altered());
+            }
+        }
+        Ok(Unlocked { manifest, header, secret, keys })
+    }
+
+    /// Returns the rows of a group in key order, chunk by chunk, each with the chunk's stored size.
+    pub fn rows<'a>(
+        &'a self,
+        store: &'a dyn Store,
+        group: u64,
+    ) -> impl Stream<Item = Result<(Vec<Row>, u64), Error>> + Unpin + 'a {
+        let chunks = self.manifest.groups.get(group as usize).into_iter().flat_map(|group| &group.chunks);
+        let read = move |chunk: &'a Chunk| async move {
+            let data = fetch(store, &self.manifest, chunk).await?;
+            let unreadable = || Error::damaged(&self.manifest.name, format!("{} cannot be decrypted", chunk.path()));
+            Ok((chunk::decode(&data, &self.keys).ok_or_else(unreadable)?, data.len() as u64))
+        };
+        stream::iter(chunks).map(read).buffered(CONCURRENCY)
+    }
+}

@@ -1,0 +1,132 @@
+//! A store in a directory of this machine.
+
+use super::{File, Store};
+use crate::Error;
+use bytes::Bytes;
+use std::io::{self, ErrorKind, Write};
+use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fmt, fs};
+
+/// A directory, which the first write creates. Only its owner can read the files.
+#[derive(Debug)]
+pub struct Directory {
+    root: PathBuf,
+    /// Numbers the temporary files, because two groups may write equal chunks at once.
+    writes: AtomicU64,
+}
+
+impl Directory {
+    pub fn new(root: impl Into<PathBuf>) -> Directory {
+        Directory { root: root.into(), writes: AtomicU64::new(0) }
+    }
+
+    /// Runs `work` on a file's absolute path, on a thread that may block.
+    async fn run<T: Send + 'static>(
+        &self,
+        verb: &str,
+        path: &str,
+        work: impl FnOnce(&Path) -> io::Result<T> + Send + 'static,
+    ) -> Result<T, Error> {
+        let (path, failed) =
+            (self.root.join(path), |path: &Path, why| format!("cannot {verb} {}: {why}", path.display()));
+        let relative = path.clone();
+        let done = tokio::task::spawn_blocking(move || work(&std::path::absolute(relative)?)).await;
+        done.unwrap_or_else(|panic| Err(io::Error::other(panic))).map_err(|why| Error::Store(failed(&path, why)))
+    }
+}
+
+#[async_trait::async_trait]
+impl Store for Directory {
+    async fn put(&self, path: &str, data: Bytes) -> Result<(), Error> {
+        let suffix = format!("{}.partial", self.writes.fetch_add(1, Ordering::Relaxed));
+        self.run("write", path, move |path| {
+            let temporary = path.with_extension(suffix);
+            write(&temporary, path, &data).inspect_err(|_| _ = fs::remove_file(&temporary))
+        })
+        .await
+    }
+
+    async fn get(&self, path: &str) -> Result<Option<Bytes>, Error> {
+        self.run("read", path, |path| Ok(if_found(fs::read(path))?.map(Bytes::from))).await
+    }
+
+    async fn list(&self, folder: &str) -> Result<Vec<File>, Error> {
+        let prefix = folder.to_string();
+        self.run("list", folder, move |path| {
+            let mut files = Vec::new();
+            walk(path, &prefix, &mut files).map(|()| files)
+        })
+        .await
+    }
+
+    async fn delete(&self, path: &str) -> Result<(), Error> {
+        let is_chunk = path.matches('/').count() > 1;
+        self.run("delete", path, move |path| {
+            if_found(fs::remove_file(path))?;
+            match is_chunk {
+                // This succeeds for the last chunk of a backup.
+                true => _ = fs::remove_dir(parent(path)),
+                // A manifest must not come back after a crash, when its chunks are gone.
+                false => _ = if_found(sync(parent(path)))?,
+            }
+            Ok(())
+        })
+        .await
+    }
+}
+
+fn write(temporary: &Path, path: &Path, data: &[u8]) -> io::Result<()> {
+    create_directory(parent(path))?;
+    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(temporary)?;
+    file.write_all(data)?;
+    file.sync_all()?;
+    fs::rename(temporary, path)?;
+    sync(parent(path))
+}
+
+fn create_directory(path: &Path) -> io::Result<()> {
+    if path.exists() {
+        return Ok(());
+    }
+    create_directory(parent(path))?;
+    fs::DirBuilder::new().recursive(true).mode(0o700).create(path)?;
+    sync(parent(path))
+}
+
+fn walk(directory: &Path, prefix: &str, files: &mut Vec<File>) -> io::Result<()> {
+    for entry in if_found(fs::read_dir(directory))?.into_iter().flatten() {
+        let entry = entry?;
+        let path = format!("{prefix}/{}", entry.file_name().to_string_lossy());
+        match if_found(entry.metadata())? {
+            Some(about) if about.is_dir() => walk(&entry.path(), &path, files)?,
+            Some(about) => {
+                files.push(File { path, bytes: about.len(), modified_ns: about.mtime().saturating_mul(1_000_000_000) })
+            }
+            None => {}
+        }
+    }
+    Ok(())
+}
+
+fn parent(path: &Path) -> &Path {
+    path.parent().unwrap_or(Path::new("/"))
+}
+
+fn sync(directory: &Path) -> io::Result<()> {
+    fs::File::open(directory)?.sync_all()
+}
+
+fn if_found<T>(result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+        result => result.map(Some),
+    }
+}
+
+impl fmt::Display for Directory {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.root.display().fmt(f)
+    }
+}

@@ -1,0 +1,156 @@
+//! A store in an S3 bucket.
+
+use super::https::Https;
+use super::{File, Store};
+use crate::Error;
+use bytes::Bytes;
+use futures::TryStreamExt;
+use object_store::aws::{AmazonS3, AmazonS3Builder};
+use object_store::path::Path;
+use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
+use std::fmt;
+use std::time::Duration;
+
+/// A failed request is repeated up to this often, and for at most this long.
+const RETRIES: usize = 6;
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How to reach a bucket. An empty string means that the option is not set.
+#[derive(Clone, Default)]
+pub struct S3Options {
+    /// The URL of a server other than Amazon's.
+    pub endpoint: String,
+    pub region: String,
+    pub access_key_id: String,
+    pub secret_access_key: String,
+    pub session_token: String,
+    /// A PEM file of certificate authorities to trust in addition to the public ones.
+    pub ca_file: String,
+}
+
+impl S3Options {
+    /// Reads the variables that Amazon's own tools use.
+    pub fn from_env() -> S3Options {
+        let first = |names: &[&str]| {
+            let values = names.iter().filter_map(|name| std::env::var(name).ok());
+            values.map(|value| value.trim().to_string()).find(|value| !value.is_empty()).unwrap_or_default()
+        };
+        S3Options {
+            endpoint: first(&["AWS_ENDPOINT_URL_S3", "AWS_ENDPOINT_URL", "AWS_ENDPOINT"]),
+            region: first(&["AWS_REGION", "AWS_DEFAULT_REGION"]),
+            access_key_id: first(&["AWS_ACCESS_KEY_ID"]),
+            secret_access_key: first(&["AWS_SECRET_ACCESS_KEY"]),
+            session_token: first(&["AWS_SESSION_TOKEN"]),
+            ca_file: first(&["AWS_CA_BUNDLE"]),
+        }
+    }
+
+    /// The library panics if one of these does not fit into a URL or a header.
+    fn check(&self) -> Result<(), &'static str> {
+        let is_url = |url: hyper::Uri| matches!(url.scheme_str(), Some("http" | "https")) && url.query().is_none();
+        if !self.endpoint.is_empty() && !self.endpoint.parse().is_ok_and(is_url) {
+            return Err("the S3 endpoint must be a URL such as https://s3.example.com");
+        }
+        if !is_label(&self.region) {
+            return Err("the S3 region must be a name such as eu-west-1");
+        }
+        // Without keys the library would ask the machine's metadata service.
+        if self.access_key_id.is_empty() || self.secret_access_key.is_empty() {
+            return Err("S3 needs an access key: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY");
+        }
+        match self.access_key_id.bytes().chain(self.session_token.bytes()).all(|byte| byte.is_ascii_graphic()) {
+            true => Ok(()),
+            false => Err("the S3 access key id and session token may hold only visible ASCII characters"),
+        }
+    }
+}
+
+fn is_label(text: &str) -> bool {
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-._".contains(&byte))
+}
+
+/// The objects below one prefix of a bucket.
+pub struct S3 {
+    bucket: AmazonS3,
+    prefix: Path,
+    location: String,
+}
+
+impl S3 {
+    /// `location` is `BUCKET` or `BUCKET/PREFIX`. This makes no request.
+    pub fn new(location: &str, options: &S3Options) -> Result<S3, Error> {
+        let invalid = |why: &dyn fmt::Display| Error::Store(format!("s3://{location}: {why}"));
+        let (bucket, prefix) = location.split_once('/').unwrap_or((location, ""));
+        if bucket.is_empty() || !is_label(bucket) {
+            return Err(invalid(&"the name of the bucket is missing or invalid"));
+        }
+        options.check().map_err(|why| invalid(&why))?;
+        let mut builder = AmazonS3Builder::new()
+            .with_bucket_name(bucket)
+            .with_access_key_id(&options.access_key_id)
+            .with_secret_access_key(&options.secret_access_key)
+            .with_retry(RetryConfig { max_retries: RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() })
+            .with_disable_bulk_delete(true)
+            .with_http_connector(Https::new(&options.ca_file).map_err(|why| invalid(&why))?);
+        if !options.endpoint.is_empty() {
+            builder = builder.with_endpoint(&options.endpoint);
+        }
+        if !options.region.is_empty() {
+            builder = builder.with_region(&options.region);
+        }
+        if !options.session_token.is_empty() {
+            builder = builder.with_token(&options.session_token);
+        }
+        let (bucket, prefix) = (builder.build().map_err(|why| invalid(&why))?, Path::parse(prefix));
+        Ok(S3 { bucket, prefix: prefix.map_err(|why| invalid(&why))?, location: location.into() })
+    }
+
+    fn key(&self, path: &str) -> Path {
+        self.prefix.parts().chain(Path::from(path).parts()).collect()
+    }
+
+    fn failed(&self, error: object_store::Error) -> Error {
+        Error::Store(format!("{self}: {error}"))
+    }
+}
+
+#[async_trait::async_trait]
+impl Store for S3 {
+    async fn put(&self, path: &str, data: Bytes) -> Result<(), Error> {
+        self.bucket.put(&self.key(path), data.into()).await.map(drop).map_err(|error| self.failed(error))
+    }
+
+    async fn get(&self, path: &str) -> Result<Option<Bytes>, Error> {
+        match self.bucket.get(&self.key(path)).await {
+            Ok(found) => found.bytes().await.map(Some).map_err(|error| self.failed(error)),
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(self.failed(error)),
+        }
+    }
+
+    async fn list(&self, folder: &str) -> Result<Vec<File>, Error> {
+        let files = self.bucket.list(Some(&self.key(folder))).map_ok(|object| {
+            let path = object.location.as_ref().strip_prefix(self.prefix.as_ref()).unwrap_or_default();
+            let modified_ns = object.last_modified.timestamp().saturating_mul(1_000_000_000);
+            File { path: path.trim_start_matches('/').into(), bytes: object.size, modified_ns }
+        });
+        files.try_collect().await.map_err(|error| self.failed(error))
+    }
+
+    async fn delete(&self, path: &str) -> Result<(), Error> {
+        match self.bucket.delete(&self.key(path)).await {
+            Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
+            Err(error) => Err(self.failed(error)),
+        }
+    }
+
+    fn is_local(&self) -> bool {
+        false
+    }
+}
+
+impl fmt::Display for S3 {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "s3://{}", self.location)
+    }
+}

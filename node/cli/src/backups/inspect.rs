@@ -1,0 +1,93 @@
+//! `commons backup list` and `commons backup verify`, which need no cluster.
+
+use super::{progress_bar, summary};
+use crate::failure::Failure;
+use crate::output::{self, Format};
+use crate::table::{plain, table};
+use backup::Error;
+use backup::read::{self, Unlocked};
+use backup::store::Store;
+use cluster::trust::{Secret, file};
+use indicatif::HumanBytes;
+use serde_json::{Value, json};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+pub(super) async fn list(store: &dyn Store, format: Format) -> Result<(), Failure> {
+    let mut backups = Vec::new();
+    for name in read::all(store).await? {
+        let state = match read::manifest(store, &name).await {
+            Ok(manifest) => {
+                backups.push((manifest.taken_ns, summary(&manifest)));
+                continue;
+            }
+            Err(Error::Incomplete(_)) => "incomplete",
+            Err(Error::Damaged { .. }) => "damaged",
+            Err(Error::Newer(_)) => "newer format",
+            // It was pruned a moment ago.
+            Err(Error::Unknown { .. }) => continue,
+            Err(error) => return Err(error.into()),
+        };
+        backups.push((i64::MAX, json!({ "name": name, "state": state })));
+    }
+    backups.sort_by_key(|(taken_ns, _)| *taken_ns);
+    let backups: Vec<Value> = backups.into_iter().map(|(_, backup)| backup).collect();
+    let row = |backup: &Value| {
+        let size = |field: &str| backup[field].as_u64().map_or("-".into(), |bytes| HumanBytes(bytes).to_string());
+        let [name, state, taken, secret, cluster] =
+            ["name", "state", "taken", "secret", "cluster"].map(|field| plain(&backup[field]));
+        vec![name, state, taken, size("bytes"), size("new_bytes"), secret, cluster.chars().take(8).collect()]
+    };
+    output::show(format, &json!({ "backups": backups }), |_| match backups.is_empty() {
+        true => format!("{store} holds no backups"),
+        false => table(&["name", "state", "taken", "size", "new", "secret", "cluster"], backups.iter().map(row)),
+    })
+}
+
+pub(super) async fn verify(
+    store: &dyn Store,
+    name: Option<String>,
+    secret_file: Option<PathBuf>,
+    format: Format,
+) -> Result<(), Failure> {
+    let secrets = secret_file.as_deref().map(secrets).transpose()?;
+    let names = match name {
+        Some(name) => BTreeSet::from([name]),
+        None => read::complete(store).await?,
+    };
+    if names.is_empty() {
+        return Err(Error::Empty(store.to_string()).into());
+    }
+    let (mut verified, mut intact) = (BTreeSet::new(), Vec::new());
+    for name in &names {
+        let checked = async {
+            let manifest = read::manifest(store, name).await?;
+            secrets.as_ref().map(|secrets| Unlocked::new(manifest.clone(), secrets)).transpose()?;
+            read::verify(store, &manifest, &mut verified, &progress_bar("verifying")).await
+        };
+        match checked.await {
+            Ok(()) => intact.push(name),
+            Err(error) if names.len() == 1 || matches!(error, Error::Store(_)) => return Err(error.into()),
+            Err(error) => output::remark(&format!("commons: {}", output::one_line(&error.to_string()))),
+        }
+    }
+    if !intact.is_empty() {
+        let lines = |_: &Value| intact.iter().map(|name| format!("{name} is intact")).collect::<Vec<_>>().join("\n");
+        output::show(format, &json!({ "intact": intact }), lines)?;
+    }
+    match names.len() - intact.len() {
+        0 => Ok(()),
+        failed => Err(Failure::Run(format!("{failed} of {} backups failed the check", names.len()))),
+    }
+}
+
+/// Reads a secret file. It may list several secrets, one on each line.
+pub(super) fn secrets(path: &Path) -> Result<Vec<Secret>, Failure> {
+    let found = file::load(path).map_err(|why| match why {
+        file::FileError::Missing(_) => {
+            Failure::Usage(format!("--secret-file {}: there is no such file", path.display()))
+        }
+        why => Failure::Usage(why.to_string()),
+    })?;
+    Ok([vec![found.current], found.accepted].concat())
+}

@@ -1,0 +1,190 @@
+//! `commons backup`, `commons restore` and `commons resume`. The crate `backup` does the work.
+
+mod inspect;
+mod restore;
+
+pub use restore::{Restore, restore, resume};
+
+use crate::connect::ConnectArgs;
+use crate::failure::Failure;
+use crate::output::{self, Format};
+use actors::env::{Env, SystemEnv};
+use backup::create::{self, Created};
+use backup::manifest::{Manifest, new_name};
+use backup::prune;
+use backup::store::{S3Options, Store};
+use clap::{Args, Subcommand};
+use client::Client;
+use indicatif::{HumanBytes, ProgressBar, ProgressFinish, ProgressStyle};
+use serde_json::{Value, json};
+use std::num::NonZeroUsize;
+use std::path::PathBuf;
+use std::time::Duration;
+use wire::error::reasons;
+
+/// The time limit of one call. Within it, the cluster tries for a cut again and again.
+const DEADLINE: Duration = Duration::from_secs(30);
+
+const S3_HELP: &str = "\
+For s3://BUCKET/PREFIX, set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. AWS_REGION, AWS_ENDPOINT_URL,
+AWS_SESSION_TOKEN and AWS_CA_BUNDLE are read too.";
+
+#[derive(Subcommand)]
+pub enum Verb {
+    /// Back up the running cluster; only what has changed since the last backup is copied
+    #[command(after_help = S3_HELP)]
+    Create {
+        /// A directory on this machine, or s3://BUCKET/PREFIX
+        #[arg(long, value_name = "LOCATION")]
+        to: String,
+        /// Copy everything, and share nothing with earlier backups
+        #[arg(long)]
+        full: bool,
+    },
+    /// List the backups, and the secret that each one needs
+    List(Source),
+    /// Read backups completely, and check that nothing is missing or damaged
+    Verify {
+        #[command(flatten)]
+        source: Source,
+        /// The backup to check [default: all complete ones]
+        name: Option<String>,
+        /// Also check that this secret decrypts the backups, and that nobody has altered them
+        #[arg(long, value_name = "FILE")]
+        secret_file: Option<PathBuf>,
+    },
+    /// Remove old backups, and the data that no remaining backup needs
+    Prune {
+        #[command(flatten)]
+        source: Source,
+        /// How many of the newest backups of each cluster to keep
+        #[arg(long, value_name = "N", value_parser = at_least_one)]
+        keep: NonZeroUsize,
+        /// Also remove incomplete backups that are less than a day old; one that is still running will fail
+        #[arg(long)]
+        incomplete: bool,
+    },
+}
+
+/// Where backups are read from.
+#[derive(Args)]
+#[command(after_help = S3_HELP)]
+pub struct Source {
+    /// A directory on this machine, or s3://BUCKET/PREFIX
+    #[arg(long, alias = "to", value_name = "LOCATION")]
+    from: String,
+}
+
+impl Source {
+    fn open(&self) -> Result<Box<dyn Store>, Failure> {
+        if !self.from.contains("://") && !std::path::Path::new(&self.from).is_dir() {
+            return Err(Failure::Usage(format!("--from {}: there is no such directory", self.from)));
+        }
+        open(&self.from)
+    }
+}
+
+fn open(location: &str) -> Result<Box<dyn Store>, Failure> {
+    backup::store::open(location, &S3Options::from_env()).map_err(|why| Failure::Usage(why.to_string()))
+}
+
+fn at_least_one(text: &str) -> Result<NonZeroUsize, &'static str> {
+    text.parse().map_err(|_| "expected a whole number of 1 or more")
+}
+
+impl From<backup::Error> for Failure {
+    fn from(error: backup::Error) -> Failure {
+        Failure::Run(error.to_string())
+    }
+}
+
+pub async fn run(target: &ConnectArgs, verb: Verb, format: Format) -> Result<(), Failure> {
+    match verb {
+        Verb::Create { to, full } => create(target, &*open(&to)?, full, format).await,
+        Verb::List(source) => inspect::list(&*source.open()?, format).await,
+        Verb::Verify { source, name, secret_file } => {
+            inspect::verify(&*source.open()?, name, secret_file, format).await
+        }
+        Verb::Prune { source, keep, incomplete } => {
+            let options = prune::Options { keep, cluster: None, incomplete, now_ns: SystemEnv.wall_ns() };
+            prune(&*source.open()?, &options, format).await
+        }
+    }
+}
+
+async fn create(target: &ConnectArgs, store: &dyn Store, full: bool, format: Format) -> Result<(), Failure> {
+    let cluster = Connection(target.connect().await?.with_deadline(DEADLINE));
+    let options = create::Options { name: new_name(SystemEnv.wall_ns(), rand::random()), full, scheduled: false };
+    let created = create::create(&cluster, store, &options, &progress_bar("copying")).await;
+    let Created { manifest, unrecorded } = created.map_err(|error| match error {
+        backup::Error::Cluster(error) if matches!(error.code, 401 | 403) => client::Error::Answered(error).into(),
+        backup::Error::Cluster(error) => Failure::Run(format!("no backup was made: {}", error.detail)),
+        error => Failure::Run(format!("no backup was made: {error}")),
+    })?;
+    let (name, size, new) = (&manifest.name, HumanBytes(manifest.bytes()), HumanBytes(manifest.new_bytes()));
+    output::show(format, &summary(&manifest), |_| {
+        format!("created backup {name} in {store}: {size}, of which {new} are new")
+    })?;
+    output::remark(&format!(
+        "Restoring it needs the cluster secret {}, which is lost with the nodes' disks. Keep a copy elsewhere: \
+         commons secret show --data DIR",
+        manifest.secret
+    ));
+    if let Some(error) = unrecorded {
+        output::remark(&format!(
+            "warning: the backup is complete, but the cluster could not record it: {}",
+            error.detail
+        ));
+    }
+    Ok(())
+}
+
+async fn prune(store: &dyn Store, options: &prune::Options, format: Format) -> Result<(), Failure> {
+    let pruned = prune::prune(store, options).await.map_err(|error| match error {
+        backup::Error::Damaged { ref name, .. } => {
+            Failure::Run(format!("{error}. To prune, first delete the file manifests/{name} in {store}"))
+        }
+        error => error.into(),
+    })?;
+    output::show(format, &pruned, |pruned| {
+        let removed = pruned.removed.iter().map(|name| format!("removed {name}\n"));
+        format!("{}freed {}", removed.collect::<String>(), HumanBytes(pruned.freed_bytes))
+    })?;
+    if !pruned.running.is_empty() {
+        let running = pruned.running.join(", ");
+        output::remark(&format!(
+            "no space is freed while {running} may be running; if it was interrupted, add --incomplete"
+        ));
+    }
+    Ok(())
+}
+
+fn summary(manifest: &Manifest) -> Value {
+    let Manifest { name, cluster, taken_ns, secret, .. } = manifest;
+    json!({
+        "name": name, "state": "complete", "taken": wire::Rfc3339(taken_ns - taken_ns.rem_euclid(1_000_000_000)),
+        "bytes": manifest.bytes(), "new_bytes": manifest.new_bytes(), "secret": secret, "cluster": cluster,
+    })
+}
+
+/// Returns a callback that draws a bar on a terminal. The bar is cleared when the callback is dropped.
+fn progress_bar(activity: &'static str) -> impl Fn(u64, u64) + Sync {
+    let template = "{msg:9} {wide_bar} {bytes} of {total_bytes}, {bytes_per_sec}";
+    let style = ProgressStyle::with_template(template).expect("the template is valid");
+    let bar = ProgressBar::new(0).with_style(style).with_message(activity).with_finish(ProgressFinish::AndClear);
+    move |done, total| {
+        bar.set_length(total);
+        bar.set_position(done);
+    }
+}
+
+struct Connection(Client);
+
+impl backup::api::Cluster for Connection {
+    async fn call<R: wire::Request>(&self, request: R) -> Result<R::Response, wire::Error> {
+        self.0.call(request).await.map_err(|error| match error {
+            client::Error::Answered(error) => error,
+            error => reasons::NO_LEADER.refuse(error.to_string()),
+        })
+    }
+}

@@ -1,0 +1,72 @@
+//! What `commons doctor` says about backups.
+
+use super::{Backups, age, schedule};
+use crate::admin::api::{DoctorRequest, DoctorResponse, Finding};
+use actors::call::Call;
+use bytes::Bytes;
+use std::time::Duration;
+use wire::endpoint::{decode, encode};
+use wire::{Error, Request};
+
+const HOUR: Duration = Duration::from_secs(3600);
+/// Without a schedule, a daily backup is expected.
+const AGE_MAX: Duration = Duration::from_secs(26 * 3600);
+
+impl Backups {
+    /// Adds the findings about backups to `reply`, if `call` is the doctor's.
+    pub(crate) fn add_findings(&self, call: &Call, reply: Bytes) -> Result<Bytes, Error> {
+        if call.endpoint.name != DoctorRequest::ENDPOINT {
+            return Ok(reply);
+        }
+        let (mut response, state): (DoctorResponse, _) = (decode(&reply)?, self.meta.borrow().backups.clone());
+        let (last, every) = (state.last.as_ref().map(age), schedule::interval(&self.settings));
+        let found = finding(state.paused, last, every, self.started.elapsed());
+        response.findings.extend(found.map(|(what, mend)| Finding {
+            severity: "warning".into(),
+            what,
+            mend: mend.into(),
+        }));
+        Ok(encode(&response)?.into())
+    }
+}
+
+/// Returns the problem and its remedy. A new cluster gets an hour for its first backup.
+fn finding(
+    paused: bool,
+    age: Option<Duration>,
+    every: Option<Duration>,
+    uptime: Duration,
+) -> Option<(String, &'static str)> {
+    if paused {
+        let what = "the cluster was restored from a backup, and its timers, jobs and outbound calls are paused";
+        return Some((what.into(), "commons resume, unless this cluster is a drill"));
+    }
+    let (limit, remedy) = match every {
+        Some(every) => (every.saturating_mul(2).max(HOUR / 12), "`commons logs` shows why the scheduled backups fail"),
+        None => (AGE_MAX, "commons backup create --to DIR, or set a schedule with commons config set backup.to"),
+    };
+    let what = match age {
+        Some(age) if age > limit && age < 2 * HOUR => format!("the last backup is {} minutes old", age.as_secs() / 60),
+        Some(age) if age > limit => format!("the last backup is {} hours old", age.as_secs() / 3600),
+        None if uptime > limit.min(HOUR) => "the cluster has never been backed up".into(),
+        _ => return None,
+    };
+    Some((what, remedy))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_backup_is_old_after_a_day_or_two_intervals() {
+        let hours = |count: Option<u32>| count.map(|count| count * HOUR);
+        let what =
+            |age, every, uptime: u32| finding(false, hours(age), hours(every), uptime * HOUR).map(|found| found.0);
+        assert_eq!([what(None, None, 0), what(Some(25), None, 99), what(Some(100), Some(168), 99)], [None, None, None]);
+        assert_eq!(what(None, None, 2).unwrap(), "the cluster has never been backed up");
+        assert_eq!(what(Some(27), None, 0).unwrap(), "the last backup is 27 hours old");
+        assert_eq!(what(Some(3), Some(1), 0).unwrap(), "the last backup is 3 hours old");
+        assert!(finding(true, hours(Some(0)), None, HOUR).unwrap().1.contains("commons resume"));
+    }
+}

@@ -1,0 +1,143 @@
+//! Connects the crate `backup` to a running node: its network, its endpoints, the schedule and the doctor.
+
+mod findings;
+mod schedule;
+
+pub use schedule::SETTINGS;
+
+use crate::assembly::NodeParts;
+use actors::call::Call;
+use actors::env::{Env, SystemEnv};
+use actors::router::GroupEntry;
+use backup::cut::{Agent, Gate, Host, Parts, Snapshots};
+use bytes::Bytes;
+use cluster::member::{Member, kind};
+use cluster::meta::{LastBackup, Meta};
+use cluster::runtime::threads::Running;
+use cluster::transport::{CallError, Network};
+use cluster::trust::{Keyring, Secret};
+use futures::future::BoxFuture;
+use sdk::settings::Settings;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::watch;
+use tokio::task::AbortHandle;
+use wire::error::reasons;
+use wire::ids::{ClusterId, GroupId, NodeId};
+use wire::{Error, Rfc3339};
+
+/// A node's part in backups.
+pub struct Backups {
+    agent: Agent,
+    meta: watch::Receiver<Arc<Meta>>,
+    settings: Arc<Settings>,
+    started: Instant,
+    tasks: [AbortHandle; 2],
+}
+
+/// Creates the node's agent. It returns `groups` with a gate before each, and the router must use those.
+pub(crate) fn agent(
+    node: &NodeParts,
+    data_key: [u8; 32],
+    mut groups: BTreeMap<GroupId, GroupEntry>,
+    member: &Member,
+    network: &Network,
+) -> (Agent, BTreeMap<GroupId, GroupEntry>) {
+    let gate = |(group, entry): (&GroupId, &mut GroupEntry)| {
+        let gate = Gate::new(entry.handle.clone());
+        entry.handle = gate.clone();
+        (*group, (gate, entry.rows.clone()))
+    };
+    let agent = Agent::new(Parts {
+        me: node.node,
+        cluster: node.cluster,
+        token: node.token.clone(),
+        data_key,
+        groups: groups.iter_mut().map(gate).collect(),
+        meta: member.meta(),
+        host: Arc::new(NodeHost { network: network.clone(), keyring: node.keyring.clone() }),
+        snapshots: Snapshots::OnThreads,
+        mutant: None,
+    });
+    (agent, groups)
+}
+
+impl Backups {
+    /// Starts the schedule, and holds back outbound calls while the cluster is paused, until [`Backups::stop`].
+    pub(crate) fn start(
+        agent: Agent,
+        member: &Member,
+        running: &Running,
+        cluster: ClusterId,
+        resources: &sdk::Resources,
+    ) -> Arc<Backups> {
+        let settings: Arc<Settings> = resources.get_or_default();
+        let schedule = schedule::Schedule {
+            agent: agent.clone(),
+            cluster,
+            meta: member.meta(),
+            meta_group: running.handles[&GroupId::META].clone(),
+            settings: settings.clone(),
+        };
+        let (mut meta, pause) = (member.meta(), resources.get_or_default::<node_egress::Pause>());
+        // The first value is set here, before any service can run.
+        pause.set(meta.borrow_and_update().backups.paused);
+        let follow_pause = async move {
+            while meta.changed().await.is_ok() {
+                pause.set(meta.borrow_and_update().backups.paused);
+            }
+        };
+        let tasks = [tokio::spawn(schedule.run()).abort_handle(), tokio::spawn(follow_pause).abort_handle()];
+        Arc::new(Backups { agent, meta: member.meta(), settings, started: Instant::now(), tasks })
+    }
+
+    /// Answers a call of one of [`backup::api::endpoints`].
+    pub(crate) async fn answer(&self, call: &Call) -> Result<Bytes, Error> {
+        self.agent.answer(&call.endpoint, &call.body, call.deadline).await
+    }
+
+    pub(crate) fn stop(&self) {
+        self.tasks.iter().for_each(AbortHandle::abort);
+        self.agent.stop();
+    }
+}
+
+/// Returns how long ago a backup was taken.
+pub(crate) fn age(backup: &LastBackup) -> Duration {
+    since(backup.taken_ns)
+}
+
+fn since(ns: i64) -> Duration {
+    Rfc3339(ns).until(Rfc3339(SystemEnv.wall_ns()))
+}
+
+struct NodeHost {
+    network: Network,
+    keyring: Keyring,
+}
+
+impl Host for NodeHost {
+    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, Error>> {
+        let network = self.network.clone();
+        Box::pin(async move {
+            network.call(to, kind::BACKUP, body, deadline).await.map_err(|error| match error {
+                CallError::Refused(error) => error,
+                error => reasons::NO_LEADER.refuse(format!("{to}: {error}")),
+            })
+        })
+    }
+
+    fn now_ns(&self) -> i64 {
+        SystemEnv.wall_ns()
+    }
+
+    fn random(&self) -> u64 {
+        rand::random()
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        let secrets = self.keyring.secrets();
+        [vec![secrets.current], secrets.accepted].concat()
+    }
+}

@@ -1,0 +1,190 @@
+//! `commons restore`, which builds the data directory of a new one-node cluster from a backup (P24).
+//!
+//! The new cluster has its own id, and node and replica ids that the original had not used, so nodes of the two reject
+//! each other. It keeps the secret, the data key and the operator's token.
+//!
+//! The directory is built in a subdirectory, and its `identity` is moved up last. A node refuses to start in what an
+//! interrupted restore leaves behind.
+
+use crate::bootstrap::cached_meta::{self, CachedMeta};
+use crate::bootstrap::{formats, token};
+use backup::Progress;
+use backup::read::Unlocked;
+use backup::store::Store;
+use cluster::meta::{self, Backups, DataKey, LastBackup, Meta, MetaError, NodeRow, Services};
+use cluster::runtime::{CopiedReplica, SoleReplica};
+use cluster::trust::file::{self as secrets, Secrets};
+use futures::TryStreamExt;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::{fs, io};
+use storage::data_dir::DataDir;
+use storage::disk::RealDisk;
+use storage::log::{Log, LogBatch, Options};
+use storage::replica::keys;
+use storage::state::rocks::{Presence, Rocks, Settings};
+use storage::state::{Batch, Engine, Memory, Op};
+use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
+
+const DRAFT: &str = "unfinished-restore";
+const IDENTITY: &str = "identity";
+
+/// Why a backup was not restored. The data directory holds no node afterwards.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    #[error("{0}")]
+    Backup(#[from] backup::Error),
+    #[error("{} is not empty: a backup is restored only into a new or empty directory", .0.display())]
+    NotEmpty(PathBuf),
+    #[error("{} holds an interrupted restore: delete that directory, and run the command again", .0.display())]
+    Interrupted(PathBuf),
+    #[error("cannot write the data directory: {0}")]
+    Write(String),
+}
+
+/// The new cluster.
+pub struct Restored {
+    pub cluster: ClusterId,
+    pub node: NodeId,
+}
+
+fn unwritable(error: impl std::fmt::Display) -> RestoreError {
+    RestoreError::Write(error.to_string())
+}
+
+/// Writes the data directory `data`. Verify the backup first, so that damage is found before anything is written.
+pub async fn restore(
+    store: &dyn Store,
+    backup: &Unlocked,
+    data: &Path,
+    progress: Progress<'_>,
+) -> Result<Restored, RestoreError> {
+    check_empty(data)?;
+    let meta = read_meta(store, backup).await?;
+    let draft = data.join(DRAFT);
+    // The lock keeps a node from starting here meanwhile.
+    let _locked =
+        DataDir::open(data, formats::known()).map_err(unwritable).and_then(|folder| match folder.identity() {
+            None => Ok(folder),
+            Some(_) => Err(RestoreError::NotEmpty(data.into())),
+        })?;
+    let restored =
+        build(store, backup, meta, &draft, progress).await.inspect_err(|_| _ = fs::remove_dir_all(&draft))?;
+    publish(&draft, data).map_err(unwritable)?;
+    Ok(restored)
+}
+
+/// Fails unless `data` is missing or empty.
+pub fn check_empty(data: &Path) -> Result<(), RestoreError> {
+    let entries = match fs::read_dir(data) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
+        entries => entries.map_err(|error| unwritable(format!("{}: {error}", data.display())))?,
+    };
+    let names: Vec<_> = entries.flatten().map(|entry| entry.file_name()).collect();
+    if names.iter().any(|name| name == DRAFT) && !names.iter().any(|name| name == IDENTITY) {
+        return Err(RestoreError::Interrupted(data.into()));
+    }
+    match names.iter().all(|name| name == "lost+found" || name == "lock") {
+        true => Ok(()),
+        false => Err(RestoreError::NotEmpty(data.into())),
+    }
+}
+
+/// Reads the original cluster's metadata, and checks that this binary knows its format.
+async fn read_meta(store: &dyn Store, backup: &Unlocked) -> Result<Meta, RestoreError> {
+    let engine: Arc<dyn Engine> = Arc::new(Memory::new());
+    let replica = CopiedReplica::empty(&engine, GroupId::META, ReplicaId(1)).map_err(unwritable)?;
+    copy(store, backup, &replica, &mut |_| ()).await?;
+    let name = backup.manifest.name.clone();
+    match meta::read(&replica.store) {
+        Ok(meta) if meta.active <= formats::known().newest => Ok(meta),
+        Ok(_) | Err(MetaError::Newer { .. }) => Err(backup::Error::Newer(name).into()),
+        Err(error) => Err(backup::Error::Damaged { name, why: error.to_string() }.into()),
+    }
+}
+
+/// Writes a group's rows into an empty replica, and passes the size of each chunk to `copied`.
+async fn copy(
+    store: &dyn Store,
+    backup: &Unlocked,
+    to: &CopiedReplica,
+    copied: &mut dyn FnMut(u64),
+) -> Result<(), RestoreError> {
+    let prefix = keys::rows_prefix(to.store.replica(), to.store.state().generation);
+    let mut chunks = backup.rows(store, to.group.0);
+    while let Some((rows, bytes)) = chunks.try_next().await? {
+        let ops = rows.into_iter().map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
+        to.store.engine().write(Batch { ops }).map_err(unwritable)?;
+        copied(bytes);
+    }
+    Ok(())
+}
+
+/// Turns the original cluster's metadata into that of the new one, and returns the id of its only node.
+fn renew(meta: &mut Meta, backup: &Unlocked) -> NodeId {
+    let former = meta.nodes.first().map_or(NodeId(1), |row| row.node);
+    let node = meta::recover::alone(meta, former);
+    // The node takes over nothing from the machine of a former one, least of all its addresses.
+    for NodeRow { listen, http, zone, weight, services, .. } in &mut meta.nodes {
+        (*listen, *http, *zone, *weight, *services) = (String::new(), String::new(), String::new(), 1, Services::All);
+    }
+    let last = LastBackup { name: backup.manifest.name.clone(), taken_ns: backup.manifest.taken_ns };
+    meta.backups = Backups { paused: true, last: Some(last), scheduled_ns: 0 };
+    node
+}
+
+/// Writes a complete data directory at `draft`. Everything is on disk and closed when this returns.
+async fn build(
+    store: &dyn Store,
+    backup: &Unlocked,
+    mut meta: Meta,
+    draft: &Path,
+    progress: Progress<'_>,
+) -> Result<Restored, RestoreError> {
+    let (floor, cluster) = (meta.topology.next_replica, ClusterId(rand::random()));
+    let node = renew(&mut meta, backup);
+    let secret = Secrets::new(backup.secret.clone(), Vec::new());
+    let keyring = secret.clone().keyring().map_err(unwritable)?;
+    meta.data_key = DataKey::founding(backup.header.data_key, meta.active, &keyring);
+
+    let mut folder = DataDir::open(draft, formats::known()).map_err(unwritable)?;
+    folder.settle(meta.active, cluster, node).map_err(unwritable)?;
+    let engine = Rocks::open(&folder.state(), Presence::MayCreate, &Settings::default()).map_err(unwritable)?;
+    let engine: Arc<dyn Engine> = Arc::new(engine);
+    storage::replica::claim(&*engine, cluster, node, true).map_err(unwritable)?;
+    let replicas =
+        meta.topology.placed.iter().map(|placed| CopiedReplica::empty(&engine, placed.group, placed.replica));
+    let (mut closed, mut done, total) = (Vec::new(), 0, backup.manifest.bytes());
+    for replica in replicas.collect::<Result<Vec<_>, _>>().map_err(unwritable)? {
+        let mut copied = |bytes| {
+            done += bytes;
+            progress(done, total);
+        };
+        copy(store, backup, &replica, &mut copied).await?;
+        let ops = if replica.group == GroupId::META { meta::recover::rows(&meta).map_err(unwritable)? } else { vec![] };
+        closed.push(replica.close(ops).map_err(unwritable)?);
+    }
+    engine.flush().map_err(unwritable)?;
+
+    let disk = Arc::new(RealDisk::open(folder.log()).map_err(unwritable)?);
+    let (mut log, _) = Log::open(disk, &Options::new(cluster, node).create(rand::random())).map_err(unwritable)?;
+    let batch = LogBatch { appends: closed.iter().map(SoleReplica::log).collect() };
+    log.append(&batch).and_then(|()| log.write_idle_marker()).map_err(unwritable)?;
+    secrets::save(&draft.join(secrets::FILE), &secret).map_err(unwritable)?;
+    token::adopt(draft, &backup.header.token).map_err(unwritable)?;
+    cached_meta::save(draft, &keyring, &CachedMeta { floor, lost: false, meta }).map_err(unwritable)?;
+    folder.complete().map_err(unwritable)?;
+    Ok(Restored { cluster, node })
+}
+
+/// Moves the draft's files up into `data`.
+fn publish(draft: &Path, data: &Path) -> io::Result<()> {
+    let sync = || fs::File::open(data)?.sync_all();
+    for name in ["log", "state", secrets::FILE, token::FILE, cached_meta::FILE] {
+        fs::rename(draft.join(name), data.join(name))?;
+    }
+    sync()?;
+    fs::rename(draft.join(IDENTITY), data.join(IDENTITY))?;
+    sync()?;
+    fs::remove_dir_all(draft)
+}

@@ -1,0 +1,131 @@
+//! Gives a simulated node the production code that takes backups (P24).
+
+use super::tasks::KEY;
+use actors::env::Env;
+use actors::peers::{PeerError, Peers};
+use actors::router::GroupEntry;
+use backup::cut::{Agent, Gate, Host, Mutant, Parts, Snapshots};
+use bytes::Bytes;
+use cluster::entry::Entry;
+use cluster::group::{Done, Group, ReadDone};
+use cluster::meta::Meta;
+use cluster::trust::Secret;
+use futures::future::BoxFuture;
+use rand::Rng;
+use std::collections::BTreeMap;
+use std::sync::{Arc, LazyLock};
+use std::time::Instant;
+use tokio::sync::watch;
+use wire::error::reasons;
+use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId, Term};
+use wire::{Endpoint, Error};
+
+/// Marks the requests between agents, which share the routers' connections. No request of a router begins with it.
+pub const PREFIX: &[u8] = &[0xff];
+
+/// Any secret would do, but a fixed one keeps runs repeatable.
+pub static SECRET: LazyLock<Secret> = LazyLock::new(|| {
+    Secret::parse("cms_0000000000000000000000000000000000000000000000000000000000000000190a55ad").expect("it is valid")
+});
+
+/// How the nodes of a world take backups.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Mode {
+    /// Takes away what only helps a cut to succeed: no proposal is held back, and followers claim to lead. Fewer cuts
+    /// succeed then, but those must still be right.
+    pub unaided: bool,
+    pub mutant: Option<Mutant>,
+}
+
+impl Mode {
+    /// Creates a node's agent, and puts its gates into `groups`.
+    pub fn agent(
+        self,
+        groups: &mut BTreeMap<GroupId, GroupEntry>,
+        meta: watch::Receiver<Arc<Meta>>,
+        peers: Arc<dyn Peers>,
+        env: Arc<dyn Env>,
+    ) -> Agent {
+        let gate = |(group, entry): (&GroupId, &mut GroupEntry)| {
+            let gate = Gate::new(if self.unaided { Arc::new(Pretender(entry.clone())) } else { entry.handle.clone() });
+            if !self.unaided {
+                entry.handle = gate.clone();
+            }
+            (*group, (gate, entry.rows.clone()))
+        };
+        Agent::new(Parts {
+            me: peers.me(),
+            cluster: ClusterId([7; 16]),
+            token: String::new(),
+            data_key: KEY,
+            groups: groups.iter_mut().map(gate).collect(),
+            meta,
+            host: Arc::new(SimulatedHost { peers, env }),
+            snapshots: Snapshots::Copied,
+            mutant: self.mutant,
+        })
+    }
+}
+
+/// Whether the agent answers this endpoint.
+pub fn answers(endpoint: &Endpoint) -> bool {
+    endpoint.service == actors::system::SERVICE && backup::api::endpoints().iter().any(|own| own.name == endpoint.name)
+}
+
+struct SimulatedHost {
+    peers: Arc<dyn Peers>,
+    env: Arc<dyn Env>,
+}
+
+impl Host for SimulatedHost {
+    fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, Error>> {
+        let reply = self.peers.call(to, [PREFIX, &body].concat().into(), deadline);
+        Box::pin(async move {
+            reply.await.map_err(|error| match error {
+                PeerError::Refused(error) => error,
+                error => reasons::NO_LEADER.refuse(error.to_string()),
+            })
+        })
+    }
+
+    fn now_ns(&self) -> i64 {
+        self.env.wall_ns()
+    }
+
+    fn random(&self) -> u64 {
+        self.env.random().random()
+    }
+
+    fn secrets(&self) -> Vec<Secret> {
+        vec![SECRET.clone()]
+    }
+}
+
+/// A replica that claims to lead its group. Meta's is honest, because backups are recorded on its leader.
+struct Pretender(GroupEntry);
+
+impl Group for Pretender {
+    fn id(&self) -> GroupId {
+        self.0.handle.id()
+    }
+
+    fn leading(&self) -> Option<Term> {
+        self.0.handle.leading().or(self.0.rows.get().filter(|_| self.id() != GroupId::META).map(|_| Term(1)))
+    }
+
+    fn leader(&self) -> Option<ReplicaId> {
+        self.0.handle.leader()
+    }
+
+    fn sole(&self) -> Option<Term> {
+        self.0.handle.sole()
+    }
+
+    fn propose(&self, term: Term, entry: Entry, done: Done) {
+        self.0.handle.propose(term, entry, done);
+    }
+
+    fn read(&self, done: ReadDone) {
+        self.0.handle.read(done);
+    }
+}

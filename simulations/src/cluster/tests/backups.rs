@@ -1,0 +1,211 @@
+//! Backups under transfers and faults (P24). Each backup that reported success is restored into a new world, where its
+//! messages are delivered. All the money must then be there, and so must every transfer that had been acknowledged.
+
+use crate::cluster::backups::{Mode, SECRET};
+use crate::cluster::world::MS;
+use crate::cluster::{Plan, Services, World, run_world};
+use crate::consensus::Trace;
+use crate::hunt;
+use crate::run::{Client, Run};
+use crate::workload::Workload;
+use backup::cut::Mutant;
+use backup::read::Unlocked;
+use backup::store::Memory;
+use futures::TryStreamExt;
+use futures::future::{join_all, try_join_all};
+use services::wallet::{CreateRequest, CreditRequest, TransactionsRequest, TransferRequest, reconcile};
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex};
+use storage::replica::keys;
+use storage::state::{Batch, Op};
+use wire::ids::GroupId;
+
+const WALLETS: u64 = 6;
+const EACH: i64 = 100_000;
+const TELLERS: usize = 2;
+const ACCOUNT: &str = "bank";
+/// The virtual time in which a restored cluster must have delivered its messages.
+const AT_REST_MS: u64 = 20_000;
+
+/// What the clients of a run know.
+#[derive(Default)]
+struct Record {
+    store: Memory,
+    /// The number of each teller's transfers that have been acknowledged.
+    acknowledged: Mutex<[usize; TELLERS]>,
+    /// Each backup that succeeded, with those numbers at its start.
+    backups: Mutex<Vec<(Unlocked, [usize; TELLERS])>>,
+}
+
+struct Operator(Client);
+
+impl backup::api::Cluster for Operator {
+    async fn call<R: wire::Request>(&self, request: R) -> Result<R::Response, wire::Error> {
+        self.0.call(request).await
+    }
+}
+
+fn services() -> Services {
+    Arc::new(|| vec![::services::wallet::service()])
+}
+
+fn wallet(number: u64) -> String {
+    format!("w{number}")
+}
+
+async fn bank(run: Run, record: Arc<Record>) -> Result<(), String> {
+    let client = run.client(ACCOUNT);
+    let open = async |id: String| {
+        client.call(CreateRequest { id: id.clone(), ..Default::default() }).await?;
+        client.call(CreditRequest { id, amount: EACH, reference: "seed".into(), ..Default::default() }).await
+    };
+    join_all((0..WALLETS).map(wallet).map(open))
+        .await
+        .into_iter()
+        .try_for_each(|opened| opened.map(drop))
+        .map_err(text)?;
+    let tellers = try_join_all((0..TELLERS).map(|teller| transfer(&run, teller, &record)));
+    futures::future::try_join(tellers, back_up(&run, &record)).await.map(drop)
+}
+
+fn text(error: impl ToString) -> String {
+    error.to_string()
+}
+
+/// A teller begins a transfer only after the one before it was acknowledged.
+async fn transfer(run: &Run, teller: usize, record: &Record) -> Result<(), String> {
+    let client = run.client(ACCOUNT);
+    for number in (0..).take_while(|_| run.goes_on()) {
+        let from = run.between(0, WALLETS - 1);
+        let (from_id, to_id) = (wallet(from), wallet((from + run.between(1, WALLETS - 1)) % WALLETS));
+        let (amount, reference) = (run.between(1, 40) as i64, format!("{teller}/{number}"));
+        client.call(TransferRequest { from_id, to_id, amount, reference, ..Default::default() }).await.map_err(text)?;
+        record.acknowledged.lock().unwrap()[teller] = number + 1;
+        run.pause(200).await;
+    }
+    Ok(())
+}
+
+async fn back_up(run: &Run, record: &Record) -> Result<(), String> {
+    let operator = Operator(run.client(ACCOUNT));
+    for number in (0..).take_while(|_| run.goes_on()) {
+        let options = backup::create::Options { name: format!("{number:04}"), ..Default::default() };
+        let before = *record.acknowledged.lock().unwrap();
+        if let Ok(made) = backup::create::create(&operator, &record.store, &options, &|_, _| ()).await {
+            let backup = Unlocked::new(made.manifest, std::slice::from_ref(&SECRET)).map_err(text)?;
+            record.backups.lock().unwrap().push((backup, before));
+        }
+        run.pause(600).await;
+    }
+    Ok(())
+}
+
+/// Runs in the restored cluster. It ends when no transfer is in flight any more.
+async fn audit(run: Run, acknowledged: [usize; TELLERS]) -> Result<(), String> {
+    let client = run.client(ACCOUNT);
+    loop {
+        let mut wallets = Vec::new();
+        for id in (0..WALLETS).map(wallet) {
+            let request =
+                TransactionsRequest { id: id.clone(), limit: 1000, include_hidden: true, ..Default::default() };
+            wallets.push((id, client.call(request).await.map_err(text)?.transactions));
+        }
+        let sums = reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice()))).map_err(text)?;
+        if sums.in_flight > 0 {
+            run.pause(200).await;
+            continue;
+        }
+        if !sums.at_rest() || sums.balances != i128::from(WALLETS as i64 * EACH) {
+            return Err(format!("the money does not add up: {sums:?}"));
+        }
+        let references: BTreeSet<_> = wallets.iter().flat_map(|(_, all)| all).map(|entry| &entry.reference).collect();
+        for (teller, acknowledged) in acknowledged.into_iter().enumerate() {
+            let held = references.iter().filter(|reference| reference.starts_with(&format!("{teller}/"))).count();
+            // One moment holds a prefix of each teller's transfers.
+            if let Some(number) = (0..held.max(acknowledged)).find(|n| !references.contains(&format!("{teller}/{n}"))) {
+                return Err(format!("transfer {teller}/{number} is missing; {acknowledged} had been acknowledged"));
+            }
+        }
+        return Ok(());
+    }
+}
+
+/// Starts a new cluster of one node on the rows of a backup, and audits it.
+fn restore(plan: &Plan, store: &Memory, backup: &Unlocked, acknowledged: [usize; TELLERS]) -> Result<(), String> {
+    let mut world = World::new(Plan { groups: plan.groups, clients: 0, ..Plan::calm(plan.seed, 1) }, Trace::default());
+    world.populate(services(), &[Workload::new("audit", move |run| audit(run, acknowledged))]);
+    world.start();
+    world.run_until(MS, |world| world.machines[0].life.is_some())?;
+    for group in 1..=u64::from(plan.groups) {
+        let replica = world.living(0).slots[&GroupId(group)].get().expect("the founder has every group");
+        let prefix = keys::rows_prefix(replica.replica(), replica.state().generation);
+        let chunks: Vec<_> = futures::executor::block_on(backup.rows(store, group).try_collect()).map_err(text)?;
+        let rows = chunks.into_iter().flat_map(|(rows, _)| rows);
+        let ops = rows.map(|(key, value)| Op::Put { key: keys::row(&prefix, &key), value }).collect();
+        replica.engine().write(Batch { ops }).map_err(text)?;
+    }
+    let is_done = |world: &World| world.crowd.as_ref().is_some_and(|crowd| crowd.is_content());
+    world.run_until(AT_REST_MS * MS, is_done)?;
+    if is_done(&world) { Ok(()) } else { Err("a transfer stays in flight for ever".into()) }
+}
+
+/// Runs one seed, and returns the number of backups that succeeded and were restored.
+fn run(seed: u64, mode: Mode) -> Result<usize, String> {
+    // The world's own clients are slowed down, because an unaided cut needs a moment without writes.
+    let plan = Plan::of(seed);
+    let (nodes, chunk_bytes, think_us) = (plan.nodes.max(3), 64 * plan.chunk_bytes, (200_000, 600_000));
+    let plan = Plan { nodes, groups: 3, clients: 1, faulty_ms: 10_000, chunk_bytes, think_us, ..plan };
+    let record = Arc::new(Record::default());
+    let shared = record.clone();
+    let workload = Workload::new("bank", move |run| bank(run, shared.clone())).within_ms(30_000);
+    run_world(plan.clone(), Trace::default(), |world| {
+        world.backups = Some(mode);
+        world.populate(services(), &[workload]);
+    })?;
+    let backups = record.backups.lock().unwrap();
+    for (backup, acknowledged) in &*backups {
+        let failed = |why| format!("restored backup {}: {why}", backup.manifest.name);
+        restore(&plan, &record.store, backup, *acknowledged).map_err(failed)?;
+    }
+    Ok(backups.len())
+}
+
+/// `BACKUP_SEEDS=100` runs more seeds.
+fn holds(unaided: bool) {
+    let usual = if cfg!(feature = "long-tests") { 40 } else { 2 };
+    let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("a number"));
+    let run = |seed| run(seed, Mode { unaided, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    let restored: usize = (0..seeds).map(run).sum();
+    println!("{restored} backups of {seeds} seeds were restored");
+    assert!(restored as u64 >= seeds, "only {restored} backups succeeded");
+}
+
+#[test]
+fn every_backup_that_succeeded_restores() {
+    holds(false);
+}
+
+#[test]
+fn a_cut_is_right_without_the_pause_and_on_followers() {
+    holds(true);
+}
+
+fn found(mutant: Mutant) {
+    let fails = |seed| run(seed, Mode { unaided: true, mutant: Some(mutant) }).err();
+    hunt::found(mutant, 200, |seed| fails(seed).filter(|why| why.starts_with("restored backup")));
+}
+
+#[test]
+fn mutant_a_cut_that_is_accepted_although_a_group_moved() {
+    found(Mutant::IgnoreMoves);
+}
+
+#[test]
+fn mutant_a_cut_that_is_confirmed_without_a_linearizable_read() {
+    found(Mutant::ConfirmLocally);
+}
+
+#[test]
+fn mutant_a_cut_that_is_confirmed_before_all_groups_are_pinned() {
+    found(Mutant::ConfirmEarly);
+}

@@ -1,0 +1,179 @@
+//! Backups of three nodes under transfers, while a node is killed or cut off (P24).
+//!
+//! Each backup that reports success is restored and started. Its money must add up, and it must hold every transfer
+//! that had been acknowledged when the backup began.
+
+use crate::cli::{self, Ran};
+use crate::cluster::{Cluster, Size};
+use crate::faults::{Cut, Network};
+use crate::http::Http;
+use crate::place::Place;
+use crate::{Node, Setup, Verb, wait};
+use anyhow::{Context, Result, ensure};
+use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
+use serde_json::{Value, json};
+use services::wallet::{TransactionsRequest, reconcile};
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+use tokio::sync::watch;
+
+const SOON: Duration = Duration::from_secs(60);
+const THREE: Size = Size { nodes: 3, groups: 4 };
+const WALLETS: usize = 12;
+const EACH: i64 = 1_000_000;
+const TELLERS: usize = 4;
+
+/// The number of each teller's transfers that have been acknowledged.
+type Acknowledged = Arc<[AtomicUsize; TELLERS]>;
+
+/// Runs the command line against a node.
+pub fn operate(node: &Node, args: &[&str]) -> Result<Ran> {
+    let (address, token) = (node.listen().to_string(), node.token().unwrap_or_default());
+    cli::commons([&["--node", &address, "--token", &token], args].concat())
+}
+
+/// Restores the newest backup into the data directory of `setup`, and starts the node.
+pub async fn restore(from: &Path, secret: &Path, setup: Setup) -> Result<Node> {
+    let [from, secret, data] = [from, secret, &setup.folder().join("data")].map(|path| path.display().to_string());
+    let restored = cli::commons(["restore", "--from", &from, "--data", &data, "--secret-file", &secret])?;
+    ensure!(restored.code == Some(0), "{restored:?}");
+    setup.start().await
+}
+
+/// Makes backups until `wanted` have succeeded. Nodes are cut off only where network namespaces are available.
+pub async fn under_faults(wanted: usize) -> Result<()> {
+    let (seed, place) = (crate::seed(), Place::new()?);
+    println!("seed {seed}");
+    let network = Network::missing().is_none().then(|| Network::make(THREE.nodes)).transpose()?;
+    let mut cluster = Cluster::start(THREE, network).await?;
+    cluster.settled(SOON).await?;
+    let (nodes, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
+    for wallet in 0..WALLETS {
+        let id = format!("w{wallet}");
+        call(&nodes, "/v1/wallet/Create", &json!({"id": id}), &format!("create-{id}")).await?;
+        call(&nodes, "/v1/wallet/Credit", &json!({"id": id, "amount": EACH, "reference": "start"}), &id).await?;
+    }
+    let (store, ca, secret) = (place.path().join("backups"), place.path().join("ca"), cluster.nodes[0].path("secret"));
+    std::fs::write(&ca, cli::commons(["secret", "ca", "--data", &cluster.nodes[0].data().to_string_lossy()])?.out)?;
+    let acknowledged = Acknowledged::default();
+    let counts = || acknowledged.each_ref().map(|count| count.load(Ordering::SeqCst));
+    let (mut succeeded, mut failed) = (0, 0);
+    while succeeded < wanted {
+        let (stop, stopped) = watch::channel(false);
+        let teller =
+            |n| tokio::spawn(transfer(nodes.clone(), n, random.random(), acknowledged.clone(), stopped.clone()));
+        let (at_first, tellers): (_, Vec<_>) = (counts(), (0..TELLERS).map(teller).collect());
+        wait::until("transfers", SOON, || async { Ok((counts() != at_first).then_some(())) }).await?;
+
+        let (asked, victim) = (&cluster.nodes[random.random_range(0..3)], random.random_range(0..3));
+        let (address, token) = (asked.listen().to_string(), asked.token().context("a token")?);
+        let [store_arg, ca_arg] = [&store, &ca].map(|path| path.display().to_string());
+        let before = counts();
+        let backup = tokio::task::spawn_blocking(move || {
+            cli::commons([
+                "--node", &address, "--token", &token, "--ca", &ca_arg, "backup", "create", "--to", &store_arg,
+            ])
+        });
+        wait::pass(Duration::from_millis(random.random_range(0..150))).await;
+        let cut = [Cut::Full, Cut::In, Cut::Out][random.random_range(0..3)];
+        let network = cluster.network.as_ref().filter(|_| (succeeded + failed) % 2 == 1);
+        match network {
+            Some(network) => network.cut(victim, cut)?,
+            None => cluster.nodes[victim].kill()?,
+        }
+        // The fault outlasts an election, unless the backup ends before that.
+        let until = tokio::time::Instant::now() + Duration::from_secs(3);
+        let is_over = || backup.is_finished() || tokio::time::Instant::now() > until;
+        wait::until("the backup", SOON, || async { Ok(is_over().then_some(())) }).await?;
+        match network {
+            Some(network) => network.heal()?,
+            None => cluster.nodes[victim].restart().await?,
+        }
+        let made = backup.await??;
+        stop.send_replace(true);
+        for teller in tellers {
+            teller.await??;
+        }
+        cluster.settled(SOON).await?;
+        if made.code == Some(0) {
+            let node = restore(&store, &secret, Setup::new(Verb::Start)?).await?;
+            audit(&node, before).await.with_context(|| format!("seed {seed}: {}", made.out))?;
+            succeeded += 1;
+        } else {
+            println!("failed: {}", made.err.trim());
+            failed += 1;
+            ensure!(failed <= 2 + wanted / 2, "seed {seed}: too many backups fail: {made:?}");
+        }
+    }
+    println!("{succeeded} backups restored, {failed} failed, under {} transfers", counts().iter().sum::<usize>());
+    cluster.check_no_panic()
+}
+
+/// Calls one node after another under the same request id, until the call has succeeded.
+async fn call(nodes: &[Http], path: &str, body: &Value, id: &str) -> Result<()> {
+    let turn = AtomicUsize::new(id.bytes().map(usize::from).sum());
+    wait::until(path, SOON, || async {
+        let node = &nodes[turn.fetch_add(1, Ordering::Relaxed) % nodes.len()];
+        let Ok(reply) = node.call_once(path, body, id).await else { return Ok(None) };
+        ensure!(reply.code == 200 || reply.code >= 500 || reply.text().contains("in_flight"), "{}", reply.text());
+        Ok((reply.code == 200).then_some(()))
+    })
+    .await
+}
+
+/// A teller begins a transfer only after the one before it was acknowledged.
+async fn transfer(
+    nodes: Vec<Http>,
+    teller: usize,
+    seed: u64,
+    acknowledged: Acknowledged,
+    stop: watch::Receiver<bool>,
+) -> Result<()> {
+    let mut random = StdRng::seed_from_u64(seed);
+    while !*stop.borrow() {
+        let (reference, from) =
+            (format!("{teller}-{}", acknowledged[teller].load(Ordering::SeqCst)), random.random_range(0..WALLETS));
+        let (to, amount) = ((from + random.random_range(1..WALLETS)) % WALLETS, random.random_range(1..100));
+        let body =
+            json!({"from_id": format!("w{from}"), "to_id": format!("w{to}"), "amount": amount, "reference": reference});
+        call(&nodes, "/v1/wallet/Transfer", &body, &reference).await?;
+        acknowledged[teller].fetch_add(1, Ordering::SeqCst);
+        wait::pass(Duration::from_millis(random.random_range(0..40))).await;
+    }
+    Ok(())
+}
+
+async fn audit(node: &Node, acknowledged: [usize; TELLERS]) -> Result<()> {
+    let client = node.client().await?;
+    let read = || async {
+        let mut wallets = Vec::new();
+        for id in (0..WALLETS).map(|wallet| format!("w{wallet}")) {
+            let mut request = TransactionsRequest { id, limit: 1000, include_hidden: true, ..Default::default() };
+            let mut entries = Vec::new();
+            while entries.is_empty() || !request.cursor.is_empty() {
+                let page = client.call(request.clone()).await?;
+                ensure!(!page.transactions.is_empty() || !entries.is_empty(), "{} is empty", request.id);
+                entries.extend(page.transactions);
+                request.cursor = page.cursor;
+            }
+            wallets.push((request.id, entries));
+        }
+        let sums = reconcile(wallets.iter().map(|(id, entries)| (id.as_str(), entries.as_slice())))?;
+        Ok(sums.at_rest().then_some((sums, wallets)))
+    };
+    let (sums, wallets) = wait::until("end of the transfers that were in flight", SOON, read).await?;
+    ensure!(sums.balances == i128::from(EACH) * WALLETS as i128, "the money does not add up: {sums:?}");
+    let references: BTreeSet<_> =
+        wallets.iter().flat_map(|(_, entries)| entries).map(|entry| &entry.reference).collect();
+    for (teller, acknowledged) in acknowledged.into_iter().enumerate() {
+        // One moment holds a prefix of each teller's transfers.
+        let held = references.iter().filter(|reference| reference.starts_with(&format!("{teller}-"))).count();
+        let missing = (0..held.max(acknowledged)).find(|number| !references.contains(&format!("{teller}-{number}")));
+        ensure!(missing.is_none(), "teller {teller} lacks transfer {missing:?}; {acknowledged} had been acknowledged");
+    }
+    node.check_no_panic()
+}

@@ -1,0 +1,147 @@
+//! Backups and restores of real nodes (P24).
+
+use anyhow::{Context, Result, ensure};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::time::Duration;
+use tests::backups::{operate, restore};
+use tests::http::Http;
+use tests::place::{self, Place};
+use tests::{Node, Setup, Verb, cli, wait};
+use tokio::net::TcpListener;
+
+const SOON: Duration = Duration::from_secs(60);
+
+fn setup() -> Result<Setup> {
+    Ok(Setup::new(Verb::Start)?.arg("--groups").arg("2").arg("--outbound").arg("private"))
+}
+
+fn text(path: &Path) -> String {
+    path.display().to_string()
+}
+
+/// Runs a command that must succeed, and returns its output.
+fn run(node: &Node, args: &[&str]) -> Result<String> {
+    let ran = operate(node, args)?;
+    ensure!(ran.code == Some(0), "{args:?}: {ran:?}");
+    Ok(ran.out + &ran.err)
+}
+
+async fn call(http: &Http, endpoint: &str, body: Value) -> Result<Value> {
+    http.call(&format!("/v1/{endpoint}"), &body).await?.done()
+}
+
+/// Checks what `tests/released/backup-1/README.md` lists, which the first test below creates too.
+async fn check_contents(node: &Node, token: &str) -> Result<()> {
+    let shop = Http::new(node.http(), Some(token.into()));
+    ensure!(call(&shop, "wallet/Balance", json!({})).await?["balance"] == "70");
+    ensure!(call(&shop, "secret/Get", json!({"key": "api"})).await?["value"] == "hunter2");
+    call(&shop, "user/Login", json!({"email": "ann@example.com", "password": "correct horse battery"})).await?;
+    Ok(())
+}
+
+/// `BACKUP_ROUNDS=20` makes more backups. `cargo xtask test --full` makes 100.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn under_transfers_and_faults() -> Result<()> {
+    tests::backups::under_faults(std::env::var("BACKUP_ROUNDS").map_or(Ok(2), |rounds| rounds.parse())?).await
+}
+
+#[tokio::test]
+async fn a_restored_cluster_has_everything_and_calls_nobody_until_it_is_resumed() -> Result<()> {
+    let (place, mut original) = (Place::new()?, setup()?.start().await?);
+    let (store, receiver) = (place.path().join("backups"), TcpListener::bind("127.0.0.1:0").await?);
+    let url = format!("http://{}/", receiver.local_addr()?);
+    run(&original, &["account", "create", "shop"])?;
+    let token = operate(&original, &["token", "create", "--account", "shop", "--scope", "*"])?.out.trim().to_string();
+    let shop = Http::new(original.http(), Some(token.clone()));
+    shop.call_once("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
+    call(&shop, "secret/Set", json!({"key": "api", "value": "hunter2"})).await?;
+    let user = json!({"username": "ann", "email": "ann@example.com", "password": "correct horse battery"});
+    call(&shop, "user/Create", user).await?;
+    call(&shop, "cron/Schedule", json!({"id": "j", "name": "j", "interval": "@every 1h", "callback": url})).await?;
+    run(&original, &["config", "set", "backup.keep", "2"])?;
+    let created = run(&original, &["backup", "create", "--to", &text(&store)])?;
+    ensure!(created.contains("lost with the nodes' disks"), "{created}");
+    call(&shop, "wallet/Credit", json!({"amount": 1, "reference": "too late"})).await?;
+    let rotated = run(&original, &["secret", "rotate", "--window", "0", "--data", &text(&original.data())])?;
+    let old_secret = rotated.split("is now saved in ").nth(1).and_then(|rest| rest.split(". Keep").next());
+    let (old_secret, before) = (old_secret.context("no warning about backups")?, original.status().await?);
+    original.kill()?;
+
+    let restored = restore(&store, Path::new(old_secret), setup()?).await?;
+    let status = restored.status().await?;
+    ensure!(status["cluster_id"] != before["cluster_id"] && status["paused"] == true, "{status}");
+    ensure!(restored.token() == original.token(), "the operator's token has changed");
+    // The idempotency record is there, so this retry credits nothing.
+    let shop = Http::new(restored.http(), Some(token.clone()));
+    shop.call_once("/v1/wallet/Credit", &json!({"amount": 70, "reference": "gift"}), "gift-1").await?.done()?;
+    check_contents(&restored, &token).await?;
+    let joining = setup()?.arg("--join").arg(restored.listen().to_string()).arg("--secret-file").arg(old_secret);
+    let joined = joining.start().await?;
+    check_contents(&joined, &token).await?;
+    ensure!(run(&joined, &["doctor"])?.contains("commons resume"));
+
+    // Neither the job nor the schedule runs, although both are due.
+    let (shop, scheduled) = (Http::new(joined.http(), Some(token)), place.path().join("scheduled"));
+    call(&shop, "cron/Trigger", json!({"id": "j"})).await?;
+    run(&joined, &["config", "set", "backup.every", "1s"])?;
+    run(&joined, &["config", "set", "backup.to", &text(&scheduled)])?;
+    let direct = shop.call("/v1/image/Upload", &json!({"name": "a.png", "url": url})).await?.text();
+    ensure!(direct.contains("outbound_paused"), "{direct}");
+    ensure!(tokio::time::timeout(Duration::from_secs(3), receiver.accept()).await.is_err(), "a paused cluster called");
+    ensure!(!scheduled.exists(), "a paused cluster made a backup");
+    let jobs = call(&shop, "cron/Runs", json!({"id": "j"})).await?;
+    ensure!(!jobs.to_string().contains("paused"), "the job was attempted: {jobs}");
+
+    ensure!(run(&joined, &["resume"])?.contains("resumed") && run(&joined, &["resume"])?.contains("not paused"));
+    tokio::time::timeout(SOON, receiver.accept()).await??;
+    // The restored retention of two applies.
+    let seen = std::sync::Mutex::new(std::collections::BTreeSet::new());
+    wait::until("third scheduled backup", SOON, || async {
+        let files = std::fs::read_dir(scheduled.join("manifests")).into_iter().flatten().flatten();
+        let names: Vec<_> = files.map(|file| file.path()).filter(|path| path.extension().is_none()).collect();
+        let mut seen = seen.lock().expect("no panic");
+        seen.extend(names.clone());
+        Ok((seen.len() >= 3 && names.len() == 2).then_some(()))
+    })
+    .await?;
+    let metrics = restored.caller().get("/metrics").await?.text();
+    ensure!(metrics.contains("commons_backup_age_seconds ") && metrics.contains("commons_paused 0"), "{metrics}");
+    [restored, joined].iter().try_for_each(Node::check_no_panic)
+}
+
+fn recorded() -> std::path::PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("released/backup-1")
+}
+
+#[tokio::test]
+async fn a_backup_of_the_first_version_still_restores() -> Result<()> {
+    let node = restore(&recorded(), &recorded().join("secret"), setup()?).await?;
+    check_contents(&node, std::fs::read_to_string(recorded().join("token"))?.trim()).await
+}
+
+#[test]
+fn a_restore_that_cannot_succeed_names_the_cause_and_writes_nothing() -> Result<()> {
+    let place = Place::new()?;
+    let [store, data, other] = ["backups", "data", "other"].map(|name| place.path().join(name));
+    place::copy(&recorded(), &store)?;
+    let name = std::fs::read_dir(store.join("manifests"))?.next().context("a manifest")??.file_name();
+    let name = name.to_string_lossy();
+    let refused = |secret: &Path, data: &Path, expected: &str| {
+        let existed = data.exists();
+        let ran =
+            cli::commons(["restore", "--from", &text(&store), "--data", &text(data), "--secret-file", &text(secret)])?;
+        ensure!(ran.code == Some(1) && ran.err.contains(expected) && data.exists() == existed, "{ran:?}");
+        Ok(())
+    };
+    let secret = store.join("secret");
+    std::fs::write(&other, cli::commons(["secret", "new"])?.out)?;
+    refused(&other, &data, &format!("backup {name} needs the cluster secret"))?;
+    refused(&secret, &store, "is not empty")?;
+    let chunk = std::fs::read_dir(store.join("chunks").join(&*name))?.next().context("a chunk")??.path();
+    std::fs::write(chunk, "damage")?;
+    refused(&secret, &data, &format!("backup {name} is damaged"))?;
+    ensure!(cli::commons(["backup", "verify", "--from", &text(&store)])?.code == Some(1));
+    std::fs::rename(store.join("manifests"), store.join("running"))?;
+    refused(&secret, &data, &format!("backup {name} is incomplete"))
+}
