@@ -1,0 +1,15 @@
+//! The `crypto` service answers with market data from Coinbase Exchange, and with news from feeds that the operator names.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod coinbase;
+#[cfg(feature = "implementation")]
+mod news;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,13 @@
+//! The `currency` service answers with daily exchange rates from Frankfurter, or from the built-in rates of the ECB.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod handlers;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;
