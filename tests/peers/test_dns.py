@@ -19,7 +19,7 @@ RECORDS = [
     ("child.zone.test.", "DS", "3613 15 2 " + "3AA5AB37" * 8),
     ("www.zone.test.", "CNAME", "a.zone.test."),
     ("_sip._tcp.zone.test.", "SRV", "1 2 5060 a.zone.test."),
-    ("_443._tcp.zone.test.", "TLSA", "3 1 1 " + "0123ABCD" * 8),
+    ("_443._tcp.zone.test.", "TLSA", "3 1 1 " + "0123abcd" * 8),
     ("1.2.0.192.in-addr.arpa.", "PTR", "a.zone.test."),
     ("zone.test.", "65280", r"\# 2 ABCD"),
 ]
@@ -68,7 +68,9 @@ class Dns(PeerTest):
             self.addCleanup(self.node.configure, {"dns.resolvers": self.resolver})
             self.node.configure({"dns.resolvers": f"127.0.0.1:{silent.getsockname()[1]}, {self.resolver}"})
             self.assertEqual(len(self.node.call("dns/Query", name="192.0.2.1", type="PTR")["answer"]), 1)
-            self.assertEqual(self.node.check("dns")["status"], "ok")
+
+    def test_the_check(self):
+        self.assertEqual(self.node.check("dns")["status"], "ok")
 
     def test_real_rdap_replies(self):
         files = inputs("icann+icann-rdap/icann-rdap-client/src/test_files")

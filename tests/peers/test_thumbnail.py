@@ -6,9 +6,10 @@ import socket
 import struct
 import zlib
 
-from harness import PeerTest, apt, fetch, free_port
+from harness import PeerTest, apt, fetch, free_port, run
 
 SLOW = {"Commons-Timeout-Ms": "60000"}
+LAN = "10.9.0.1"
 
 
 def size_and_first_pixel(png):
@@ -26,7 +27,12 @@ class Thumbnail(PeerTest):
 
     @classmethod
     def setUpClass(cls):
-        apt("chromium")
+        apt("chromium", "iproute2")
+        # WebRTC sends nothing without a network. Both ends of this one are in the test's namespace.
+        run(["ip", "link", "add", "lan", "up", "type", "veth", "peer", "name", "other"])
+        run(["ip", "link", "set", "other", "up"])
+        run(["ip", "address", "add", f"{LAN}/24", "dev", "lan"])
+        run(["ip", "route", "add", "default", "dev", "lan"])
         cls.pages = {}
         cls.url, cls.requests = cls.serve(lambda request: cls.pages.get(request.path, (404, "")))
         # Under COMMONS_TEST_LOOPBACK_ONLY the guard forbids this name. Chromium itself would resolve it to loopback.
@@ -59,36 +65,29 @@ class Thumbnail(PeerTest):
 
     def test_nothing_that_a_page_loads_passes_the_guard(self):
         datagrams = self.enterContext(socket.socket(type=socket.SOCK_DGRAM))
-        datagrams.bind(("127.0.0.1", 0))
-        udp, file = f"127.0.0.1:{datagrams.getsockname()[1]}", self.folder / "red.html"
+        datagrams.bind((LAN, 0))
+        udp, file = f"{LAN}:{datagrams.getsockname()[1]}", self.folder / "red.html"
         file.write_text("<body style='background:#f00'>")
         self.pages["/hop"] = (302, "", {"Location": f"http://{self.forbidden}/"})
         html = f"""<body style="margin:0; background:#00f"><iframe style="border:0" src="file://{file}"></iframe>
             <link rel=preconnect href="http://{self.forbidden}"><img src="http://{self.forbidden}/"><img src=/hop>
             <iframe src="http://{self.forbidden}/"></iframe><script>
-            const busy = setInterval(() => fetch("/poll"), 100);
+            setInterval(() => fetch("/poll"), 300);
             const peer = new RTCPeerConnection({{iceServers: [
                 {{urls: "stun:{udp}"}},
                 {{urls: "turn:{self.forbidden}?transport=tcp", username: "a", credential: "b"}}]}});
             peer.createDataChannel("a");
-            peer.setLocalDescription();
-            const socket = new WebSocket("ws://{self.forbidden}/");
+            peer.setLocalDescription().then(() => fetch("/gathering"));
             navigator.sendBeacon("http://{self.forbidden}/");
             window.open("http://{self.forbidden}/");
-            Promise.allSettled([
-                fetch("{self.node.url}/readyz", {{mode: "no-cors"}}),
-                new WebTransport("https://{udp}/").ready,
-                new Promise((ok, no) => Object.assign(socket, {{onopen: ok, onerror: no}})),
-                new Promise((_, no) => peer.onicegatheringstatechange = () =>
-                    peer.iceGatheringState == "complete" && no()),
-            ]).then(all => {{
-                if (all.every(one => one.status == "rejected")) document.body.style.background = "#0f0";
-                clearInterval(busy);
-            }});
+            fetch("{self.node.url}/readyz", {{mode: "no-cors"}}).catch(() => fetch("/failed/fetch"));
+            new WebTransport("https://{udp}/").ready.catch(() => fetch("/failed/transport"));
+            new WebSocket("ws://{self.forbidden}/").onerror = () => fetch("/failed/socket");
             </script>"""
-        colour = self.picture("/all", html)[1]
+        self.assertEqual(self.picture("/all", html, wait=10)[1], (0, 0, 255))
         self.assertEqual(select.select([self.listener, datagrams], [], [], 0)[0], [])
-        self.assertEqual(colour, (0, 255, 0))
+        reports = {"/hop", "/gathering", "/failed/fetch", "/failed/transport", "/failed/socket"}
+        self.assertEqual(reports - {request.path for request in self.requests}, set())
 
     def test_a_page_that_cannot_be_loaded_is_an_error(self):
         self.pages["/away"] = (302, "", {"Location": f"http://{self.forbidden}/"})
@@ -103,14 +102,17 @@ class Thumbnail(PeerTest):
         ]:
             self.assertEqual(self.shoot(url)[1].get("reason"), reason, url)
 
-    def test_the_check_and_the_environment(self):
+    def test_the_check(self):
+        _, body = self.node.send("_/CheckProviders", {"service": "thumbnail"}, SLOW)
+        self.assertEqual(json.loads(body)["checks"][0]["status"], "ok", body)
+
+    def test_the_browser_gets_a_clean_environment(self):
         wrapper, seen = self.folder / "chromium-wrapper", self.folder / "environment"
         wrapper.write_text(f'#!/bin/sh\nenv > {seen}\nexec chromium "$@"\n')
         wrapper.chmod(0o755)
         self.addCleanup(self.node.configure, {"thumbnail.browser": None})
         self.node.configure({"thumbnail.browser": wrapper})
-        _, body = self.node.send("_/CheckProviders", {"service": "thumbnail"}, SLOW)
-        self.assertEqual(json.loads(body)["checks"][0]["status"], "ok", body)
+        self.picture("/wrapped", "text")
         names = {line.split("=")[0] for line in seen.read_text().splitlines()}
         self.assertLessEqual(names, {"HOME", "PATH", "PWD", "TMPDIR", "SHLVL", "_"})
         wrapper.write_text("#!/bin/sh\necho a library is missing\n")
