@@ -7,13 +7,13 @@ use crate::load::{self, Load, VALUE_BYTES, Work};
 use crate::machine::CpuTime;
 use crate::report::{Figure, median};
 use crate::stores::{Commons, Store, Writer, binary};
-use crate::{Bench, compare, flood, sizes, timers};
+use crate::{Bench, compare, flood, functions, sizes, timers};
 use anyhow::Result;
 use futures::future::try_join_all;
 use std::time::{Duration, Instant};
 
 /// The names of these measurements on the command line.
-pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood", "timers", "gather", "streams", "size"];
+pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood", "timers", "gather", "streams", "size", "functions"];
 
 pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
     match name {
@@ -21,6 +21,7 @@ pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
         "fail" => fail(bench).await,
         "flat" => flat(bench).await,
         "timers" => timers::run(bench).await,
+        "functions" => functions::run(bench).await,
         "gather" => sizes::gather(bench).await,
         "streams" => sizes::streams(bench).await,
         "size" => sizes::keys(bench).await,

@@ -29,6 +29,7 @@ mod curves;
 mod disk;
 mod figures;
 mod flood;
+mod functions;
 mod load;
 mod machine;
 mod processes;

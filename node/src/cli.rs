@@ -19,7 +19,8 @@ pub fn main_with(own: Vec<Service>) -> ExitCode {
 
 /// Runs the command line with the built-in services.
 pub fn main() -> ExitCode {
-    node_cli::main(Linked { services: linked::services, services_with_mail })
+    let linked = Linked { services: linked::services, services_with_mail, engine: Some(wasm::engine) };
+    wasm::run_child().unwrap_or_else(|| node_cli::main(linked))
 }
 
 fn services_with_mail(mail: Mail) -> Vec<Service> {

@@ -51,6 +51,7 @@ catalogue! {
     "event" => service_event as event,
     "file" => service_file as file,
     "forex" => service_forex as forex,
+    "function" => service_function as function,
     "helloworld" => service_helloworld as helloworld,
     "holidays" => service_holidays as holidays,
     "id" => service_id as id,

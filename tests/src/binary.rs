@@ -37,6 +37,11 @@ pub fn program(name: &str) -> Result<PathBuf> {
     Ok(path)
 }
 
+/// Returns the directory of compiled code that all test nodes share, so that QuickJS is compiled once.
+pub fn wasm_cache() -> Result<PathBuf> {
+    beside_this("wasm-cache")
+}
+
 /// Something in the profile's target directory: tests run in its `deps`, binaries in itself.
 fn beside_this(name: &str) -> Result<PathBuf> {
     let own = std::env::current_exe()?;

@@ -15,6 +15,7 @@ pub mod cli;
 pub mod cluster;
 pub mod conformance;
 pub mod faults;
+mod functions;
 pub mod history;
 pub mod http;
 pub mod load;

@@ -54,7 +54,8 @@ impl Setup {
             before: vec![],
             args: vec![],
             env: vec![],
-        })
+        }
+        .env("COMMONS_WASM_CACHE", crate::binary::wasm_cache()?))
     }
 
     /// On `[::1]`.

@@ -8,6 +8,7 @@ pub fn run(args: &[String]) -> Result<()> {
     // `--before` compares two builds of the node, and starts no peer.
     if !args.iter().any(|arg| arg == "--before") {
         apt::install(&apt::PEERS)?;
+        apt::install(&[apt::NODE])?;
     }
     measure(args.to_vec())
 }

@@ -22,7 +22,7 @@ pub struct Commons {
 pub struct Node {
     pub process: Process,
     pub data: PathBuf,
-    http: SocketAddr,
+    pub http: SocketAddr,
     listen: SocketAddr,
 }
 

@@ -20,10 +20,14 @@ impl Http {
         Ok(Http { exchange: Exchange::connect(at).await?, head })
     }
 
-    /// The body of a 200; `body` is JSON.
     async fn call(&mut self, endpoint: &str, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
+        self.post(format_args!("/v1/cache/{endpoint}"), body).await
+    }
+
+    /// The body of a 200; `body` is JSON.
+    pub async fn post(&mut self, path: std::fmt::Arguments<'_>, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
         let body = body.to_string();
-        write!(self.exchange.out, "POST /v1/cache/{endpoint}{}{}\r\n\r\n{body}", self.head, body.len())?;
+        write!(self.exchange.out, "POST {path}{}{}\r\n\r\n{body}", self.head, body.len())?;
         let reply = self.exchange.run(whole).await?;
         ensure!(reply.starts_with(b"HTTP/1.1 200 "), "the node answered {}", String::from_utf8_lossy(reply));
         let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;

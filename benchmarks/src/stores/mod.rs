@@ -13,6 +13,7 @@ mod redis;
 mod rpc;
 
 pub use commons::{Commons, binary};
+pub use http::Http;
 
 use crate::Bench;
 use crate::load::{self, Load, Round};

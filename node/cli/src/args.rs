@@ -48,6 +48,9 @@ pub enum Command {
     Describe(Describe),
     /// Show what happened to the calls made with a request id
     Outcome(Outcome),
+    /// Deploy and call functions, and read their logs
+    #[command(subcommand)]
+    Function(super::function::Verb),
     /// Manage accounts and quotas; show usage and the audit log
     #[command(subcommand)]
     Account(super::operate::AccountVerb),

@@ -15,6 +15,7 @@ pub mod dev;
 mod failure;
 mod fields;
 mod file_values;
+mod function;
 mod help;
 mod linked;
 mod logs;
@@ -78,6 +79,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Services => on_runtime(describe::services(&target, format)),
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
+        Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
         Command::Config(verb) => on_runtime(settings::run(&target, verb, format)),

@@ -4,6 +4,8 @@
 
 use crate::Mail;
 use sdk::Service;
+use service_support_guest::engine::SharedEngine;
+use std::path::{Path, PathBuf};
 use std::sync::OnceLock;
 
 /// How to build the binary's services. They are functions because most commands need no service.
@@ -13,6 +15,8 @@ pub struct Linked {
     pub services: fn() -> Vec<Service>,
     /// Returns all services, with the mail provider that `commons start` was given.
     pub services_with_mail: fn(Mail) -> Vec<Service>,
+    /// Returns the engine that runs functions, given the directory for its compiled code.
+    pub engine: Option<fn(PathBuf) -> SharedEngine>,
 }
 
 static LINKED: OnceLock<Linked> = OnceLock::new();
@@ -30,8 +34,15 @@ pub fn services_with_mail(mail: Mail) -> Vec<Service> {
     (linked().services_with_mail)(mail)
 }
 
+/// Returns the engine of a node with this data directory. `COMMONS_WASM_CACHE` names another directory for its compiled
+/// code, which the nodes of one machine can share.
+pub fn engine(data: &Path) -> Option<SharedEngine> {
+    let cache = crate::connect::env("COMMONS_WASM_CACHE").map_or_else(|| data.join("wasm-cache"), PathBuf::from);
+    linked().engine.map(|engine| engine(cache))
+}
+
 fn linked() -> &'static Linked {
     #[cfg(test)]
-    register(Linked { services: services::all, services_with_mail: |_| services::all() });
+    register(Linked { services: services::all, services_with_mail: |_| services::all(), engine: None });
     LINKED.get().expect("`main` registers the services first")
 }

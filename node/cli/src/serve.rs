@@ -60,7 +60,8 @@ pub fn start(start: Start, connection: &ConnectArgs) -> Result<(), Failure> {
             access: if start.dev { Mode::Dev } else { Mode::Token },
         };
         let options = Options::default().require_token(start.require_token).cors_origins(start.cors_origin);
-        let options = start.node_flags.apply(options);
+        let mut options = start.node_flags.apply(options);
+        options.engine = crate::linked::engine(&data);
         let is_open = start.dev && !start.require_token;
         let ready = move |ingress: &IngressState| {
             let token = if is_open {

@@ -1,5 +1,9 @@
 //! The endpoints, errors and API types of the `event` service.
 
+mod watch;
+
+pub use watch::WatchRequest;
+
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
@@ -24,6 +28,7 @@ endpoints! { event:
     internal frees Command Leave(LeaveRequest) -> LeaveResponse,       key topic;
     internal Command Late(LateRequest)        -> LeaveResponse,        key topic;
     internal frees Command Trim(TrimRequest)  -> LeaveResponse,        key topic;
+    internal since(wire::Format::V4) Command Watch(WatchRequest) -> LeaveResponse, key topic;
 }
 
 /// The largest message, in bytes of JSON.

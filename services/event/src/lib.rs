@@ -17,6 +17,8 @@ mod service;
 mod share;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
+#[cfg(feature = "implementation")]
+mod watch;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -81,6 +81,7 @@ fn append(tx: &mut Tx, events: Vec<News>) -> Result<Vec<String>> {
         cut(tx, &mut log, |event| event.bytes < keep)?;
     }
     tx.put(&TOPIC, &log)?;
+    super::watch::wake_all(tx)?;
     Ok(ids)
 }
 
@@ -205,6 +206,8 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
 }
 
 pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
+    // The functions watch the topic again when they find nothing in it.
+    super::watch::wake_all(tx)?;
     tx.delete_all()?;
     Ok(DeleteResponse {})
 }

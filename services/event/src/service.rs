@@ -4,7 +4,7 @@ use super::api::*;
 use super::groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use super::log::{EVENTS, TOPIC};
 use super::message;
-use super::{consume, log, share};
+use super::{consume, log, share, watch};
 use sdk::{Service, Time};
 
 /// Returns the `event` service.
@@ -20,6 +20,7 @@ pub fn service() -> Service {
             .table(&AWAITED)
             .table(&KEYS)
             .table(&HELD)
+            .row(&watch::WATCHERS)
             .command(log::publish)
             .stream(consume::consume)
             .query(log::read)
@@ -37,6 +38,7 @@ pub fn service() -> Service {
             .command(share::leave)
             .command(share::late)
             .command(log::trim)
+            .command(watch::watch)
             .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])

@@ -27,6 +27,10 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             let body = json!({"id": id, "destinationURL": "https://mysite.com/this-is-a-rather-long-web-address"});
             http.call("/v1/url/Create", &body).await?.done()?;
         }
+        "function.Call" => {
+            let source = "exports.helloworld = (req, res) => res.json({ message: `Hello ${req.body.name}!` })";
+            http.deploy("helloworld", source, json!({})).await?;
+        }
         "image.Upload" => request["url"] = super::picture::serve().await?.into(),
         "location.Read" => {
             let location = json!({"latitude": 51.511061, "longitude": -0.120022, "timestamp": "1622802761"});

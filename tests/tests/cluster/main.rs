@@ -12,6 +12,7 @@ mod feeds;
 mod flipped_bits;
 mod forming;
 mod full_disk;
+mod functions;
 mod growing;
 mod leaving;
 mod links;

@@ -48,6 +48,7 @@ impl Shell {
         bash.args(&words[1..]).current_dir(home.path()).process_group(0).stdin(Stdio::piped());
         bash.env_clear().env("HOME", home.path()).env("PATH", format!("{}:{}", bin.display(), std::env::var("PATH")?));
         bash.env("COMMONS_TEST_LOOPBACK_ONLY", "1");
+        bash.env("COMMONS_WASM_CACHE", tests::binary::wasm_cache()?);
         let mut shell = Shell { bash: bash.spawn().context("cannot start bash")?, home, ip, port, commands_run: 0 };
         shell.send("trap 'kill -KILL 0' EXIT; export COMMONS_NODE=127.0.0.1:7070")?;
         if nodes > 0 {

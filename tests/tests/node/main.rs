@@ -10,6 +10,7 @@ mod dev;
 mod durability;
 mod failing_disk;
 mod fields;
+mod functions;
 mod http_pages;
 mod http_protocol;
 mod http_replies;

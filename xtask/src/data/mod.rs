@@ -17,6 +17,7 @@ const SETS: &[Set] = &[
     ("words", words),
     ("spam", spam),
     ("sentiment", sentiment),
+    ("wasm", wasm),
 ];
 
 /// What the scripts compress with.
@@ -89,6 +90,37 @@ fn sentiment(dir: &Path) -> Result<()> {
         process::run(example("services", "corpus").arg("sentiment").arg(dir.join(file)))?;
     }
     Ok(())
+}
+
+/// The JavaScript engine and the TypeScript stripper of `function`. They must match the checksums in `wasm/data`.
+fn wasm(dir: &Path) -> Result<()> {
+    let data = paths::root().join("wasm/data");
+    npm(dir, "quickjs-wasi@3.7.1", "quickjs")?;
+    let bundled = [
+        "sucrase@3.35.1",
+        "lines-and-columns@1.2.4",
+        "ts-interface-checker@0.1.13",
+        "@jridgewell/gen-mapping@0.3.13",
+        "@jridgewell/resolve-uri@3.1.3",
+        "@jridgewell/sourcemap-codec@1.6.0",
+        "@jridgewell/trace-mapping@0.3.31",
+    ];
+    tool(dir, "npm", &[&["install", "--silent", "--prefix", ".", "esbuild@0.28.2"], &bundled[..]].concat())?;
+    fs::write(dir.join("entry.js"), r#"export { transform } from "sucrase";"#)?;
+    let bundle =
+        ["entry.js", "--bundle", "--minify", "--format=iife", "--global-name=sucrase", "--outfile=sucrase.bundle"];
+    tool(dir, &dir.join("node_modules/.bin/esbuild").to_string_lossy(), &bundle)?;
+    let mut licences = format!("==== quickjs-wasi@3.7.1\n\n{}", fs::read_to_string(dir.join("quickjs/LICENSE"))?);
+    for package in bundled {
+        let name = package.rsplit_once('@').map_or(package, |(name, _)| name);
+        let text = fs::read_to_string(dir.join("node_modules").join(name).join("LICENSE"))?;
+        licences += &format!("\n==== {package}\n\n{text}");
+    }
+    fs::write(data.join("LICENSE-packages"), licences)?;
+    fs::copy(dir.join("quickjs/quickjs.wasm"), data.join("quickjs.wasm"))?;
+    fs::copy(dir.join("sucrase.bundle"), data.join("sucrase.bundle"))?;
+    tool(&data, "sha256sum", &["--check", "SHA256SUMS"])
+        .context("after a change of versions, update wasm/data/SHA256SUMS")
 }
 
 fn out() -> PathBuf {

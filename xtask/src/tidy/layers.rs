@@ -15,7 +15,8 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("actors", &["cluster", "storage", "sdk", "wire"], &["services"]),
     ("backup", &["cluster", "storage", "wire"], &[]),
     ("client", &["wire", "services"], &[]),
-    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client"], &[]),
+    ("wasm", &["wire", "services"], &[]),
+    ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client", "wasm"], &[]),
     ("simulations", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client"], &[]),
     ("tests", &["client", "services", "wire"], &[]),
     ("benchmarks", &["client", "services", "wire"], &[]),
@@ -32,6 +33,7 @@ const OWNED: &[(&str, &[&str])] = &[
     ("chitchat", &["cluster", "simulations"]),
     ("ractor", &["actors"]),
     ("axum", &["node"]),
+    ("wasmtime", &["wasm"]),
 ];
 
 pub fn direction(workspace: &Workspace) -> Vec<Finding> {
@@ -50,9 +52,10 @@ pub fn direction(workspace: &Workspace) -> Vec<Finding> {
             let Some(used) = layer_of(&dependency.name) else { continue };
             let for_tests = dependency.kind == Kind::Dev;
             let allowed = used == layer || may.contains(&used) || for_tests && tests_may.contains(&used);
-            // The server would be recompiled after every edit to a service.
-            let links_catalogue =
-                dependency.name == "services" && layer == "node" && manifest.path != "node/Cargo.toml";
+            // The server would be recompiled after every edit to a service, or would wait for wasmtime.
+            let links_catalogue = ["services", "wasm"].contains(&dependency.name.as_str())
+                && layer == "node"
+                && manifest.path != "node/Cargo.toml";
             if !allowed || links_catalogue && !for_tests {
                 let what = format!("this package may not use {}: see xtask/src/tidy/layers.rs", dependency.name);
                 findings.push(Finding::new(&manifest.path, dependency.line, what));

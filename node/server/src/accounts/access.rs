@@ -2,6 +2,7 @@
 //! loopback needs no token (P21).
 
 use super::caller::{Caller, Proof, unauthorized};
+use super::guest::Guest;
 use super::meter::Meter;
 use super::secret;
 use super::tenant::{LOOKUP_TIMEOUT, Tenant, Tenants};
@@ -9,6 +10,7 @@ use crate::log_throttle::LogThrottle;
 use crate::status::Status;
 use actors::call::Dispatch;
 use ipnet::IpNet;
+use service_support_guest::gateway::GuestCall;
 use std::net::IpAddr;
 use std::sync::{Arc, Once};
 use std::time::{Duration, Instant};
@@ -133,6 +135,12 @@ impl Access {
     /// Anybody, on a public route of `account`, whose quotas count. 401 when there is no such account.
     pub async fn visitor(&self, account: &str) -> Result<Caller, Error> {
         Ok(Caller::new(Proof::Anonymous { tenant: self.tenant(account).await? }))
+    }
+
+    /// Returns the caller for a call that a function or app makes.
+    pub(crate) async fn guest(&self, call: &GuestCall) -> Result<Caller, Error> {
+        let guest = Arc::new(Guest { name: call.guest.clone(), scopes: call.scopes.clone(), depth: call.depth });
+        Ok(Caller::new(Proof::Guest { tenant: self.tenant(&call.account).await?, guest }))
     }
 
     async fn tenant(&self, account: &str) -> Result<Arc<Tenant>, Error> {

@@ -1,6 +1,7 @@
 //! An authenticated caller. A connection or stream outlives its authentication, so every call checks the token again.
 
 use super::api::{Actor, SUSPENDED, Token};
+use super::guest::Guest;
 use super::quota::Share;
 use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
 use super::{interceptor, scope};
@@ -32,6 +33,11 @@ pub(super) enum Proof {
     Anonymous {
         tenant: Arc<Tenant>,
     },
+    /// A function or app of this account.
+    Guest {
+        tenant: Arc<Tenant>,
+        guest: Arc<Guest>,
+    },
 }
 
 pub(super) fn unauthorized() -> Error {
@@ -56,7 +62,7 @@ impl Caller {
     pub fn account(&self) -> &Arc<str> {
         match &self.0 {
             Proof::Root { account, .. } => account,
-            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } => &tenant.name,
+            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } | Proof::Guest { tenant, .. } => &tenant.name,
         }
     }
 
@@ -68,6 +74,11 @@ impl Caller {
     /// Of a token of the registry.
     pub fn token_id(&self) -> Option<&str> {
         if let Proof::Token { token, .. } = &self.0 { Some(&token.id) } else { None }
+    }
+
+    /// Returns how many functions are waiting for this caller's call.
+    pub(super) fn depth(&self) -> u32 {
+        if let Proof::Guest { guest, .. } = &self.0 { guest.depth } else { 0 }
     }
 
     /// Returns whether the caller's token was created in strict mode.
@@ -84,6 +95,7 @@ impl Caller {
             Proof::Root { .. } => ("root", vec![scope::ADMIN.into()], None),
             Proof::Token { token, .. } => (token.id.as_str(), token.scopes.clone(), token.expires),
             Proof::Anonymous { .. } => ("public", Vec::new(), None),
+            Proof::Guest { guest, .. } => (guest.name.as_str(), guest.scopes.clone(), None),
         };
         Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
     }
@@ -94,6 +106,7 @@ impl Caller {
             Proof::Root { .. } => Ok(()),
             Proof::Token { token, .. } => scope::allow(&token.scopes, endpoint),
             Proof::Anonymous { .. } => scope::allow(&["*".into()], endpoint),
+            Proof::Guest { guest, .. } => scope::allow(&guest.scopes, endpoint),
         }
     }
 
@@ -120,7 +133,11 @@ impl Caller {
         let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
         self.check(&snapshot)?;
-        let quotas = if self.token_id().is_some() { &tenant.own } else { &tenant.visitors };
+        let quotas = match self.0 {
+            Proof::Token { .. } => &tenant.own,
+            Proof::Guest { .. } => &tenant.guests,
+            Proof::Root { .. } | Proof::Anonymous { .. } => &tenant.visitors,
+        };
         let endpoint = interceptor::charged_as(call)?;
         let share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
         // Its turn may have been long in coming.
@@ -137,7 +154,7 @@ impl Caller {
     fn tenant(&self) -> Option<&Arc<Tenant>> {
         match &self.0 {
             Proof::Root { .. } => None,
-            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } => Some(tenant),
+            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } | Proof::Guest { tenant, .. } => Some(tenant),
         }
     }
 

@@ -6,7 +6,7 @@
 use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
-use super::{Caller, SERVICE, SYSTEM, ask, audit, scope, secret, storage};
+use super::{Caller, SERVICE, SYSTEM, ask, audit, guest, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::account_data::{ExportRequest, ImportRequest};
@@ -47,6 +47,7 @@ pub async fn dispatch(
     match call.endpoint.service {
         SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address, call)).await,
         actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
+        _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call)?).await,
         _ => inside.call(call).await,
     }
 }

@@ -9,6 +9,7 @@ mod access;
 pub mod api;
 mod audit;
 mod caller;
+mod guest;
 pub(crate) mod interceptor;
 pub(crate) mod meter;
 pub mod private;

@@ -84,6 +84,8 @@ pub struct Tenant {
     /// Quotas apply separately to tokens and to public links, so that visitors cannot use up the account's own.
     pub own: Quotas,
     pub visitors: Quotas,
+    /// They also apply separately to functions, whose calls must not wait behind the calls that are waiting for them.
+    pub guests: Quotas,
     /// It may store more or less than was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
@@ -168,6 +170,7 @@ impl Tenants {
             inside: self.inside.clone(),
             own: Quotas::new("own"),
             visitors: Quotas::new("visitors"),
+            guests: Quotas::new("guests"),
             wrote: AtomicBool::new(true),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),

@@ -4,6 +4,7 @@
 //! [`IngressState::enter`], which checks scopes, field limits and quotas, counts the call and dispatches it.
 
 pub mod catalogue;
+pub(crate) mod gateway;
 pub mod http;
 pub mod json;
 mod operation;

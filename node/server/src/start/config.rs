@@ -65,6 +65,8 @@ pub struct Options {
     pub keep_alive: Option<Duration>,
     /// The time between checks of all stored rows for damage, by default 24 hours. Zero turns them off.
     pub scrub_interval: Option<Duration>,
+    /// The engine that runs functions. Without one, the node refuses to run them.
+    pub engine: Option<service_support_guest::engine::SharedEngine>,
 }
 
 impl Options {

@@ -100,11 +100,13 @@ pub async fn run_with(
     let Some((folder, opened)) = opened else { return Ok(()) };
     let identity = folder.identity().expect("an opened data directory has an identity").clone();
     let node = launch(opened, &services, &config, &identity, &keyring).await?;
+    options.engine.iter().for_each(|engine| node.resources.insert(Arc::new(engine.clone())));
     budget.provide(&node.resources);
     let scrubber = serve::scrubber(&node, &options);
     let gauges = serve::gauges(budget, &listeners, scrubber.as_ref());
     let observer = Observer::start_with(&node, &config.observe, budget.admission(), gauges);
     let ingress = serve::ingress_state(&config, options, &node, observer, &services, &token);
+    node.resources.insert(Arc::new(crate::ingress::gateway::of(&ingress)));
     let served = serve::until_stopped(listeners, ingress, &node, &services, keyring, stop, ready).await;
     drop(scrubber);
     close(node).await;

@@ -4,6 +4,7 @@
 //! URL's host, where nothing else is served.
 
 mod get;
+mod guests;
 mod put;
 mod sandboxing;
 
@@ -38,6 +39,7 @@ pub struct Routes {
     /// The public URL's host, if that is a name.
     domain: Option<String>,
     held: Arc<Semaphore>,
+    guests: Vec<Arc<guests::GuestRoute>>,
 }
 
 /// Whose origin a reply has.
@@ -78,7 +80,13 @@ impl Routes {
             Ok(Url { host: Host::Name(name), .. }) => Some(name),
             _ => None,
         };
-        Routes { by_name, site, domain, held: Arc::new(Semaphore::new(PIECES_HELD_MAX)) }
+        Routes {
+            by_name,
+            site,
+            domain,
+            held: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
+            guests: guests::routes(services),
+        }
     }
 
     fn find(&self, parts: &Parts) -> Option<Found> {
@@ -98,17 +106,23 @@ impl Routes {
 pub(super) struct PublicRouter {
     routes: Arc<Routes>,
     router: Router,
+    guests: Router,
 }
 
 impl PublicRouter {
     pub fn new(routes: Routes, ingress: Arc<IngressState>) -> PublicRouter {
         let routes = Arc::new(routes);
-        PublicRouter { router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
+        let guests = Router::new().fallback(guests::answer).with_state(ingress.clone());
+        PublicRouter { guests, router: Router::new().fallback(answer).with_state((routes.clone(), ingress)), routes }
     }
 
     /// Who answers, if the request is a route's.
     pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
-        let found = self.routes.find(parts)?;
+        let Some(found) = self.routes.find(parts) else {
+            let target = guests::find(&self.routes.guests, parts)?;
+            parts.extensions.insert(target);
+            return Some(&self.guests);
+        };
         parts.extensions.insert(found);
         Some(&self.router)
     }

@@ -1,0 +1,158 @@
+//! `commons function deploy FILE` creates the function, or updates it if it exists, and waits until it has compiled.
+
+use super::{ask, printable, text};
+use crate::failure::Failure;
+use crate::output::{self, Format};
+use crate::spinner::Spinner;
+use clap::Args;
+use client::Client;
+use sdk::blob::PIECE_BYTES;
+use serde_json::{Map, Value, json};
+use service_support_guest::code::CODE_BYTES_MAX;
+use std::io::Read;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// A longer script is uploaded in pieces, as WebAssembly always is.
+const INLINE_BYTES_MAX: usize = 2 << 20;
+const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
+
+/// Options that are left out keep their value when the function exists.
+#[derive(Args)]
+pub struct Deploy {
+    /// The script or WebAssembly file
+    file: PathBuf,
+    /// The function's name [default: the file's name without its extension]
+    #[arg(long)]
+    name: Option<String>,
+    /// js, ts or wasm [default: by the file's extension]
+    #[arg(long)]
+    runtime: Option<String>,
+    /// The export that handles calls [default: the function's name, the default export, or the only export]
+    #[arg(long, value_name = "EXPORT")]
+    entrypoint: Option<String>,
+    /// Set an environment variable; NAME=secret:KEY refers to a secret, and NAME= removes it; may be repeated
+    #[arg(long, value_name = "NAME=VALUE", value_parser = variable)]
+    env: Vec<(String, String)>,
+    /// What the function may call, such as db or wallet:Debit, or none; may be repeated [default: your token's scopes]
+    #[arg(long, value_name = "SCOPE", value_delimiter = ',')]
+    scope: Vec<String>,
+    /// Run it on a schedule, such as "0 9 * * MON" or "@every 5m"; "" removes the schedule
+    #[arg(long)]
+    schedule: Option<String>,
+    /// Run it for each event of this topic; "" removes the topic
+    #[arg(long)]
+    topic: Option<String>,
+    /// Turn its public URL off
+    #[arg(long, conflicts_with = "public")]
+    private: bool,
+    /// Turn its public URL on again
+    #[arg(long)]
+    public: bool,
+    /// The time limit of a call, up to 30 [default: 30]
+    #[arg(long, value_name = "SECONDS")]
+    timeout: Option<u32>,
+    /// The memory limit of a call, up to 256 [default: 128]
+    #[arg(long, value_name = "MIB")]
+    memory: Option<u32>,
+}
+
+/// A deployment whose file has been read.
+pub struct Prepared {
+    request: Map<String, Value>,
+    /// The code, unless it is in the request.
+    upload: Option<Vec<u8>>,
+}
+
+impl Deploy {
+    pub fn prepare(self) -> Result<Prepared, Failure> {
+        let usage = |why: String| Failure::Usage(format!("{}: {why}", self.file.display()));
+        let part = |part: Option<&std::ffi::OsStr>| part.unwrap_or_default().to_string_lossy().to_lowercase();
+        let by_extension = match part(self.file.extension()).as_str() {
+            "js" | "mjs" | "cjs" => Some("js"),
+            "ts" | "mts" | "cts" => Some("ts"),
+            "wasm" | "wat" => Some("wasm"),
+            // The node explains how to build these.
+            "py" => Some("python"),
+            "go" => Some("go"),
+            "rs" => Some("rust"),
+            _ => None,
+        };
+        let mut code = Vec::new();
+        let read =
+            std::fs::File::open(&self.file).and_then(|file| file.take(CODE_BYTES_MAX + 1).read_to_end(&mut code));
+        match read.map_err(|why| usage(why.to_string()))? as u64 {
+            0 => return Err(usage("the file is empty".into())),
+            bytes if bytes > CODE_BYTES_MAX => return Err(usage(format!("the limit is {} MiB", CODE_BYTES_MAX >> 20))),
+            _ => {}
+        }
+        let runtime = self.runtime.as_deref().or(by_extension);
+        let runtime =
+            runtime.ok_or_else(|| usage("the extension is not .js, .ts, .wasm or .wat: pass --runtime".into()))?;
+        let (source, upload) = match runtime != "wasm" && code.len() <= INLINE_BYTES_MAX {
+            true => {
+                (Some(String::from_utf8(code).map_err(|why| usage(format!("the script is not UTF-8: {why}")))?), None)
+            }
+            false => (None, Some(code)),
+        };
+        let fields = [
+            ("name", json!(self.name.unwrap_or_else(|| part(self.file.file_stem()).replace(['_', '.', ' '], "-")))),
+            ("runtime", json!(runtime)),
+            ("source", json!(source)),
+            ("entrypoint", json!(self.entrypoint)),
+            ("env_vars", self.env.into_iter().collect()),
+            ("scopes", json!(self.scope)),
+            ("schedule", json!(self.schedule)),
+            ("topic", json!(self.topic)),
+            ("private", json!((self.private || self.public).then_some(self.private))),
+            ("timeout", json!(self.timeout)),
+            ("memory", json!(self.memory)),
+        ];
+        let given = fields.into_iter().filter(|(_, value)| !value.is_null());
+        Ok(Prepared { request: given.map(|(field, value)| (field.into(), value)).collect(), upload })
+    }
+}
+
+impl Prepared {
+    pub async fn send(mut self, client: &Client, format: Format) -> Result<(), Failure> {
+        let (spinner, name) = (Spinner::start("deploying"), self.request["name"].clone());
+        if let Some(code) = &self.upload {
+            let upload = sdk::hex(&rand::random::<[u8; 16]>());
+            for (piece, at) in code.chunks(PIECE_BYTES).zip((0..).step_by(PIECE_BYTES)) {
+                let (content, at): (_, u64) = (wire::Bytes(piece.into()), at);
+                ask(client, "Upload", json!({ "name": name, "upload": upload, "at": at, "content": content })).await?;
+            }
+            self.request.insert("upload".into(), upload.into());
+        }
+        let request = Value::Object(self.request);
+        match ask(client, "Deploy", request.clone()).await {
+            Err(error) if error.is(&wire::Reason::conflict("already_exists")) => ask(client, "Update", request).await?,
+            deployed => deployed?,
+        };
+        let mut reads = tokio::time::interval(STATUS_READ_EVERY);
+        let function = loop {
+            reads.tick().await;
+            let function = ask(client, "Describe", json!({ "name": name })).await?["function"].take();
+            match text(&function, "status").as_str() {
+                "Deployed" => break function,
+                "DeploymentError" => return Err(Failure::Run(printable(&text(&function, "error")))),
+                _ => {}
+            }
+        };
+        drop(spinner);
+        output::show(format, &function, summary)
+    }
+}
+
+fn summary(function: &Value) -> String {
+    let scopes: Vec<_> = function["scopes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
+    let details = ["url", "schedule", "topic"].map(|field| (field, text(function, field))).into_iter();
+    let details = details.chain([("scopes", if scopes.is_empty() { "none".into() } else { scopes.join(", ") })]);
+    let lines = details.filter(|(_, value)| !value.is_empty()).map(|(field, value)| format!("\n  {field:8}  {value}"));
+    let head = format!("deployed {}, version {}", text(function, "name"), text(function, "version"));
+    printable(&(head + &lines.collect::<String>()))
+}
+
+fn variable(text: &str) -> Result<(String, String), &'static str> {
+    text.split_once('=').map(|(name, value)| (name.into(), value.into())).ok_or("expected NAME=VALUE")
+}

@@ -1,0 +1,38 @@
+//! Tells the services that run users' code who is calling, which no other service learns.
+
+use super::{Caller, secret};
+use actors::call::Call;
+use serde_json::json;
+use service_support_guest::gateway::{Context, SERVICES};
+use std::time::Instant;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Kind};
+
+/// The identity of a function or app that calls the catalogue.
+pub(super) struct Guest {
+    /// Its name in the audit log.
+    pub name: String,
+    pub scopes: Vec<String>,
+    pub depth: u32,
+}
+
+/// Returns whether the endpoint's requests need a [`Context`]. The public route builds that of `Serve` itself.
+pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
+    endpoint.kind == Kind::Handler
+        && endpoint.name != "Serve"
+        && SERVICES.iter().any(|(name, _)| *name == endpoint.service)
+}
+
+/// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
+pub(super) fn with_context(caller: &Caller, call: Call) -> Result<Call, Error> {
+    let digest = |id: String| sdk::hex(&secret::digest(&id));
+    let request_id = match &call.request_id {
+        RequestId::None => String::new(),
+        RequestId::Caller(id) => digest(format!("caller {id}")),
+        RequestId::Session { client, n, .. } => digest(format!("session {client} {n}")),
+    };
+    let time_ms = (call.deadline.saturating_duration_since(Instant::now()).as_millis() as u64).max(1);
+    let mut request = (call.endpoint.request_to_json)(&call.body)?;
+    request["context"] = json!(Context { scopes: caller.actor().scopes, request_id, depth: caller.depth(), time_ms });
+    Ok(Call { body: (call.endpoint.request_from_json)(request)?.into(), ..call })
+}

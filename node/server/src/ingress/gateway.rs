@@ -1,0 +1,77 @@
+//! Lets users' code call the catalogue. Its calls take the same path as those of a token, with the code's scopes.
+
+use super::{IngressResponse, IngressState, json, scopes};
+use crate::accounts::api::BAD_SCOPE;
+use crate::accounts::scope;
+use crate::deadline::time_for;
+use crate::request::IngressRequest;
+use futures::future::BoxFuture;
+use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
+use std::sync::{Arc, Weak};
+use std::time::Instant;
+use wire::error::reasons;
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::unknown::Strictness;
+use wire::{Error, Kind};
+
+/// The reference is weak, because the ingress holds the node's resources, and so this gateway.
+struct IngressGateway(Weak<IngressState>);
+
+pub(crate) fn of(ingress: &Arc<IngressState>) -> SharedGateway {
+    SharedGateway(Arc::new(IngressGateway(Arc::downgrade(ingress))))
+}
+
+impl IngressGateway {
+    fn ingress(&self) -> Result<Arc<IngressState>, Error> {
+        self.0.upgrade().ok_or_else(|| reasons::STOPPING.refuse("the node is stopping"))
+    }
+}
+
+impl Gateway for IngressGateway {
+    fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
+        let ingress = self.ingress();
+        Box::pin(async move { enter(&*ingress?, call).await })
+    }
+
+    fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
+        let ingress = self.ingress()?;
+        wanted.iter().try_for_each(|wanted| {
+            if [scope::ADMIN, scope::METRICS].contains(&wanted.as_str()) {
+                return Err(BAD_SCOPE.refuse(format!("scopes: deployed code cannot have the scope {wanted}")));
+            }
+            scopes::check(wanted, &ingress.catalogue)?;
+            // The scope `secret:read` allows `secret:Get`, although the two do not look alike.
+            let (service, verb) = scope::parts(wanted);
+            match ingress.catalogue.exact(service, verb) {
+                Some(resolved) => scope::allow(held, &resolved.endpoint),
+                None => scope::need(held, wanted),
+            }
+        })
+    }
+}
+
+async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error> {
+    let deadline = Instant::now() + time_for(Some(call.time));
+    let caller = ingress.access.guest(&call).await?;
+    let found = ingress.catalogue.find(&call.service, &call.endpoint)?;
+    caller.may(&found.endpoint)?;
+    if found.endpoint.kind == Kind::Stream {
+        return Err(reasons::BAD_BODY.refuse("deployed code cannot call a stream").at(&found.id));
+    }
+    let (operation, active) = (ingress.catalogue.operation(found), ingress.status.active_format());
+    let mut request = json::body(call.json.as_bytes()).map_err(|error| error.at(&found.id))?;
+    operation.restrict_integers(&mut request, active);
+    operation.unknown_fields(&request, Strictness::Lenient)?;
+    let (resolved, body) = operation.select(request, active, false)?;
+    // No client's id contains a space.
+    let request_id = match call.request_id.as_str() {
+        "" => RequestId::None,
+        id => RequestId::Caller(format!(" guest {id}")),
+    };
+    let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
+    match ingress.enter(&resolved, request).await? {
+        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => Ok(json::print(&resolved.shown(&reply)?)),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+    }
+}

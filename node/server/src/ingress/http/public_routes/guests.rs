@@ -1,0 +1,197 @@
+//! Serves the public URLs of users' code, such as `/fn/ID`. They take any method and need no token.
+//!
+//! These paths share the console's origin. A response is therefore sandboxed, and loses the headers that would affect
+//! the whole origin. Cookies and Commons tokens, which belong to that origin, are not passed to the code.
+
+use super::{Origin, for_strangers, sandboxing};
+use crate::accounts::secret;
+use crate::ingress::http::{body, call, files, headers, public, reply};
+use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
+use crate::request::IngressRequest;
+use axum::body::Body;
+use axum::extract::{Extension, Request, State};
+use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
+use axum::response::Response;
+use sdk::Service;
+use sdk::public::{ANYBODY, NO_SUCH_LINK};
+use serde::{Serialize, de::DeserializeOwned};
+use service_support_guest::gateway::{Context, SERVICES};
+use service_support_guest::http::{
+    BODY_BYTES_MAX, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve,
+};
+use service_support_guest::reasons::FAILED;
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use wire::frame::Trace;
+use wire::rpc::RequestId;
+use wire::{Error, error::reasons};
+
+/// The longest time limit of a guest, and a little for the reply.
+const TIME: Duration = Duration::from_secs(31);
+const ID_BYTES_MAX: usize = 63;
+
+/// Headers that describe one connection, or a body that has since been decoded or is framed again.
+const HOP_BY_HOP: &[&str] = &[
+    "connection",
+    "content-length",
+    "expect",
+    "keep-alive",
+    "proxy-authorization",
+    "te",
+    "trailer",
+    "transfer-encoding",
+    "upgrade",
+];
+/// Response headers with which code could affect the whole origin, or instruct a proxy in front of it.
+const ORIGIN_WIDE: &[&str] = &[
+    "accept-ch",
+    "alt-svc",
+    "clear-site-data",
+    "nel",
+    "proxy-authenticate",
+    "report-to",
+    "reporting-endpoints",
+    "service-worker-allowed",
+    "set-cookie",
+    "strict-transport-security",
+    "www-authenticate",
+    "x-accel-redirect",
+    "x-sendfile",
+];
+
+/// The endpoints behind one prefix.
+pub(super) struct GuestRoute {
+    prefix: &'static str,
+    resolve: Arc<ResolvedEndpoint>,
+    serve: Arc<ResolvedEndpoint>,
+}
+
+/// A request for a guest.
+#[derive(Clone)]
+pub(super) struct Target {
+    route: Arc<GuestRoute>,
+    id: String,
+    /// The path and query after the id.
+    rest: String,
+}
+
+pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
+    let route = |&(name, prefix): &(&str, &'static str)| {
+        let service = services.iter().find(|service| service.name() == name)?;
+        let endpoint = |name: &str| {
+            let mut found = service.endpoints().find(|endpoint| endpoint.name == name && endpoint.internal)?.clone();
+            // The router refuses internal endpoints from the ingress. This copy is in no catalogue, so no client can name it.
+            found.internal = false;
+            Some(Arc::new(ResolvedEndpoint::of(found)))
+        };
+        Some(Arc::new(GuestRoute { prefix, resolve: endpoint("Resolve")?, serve: endpoint("Serve")? }))
+    };
+    SERVICES.iter().filter_map(route).collect()
+}
+
+pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> {
+    let (prefix, target) = parts.uri.path_and_query()?.as_str().strip_prefix('/')?.split_once('/')?;
+    let route = routes.iter().find(|route| route.prefix == prefix)?.clone();
+    let (id, rest) = target.split_at(target.find(['/', '?']).unwrap_or(target.len()));
+    Some(Target { route, id: id.into(), rest: format!("/{}", rest.strip_prefix('/').unwrap_or(rest)) })
+}
+
+pub(super) async fn answer(
+    State(ingress): State<Arc<IngressState>>,
+    Extension(target): Extension<Target>,
+    request: Request,
+) -> Response {
+    let (parts, body) = request.into_parts();
+    let served = serve(&ingress, &target, &parts, body).await.and_then(response);
+    let service = target.route.serve.endpoint.service;
+    let mut response = served.unwrap_or_else(|error| reply::error(&Error { id: service.into(), ..error }));
+    sandboxing::every_reply(response.headers_mut());
+    response
+}
+
+async fn serve(ingress: &IngressState, target: &Target, parts: &Parts, sent: Body) -> Result<HttpResponse, Error> {
+    let Target { route, id, rest } = target;
+    let resolving = async {
+        if id.is_empty() || id.len() > ID_BYTES_MAX {
+            return Err(NO_SUCH_LINK.refuse("not found"));
+        }
+        ask::<Owned>(ingress, ANYBODY, &route.resolve, &Resolve::default().id(id.clone())).await
+    };
+    let owned = match resolving.await {
+        Ok(owned) => owned,
+        Err(error) => {
+            files::put::drain(sent);
+            return Err(error);
+        }
+    };
+    let body = body::bytes(&parts.headers, sent, BODY_BYTES_MAX, &mut ingress.gate.arriving()).await?;
+    let mut headers = passed_headers(parts);
+    headers.push(Header::new("x-forwarded-prefix", format!("/{}/{id}", route.prefix)));
+    let request = HttpRequest::default().method(parts.method.to_string()).url(public::server(parts) + rest);
+    let request = request.headers(headers).body(wire::Bytes(body));
+    let depth = parts.headers.get(DEPTH_HEADER).and_then(|depth| depth.to_str().ok()?.parse().ok()).unwrap_or(0);
+    let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
+    let context = Context { scopes: vec![], request_id, depth, time_ms };
+    let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
+    ask(ingress, &owned.account, &route.serve, &serve).await
+}
+
+/// Calls an endpoint as a visitor of `account`.
+async fn ask<T: DeserializeOwned>(
+    ingress: &IngressState,
+    account: &str,
+    resolved: &Arc<ResolvedEndpoint>,
+    request: &impl Serialize,
+) -> Result<T, Error> {
+    let caller = ingress.access.visitor(account).await.map_err(for_strangers)?;
+    let (body, deadline) = (wire::endpoint::encode(request)?.into(), Instant::now() + TIME);
+    let request_id = RequestId::None;
+    let entering = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
+    match call::run(ingress, resolved, entering).await.map_err(for_strangers)? {
+        IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
+        IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
+    }
+}
+
+fn passed_headers(parts: &Parts) -> Vec<Header> {
+    let has_token = headers::key(&parts.headers).is_some_and(|key| secret::is_commons_token(&key));
+    let is_withheld = |name: &str| {
+        HOP_BY_HOP.contains(&name)
+            || ["content-encoding", "cookie", "x-forwarded-prefix"].contains(&name)
+            || name.starts_with("commons-")
+            || has_token && name == "authorization"
+    };
+    let passed = parts.headers.iter().filter(|(name, _)| !is_withheld(name.as_str()));
+    passed.map(|(name, value)| Header::new(name.as_str(), String::from_utf8_lossy(value.as_bytes()))).collect()
+}
+
+/// Derives the invocation's id from `Idempotency-Key`. Visitors share one account, so the id also covers the request and
+/// its credentials, and a visitor who guesses another's key gets none of that visitor's stored replies.
+fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
+    let RequestId::Caller(key) = headers::request_id(&parts.headers)? else { return Ok(String::new()) };
+    let is_credential =
+        |name: &str| ["auth", "cookie", "token", "api-key", "session"].iter().any(|word| name.contains(word));
+    let credentials: Vec<_> = request.headers.iter().filter(|header| is_credential(&header.name)).collect();
+    let target = parts.uri.path_and_query().map(|target| target.as_str());
+    let covered = wire::endpoint::encode(&(key, &request.method, target, credentials, &request.body))?;
+    Ok(sdk::hex(&Sha256::digest(covered)))
+}
+
+fn response(served: HttpResponse) -> Result<Response, Error> {
+    let invalid = |what: &str| FAILED.because(format!("function failed: its response has an invalid {what}"));
+    let status = StatusCode::from_u16(served.status).ok().filter(|status| (200..600).contains(&status.as_u16()));
+    let mut response = Response::new(Body::from(served.body.0));
+    *response.status_mut() = status.ok_or_else(|| invalid("status"))?;
+    let (mut content_type, headers) = (String::new(), response.headers_mut());
+    for Header { name, value, .. } in served.headers {
+        let name = HeaderName::try_from(name).map_err(|_| invalid("header name"))?;
+        if name == header::CONTENT_TYPE {
+            content_type = value;
+        } else if ![HOP_BY_HOP, ORIGIN_WIDE].iter().any(|names| names.contains(&name.as_str())) {
+            headers.append(name, HeaderValue::try_from(value).map_err(|_| invalid("header value"))?);
+        }
+    }
+    headers.insert(header::CONTENT_TYPE, super::value(&sandboxing::describe(&content_type, Origin::Node).0)?);
+    Ok(response)
+}

@@ -1,0 +1,18 @@
+//! The request with which a function waits for events.
+
+use super::{NAME, SEQ, TOPIC};
+
+wire::api_types! {
+    /// Asks for one `function.Wake` message as soon as the topic has an event after a position.
+    pub struct WatchRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the function.
+        #[schemars(transform = NAME.on())]
+        pub function: String,
+        /// The sequence number of the last event before the position.
+        #[schemars(transform = SEQ.on())]
+        pub after: u64,
+    }
+}

@@ -1,0 +1,454 @@
+//! The endpoints, errors, requests and responses of the `function` service.
+
+mod internal;
+
+pub use internal::*;
+pub use service_support_guest::directory::{BAD_NAME, NAME_TAKEN, Reservation};
+pub use service_support_guest::logs::LogLine;
+pub use service_support_guest::reasons::*;
+
+use service_support_guest::code::{OFFSET, PIECE, Piece};
+use service_support_guest::directory::{Claimed, normal};
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{BODY_BYTES_MAX, HttpResponse, Owned};
+use service_support_guest::logs::{LogLines, NUMBER};
+use service_support_guest::settings::{ENV, MEMORY, SCOPES, TIMEOUT, WORD};
+use std::collections::BTreeMap;
+use wire::Format;
+use wire::limits::Bound;
+use wire::{Bytes, JsonObject, Reason, Rfc3339, api_types, endpoints};
+
+endpoints! { function:
+    since(Format::V4) sensitive body(DEPLOY_BYTES_MAX) Handler Deploy(DeployRequest) -> DeployResponse;
+    since(Format::V4) sensitive body(DEPLOY_BYTES_MAX) Handler Update(UpdateRequest) -> UpdateResponse;
+    since(Format::V4) body(2 << 20) Handler Call(CallRequest) -> CallResponse;
+    since(Format::V4) sensitive Query Describe(DescribeRequest) -> DescribeResponse, key(|r: &DescribeRequest| normal(&r.name), "name");
+    since(Format::V4) Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
+    since(Format::V4) frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
+    since(Format::V4) shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
+    Local Regions(RegionsRequest) -> RegionsResponse;
+    Local Runtimes(RuntimesRequest) -> RuntimesResponse;
+    since(Format::V4) Handler Reserve(ReserveRequest) -> ReserveResponse;
+    since(Format::V4) Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
+    since(Format::V4) reads Stream Tail(TailRequest) -> LogLine;
+    since(Format::V4) Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");
+    since(Format::V4) Query Versions(VersionsRequest) -> VersionsResponse, key(|r: &VersionsRequest| normal(&r.name), "name");
+    since(Format::V4) Handler Rollback(RollbackRequest) -> RollbackResponse;
+
+    internal sensitive Query Load(LoadRequest) -> Loaded, key name;
+    internal Query ReadCode(ReadCodeRequest) -> Piece, key name;
+    internal Query ReadLog(ReadLogRequest) -> LogLines, key name;
+    internal sensitive Command Store(StoreRequest) -> Done, key name;
+    internal Command Finish(FinishRequest) -> Done, key name;
+    internal Command Switch(SwitchRequest) -> RollbackResponse, key name;
+    internal frees Command Sweep(SweepRequest) -> Done, key name;
+    internal Command Append(AppendRequest) -> Done, key name;
+    internal Command Tick(TickRequest) -> Done, key name;
+    internal Command Wake(WakeRequest) -> Done, key name;
+    internal Command Advance(AdvanceRequest) -> Done, key name;
+    internal shared Command Claim(ClaimRequest) -> Claimed, key id;
+    internal frees shared Command Bind(BindRequest) -> Done, key id;
+    internal shared Command Hold(HoldRequest) -> Reservation, key name;
+    internal since(Format::V4) shared Query Resolve(ResolveRequest) -> Owned, key id;
+    internal body(2 << 20) Handler Serve(ServeRequest) -> HttpResponse;
+    internal Handler Build(BuildRequest) -> Done;
+    internal Handler Fire(FireRequest) -> Done;
+    internal Handler Consume(ConsumeRequest) -> Done;
+}
+
+/// The longest `source`, in bytes. Larger code is sent with `Upload`.
+pub const SOURCE_BYTES_MAX: usize = 4 << 20;
+/// How many versions of a function are kept.
+pub const VERSIONS_KEPT: usize = 5;
+const DEPLOY_BYTES_MAX: usize = SOURCE_BYTES_MAX + (1 << 20);
+
+/// The name is empty.
+pub const MISSING_NAME: Reason = Reason::bad_request("missing_name");
+/// The code is missing, given twice, or not in the form that the runtime takes.
+pub const BAD_SOURCE: Reason = Reason::bad_request("bad_source");
+/// The runtime is missing or not supported.
+pub const BAD_RUNTIME: Reason = Reason::bad_request("bad_runtime");
+/// The region is not one of `Regions`.
+pub const BAD_REGION: Reason = Reason::bad_request("bad_region");
+/// The schedule cannot be parsed.
+pub const BAD_SCHEDULE: Reason = Reason::bad_request("bad_schedule");
+/// The type of log is neither `build` nor `runtime`.
+pub const BAD_LOGS_TYPE: Reason = Reason::bad_request("bad_logs_type");
+/// The function or version does not exist.
+pub const NOT_FOUND: Reason = Reason::not_found("not_found");
+/// The account already has a function with this name.
+pub const ALREADY_EXISTS: Reason = Reason::conflict("already_exists");
+/// Another change of the function is in progress or came first.
+pub const BUSY: Reason = Reason::conflict("busy");
+/// The function has no version that compiled.
+pub const NOT_DEPLOYED: Reason = Reason::conflict("not_deployed");
+
+const NAME: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "Missing name");
+const PUBLIC_ID: Bound = Bound::bytes(1, 72).missing(MISSING_NAME, "missing id");
+const SOURCE: Bound = Bound::bytes(0, SOURCE_BYTES_MAX);
+const TEXT: Bound = Bound::bytes(0, 1024);
+/// It leaves room for the suffix of the dead-letter topic.
+const TOPIC: Bound = Bound::bytes(0, 250);
+const VERSION: Bound = Bound::range(0, i32::MAX as i64);
+const REQUEST: Bound = Bound::bytes(0, BODY_BYTES_MAX);
+
+api_types! {
+    /// A function.
+    pub struct Func {
+        /// The id in the function's URL. It is the name, with a suffix if another account has that name.
+        pub id: String,
+        /// The name, which is unique in the account.
+        pub name: String,
+        /// The source of a script. It is empty for WebAssembly and in lists.
+        pub source: String,
+        /// The git repository that the code came from, if any.
+        pub repo: String,
+        /// The branch of the repository.
+        pub branch: String,
+        /// The name of the handler.
+        pub entrypoint: String,
+        /// The folder in the repository.
+        pub subfolder: String,
+        /// The runtime, as it was given.
+        pub runtime: String,
+        /// The region, as it was given.
+        pub region: String,
+        /// The environment variables. They are left out in lists.
+        pub env_vars: BTreeMap<String, String>,
+        /// `Deploying`, `Deployed`, `Updating` or `DeploymentError`. The last working version stays in use.
+        pub status: String,
+        /// The public URL. It is empty for a private function.
+        pub url: String,
+        /// When the function was created.
+        pub created: Rfc3339,
+        /// When it was last changed.
+        pub updated: Rfc3339,
+        /// The version in use, or 0 if there is none.
+        pub version: i32,
+        /// Why the last deployment failed, if it did.
+        pub error: String,
+        /// What the function may call.
+        pub scopes: Vec<String>,
+        /// The schedule on which it runs, if any.
+        pub schedule: String,
+        /// The topic whose events it handles, if any.
+        pub topic: String,
+        /// Whether it has no public URL.
+        pub private: bool,
+        /// The time limit of a call, in seconds.
+        pub timeout: i32,
+        /// The memory limit of a call, in MiB.
+        pub memory: i32,
+    }
+
+    /// Creates a function.
+    ///
+    /// A script in `source` is checked at once, and a syntax error fails the call. Other code is compiled in the
+    /// background, so wait for its status to change from `Deploying`.
+    pub struct DeployRequest {
+        /// The name: 3 to 63 letters, digits and hyphens. It is stored in lower case.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The script, or WebAssembly as text or in base64.
+        #[schemars(transform = SOURCE.on())]
+        pub source: String,
+        /// A git repository to take the code from, instead of `source`.
+        #[schemars(transform = TEXT.on())]
+        pub repo: String,
+        /// The branch of the repository.
+        #[schemars(transform = TEXT.on())]
+        pub branch: String,
+        /// The folder in the repository.
+        #[schemars(transform = TEXT.on())]
+        pub subfolder: String,
+        /// The export that handles calls. The default is the function's name, then the default export or the only one.
+        #[schemars(transform = WORD.on())]
+        pub entrypoint: String,
+        /// `js`, `ts` or `wasm`. Names such as `nodejs16` mean `js`.
+        #[schemars(transform = WORD.on())]
+        pub runtime: String,
+        /// One of `Regions`. It is recorded, and does not affect where the function runs.
+        #[schemars(transform = WORD.on())]
+        pub region: String,
+        /// The environment variables. The value `secret:KEY` stands for that secret, which is read at each call.
+        #[schemars(transform = ENV.on())]
+        pub env_vars: BTreeMap<String, String>,
+        /// The id of a finished `Upload` to take the code from, instead of `source`.
+        #[schemars(transform = WORD.on())]
+        pub upload: String,
+        /// What the function may call, or `none`. The default is what your token may call, without `admin`.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// A cron expression or an interval such as `@every 5m`, on which the function runs.
+        #[schemars(transform = TEXT.on())]
+        pub schedule: String,
+        /// A topic of the `event` service. The function is called for each new event.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// Whether the function has no public URL.
+        pub private: bool,
+        /// The time limit of a call in seconds. The default is 30.
+        #[schemars(transform = TIMEOUT.on())]
+        pub timeout: i32,
+        /// The memory limit of a call in MiB. The default is 128.
+        #[schemars(transform = MEMORY.on())]
+        pub memory: i32,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// The new function.
+    pub struct DeployResponse {
+        /// The function.
+        pub function: Func,
+    }
+
+    /// Deploys a new version of a function. What is left out stays as it is.
+    ///
+    /// Your token needs all scopes of the new version. Calls use the old version until the new one has compiled.
+    pub struct UpdateRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The new code, as in `Deploy`.
+        #[schemars(transform = SOURCE.on())]
+        pub source: String,
+        /// The id of a finished `Upload` to take the code from, instead of `source`.
+        #[schemars(transform = WORD.on())]
+        pub upload: String,
+        /// The new runtime.
+        #[schemars(transform = WORD.on())]
+        pub runtime: String,
+        /// The new entrypoint.
+        #[schemars(transform = WORD.on())]
+        pub entrypoint: String,
+        /// The environment variables to change. An empty value removes the variable.
+        #[schemars(transform = ENV.on())]
+        pub env_vars: BTreeMap<String, String>,
+        /// The new scopes, or `none`.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// The new schedule. An empty text removes it.
+        #[schemars(transform = TEXT.on())]
+        pub schedule: Option<String>,
+        /// The new topic. An empty text removes it.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: Option<String>,
+        /// Whether the function has no public URL.
+        pub private: Option<bool>,
+        /// The new time limit in seconds.
+        #[schemars(transform = TIMEOUT.on())]
+        pub timeout: i32,
+        /// The new memory limit in MiB.
+        #[schemars(transform = MEMORY.on())]
+        pub memory: i32,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// The new version is stored.
+    pub struct UpdateResponse {}
+
+    /// Calls a function with a JSON object.
+    ///
+    /// The function gets `POST /` with the object as its body. If you retry under the same request id, the function runs
+    /// again, but each of its `commons.call`s takes effect once.
+    pub struct CallRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The object to pass.
+        #[schemars(transform = REQUEST.on())]
+        pub request: JsonObject,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// The function's response.
+    pub struct CallResponse {
+        /// The JSON object that it responded with. Any other value or text is under `result`.
+        pub response: JsonObject,
+    }
+
+    /// Shows a function with its source and environment.
+    pub struct DescribeRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// A function.
+    pub struct DescribeResponse {
+        /// The function.
+        pub function: Func,
+    }
+
+    /// Lists your functions.
+    pub struct ListRequest {
+        /// The most functions to return. The default is 100.
+        pub limit: i64,
+        /// The cursor of the previous page. Leave it empty for the first page.
+        pub cursor: String,
+    }
+
+    /// A page of functions.
+    pub struct ListResponse {
+        /// The functions, ordered by name.
+        pub functions: Vec<Func>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// Deletes a function with its versions, triggers and log.
+    pub struct DeleteRequest {
+        /// The function's name. It does not have to exist.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// The function is gone.
+    pub struct DeleteResponse {}
+
+    /// Returns the URL of any account's function.
+    pub struct ProxyRequest {
+        /// The function's id.
+        #[schemars(transform = PUBLIC_ID.on())]
+        pub id: String,
+    }
+
+    /// The address of a function.
+    pub struct ProxyResponse {
+        /// The URL. It answers 404 if the function is private.
+        pub url: String,
+    }
+
+    /// Lists the regions that `Deploy` accepts.
+    pub struct RegionsRequest {}
+
+    /// The regions.
+    pub struct RegionsResponse {
+        /// Their names, with the default first.
+        pub regions: Vec<String>,
+    }
+
+    /// Lists the runtimes that `Deploy` accepts.
+    pub struct RuntimesRequest {}
+
+    /// The runtimes.
+    pub struct RuntimesResponse {
+        /// Their names.
+        pub runtimes: Vec<String>,
+    }
+
+    /// Holds a name for a year, so that no other account gets it as its id. Repeat the call to extend the time.
+    pub struct ReserveRequest {
+        /// The name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// The name is reserved.
+    pub struct ReserveResponse {
+        /// The reservation.
+        pub reservation: Reservation,
+    }
+
+    /// Reads a function's log.
+    pub struct LogsRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// `runtime` for the last 1,000 lines of its calls, which is the default, or `build` for its deployments.
+        #[schemars(transform = WORD.on())]
+        pub logs_type: String,
+    }
+
+    /// A log.
+    pub struct LogsResponse {
+        /// The lines, oldest first.
+        pub logs: String,
+    }
+
+    /// Streams a function's log: first the stored lines, and then new ones.
+    pub struct TailRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The number of the line to start after. To resume a broken stream, pass the last number received.
+        #[schemars(transform = NUMBER.on())]
+        pub after: i64,
+    }
+
+    /// Uploads one piece of code of up to 64 MiB, for a `Deploy` or `Update` within the next hour.
+    pub struct UploadRequest {
+        /// The function's name. It does not have to exist yet.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// An id of your choice for the upload.
+        #[schemars(transform = WORD.on())]
+        pub upload: String,
+        /// The offset of this piece.
+        #[schemars(transform = OFFSET.on())]
+        pub at: i64,
+        /// The piece. Every piece but the last has 262,144 bytes.
+        #[schemars(transform = PIECE.on())]
+        pub content: Bytes,
+    }
+
+    /// The state of an upload.
+    pub struct UploadResponse {
+        /// How many bytes have arrived.
+        pub bytes: i64,
+    }
+
+    /// Lists the five newest versions of a function.
+    pub struct VersionsRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+    }
+
+    /// A version of a function: its code, environment, scopes and limits.
+    pub struct Version {
+        /// The number, which starts at 1.
+        pub version: i32,
+        /// When it was deployed.
+        pub created: Rfc3339,
+        /// The size of its code.
+        pub bytes: i64,
+        /// Whether it is in use.
+        pub current: bool,
+    }
+
+    /// The versions that can be used.
+    pub struct VersionsResponse {
+        /// The versions, newest first.
+        pub versions: Vec<Version>,
+    }
+
+    /// Switches a function to another stored version. Its schedule, topic and privacy stay as they are.
+    pub struct RollbackRequest {
+        /// The function's name.
+        #[schemars(transform = NAME.on())]
+        pub name: String,
+        /// The version. The default is the one before the current.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// The function has switched.
+    pub struct RollbackResponse {
+        /// The version that is now in use.
+        pub version: i32,
+    }
+}

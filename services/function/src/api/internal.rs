@@ -1,0 +1,306 @@
+//! The requests and responses of the internal endpoints.
+
+use super::{Func, TEXT, TOPIC, VERSION};
+use service_support_guest::code::{Code, OFFSET};
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{HttpRequest, ID};
+use service_support_guest::logs::{LINES, LogLine, NUMBER};
+use service_support_guest::settings::{Settings, WORD};
+use wire::limits::Bound;
+use wire::{JsonObject, Rfc3339, api_types};
+
+const WHY: Bound = Bound::bytes(0, 32 << 10);
+const MESSAGE: Bound = Bound::bytes(0, 256 << 10);
+
+api_types! {
+    /// The empty reply of an internal endpoint.
+    pub struct Done {}
+
+    /// Reads what is needed to run a function.
+    pub struct LoadRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version, or 0 for the one in use. If none is in use, 0 means the newest.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+    }
+
+    /// A function with one of its versions.
+    pub struct Loaded {
+        /// The function, without its source and environment.
+        pub function: Func,
+        /// The version's settings.
+        pub settings: Settings,
+        /// The version's code.
+        pub code: Code,
+        /// A value that changes whenever the function does.
+        pub revision: String,
+        /// The request id of the last `Deploy`, `Update` or `Rollback`.
+        pub request_id: String,
+    }
+
+    /// Reads a piece of code.
+    pub struct ReadCodeRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The digest of the code.
+        #[schemars(transform = WORD.on())]
+        pub digest: String,
+        /// The offset of the piece.
+        #[schemars(transform = OFFSET.on())]
+        pub at: u64,
+    }
+
+    /// Reads the lines after a position in the log.
+    pub struct ReadLogRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The number of the last line before the position.
+        #[schemars(transform = NUMBER.on())]
+        pub after: i64,
+    }
+
+    /// Where a version's code came from.
+    pub struct Origin {
+        /// The git repository, if any.
+        #[schemars(transform = TEXT.on())]
+        pub repo: String,
+        /// The branch.
+        #[schemars(transform = TEXT.on())]
+        pub branch: String,
+        /// The folder in the repository.
+        #[schemars(transform = TEXT.on())]
+        pub subfolder: String,
+        /// The region that was asked for.
+        #[schemars(transform = WORD.on())]
+        pub region: String,
+    }
+
+    /// What calls a function, apart from `Call`.
+    pub struct Triggers {
+        /// The schedule, if any.
+        #[schemars(transform = TEXT.on())]
+        pub schedule: String,
+        /// The topic, if any.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The position at which a new topic starts.
+        #[schemars(transform = NUMBER.on())]
+        pub after: u64,
+        /// Whether the public URL is off.
+        pub private: bool,
+    }
+
+    /// Stores a new version, and creates the function if `revision` is empty.
+    pub struct StoreRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+        /// The revision that the change is based on.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+        /// The request id of the change.
+        #[schemars(transform = WORD.on())]
+        pub request_id: String,
+        /// The upload that holds the code. If it is empty, the code stays the same.
+        #[schemars(transform = WORD.on())]
+        pub upload: String,
+        /// The version's settings.
+        pub settings: Settings,
+        /// Where the code came from.
+        pub origin: Origin,
+        /// The triggers, which apply once the version is in use.
+        pub triggers: Triggers,
+        /// Whether the code has been compiled, so that the version can be used at once.
+        pub is_checked: bool,
+    }
+
+    /// Ends the deployment of a version.
+    pub struct FinishRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// Why it failed. It is empty if it succeeded.
+        #[schemars(transform = WHY.on())]
+        pub why: String,
+    }
+
+    /// Uses another stored version.
+    pub struct SwitchRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The revision that the change is based on.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+        /// The request id of the change.
+        #[schemars(transform = WORD.on())]
+        pub request_id: String,
+    }
+
+    /// Deletes the uploads that were not deployed in time.
+    pub struct SweepRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+    }
+
+    /// Adds lines to the log.
+    pub struct AppendRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The lines.
+        #[schemars(transform = LINES.on())]
+        pub lines: Vec<LogLine>,
+    }
+
+    /// Starts a scheduled call, and sets the timer for the next.
+    pub struct TickRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+    }
+
+    /// Starts to deliver the topic's events. The `event` service sends this when there are some.
+    pub struct WakeRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The error of a delivery that broke off, after which the next one waits.
+        #[schemars(transform = WHY.on())]
+        pub why: String,
+    }
+
+    /// Records how far a delivery of events got.
+    pub struct AdvanceRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The position at which the delivery started.
+        #[schemars(transform = NUMBER.on())]
+        pub from: u64,
+        /// The position after the events that were handled.
+        #[schemars(transform = NUMBER.on())]
+        pub to: u64,
+        /// Whether the function could not be started for the next event.
+        pub is_blocked: bool,
+        /// The message of the next event, if the function failed on it.
+        #[schemars(transform = MESSAGE.on())]
+        pub failed: Option<JsonObject>,
+        /// The ordering key of that event.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+    }
+
+    /// Claims a public id.
+    pub struct ClaimRequest {
+        /// The id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+    }
+
+    /// Keeps or frees a public id.
+    pub struct BindRequest {
+        /// The id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+        /// Whether the function exists.
+        pub is_used: bool,
+    }
+
+    /// Reserves a name as a public id.
+    pub struct HoldRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+    }
+
+    /// Finds the owner of a public id.
+    pub struct ResolveRequest {
+        /// The id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+    }
+
+    /// Answers a request to a public URL.
+    pub struct ServeRequest {
+        /// The id in the URL.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The request.
+        pub request: HttpRequest,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// Compiles a new version.
+    pub struct BuildRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+    }
+
+    /// Makes a scheduled call.
+    pub struct FireRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// When the call was due.
+        pub time: Rfc3339,
+    }
+
+    /// Passes the next events to a function.
+    pub struct ConsumeRequest {
+        /// The function's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The position after the last event that was handled.
+        #[schemars(transform = NUMBER.on())]
+        pub after: u64,
+    }
+}

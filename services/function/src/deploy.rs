@@ -1,0 +1,208 @@
+//! The handlers that change a function. They check the caller and the code, and then store the change with one command.
+
+use super::api::*;
+use super::{ids, invoke};
+use base64::Engine as _;
+use futures::FutureExt;
+use sdk::blob::PIECE_BYTES;
+use sdk::prelude::*;
+use sdk::schedule::Schedule;
+use service_support_common::inner;
+use service_support_guest::code::digest;
+use service_support_guest::directory::{check_name, normal};
+use service_support_guest::engine::Language;
+use service_support_guest::gateway::Context;
+use service_support_guest::run::Guest;
+use service_support_guest::settings::{Settings, language, scopes_for};
+
+/// The regions of the original service. All of them mean this cluster.
+pub const REGIONS: [&str; 5] = ["europe-west1", "us-central1", "us-east1", "us-west1", "asia-east1"];
+/// A function with a topic reads its events.
+const TOPIC_SCOPE: &str = "event:Consume";
+
+pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
+    let name = normal(&req.name);
+    check_name(&name)?;
+    match inner::call(&cx, LoadRequest::default().name(name.clone())).await {
+        Ok(loaded) if is_retry(&loaded, &req.context) => {}
+        Ok(_) => return Err(ALREADY_EXISTS.because(format!("{name} already exists"))),
+        Err(error) if error.is(&NOT_FOUND) => create(&cx, &name, req).await?,
+        Err(error) => return Err(error),
+    }
+    Ok(DeployResponse { function: inner::call(&cx, DescribeRequest { name }).await?.function })
+}
+
+async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
+    if req.source.is_empty() && req.upload.is_empty() {
+        let why = if req.repo.is_empty() { "Missing source or repo" } else { "repo: give the code as source instead" };
+        return Err(BAD_SOURCE.because(why));
+    }
+    let region = or(req.region, REGIONS[0]);
+    if !REGIONS.contains(&region.as_str()) {
+        return Err(BAD_REGION.because(format!("Unsupported region: use one of {}", REGIONS.join(", "))));
+    }
+    let settings = Settings::default()
+        .runtime(normal(&req.runtime))
+        .entrypoint(or(req.entrypoint, name))
+        .env(req.env_vars)
+        .scopes(scopes_for(&req.scopes, &req.context))
+        .timeout(req.timeout.unsigned_abs())
+        .memory(req.memory.unsigned_abs());
+    let change = StoreRequest {
+        name: name.into(),
+        upload: req.upload,
+        settings,
+        origin: Origin { repo: req.repo, branch: req.branch, subfolder: req.subfolder, region },
+        triggers: Triggers { schedule: req.schedule, topic: req.topic, after: 0, private: req.private },
+        ..StoreRequest::default()
+    };
+    apply(cx, &req.context, change, &req.source, None).await
+}
+
+pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
+    let old = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
+    if is_retry(&old, &req.context) {
+        return Ok(UpdateResponse {});
+    }
+    let (function, mut settings) = (old.function.clone(), old.settings.clone());
+    settings.runtime = or(normal(&req.runtime), &settings.runtime);
+    settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
+    for (name, value) in req.env_vars {
+        let _ = if value.is_empty() { settings.env.remove(&name) } else { settings.env.insert(name, value) };
+    }
+    if !req.scopes.is_empty() {
+        settings.scopes = scopes_for(&req.scopes, &req.context);
+    }
+    for (setting, new) in [(&mut settings.timeout, req.timeout), (&mut settings.memory, req.memory)] {
+        *setting = if new == 0 { *setting } else { new.unsigned_abs() };
+    }
+    let Func { name, id, repo, branch, subfolder, region, schedule, topic, private, .. } = function;
+    let triggers = Triggers {
+        schedule: req.schedule.unwrap_or(schedule),
+        topic: req.topic.unwrap_or(topic),
+        after: 0,
+        private: req.private.unwrap_or(private),
+    };
+    let (origin, revision) = (Origin { repo, branch, subfolder, region }, old.revision.clone());
+    let change =
+        StoreRequest { name, id, revision, upload: req.upload, settings, origin, triggers, ..Default::default() };
+    apply(&cx, &req.context, change, &req.source, Some(&old)).await.map(|()| UpdateResponse {})
+}
+
+/// Checks and stores a version. Its code is `source`, the upload that `change` names, or else that of `old`.
+async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str, old: Option<&Loaded>) -> Result<()> {
+    let language = language(&change.settings.runtime).ok_or_else(|| unsupported(&change.settings.runtime))?;
+    if !source.is_empty() && !change.upload.is_empty() {
+        return Err(BAD_SOURCE.because("source and upload: give only one of them"));
+    }
+    change.settings.check_env()?;
+    let triggers = &mut change.triggers;
+    triggers.schedule = triggers.schedule.trim().into();
+    if !triggers.schedule.is_empty() {
+        Schedule::parse(&triggers.schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
+    }
+    authorize(cx, caller, &change.settings, &triggers.topic)?;
+    let code = decode(source, language)?;
+    // Scripts compile in milliseconds, so their errors can be the reply.
+    change.is_checked = language != Language::Wasm && change.upload.is_empty();
+    match old {
+        _ if !change.is_checked => {}
+        Some(old) if code.is_empty() => {
+            invoke::check(cx, caller, &old.clone().settings(change.settings.clone())).await?
+        }
+        _ => {
+            let (label, read) = (invoke::label(&change.name), || async { Ok(code.clone()) }.boxed());
+            Guest { label, settings: &change.settings, digest: &digest(&code), code: &read }.check(cx, caller).await?;
+        }
+    }
+    if !triggers.topic.is_empty() {
+        let start = service_event::PlaceRequest { topic: triggers.topic.clone(), ..Default::default() };
+        triggers.after = inner::call(cx, start).await?.after;
+    }
+    if !code.is_empty() {
+        change.upload = upload(cx, &change.name, &code).await?;
+    }
+    if old.is_none() {
+        change.id = ids::claim_for(cx, &change.name).await?;
+    }
+    inner::call(cx, change.account(cx.account().to_string()).request_id(caller.request_id.clone())).await.map(drop)
+}
+
+pub async fn rollback(cx: Cx, req: RollbackRequest) -> Result<RollbackResponse> {
+    let load = LoadRequest::default().name(normal(&req.name));
+    let current = inner::call(&cx, load.clone()).await?;
+    let version = match req.version {
+        _ if is_retry(&current, &req.context) => return Ok(RollbackResponse { version: current.function.version }),
+        0 => {
+            let all = inner::call(&cx, VersionsRequest { name: load.name.clone() }).await?.versions;
+            let previous = all.iter().map(|one| one.version).find(|&number| number < current.function.version);
+            previous.ok_or_else(|| NOT_FOUND.because("the function has no earlier version"))?
+        }
+        version => version,
+    };
+    let target = inner::call(&cx, load.clone().version(version)).await?;
+    authorize(&cx, &req.context, &target.settings, &target.function.topic)?;
+    let request_id = req.context.request_id;
+    inner::call(&cx, SwitchRequest { name: load.name, version, revision: current.revision, request_id }).await
+}
+
+/// The job that compiles a version which was stored unchecked.
+pub async fn build(job: Job, req: BuildRequest) -> Result<()> {
+    let loaded = job.call(LoadRequest { name: req.name.clone(), version: req.version }).await?;
+    let why = match invoke::check(&job, &Context::default(), &loaded).await {
+        Ok(()) => String::new(),
+        Err(error) if error.is_refusal() => error.detail,
+        Err(error) => return Err(error),
+    };
+    job.call(FinishRequest { name: req.name, version: req.version, why }).await.map(drop)
+}
+
+fn authorize(cx: &Cx, caller: &Context, settings: &Settings, topic: &str) -> Result<()> {
+    settings.authorize(cx, caller, if topic.is_empty() { &[] } else { &[TOPIC_SCOPE] })
+}
+
+/// Returns whether an earlier attempt of this call made the function's last change.
+fn is_retry(loaded: &Loaded, caller: &Context) -> bool {
+    !caller.request_id.is_empty() && loaded.request_id == caller.request_id
+}
+
+async fn upload(cx: &Cx, name: &str, code: &[u8]) -> Result<String> {
+    let upload = digest(code);
+    for (piece, at) in code.chunks(PIECE_BYTES).zip((0..).step_by(PIECE_BYTES)) {
+        let content = Bytes(piece.into());
+        inner::call(cx, UploadRequest { name: name.into(), upload: upload.clone(), at, content }).await?;
+    }
+    Ok(upload)
+}
+
+fn decode(source: &str, language: Language) -> Result<Vec<u8>> {
+    if language != Language::Wasm {
+        return Ok(source.into());
+    }
+    let source = source.trim_start_matches('\u{feff}');
+    if source.trim_start().starts_with(['(', ';']) {
+        return Ok(source.into());
+    }
+    let compact: String = source.split_whitespace().collect();
+    let decoded = base64::engine::general_purpose::STANDARD.decode(compact);
+    decoded.map_err(|why| BAD_SOURCE.because(format!("source: WebAssembly must be text or base64 ({why})")))
+}
+
+fn unsupported(runtime: &str) -> Error {
+    let build = match runtime {
+        "" => return BAD_RUNTIME.because("invalid runtime: use js, ts or wasm"),
+        _ if runtime.starts_with("python") => "`componentize-py`",
+        _ if runtime.starts_with("go") => "`GOOS=wasip1 GOARCH=wasm go build`",
+        _ if runtime.starts_with("dotnet") => "`componentize-dotnet`",
+        _ if runtime.starts_with("rust") => "`cargo build --target wasm32-wasip2`",
+        _ => "your language's WebAssembly tools",
+    };
+    BAD_RUNTIME.because(format!(
+        "invalid runtime: {runtime} is not available. Use js or ts, or build a wasi:http component or a WASI command \
+         with {build} and deploy it with the runtime wasm"
+    ))
+}
+
+fn or(value: String, default: &str) -> String {
+    if value.is_empty() { default.into() } else { value }
+}

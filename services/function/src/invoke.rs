@@ -1,0 +1,99 @@
+//! Runs a function for `Call` and for its public URL.
+
+use super::api::*;
+use futures::FutureExt;
+use sdk::prelude::*;
+use serde_json::{Map, Value};
+use service_support_common::inner;
+use service_support_guest::directory::normal;
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::run::Guest;
+
+/// How much of an error response's body is quoted.
+const QUOTED_CHARS_MAX: usize = 1000;
+
+pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
+    let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
+    let response = succeeded(run(&cx, &req.context, &loaded, post(&cx, req.request)).await?)?;
+    let is_json = response.headers.iter().any(|header| header.name == "content-type" && header.value.contains("json"));
+    let value = match serde_json::from_slice(&response.body.0) {
+        Ok(Value::Object(object)) => return Ok(CallResponse { response: JsonObject(object) }),
+        _ if response.body.0.is_empty() => return Ok(CallResponse::default()),
+        Ok(value) if is_json => value,
+        Err(why) if is_json => return Err(FAILED.because(format!("function failed: its response is not JSON: {why}"))),
+        _ => String::from_utf8_lossy(&response.body.0).into(),
+    };
+    Ok(CallResponse { response: JsonObject(Map::from_iter([("result".into(), value)])) })
+}
+
+pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
+    let loaded = inner::call(&cx, LoadRequest::default().name(req.name)).await;
+    let is_public = |function: &Func| function.id == req.id && function.version > 0 && !function.private;
+    let loaded = match loaded {
+        Ok(loaded) if is_public(&loaded.function) => loaded,
+        Err(error) if !error.is(&NOT_FOUND) => return Err(error),
+        _ => return Err(NOT_FOUND.because("not found")),
+    };
+    // An exception or the key of a secret is only for the owner to read.
+    run(&cx, &req.context, &loaded, req.request).await.map_err(|error| {
+        let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
+        if is_private { FAILED.because("function failed: its log has the details") } else { error }
+    })
+}
+
+/// Runs the version in use, and stores what it logged.
+pub async fn run(cx: &Cx, context: &Context, loaded: &Loaded, request: HttpRequest) -> Result<HttpResponse> {
+    let Func { name, status, version, .. } = &loaded.function;
+    if *version == 0 {
+        return Err(NOT_DEPLOYED.because(format!("the function cannot be called yet: its status is {status}")));
+    }
+    let read = || read_code(cx, loaded).boxed();
+    let guest = Guest { label: label(name), settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
+    let ran = guest.run(cx, context, request).await;
+    append(cx, context, name, ran.logs).await;
+    ran.result
+}
+
+/// Compiles a stored version on this node.
+pub async fn check(cx: &Cx, context: &Context, loaded: &Loaded) -> Result<()> {
+    let (label, read) = (label(&loaded.function.name), || read_code(cx, loaded).boxed());
+    Guest { label, settings: &loaded.settings, digest: &loaded.code.digest, code: &read }.check(cx, context).await
+}
+
+async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
+    let (name, digest) = (&loaded.function.name, &loaded.code.digest);
+    // Only some attempts read the code, so these queries must not count towards the request ids of later commands.
+    let cx = cx.under(&format!(" code {name} {digest}"));
+    loaded.code.read(&cx, |at| ReadCodeRequest { name: name.clone(), digest: digest.clone(), at }).await
+}
+
+/// Adds lines to the log. A failure is ignored, because the function has run and its caller needs the response.
+pub async fn append(cx: &Cx, context: &Context, name: &str, lines: Vec<LogLine>) {
+    if lines.is_empty() {
+        return;
+    }
+    // A retry runs the function again, so its lines need a request id of their own.
+    let fresh = || cx.under(&format!(" log {}", sdk::hex(&cx.node_context().random::<16>())));
+    let cx = if context.request_id.is_empty() { cx.clone() } else { fresh() };
+    let _ = cx.call(AppendRequest { name: name.into(), lines }).await;
+}
+
+pub fn label(name: &str) -> String {
+    format!("function:{name}")
+}
+
+/// Returns the request with which `Call` and the triggers pass an object.
+pub fn post(cx: &Cx, object: JsonObject) -> HttpRequest {
+    let json = wire::exact::print(Value::Object(object.0).to_string());
+    HttpRequest::post_json(format!("{}/", cx.node_context().public_url()), json)
+}
+
+/// Turns a response with an error status into an error.
+pub fn succeeded(response: HttpResponse) -> Result<HttpResponse> {
+    if response.status < 400 {
+        return Ok(response);
+    }
+    let body: String = String::from_utf8_lossy(&response.body.0).chars().take(QUOTED_CHARS_MAX).collect();
+    Err(FAILED.because(format!("function failed: status {}: {body}", response.status)))
+}

@@ -1,0 +1,32 @@
+//! The `function` service runs users' JavaScript, TypeScript and WebAssembly in a sandbox.
+//!
+//! A function is an entity of its account, with its versions, code and log. Its public id is a shared entity. It runs on
+//! the node that receives the call, which reads and compiles the code on first use.
+//!
+//! These are not supported: compiling other languages, installing packages, streamed bodies and gradual rollouts.
+
+#![recursion_limit = "512"]
+
+mod api;
+#[cfg(feature = "implementation")]
+mod deploy;
+#[cfg(feature = "implementation")]
+mod ids;
+#[cfg(feature = "implementation")]
+mod invoke;
+#[cfg(feature = "implementation")]
+mod queries;
+#[cfg(feature = "implementation")]
+mod rows;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+#[cfg(feature = "implementation")]
+mod triggers;
+#[cfg(feature = "implementation")]
+mod versions;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,113 @@
+//! Tests of schedules and topics.
+
+use super::*;
+use service_event::{PublishRequest, WatchRequest};
+
+/// The `function` and `event` services, with the messages between them.
+struct Both {
+    functions: Sandbox,
+    events: Sandbox,
+    /// How many messages of each have been delivered.
+    delivered: (usize, usize),
+}
+
+impl Both {
+    fn new() -> Both {
+        let events = Sandbox::new(service_event::service());
+        Both { functions: sandbox().0.beside(&events), events, delivered: (0, 0) }
+    }
+
+    fn publish(&mut self, message: Value) {
+        self.events
+            .call(PublishRequest { topic: "orders".into(), message: object(message), key: String::new() })
+            .unwrap();
+    }
+
+    /// Lets time pass, and delivers messages until there are none.
+    fn run(&mut self, seconds: u64) {
+        self.functions.advance(Duration::from_secs(seconds));
+        loop {
+            if let Some(message) = self.functions.sent().get(self.delivered.0).cloned() {
+                self.delivered.0 += 1;
+                match message.endpoint.as_str() {
+                    "event.watch" => drop(
+                        self.events.call::<WatchRequest>(serde_json::from_value(message.request).unwrap()).unwrap(),
+                    ),
+                    _ => drop(self.events.call_json("Publish", message.request).unwrap()),
+                }
+            } else if let Some(message) = self.events.sent().get(self.delivered.1).cloned() {
+                self.delivered.1 += 1;
+                assert_eq!(message.endpoint, "function.wake");
+                self.functions.call::<WakeRequest>(serde_json::from_value(message.request).unwrap()).unwrap();
+                self.functions.advance(Duration::ZERO);
+            } else {
+                return;
+            }
+        }
+    }
+}
+
+/// Returns the bodies of the requests that the function has had.
+fn requests(sandbox: &Sandbox) -> Vec<String> {
+    log(sandbox).lines().filter_map(|line| line.split_once("info  ")).map(|(_, body)| body.into()).collect()
+}
+
+#[test]
+fn a_schedule_fires_until_it_is_removed() {
+    let (sandbox, _) = sandbox();
+    sandbox.call(script("a").schedule("@every 1m".into())).unwrap();
+    for seconds in [59, 1, 30] {
+        sandbox.advance(Duration::from_secs(seconds));
+    }
+    // New code keeps the phase, and missed firings become one.
+    sandbox.call(change("b")).unwrap();
+    sandbox.advance(Duration::from_secs(160));
+    sandbox.call(change("").schedule(Some(String::new()))).unwrap();
+    sandbox.advance(Duration::from_secs(600));
+    assert_eq!(requests(&sandbox), [r#"{"time":"1970-01-01T00:01:00Z"}"#, r#"{"time":"1970-01-01T00:04:00Z"}"#]);
+}
+
+#[test]
+fn new_events_arrive_in_order_also_after_the_topic_was_deleted() {
+    let mut both = Both::new();
+    both.publish(json!({"n": "before the deploy"}));
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    (0..40).for_each(|n| both.publish(json!({ "n": n })));
+    both.run(0);
+    both.events.call(service_event::DeleteRequest { topic: "orders".into() }).unwrap();
+    both.run(0);
+    both.events.advance(Duration::from_secs(1));
+    both.publish(json!({"n": 40}));
+    both.run(0);
+    assert_eq!(requests(&both.functions), (0..=40).map(|n| json!({ "n": n }).to_string()).collect::<Vec<_>>());
+}
+
+#[test]
+fn a_failing_event_is_tried_five_times_and_then_set_aside() {
+    let mut both = Both::new();
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.publish(json!({"fail": true}));
+    both.publish(json!({"n": 2}));
+    for (seconds, calls) in [(0, 1), (1, 2), (3, 2), (1, 3), (16, 4), (64, 6)] {
+        both.run(seconds);
+        assert_eq!(requests(&both.functions).len(), calls, "after {seconds} s more");
+    }
+    assert_eq!(requests(&both.functions)[5], r#"{"n":2}"#);
+    let dead = both.events.call_json("Read", json!({"topic": "orders.dead"})).unwrap();
+    assert_eq!(dead["events"][0]["message"], json!({"fail": true}));
+}
+
+#[test]
+fn an_event_survives_the_node_that_handled_it_and_pays_once() {
+    let (functions, gateway) = sandbox();
+    let events = Sandbox::new(service_event::service());
+    let mut both = Both { functions: functions.beside(&events), events, delivered: (0, 0) };
+    both.functions.call(script("a").topic("orders".into())).unwrap();
+    both.publish(json!({"calls": ["Debit"]}));
+    // The job begins, and reads the events, the function and its code.
+    both.functions.lose_node_after(4);
+    both.run(0);
+    both.run(60);
+    let ids: Vec<_> = gateway.calls().iter().map(|call| call.request_id.clone()).collect();
+    assert!(ids.len() == 2 && ids[0] == ids[1] && !ids[0].is_empty(), "{ids:?}");
+}

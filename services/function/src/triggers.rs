@@ -1,0 +1,171 @@
+//! Calls a function on a schedule, and for the events of a topic.
+//!
+//! A function keeps its own position in the topic. While it has handled every event, it only *watches* the topic, which
+//! costs nothing: the `event` service sends `Wake` with the next event. `Wake` starts the job `Consume`, which passes
+//! events to the function in order and ends with `Advance`. That command watches again, or sets a timer for a retry.
+
+use super::api::*;
+use super::invoke;
+use super::rows::{FUNCTION, LOG, Record};
+use sdk::prelude::*;
+use sdk::schedule::Schedule;
+use sdk::{JobState, Retry};
+use serde_json::json;
+use service_event::{AfterRequest, PublishRequest, TRIES_MAX, WatchRequest};
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{Header, HttpRequest};
+use service_support_guest::logs;
+use std::time::Duration;
+use wire::Outcome;
+
+/// The name of the schedule's timer and job.
+const SCHEDULE: &str = "schedule";
+/// The name of the topic's timer and job.
+const EVENTS: &str = "events";
+/// The most events that one job delivers.
+const BATCH_MAX: usize = 32;
+/// The wait after the function could not be started.
+const BLOCKED_WAIT: Duration = Duration::from_secs(3);
+
+/// Makes `new` the function's triggers. One that is unchanged keeps its phase or position.
+pub fn set(tx: &mut Tx, record: &mut Record, new: Triggers) -> Result<()> {
+    let (is_first, shown) = (record.shown.version == 0, &mut record.shown);
+    shown.private = new.private;
+    if is_first || shown.schedule != new.schedule {
+        shown.schedule = new.schedule;
+        set_tick(tx, Schedule::parse(&shown.schedule).ok().and_then(|schedule| schedule.next(tx.now())))?;
+    }
+    if is_first || shown.topic != new.topic {
+        (shown.topic, record.position, record.failures) = (new.topic, new.after, 0);
+        tx.cancel_job(EVENTS)?;
+        tx.cancel_timer(EVENTS)?;
+        watch(tx, record)?;
+    }
+    Ok(())
+}
+
+fn set_tick(tx: &mut Tx, due: Option<Time>) -> Result<()> {
+    match due {
+        Some(due) => tx.set_timer(SCHEDULE, due, TickRequest { name: tx.key().into() }),
+        None => tx.cancel_timer(SCHEDULE),
+    }
+}
+
+/// Firings that were missed while the cluster was down are made up for with one call.
+pub fn tick(tx: &mut Tx, req: TickRequest) -> Result<Done> {
+    let Ok(schedule) = Schedule::parse(&Record::read(tx)?.shown.schedule) else { return Ok(Done {}) };
+    let due = tx.fired().unwrap_or(tx.now());
+    let missed = schedule.missed(due, tx.now());
+    set_tick(tx, missed.next)?;
+    if is_running(tx, SCHEDULE)? {
+        warn(tx, "a scheduled call was skipped, because the previous one is still running".into())?;
+    } else {
+        let fire = FireRequest { name: req.name, time: missed.latest.unwrap_or(due) };
+        tx.start(SCHEDULE, fire, Retry::after(&[BLOCKED_WAIT; 20]))?;
+    }
+    Ok(Done {})
+}
+
+/// A scheduled call is repeated only if the function did not start, or its node died.
+pub async fn fire(job: Job, req: FireRequest) -> Result<()> {
+    let loaded = job.call(LoadRequest::default().name(req.name)).await?;
+    let body = JsonObject(serde_json::Map::from_iter([("time".into(), json!(req.time))]));
+    match trigger(&job, &loaded, job.id().into(), with(invoke::post(&job, body), [("trigger", "schedule")])).await {
+        Err(error) if error.outcome == Outcome::NotRun => Err(error),
+        _ => Ok(()),
+    }
+}
+
+pub fn wake(tx: &mut Tx, req: WakeRequest) -> Result<Done> {
+    let Some(record) = tx.get(&FUNCTION)? else { return Ok(Done {}) };
+    let is_waiting = tx.fired().is_none() && tx.timer(EVENTS)?.is_some();
+    if record.shown.topic.is_empty() || record.shown.version == 0 {
+        return Ok(Done {});
+    }
+    if !req.why.is_empty() {
+        wake_after(tx, BLOCKED_WAIT)?;
+    } else if !is_waiting && !is_running(tx, EVENTS)? {
+        let consume = ConsumeRequest { name: req.name.clone(), topic: record.shown.topic, after: record.position };
+        tx.start(EVENTS, consume, Retry::never())?.if_failed(req)?;
+    }
+    Ok(Done {})
+}
+
+pub async fn consume(job: Job, ConsumeRequest { name, topic, after }: ConsumeRequest) -> Result<()> {
+    let batch = job.call(AfterRequest { topic: topic.clone(), after }).await?;
+    // The events of a batch have consecutive positions, but older ones may have expired.
+    let start = if batch.events.is_empty() { after } else { batch.last - batch.events.len() as u64 };
+    let mut progress = AdvanceRequest { name, topic, from: after, to: start, ..AdvanceRequest::default() };
+    for event in batch.events.into_iter().take(BATCH_MAX) {
+        let loaded = job.call(LoadRequest::default().name(progress.name.clone())).await?;
+        if loaded.function.topic != progress.topic {
+            break;
+        }
+        let request = with(invoke::post(&job, event.message.clone()), [("trigger", "event"), ("event-id", &event.id)]);
+        match trigger(&job, &loaded, format!("event {}", event.id), request).await {
+            Ok(()) => progress.to += 1,
+            Err(error) => {
+                progress.is_blocked = error.outcome == Outcome::NotRun;
+                (progress.failed, progress.key) = ((!progress.is_blocked).then_some(event.message), event.key);
+                break;
+            }
+        }
+    }
+    job.call(progress).await.map(drop)
+}
+
+pub fn advance(tx: &mut Tx, req: AdvanceRequest) -> Result<Done> {
+    let is_current = |record: &Record| record.shown.topic == req.topic && record.position == req.from;
+    let Some(mut record) = tx.get(&FUNCTION)?.filter(is_current) else { return Ok(Done {}) };
+    tx.cancel_job(EVENTS)?;
+    let earlier = if req.to == req.from { record.failures } else { 0 };
+    (record.position, record.failures) = (req.to, earlier + u32::from(req.failed.is_some()));
+    match req.failed {
+        Some(message) if record.failures >= TRIES_MAX => {
+            let topic = format!("{}.dead", req.topic);
+            warn(tx, format!("an event failed {TRIES_MAX} times, and was moved to the topic {topic}"))?;
+            tx.send(PublishRequest { topic, message, key: req.key })?.or_parked();
+            (record.position, record.failures) = (req.to + 1, 0);
+            watch(tx, &record)?;
+        }
+        Some(_) => wake_after(tx, Duration::from_secs(1 << (2 * earlier)))?,
+        None if req.is_blocked => wake_after(tx, BLOCKED_WAIT)?,
+        None => watch(tx, &record)?,
+    }
+    tx.put(&FUNCTION, &record).map(|()| Done {})
+}
+
+/// Runs the function, and treats an error status as a failure.
+async fn trigger(cx: &Cx, loaded: &Loaded, request_id: String, request: HttpRequest) -> Result<()> {
+    let context = Context { request_id, ..Context::default() };
+    let Err(error) = invoke::succeeded(invoke::run(cx, &context, loaded, request).await?) else { return Ok(()) };
+    let lines = logs::lines(vec![("error".into(), error.detail.clone())]);
+    invoke::append(cx, &context, &loaded.function.name, lines).await;
+    Err(error)
+}
+
+/// Adds headers that start with `commons-`, which a request to the public URL never has.
+fn with<const N: usize>(mut request: HttpRequest, headers: [(&str, &str); N]) -> HttpRequest {
+    request.headers.extend(headers.map(|(name, value)| Header::new(format!("commons-{name}"), value)));
+    request
+}
+
+fn watch(tx: &mut Tx, record: &Record) -> Result<()> {
+    if !record.shown.topic.is_empty() {
+        let watch = WatchRequest::default().topic(record.shown.topic.clone()).function(tx.key().into());
+        tx.send(watch.after(record.position))?.or_parked();
+    }
+    Ok(())
+}
+
+fn wake_after(tx: &mut Tx, wait: Duration) -> Result<()> {
+    tx.set_timer(EVENTS, tx.now().plus(wait), WakeRequest::default().name(tx.key().into()))
+}
+
+fn is_running(tx: &Tx, job: &str) -> Result<bool> {
+    Ok(matches!(tx.job(job)?, Some(JobState::Waiting | JobState::Running)))
+}
+
+fn warn(tx: &mut Tx, text: String) -> Result<()> {
+    logs::append(tx, &LOG, logs::lines(vec![("warn".into(), text)]))
+}

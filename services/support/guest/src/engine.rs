@@ -1,0 +1,141 @@
+//! The interface of the sandbox that runs guests.
+
+use crate::http::{HttpRequest, HttpResponse};
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::Error;
+
+/// The most host calls that one invocation has in flight. Further ones wait.
+pub const CONCURRENT_CALLS_MAX: usize = 8;
+
+/// The node's engine, as a resource.
+#[derive(Clone)]
+pub struct SharedEngine(pub Arc<dyn Engine>);
+
+impl std::fmt::Debug for SharedEngine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("SharedEngine")
+    }
+}
+
+/// Runs guests. Every invocation gets a new instance, so nothing survives it.
+pub trait Engine: Send + Sync {
+    /// Runs one invocation. It compiles the program first unless this node has it cached. Dropping the future stops the
+    /// guest, but not the compiler.
+    fn run<'a>(&'a self, program: &'a Program, invocation: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report>;
+}
+
+/// What a running guest can reach outside its sandbox.
+pub trait Host: Send + Sync {
+    /// Returns the program's code. The engine asks only if it has not cached the program.
+    fn code(&self) -> BoxFuture<'_, Result<Vec<u8>, Error>>;
+    /// Starts a host call. The engine calls this in the order in which the guest made its calls.
+    fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply>;
+}
+
+/// The form of a guest's code.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
+pub enum Language {
+    JavaScript,
+    TypeScript,
+    /// A WASI command or a `wasi:http` component, in binary or as text.
+    Wasm,
+}
+
+/// Identifies compiled code. Accounts never share a program.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Program {
+    pub account: String,
+    pub language: Language,
+    /// The [`digest`](crate::code::digest) of the code.
+    pub digest: String,
+}
+
+/// One run of a guest.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Invocation {
+    /// The request. Without one, the engine only checks that the code compiles and has its handler.
+    pub request: Option<HttpRequest>,
+    /// The export of a script that handles the request, or the first argument of a WASI command.
+    pub entrypoint: String,
+    pub env: BTreeMap<String, String>,
+    pub limits: Limits,
+    /// The memory of all guests on the node together. Those of one account may use half of it.
+    pub shared_memory_bytes: u64,
+    /// How long the caller waits, including any time for compiling and queueing.
+    pub time: Duration,
+}
+
+/// The limits of one invocation.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Limits {
+    pub wall: Duration,
+    pub cpu: Duration,
+    pub memory_bytes: usize,
+    /// The longest body of the response, and of a host call's request or reply.
+    pub body_bytes: usize,
+    pub log_bytes: usize,
+}
+
+/// A request from a guest to its host.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum HostCall {
+    Fetch(HttpRequest),
+    /// A call of the catalogue. `key`, unless it is empty, identifies the call in retries instead of its position.
+    Call {
+        service: String,
+        endpoint: String,
+        json: String,
+        key: String,
+    },
+}
+
+/// The reply to a [`HostCall`]. A call of the catalogue returns its JSON as the body.
+pub type HostReply = Result<HttpResponse, Error>;
+
+/// How an invocation ended.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Report {
+    /// The response, which is empty after a check.
+    pub result: Result<HttpResponse, Failure>,
+    /// What the guest logged, as pairs of a level and a text.
+    pub logs: Vec<(String, String)>,
+}
+
+impl From<Failure> for Report {
+    fn from(failure: Failure) -> Report {
+        Report { result: Err(failure), logs: vec![] }
+    }
+}
+
+/// Why an invocation has no response. Each text is a full explanation for the guest's author.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Failure {
+    /// The code does not compile, or has no handler.
+    Invalid(String),
+    /// The guest threw an exception or trapped.
+    Threw(String),
+    /// The guest went over a limit other than time.
+    Limit(String),
+    /// The guest went over its CPU or wall time.
+    Time(String),
+    /// Too many guests are running, so this one did not start.
+    Busy(String),
+    /// The program was not ready in time, so the guest did not start.
+    Compiling,
+    /// The engine could not start the guest.
+    Unavailable(String),
+    /// The engine's process ended while the guest may have been running.
+    Crashed(String),
+}
+
+impl std::fmt::Display for Failure {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&Error::from(self.clone()).detail)
+    }
+}
+
+impl std::error::Error for Failure {}

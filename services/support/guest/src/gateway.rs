@@ -1,0 +1,67 @@
+//! What guests need from the server: the identity of a caller, and calls of the catalogue within scopes.
+
+use futures::future::BoxFuture;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use std::time::Duration;
+use wire::Error;
+
+/// The services that run guests, each with the first path segment of its public URLs.
+pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
+
+/// What the server knows about a call.
+///
+/// The server overwrites the JSON field `context` in the request of every public handler of [`SERVICES`], so a client
+/// cannot choose it. Declare the field so that it stays out of the API description:
+///
+/// ```text
+/// #[serde(skip_serializing_if = "Context::is_empty")]
+/// #[schemars(skip)]
+/// pub context: Context,
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Context {
+    /// The scopes of the caller's token.
+    pub scopes: Vec<String>,
+    /// The call's request id. It is empty if the call has none.
+    pub request_id: String,
+    /// How many guests are waiting for this call.
+    pub depth: u32,
+    /// How long the caller waits, in milliseconds. 0 means that only the guest's own limit applies.
+    pub time_ms: u64,
+}
+
+impl Context {
+    pub fn is_empty(&self) -> bool {
+        *self == Context::default()
+    }
+}
+
+/// The node's gateway, as a resource.
+#[derive(Clone)]
+pub struct SharedGateway(pub Arc<dyn Gateway>);
+
+/// The server's side of a guest's calls.
+pub trait Gateway: Send + Sync {
+    /// Calls an endpoint as a token would, with the checks of scopes, quotas and fields. It returns the reply's JSON.
+    fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
+    /// Refuses unless every scope of `wanted` is valid and is allowed by those of `held`.
+    fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
+}
+
+/// A call of the catalogue by a guest.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct GuestCall {
+    pub account: String,
+    /// The guest as the audit log names it, such as `function:hello`.
+    pub guest: String,
+    pub scopes: Vec<String>,
+    /// How many guests are waiting for this call, including the one that makes it.
+    pub depth: u32,
+    pub service: String,
+    pub endpoint: String,
+    pub json: String,
+    /// The id under which the call takes effect once. It is empty if the call has none.
+    pub request_id: String,
+    pub time: Duration,
+}

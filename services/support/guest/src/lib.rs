@@ -1,0 +1,22 @@
+//! What the services that run users' code share. Such code is called a *guest*.
+//!
+//! | module | contents |
+//! |---|---|
+//! | [`engine`] | the interface of the sandbox, which the crate `wasm` implements |
+//! | [`gateway`] | the interface through which a guest calls the catalogue, which the server implements |
+//! | [`http`] | requests and responses, and how the server passes a public request to a service |
+//! | [`settings`] | a guest's environment, scopes and limits |
+//! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
+//! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
+//! | [`testing`] | an engine and a gateway for `Sandbox` tests |
+
+pub mod code;
+pub mod directory;
+pub mod engine;
+pub mod gateway;
+pub mod http;
+pub mod logs;
+pub mod reasons;
+pub mod run;
+pub mod settings;
+pub mod testing;

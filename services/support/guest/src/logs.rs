@@ -1,0 +1,91 @@
+//! A guest's stored log, which keeps its newest lines.
+
+use sdk::{Read, Result, Table, Time, Tx};
+use wire::api_types;
+use wire::limits::Bound;
+
+/// How many lines are kept.
+pub const LINES_KEPT: u64 = 1000;
+/// A longer line is cut.
+const LINE_BYTES_MAX: usize = 4 << 10;
+/// The most lines of one invocation that are stored. They are its last ones.
+const LINES_MAX: usize = 200;
+
+const LEVEL: Bound = Bound::bytes(0, 16);
+const TEXT: Bound = Bound::bytes(0, LINE_BYTES_MAX);
+/// The limit of the lines that are appended at once.
+pub const LINES: Bound = Bound::items(0, LINES_MAX);
+/// The range of a line's number.
+pub const NUMBER: Bound = Bound::range(0, i64::MAX);
+
+api_types! {
+    /// One line of a log.
+    pub struct LogLine {
+        /// The line's number, which starts at 1.
+        #[schemars(transform = NUMBER.on())]
+        pub number: i64,
+        /// When the line was stored, which is at the end of its call.
+        pub time: Time,
+        /// `debug`, `info`, `warn` or `error`.
+        #[schemars(transform = LEVEL.on())]
+        pub level: String,
+        /// The text, which may span several lines.
+        #[schemars(transform = TEXT.on())]
+        pub text: String,
+    }
+
+    /// Consecutive lines of a log.
+    pub struct LogLines {
+        /// The lines, oldest first.
+        pub lines: Vec<LogLine>,
+    }
+}
+
+/// The table of a log: `static LOG: Log = Table::new("log")`.
+pub type Log = Table<u64, LogLine>;
+
+/// Converts what an invocation logged to lines within the limits.
+pub fn lines(mut logged: Vec<(String, String)>) -> Vec<LogLine> {
+    if logged.len() > LINES_MAX {
+        let left_out = logged.len() - LINES_MAX + 1;
+        logged.splice(..left_out, [("warn".into(), format!("{left_out} earlier lines of this call were left out"))]);
+    }
+    let line = |(level, mut text): (String, String)| {
+        text.truncate(text.floor_char_boundary(LINE_BYTES_MAX));
+        let level = if ["debug", "warn", "error"].contains(&level.as_str()) { level } else { "info".into() };
+        LogLine { level, text, ..LogLine::default() }
+    };
+    logged.into_iter().map(line).collect()
+}
+
+/// Numbers and stores lines, and deletes those that are no longer kept.
+pub fn append(tx: &mut Tx, log: &Log, lines: Vec<LogLine>) -> Result<()> {
+    let last = tx.scan(log).backwards().first()?.map_or(0, |(number, _)| number);
+    for (number, line) in (last + 1..).zip(lines) {
+        tx.put_at(log, &number, &LogLine { number: number as i64, time: tx.now(), ..line })?;
+        if number > LINES_KEPT {
+            tx.delete_at(log, &(number - LINES_KEPT))?;
+        }
+    }
+    Ok(())
+}
+
+/// Returns the next lines after the one with this number.
+pub fn after(rows: &impl Read, log: &Log, number: u64) -> Result<LogLines> {
+    let found = rows.scan(log).after(&number).take(LINES_MAX)?;
+    Ok(LogLines { lines: found.into_iter().map(|(_, line)| line).collect() })
+}
+
+/// Returns the whole log as text.
+pub fn text(rows: &impl Read, log: &Log) -> Result<String> {
+    let found = rows.scan(log).take(LINES_KEPT as usize)?;
+    Ok(found.iter().map(|(_, line)| format!("{line}\n")).collect())
+}
+
+impl std::fmt::Display for LogLine {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let time = serde_json::to_value(self.time).unwrap_or_default();
+        let seconds = time.as_str().and_then(|time| time.get(..19)).unwrap_or_default();
+        write!(f, "{seconds}Z {:5} {}", self.level, self.text)
+    }
+}

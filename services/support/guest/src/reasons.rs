@@ -1,0 +1,38 @@
+//! The errors of deploying and running a guest.
+
+use crate::engine::Failure;
+use wire::{Error, Outcome, Reason};
+
+/// The code does not compile, or lacks the handler.
+pub const BAD_CODE: Reason = Reason::bad_request("bad_code");
+/// An environment variable has a bad name, or refers to a secret that cannot be read.
+pub const BAD_ENV: Reason = Reason::bad_request("bad_env");
+/// The guest threw an exception, trapped or returned no response.
+pub const FAILED: Reason = Reason::internal("function_failed");
+/// The guest went over its limit of memory, stack, log or response size, or calls.
+pub const LIMIT_EXCEEDED: Reason = Reason::internal("limit_exceeded");
+/// The guest went over its limit of CPU or wall time.
+pub const TIME_LIMIT: Reason = Reason::timeout("time_limit");
+/// Guests have called each other too many levels deep.
+pub const TOO_DEEP: Reason = Reason::unprocessable("too_deep");
+/// The account has too many guests running on this node.
+pub const TOO_BUSY: Reason = Reason::too_many("too_many_calls");
+/// This node is still compiling the code.
+pub const COMPILING: Reason = Reason::unavailable("compiling");
+/// The process that runs guests crashed, or this program has none.
+pub const ENGINE_DOWN: Reason = Reason::unavailable("engine_down");
+
+impl From<Failure> for Error {
+    fn from(failure: Failure) -> Error {
+        match failure {
+            Failure::Invalid(why) => BAD_CODE.because(why),
+            Failure::Threw(why) => FAILED.because(format!("function failed: {why}")),
+            Failure::Limit(why) => LIMIT_EXCEEDED.because(why),
+            Failure::Time(why) => TIME_LIMIT.because(why),
+            Failure::Busy(why) => TOO_BUSY.refuse(why).retry_after_ms(100),
+            Failure::Compiling => COMPILING.refuse("this node is still compiling the code").retry_after_ms(1000),
+            Failure::Unavailable(why) => ENGINE_DOWN.refuse(why).retry_after_ms(200),
+            Failure::Crashed(why) => ENGINE_DOWN.refuse(why).with_outcome(Outcome::Unknown),
+        }
+    }
+}

@@ -1,0 +1,216 @@
+//! Runs one invocation of a guest, and answers its host calls.
+
+use crate::engine::{Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report, SharedEngine};
+use crate::gateway::{Context, Gateway, GuestCall, SharedGateway};
+use crate::http::{DEPTH_HEADER, Header, HttpRequest, HttpResponse};
+use crate::logs::{self, LogLine};
+use crate::reasons::{BAD_CODE, BAD_ENV, ENGINE_DOWN, LIMIT_EXCEEDED, TOO_DEEP};
+use crate::settings::{SECRET_PREFIX, SECRET_SCOPE, Settings, language};
+use futures::FutureExt;
+use futures::future::{BoxFuture, try_join_all};
+use sdk::fetch::{BAD_FETCH, Method};
+use sdk::{Bytes, Cx, Error, Fetch, Result, Time, hex};
+use serde_json::{Value, json};
+use service_support_memory::WorkMemory;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+/// The most guests that may wait for each other in a chain.
+pub const DEPTH_MAX: u32 = 8;
+/// The most host calls of one invocation.
+const CALLS_MAX: u32 = 1000;
+/// The time that is kept back from the caller's, to store the log and to reply.
+const REPLY_TIME: Duration = Duration::from_millis(300);
+/// The time for compiling, if the caller has no deadline.
+const COMPILE_TIME: Duration = Duration::from_secs(600);
+
+/// Returns the code of a guest.
+pub type ReadCode<'a> = dyn Fn() -> BoxFuture<'a, Result<Vec<u8>>> + Send + Sync + 'a;
+
+/// One version of a guest of the calling account.
+pub struct Guest<'a> {
+    /// The guest's name in the audit log and in request ids, such as `function:hello`.
+    pub label: String,
+    pub settings: &'a Settings,
+    /// The [`digest`](crate::code::digest) of its code.
+    pub digest: &'a str,
+    pub code: &'a ReadCode<'a>,
+}
+
+/// The result of an invocation, and the lines to append to the guest's log. These include any failure.
+pub struct Ran {
+    pub result: Result<HttpResponse>,
+    pub logs: Vec<LogLine>,
+}
+
+impl Guest<'_> {
+    /// Compiles the guest on this node, and checks that it has its handler.
+    pub async fn check(&self, cx: &Cx, context: &Context) -> Result<()> {
+        match self.invoke(cx, context, None).await?.result {
+            Ok(_) => Ok(()),
+            Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => Err(BAD_CODE.because(why)),
+            Err(failure) => Err(failure.into()),
+        }
+    }
+
+    /// Passes a request to the guest.
+    pub async fn run(&self, cx: &Cx, context: &Context, request: HttpRequest) -> Ran {
+        let (result, mut logged) = match self.invoke(cx, context, Some(request)).await {
+            Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
+            Err(error) => (Err(error), vec![]),
+        };
+        // Overload is not logged, because each line would add a write to it.
+        if let Some(error) = result.as_ref().err().filter(|error| error.outcome != wire::Outcome::NotRun) {
+            logged.push(("error".into(), error.detail.clone()));
+        }
+        Ran { result, logs: logs::lines(logged) }
+    }
+
+    async fn invoke(&self, cx: &Cx, context: &Context, request: Option<HttpRequest>) -> Result<Report> {
+        if context.depth >= DEPTH_MAX {
+            return Err(TOO_DEEP.because(format!("functions may call each other at most {DEPTH_MAX} levels deep")));
+        }
+        let (engine, limits) = (engine(cx)?, self.settings.limits());
+        let time = match context.time_ms {
+            0 => COMPILE_TIME + limits.wall,
+            ms => Duration::from_millis(ms).saturating_sub(REPLY_TIME).max(Duration::from_millis(ms / 2)),
+        };
+        let until = cx.node_context().now().plus(time);
+        let host = GuestHost { guest: self, cx, context, until, calls: Mutex::default() };
+        let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
+        let invocation = Invocation {
+            request,
+            entrypoint: self.settings.entrypoint.clone(),
+            env: env.into_iter().collect(),
+            limits,
+            shared_memory_bytes: WorkMemory::of(cx).work_bytes(),
+            time: cx.node_context().now().until(until),
+        };
+        let language = language(&self.settings.runtime).unwrap_or(Language::Wasm);
+        let program = Program { account: cx.account().to_string(), language, digest: self.digest.into() };
+        Ok(engine.run(&program, invocation, &host).await)
+    }
+}
+
+fn engine(cx: &Cx) -> Result<Arc<dyn Engine>> {
+    cx.node_context().resource::<SharedEngine>().map(|shared| shared.0.clone()).ok_or_else(no_engine)
+}
+
+pub(crate) fn gateway(cx: &Cx) -> Result<Arc<dyn Gateway>> {
+    cx.node_context().resource::<SharedGateway>().map(|shared| shared.0.clone()).ok_or_else(no_engine)
+}
+
+fn no_engine() -> Error {
+    ENGINE_DOWN.refuse("this node cannot run functions, because it was not started by the command line")
+}
+
+struct GuestHost<'a, 'code> {
+    guest: &'a Guest<'code>,
+    cx: &'a Cx,
+    context: &'a Context,
+    /// When the caller stops waiting.
+    until: Time,
+    /// How many calls the guest has made in total, and of each endpoint.
+    calls: Mutex<(u32, BTreeMap<String, u32>)>,
+}
+
+impl Host for GuestHost<'_, '_> {
+    fn code(&self) -> BoxFuture<'_, Result<Vec<u8>>> {
+        (self.guest.code)()
+    }
+
+    fn call(&self, call: HostCall) -> BoxFuture<'_, HostReply> {
+        let (total, by_endpoint) = &mut *self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        *total += 1;
+        if *total > CALLS_MAX {
+            let error =
+                LIMIT_EXCEEDED.because(format!("one invocation may make at most {CALLS_MAX} calls and fetches"));
+            return async { Err(error) }.boxed();
+        }
+        match call {
+            HostCall::Fetch(request) => self.fetch(request).boxed(),
+            HostCall::Call { service, endpoint, json, key } => {
+                // Counting by endpoint keeps the id of a payment the same if a retry makes other calls before it.
+                let name = format!("{service}.{endpoint}").to_lowercase();
+                let count = by_endpoint.entry(name.clone()).or_default();
+                *count += u32::from(key.is_empty());
+                let which = if key.is_empty() { json!(count) } else { json!(key) };
+                let request_id = match self.context.request_id.as_str() {
+                    "" => String::new(),
+                    id => hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string())),
+                };
+                let call = GuestCall { request_id, ..self.call_of(&service, &endpoint, json) };
+                async move { self.limited(HttpResponse::json(200, gateway(self.cx)?.call(call).await?)) }.boxed()
+            }
+        }
+    }
+}
+
+impl GuestHost<'_, '_> {
+    fn time_left(&self) -> Duration {
+        self.cx.node_context().now().until(self.until).min(self.guest.settings.limits().wall)
+    }
+
+    fn call_of(&self, service: &str, endpoint: &str, json: String) -> GuestCall {
+        GuestCall {
+            account: self.cx.account().to_string(),
+            guest: self.guest.label.clone(),
+            scopes: self.guest.settings.scopes.clone(),
+            depth: self.context.depth + 1,
+            service: service.into(),
+            endpoint: endpoint.into(),
+            json,
+            request_id: String::new(),
+            time: self.time_left(),
+        }
+    }
+
+    fn limited(&self, response: HttpResponse) -> HostReply {
+        let max = self.guest.settings.limits().body_bytes;
+        if response.body.0.len() > max {
+            return Err(LIMIT_EXCEEDED.because(format!("the call ran, but its reply is longer than {max} bytes")));
+        }
+        Ok(response)
+    }
+
+    /// Resolves a variable that refers to a secret. The deploying token was checked for the scope.
+    async fn variable(&self, name: &str, value: &str) -> Result<(String, String)> {
+        let Some(key) = value.strip_prefix(SECRET_PREFIX) else { return Ok((name.into(), value.into())) };
+        let call = self.call_of("secret", "Get", json!({ "key": key }).to_string());
+        match gateway(self.cx)?.call(GuestCall { scopes: vec![SECRET_SCOPE.into()], ..call }).await {
+            Ok(reply) => {
+                let reply: Value = serde_json::from_str(&reply).unwrap_or_default();
+                Ok((name.into(), reply["value"].as_str().unwrap_or_default().into()))
+            }
+            Err(error) if matches!(error.code, 400 | 404) => {
+                Err(BAD_ENV.because(format!("env_vars: {name} refers to the secret {key:?}: {}", error.detail)))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    async fn fetch(&self, request: HttpRequest) -> HostReply {
+        use Method::{Delete, Get, Head, Options, Patch, Post, Put};
+        let method = [Get, Head, Post, Put, Patch, Delete, Options].into_iter().find(|m| m.name() == request.method);
+        let method = method.ok_or_else(|| BAD_FETCH.refuse(format!("method: {} is not supported", request.method)))?;
+        // The client sets these itself. A guest has them when it passes on a request that it received.
+        let is_own = |name: &str| ["host", "content-length", "accept-encoding", DEPTH_HEADER].contains(&name);
+        let headers = request.headers.into_iter().filter(|header| !is_own(&header.name));
+        let mut fetch = Fetch {
+            method,
+            url: request.url,
+            headers: headers.map(|header| (header.name, header.value)).collect(),
+            body: request.body.0,
+            timeout: self.time_left(),
+            max_body: self.guest.settings.limits().body_bytes,
+        };
+        if fetch.url.starts_with(self.cx.node_context().public_url()) {
+            fetch = fetch.header(DEPTH_HEADER, (self.context.depth + 1).to_string());
+        }
+        let fetched = self.cx.fetch(fetch).await?;
+        let headers = fetched.headers.into_iter().map(|(name, value)| Header { name, value }).collect();
+        Ok(HttpResponse { status: fetched.status, headers, body: Bytes(fetched.body) })
+    }
+}

@@ -1,0 +1,122 @@
+//! How a guest runs: its language, environment, scopes and limits.
+
+use crate::engine::{Language, Limits};
+use crate::gateway::Context;
+use crate::http::BODY_BYTES_MAX;
+use crate::reasons::BAD_ENV;
+use crate::run::gateway;
+use sdk::{Cx, Result};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use wire::api_types;
+use wire::limits::Bound;
+
+/// An environment variable whose value starts with this stands for the secret with the key that follows.
+pub const SECRET_PREFIX: &str = "secret:";
+/// The scope that is needed to refer to secrets.
+pub const SECRET_SCOPE: &str = "secret:Get";
+
+const TIMEOUT_SECS_MAX: u32 = 30;
+const CPU_MAX: Duration = Duration::from_secs(10);
+const MEMORY_MIB_DEFAULT: u32 = 128;
+const LOG_BYTES_MAX: usize = 64 << 10;
+const ENV_BYTES_MAX: usize = 32 << 10;
+
+/// The limit of a runtime's name, an entrypoint or a scope.
+pub const WORD: Bound = Bound::bytes(0, 128);
+const ENV_NAME: Bound = Bound::chars(0, 128);
+const ENV_VALUE: Bound = Bound::bytes(0, 8 << 10);
+/// The limit of the environment variables.
+pub const ENV: Bound = Bound::entries(0, 64).names(&ENV_NAME).each(&ENV_VALUE);
+/// The limit of the scopes.
+pub const SCOPES: Bound = Bound::items(0, 64).each(&WORD);
+/// The range of the wall time in seconds.
+pub const TIMEOUT: Bound = Bound::range(0, TIMEOUT_SECS_MAX as i64);
+/// The range of the memory in MiB.
+pub const MEMORY: Bound = Bound::range(0, 256);
+
+api_types! {
+    /// How one version of a guest runs.
+    pub struct Settings {
+        /// `js`, `ts`, `wasm` or an alias of one of them.
+        #[schemars(transform = WORD.on())]
+        pub runtime: String,
+        /// The name of the handler.
+        #[schemars(transform = WORD.on())]
+        pub entrypoint: String,
+        /// The environment variables, with references to secrets unresolved.
+        #[schemars(transform = ENV.on())]
+        pub env: BTreeMap<String, String>,
+        /// What the guest may call.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// The wall time of a call in seconds, or 0 for the default.
+        #[schemars(transform = TIMEOUT.on())]
+        pub timeout: u32,
+        /// The memory of a call in MiB, or 0 for the default.
+        #[schemars(transform = MEMORY.on())]
+        pub memory: u32,
+    }
+}
+
+/// Returns the language of a runtime, or `None` if it is not supported.
+pub fn language(runtime: &str) -> Option<Language> {
+    let is_node = |version: &str| version.bytes().all(|c| c.is_ascii_digit());
+    match runtime {
+        "js" | "javascript" => Some(Language::JavaScript),
+        "ts" | "typescript" => Some(Language::TypeScript),
+        "wasm" => Some(Language::Wasm),
+        _ => runtime.strip_prefix("nodejs").is_some_and(is_node).then_some(Language::JavaScript),
+    }
+}
+
+/// Returns the scopes for a new guest: those that were requested, none for `["none"]`, or by default the caller's. The
+/// operator's scopes are never included. [`Settings::authorize`] must still check the result.
+pub fn scopes_for(requested: &[String], caller: &Context) -> Vec<String> {
+    match requested {
+        [] if caller.scopes.iter().any(|scope| scope == "admin") => vec!["*".into()],
+        [] => caller.scopes.iter().filter(|scope| *scope != "metrics").cloned().collect(),
+        [only] if only == "none" => vec![],
+        _ => requested.to_vec(),
+    }
+}
+
+impl Settings {
+    pub fn limits(&self) -> Limits {
+        let or = |value: u32, default: u32| if value == 0 { default } else { value };
+        let wall = Duration::from_secs(or(self.timeout, TIMEOUT_SECS_MAX).into());
+        Limits {
+            wall,
+            cpu: CPU_MAX,
+            memory_bytes: (or(self.memory, MEMORY_MIB_DEFAULT) as usize) << 20,
+            body_bytes: BODY_BYTES_MAX,
+            log_bytes: LOG_BYTES_MAX,
+        }
+    }
+
+    /// Checks the names and the total size of the environment variables.
+    pub fn check_env(&self) -> Result<()> {
+        for (name, value) in &self.env {
+            let is_name = name.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_');
+            if name.is_empty() || !is_name {
+                return Err(BAD_ENV.because(format!("env_vars: the name {name:?} may hold only letters, digits and _")));
+            }
+            if value.contains('\0') {
+                return Err(BAD_ENV.because(format!("env_vars: the value of {name} holds a NUL character")));
+            }
+        }
+        if self.env.iter().map(|(name, value)| name.len() + value.len()).sum::<usize>() > ENV_BYTES_MAX {
+            return Err(BAD_ENV.because(format!("env_vars: at most {ENV_BYTES_MAX} bytes in total")));
+        }
+        Ok(())
+    }
+
+    /// Refuses unless the caller can itself do all that a guest with these settings can, and has the scopes in `also`.
+    /// Call this before any change to a guest, or a token could gain scopes by replacing its code.
+    pub fn authorize(&self, cx: &Cx, caller: &Context, also: &[&str]) -> Result<()> {
+        let reads_secrets = self.env.values().any(|value| value.starts_with(SECRET_PREFIX));
+        let more = also.iter().copied().chain(reads_secrets.then_some(SECRET_SCOPE)).map(String::from);
+        let wanted: Vec<String> = self.scopes.iter().cloned().chain(more).collect();
+        if wanted.is_empty() { Ok(()) } else { gateway(cx)?.check_scopes(&caller.scopes, &wanted) }
+    }
+}

@@ -1,0 +1,30 @@
+//! A function runs on every node that offers the service, whichever node it was deployed on.
+
+use anyhow::Result;
+use serde_json::json;
+use std::time::Duration;
+use tests::cluster::{Cluster, Size};
+use tests::wait;
+
+const SOON: Duration = Duration::from_secs(120);
+
+#[tokio::test]
+async fn a_function_answers_on_every_node_and_after_its_node_is_killed() -> Result<()> {
+    // The last node only stores data, and passes calls of functions on.
+    let roles = |number, setup: tests::Setup| Ok(if number == 2 { setup.arg("--services").arg("none") } else { setup });
+    let mut cluster = Cluster::start_with(Size { nodes: 3, groups: 2 }, None, roles).await?;
+    cluster.settled(SOON).await?;
+    let source = "exports.count = () => commons.call('cache', 'Increment', { key: 'calls', value: 1 })";
+    cluster.http(0).deploy("count", source, json!({})).await?;
+    for (node, calls) in [(0, "1"), (1, "2"), (2, "3")] {
+        assert_eq!(cluster.http(node).invoke("count", json!({})).await?["value"], calls);
+    }
+    cluster.nodes[0].kill()?;
+    for (node, calls) in [(1, "4"), (2, "5")] {
+        let (visitor, body) = (cluster.http(node).visitor(), json!({}));
+        let answer = || async { Ok(visitor.call_once("/fn/count", &body, calls).await?.done().ok()) };
+        assert_eq!(wait::until("an answer", SOON, answer).await?["value"], calls);
+    }
+    assert!(!cluster.nodes[2].said().contains("the process that runs functions"));
+    cluster.check_no_panic()
+}

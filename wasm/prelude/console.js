@@ -1,0 +1,76 @@
+// `console`, which writes to the function's log.
+
+import { wellFormed } from "./encoding.js";
+import { host } from "./host.js";
+
+const DEPTH_MAX = 4;
+const ITEMS_MAX = 100;
+const FRAMES_MAX = 10;
+
+/**
+ * Returns an exception's message with the frames of the script, but not those of the prelude.
+ * @param {unknown} error
+ * @returns {string}
+ */
+export function describe(error) {
+  if (!(error instanceof Error)) return typeof error === "string" ? error : inspect(error);
+  const frames = String(error.stack ?? "").split("\n").filter((line) => /\bfunction\.[jt]s:/.test(line));
+  return [String(error), ...frames.slice(0, FRAMES_MAX)].join("\n");
+}
+
+/**
+ * Formats a value on one line.
+ * @param {any} value
+ * @param {unknown[]} parents
+ * @returns {string}
+ */
+function inspect(value, parents = []) {
+  if (typeof value === "string") return JSON.stringify(value);
+  if (typeof value === "bigint") return `${value}n`;
+  if (typeof value === "function") return `[Function: ${value.name || "anonymous"}]`;
+  if (typeof value !== "object" || value === null || value instanceof RegExp) return String(value);
+  if (value instanceof Error) return describe(value);
+  if (parents.includes(value)) return "[Circular]";
+  if (parents.length > DEPTH_MAX) return "[Object]";
+  /** @param {unknown} inner */
+  const show = (inner) => inspect(inner, [...parents, value]);
+  if (typeof value.toJSON === "function") return show(value.toJSON());
+  const name = value.constructor?.name ?? "Object";
+  const isList = Symbol.iterator in value;
+  const all = isList ? Array.from(value) : Object.keys(value);
+  const items = all.slice(0, ITEMS_MAX).map((item) => (isList ? show(item) : `${item}: ${show(value[item])}`));
+  if (all.length > ITEMS_MAX) items.push(`... ${all.length - ITEMS_MAX} more`);
+  const inside = items.length ? ` ${items.join(", ")} ` : "";
+  return (["Object", "Array"].includes(name) ? "" : `${name} `) + (isList ? `[${inside}]` : `{${inside}}`);
+}
+
+/** @param {unknown[]} args */
+function format([first, ...rest]) {
+  if (typeof first === "string" && rest.length) {
+    first = first.replace(/%[sdifoOj%]/g, (mark) => {
+      if (mark === "%%") return "%";
+      if (!rest.length) return mark;
+      const value = rest.shift();
+      if (mark === "%i") return String(Math.trunc(Number(value)));
+      return "df".includes(mark[1]) ? String(Number(value)) : describe(value);
+    });
+  }
+  return [first, ...rest].map(describe).join(" ");
+}
+
+/** @type {(level: string) => (...args: unknown[]) => void} */
+const writer = (level) => (...args) => host("log", `"${level}"`, args.length ? wellFormed(format(args)) : "");
+const [debug, info, warn, error] = ["debug", "info", "warn", "error"].map(writer);
+
+export const console = {
+  log: info,
+  dir: info,
+  table: info,
+  trace: debug,
+  debug,
+  info,
+  warn,
+  error,
+  /** @type {(holds: unknown, ...args: unknown[]) => void} */
+  assert: (holds, ...args) => (holds ? undefined : error("Assertion failed:", ...args)),
+};

@@ -1,0 +1,135 @@
+// The `req` and `res` arguments of a handler in the style of Express.
+
+import { decode, define } from "./encoding.js";
+import { Headers, Response } from "./fetch.js";
+import { URLSearchParams } from "./url.js";
+
+/** @typedef {{ method: string, url: string, headers: [string, string][] }} Head */
+
+/**
+ * Returns the fields of a query or form. A repeated field is an array.
+ * @param {string} text
+ */
+function fields(text) {
+  /** @type {Record<string, string | string[]>} */
+  const all = {};
+  if (!text) return all;
+  for (const [name, value] of new URLSearchParams(text)) {
+    define(all, name, Object.hasOwn(all, name) ? [all[name], value].flat() : value);
+  }
+  return all;
+}
+
+/** @param {string} type @param {ArrayBuffer} bytes */
+function parseBody(type, bytes) {
+  if (bytes.byteLength === 0) return {};
+  if (type.endsWith("json")) return JSON.parse(decode(bytes));
+  if (type === "application/x-www-form-urlencoded") {
+    // `curl -d` declares a form whatever it sends.
+    const text = decode(bytes);
+    return text.trimStart().startsWith("{") ? JSON.parse(text) : fields(text);
+  }
+  // As in the API, an object needs no content type.
+  if (!type && new Uint8Array(bytes)[0] === "{".charCodeAt(0)) return JSON.parse(decode(bytes));
+  return type.startsWith("text/") ? decode(bytes) : new Uint8Array(bytes);
+}
+
+/**
+ * Returns `req`. It throws a `SyntaxError` if the body is broken JSON.
+ * @param {Head} head @param {ArrayBuffer} bytes
+ */
+export function makeRequest(head, bytes) {
+  /** @type {Record<string, string>} */
+  const headers = {};
+  for (const [name, value] of head.headers) {
+    define(headers, name, Object.hasOwn(headers, name) ? `${headers[name]}, ${value}` : value);
+  }
+  const url = head.url.slice(head.url.indexOf("/", "https://".length));
+  const [path, ...query] = url.split("?");
+  /** @param {string} name */
+  const get = (name) => headers[name.toLowerCase()];
+  const body = parseBody((headers["content-type"] ?? "").split(";")[0].trim().toLowerCase(), bytes);
+  const rawBody = new Uint8Array(bytes);
+  return { method: head.method, url, path, query: fields(query.join("?")), headers, get, header: get, body, rawBody };
+}
+
+/** @type {Record<string, string>} */
+const TYPES = { json: "application/json", html: "text/html", text: "text/plain" };
+
+/** The class of `res`. */
+export class ServerResponse {
+  statusCode = 200;
+  headersSent = false;
+  #headers = new Headers();
+  #respond;
+
+  /** @param {(response: Response) => void} respond */
+  constructor(respond) {
+    this.#respond = respond;
+  }
+
+  /** @param {number} code */
+  status(code) {
+    this.statusCode = code;
+    return this;
+  }
+
+  /** @param {string | object} name @param {unknown} [value] */
+  set(name, value) {
+    for (const [key, values] of typeof name === "string" ? [[name, value]] : Object.entries(name)) {
+      this.#headers.delete(key);
+      for (const one of [values].flat()) this.#headers.append(key, one);
+    }
+    return this;
+  }
+
+  /** @param {string} name @param {unknown} value */
+  setHeader(name, value) {
+    return this.set(name, value);
+  }
+
+  /** @param {string} name */
+  get(name) {
+    return this.#headers.get(name) ?? undefined;
+  }
+
+  /** @param {string} type */
+  type(type) {
+    return this.set("content-type", TYPES[type] ?? type);
+  }
+
+  /** @param {number} code @param {object} headers */
+  writeHead(code, headers = {}) {
+    return this.status(code).set(headers);
+  }
+
+  /** @param {unknown} [body] */
+  end(body) {
+    if (this.headersSent) throw new Error("the response has already been sent");
+    this.#respond(new Response(body, { status: this.statusCode, headers: this.#headers }));
+    this.headersSent = true;
+    return this;
+  }
+
+  /** @param {unknown} value */
+  json(value) {
+    if (!this.#headers.has("content-type")) this.type("json");
+    return this.end(JSON.stringify(value));
+  }
+
+  /** @param {unknown} [body] */
+  send(body) {
+    const isBytes = body instanceof ArrayBuffer || ArrayBuffer.isView(body);
+    return isBytes || body === undefined || typeof body === "string" ? this.end(body) : this.json(body);
+  }
+
+  /** @param {number} code */
+  sendStatus(code) {
+    return this.status(code).end();
+  }
+
+  /** @param {[string] | [number, string]} args */
+  redirect(...args) {
+    return this.writeHead(args.length === 2 ? args[0] : 302, { location: args.at(-1) }).end();
+  }
+}

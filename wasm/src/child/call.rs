@@ -1,0 +1,218 @@
+//! The limits and the log of one running guest, whatever its language.
+
+use super::link::Link;
+use super::scheduler::Running;
+use crate::lock;
+use rustix::time::{ClockId, clock_gettime};
+use service_support_guest::engine::{Failure, Limits};
+use service_support_guest::http::{HEADERS_MAX, Header};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use wasmtime::{Engine, Error, ResourceLimiter, Result, Store, Trap, UpdateDeadline};
+
+/// How often a waiting guest checks whether it was cancelled.
+pub const CANCEL_CHECKED_EVERY: Duration = Duration::from_millis(100);
+/// The most bytes of a message's URL and headers.
+const HEAD_BYTES_MAX: usize = 32 << 10;
+/// The longest text of a failure, in characters.
+const FAILURE_CHARS_MAX: usize = 4000;
+/// The most instances, memories and tables of a component.
+const PARTS_MAX: usize = 64;
+
+/// One guest's use of the machine. It stays on the thread that created it, whose CPU time it counts.
+pub struct Call {
+    pub link: Arc<Link>,
+    pub limits: Limits,
+    pub log: Log,
+    pub started: Instant,
+    /// The memory of all guests together.
+    pub shared_memory_bytes: u64,
+    running: Running,
+    /// The thread's CPU time at the start and at the last tick.
+    cpu: (Duration, Duration),
+    memory_bytes: usize,
+}
+
+impl Call {
+    pub fn new(link: Arc<Link>, limits: Limits, running: Running) -> Call {
+        let (log, cpu) = (Log(Arc::new(Mutex::new(Lines { left: limits.log_bytes, ..Lines::default() }))), cpu_time());
+        Call {
+            link,
+            limits,
+            log,
+            started: Instant::now(),
+            shared_memory_bytes: u64::MAX,
+            running,
+            cpu: (cpu, cpu),
+            memory_bytes: 0,
+        }
+    }
+
+    /// Returns the wall time that is left, or the failure if there is none.
+    pub fn time_left(&self) -> Result<Duration, Failure> {
+        time_left(&self.link, self.started, self.limits)
+    }
+
+    /// Waits for `time`, unless the call ends first.
+    pub fn sleep(&self, time: Duration) -> Result<(), Failure> {
+        let start = Instant::now();
+        while let Some(left) = time.checked_sub(start.elapsed()) {
+            // tidy: sleep because the guest asks for it, or has used its share of the cores
+            std::thread::sleep(left.min(self.time_left()?).min(CANCEL_CHECKED_EVERY));
+        }
+        Ok(())
+    }
+
+    fn tick(&mut self) -> Result<(), Failure> {
+        let now = cpu_time();
+        if now - self.cpu.0 > self.limits.cpu {
+            return Err(Failure::Time(format!("the function used more than {:?} of CPU time", self.limits.cpu)));
+        }
+        let used = now - std::mem::replace(&mut self.cpu.1, now);
+        self.sleep(self.running.charge(used, Instant::now()))?;
+        self.time_left().map(drop)
+    }
+
+    fn grow(&mut self, bytes: usize) -> Result<bool> {
+        self.memory_bytes = self.memory_bytes.saturating_add(bytes);
+        if self.memory_bytes > self.limits.memory_bytes {
+            let mib = self.limits.memory_bytes >> 20;
+            return Err(Failure::Limit(format!("the function needs more than its {mib} MiB of memory")).into());
+        }
+        if !self.running.reserve(bytes as u64, self.shared_memory_bytes) {
+            let why = "the functions that are running on this node have used up the memory that they share";
+            return Err(Failure::Limit(why.into()).into());
+        }
+        Ok(true)
+    }
+}
+
+impl ResourceLimiter for Call {
+    fn memory_growing(&mut self, current: usize, desired: usize, _: Option<usize>) -> Result<bool> {
+        self.grow(desired - current)
+    }
+
+    fn table_growing(&mut self, current: usize, desired: usize, _: Option<usize>) -> Result<bool> {
+        self.grow((desired - current).saturating_mul(size_of::<usize>()))
+    }
+
+    fn instances(&self) -> usize {
+        PARTS_MAX
+    }
+
+    fn tables(&self) -> usize {
+        PARTS_MAX
+    }
+
+    fn memories(&self) -> usize {
+        PARTS_MAX / 8
+    }
+}
+
+/// Returns a new store in which the limits of its [`Call`] hold.
+pub fn store<T: AsMut<Call> + 'static>(engine: &Engine, data: T) -> Store<T> {
+    let mut store = Store::new(engine, data);
+    store.limiter(|data| data.as_mut());
+    store.set_epoch_deadline(1);
+    store.epoch_deadline_callback(|mut store| {
+        store.data_mut().as_mut().tick()?;
+        Ok(UpdateDeadline::Continue(1))
+    });
+    store
+}
+
+/// See [`Call::time_left`].
+pub fn time_left(link: &Link, started: Instant, limits: Limits) -> Result<Duration, Failure> {
+    limits.wall.checked_sub(started.elapsed()).filter(|_| !link.is_cancelled()).ok_or_else(|| {
+        Failure::Time(format!(
+            "the function did not finish within its time limit of {:.1} s",
+            limits.wall.as_secs_f64()
+        ))
+    })
+}
+
+/// Refuses a request or response that is over the limits. `what` names it.
+pub fn check_size(what: &str, limits: Limits, url: &str, headers: &[Header], body: &[u8]) -> Result<(), Failure> {
+    let head = url.len() + headers.iter().map(|header| header.name.len() + header.value.len()).sum::<usize>();
+    if headers.len() > HEADERS_MAX || head > HEAD_BYTES_MAX {
+        return Err(Failure::Limit(format!(
+            "{what} may have {HEADERS_MAX} headers with {HEAD_BYTES_MAX} bytes in all"
+        )));
+    }
+    if body.len() > limits.body_bytes {
+        return Err(too_long(what, limits));
+    }
+    Ok(())
+}
+
+pub fn too_long(what: &str, limits: Limits) -> Failure {
+    Failure::Limit(format!("{what} is longer than {} bytes", limits.body_bytes))
+}
+
+/// Explains why a guest stopped.
+pub fn failure(error: Error) -> Failure {
+    let cut = |text: &str| text.chars().take(FAILURE_CHARS_MAX).collect();
+    match (error.downcast_ref::<Failure>(), error.downcast_ref::<Trap>()) {
+        (Some(Failure::Threw(why)), _) => Failure::Threw(cut(why)),
+        (Some(Failure::Invalid(why)), _) => Failure::Invalid(cut(why)),
+        (Some(failure), _) => failure.clone(),
+        (_, Some(Trap::StackOverflow)) => Failure::Limit("the function overflowed its stack".into()),
+        _ => Failure::Threw(cut(&error.root_cause().to_string())),
+    }
+}
+
+fn cpu_time() -> Duration {
+    clock_gettime(ClockId::ThreadCPUTime).try_into().unwrap_or_default()
+}
+
+/// What a guest has logged.
+#[derive(Clone)]
+pub struct Log(Arc<Mutex<Lines>>);
+
+#[derive(Default)]
+struct Lines {
+    entries: Vec<(String, Vec<u8>)>,
+    /// Whether the last entry is an unfinished line of a stream.
+    is_open: bool,
+    left: usize,
+    used: usize,
+}
+
+impl Log {
+    /// Adds one entry, which may span lines.
+    pub fn entry(&self, level: &str, text: &[u8]) -> Result<(), Failure> {
+        let mut lines = lock(&self.0);
+        lines.is_open = false;
+        lines.push(level, text)
+    }
+
+    /// Adds the output of a stream, with one entry for each line.
+    pub fn write(&self, level: &str, bytes: &[u8]) -> Result<(), Failure> {
+        let mut lines = lock(&self.0);
+        for line in bytes.split_inclusive(|&byte| byte == b'\n') {
+            lines.push(level, line.strip_suffix(b"\n").unwrap_or(line))?;
+            lines.is_open = !line.ends_with(b"\n");
+        }
+        Ok(())
+    }
+
+    pub fn take(&self) -> Vec<(String, String)> {
+        let entries = std::mem::take(&mut lock(&self.0).entries);
+        entries.into_iter().map(|(level, text)| (level, String::from_utf8_lossy(&text).into_owned())).collect()
+    }
+}
+
+impl Lines {
+    fn push(&mut self, level: &str, text: &[u8]) -> Result<(), Failure> {
+        let (bytes, max) = (text.len() + 1, self.used + self.left);
+        if bytes > self.left {
+            return Err(Failure::Limit(format!("the function logged more than {} KiB in one call", max >> 10)));
+        }
+        (self.left, self.used) = (self.left - bytes, self.used + bytes);
+        match self.entries.last_mut() {
+            Some((last, line)) if self.is_open && last == level => line.extend(text),
+            _ => self.entries.push((level.into(), text.into())),
+        }
+        Ok(())
+    }
+}

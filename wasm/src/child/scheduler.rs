@@ -1,0 +1,122 @@
+//! Interrupts running guests at regular ticks, and shares the cores and the memory between their accounts.
+//!
+//! The operating system shares the cores between threads, so an account with many busy guests would get most of them.
+//! A guest therefore pauses at a tick for as long as its account has used more than its share.
+
+use crate::lock;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Condvar, Mutex};
+use std::time::{Duration, Instant};
+use wasmtime::Engine;
+
+const TICK: Duration = Duration::from_millis(10);
+
+pub struct Scheduler {
+    cores: u32,
+    /// The accounts that have guests running.
+    accounts: Mutex<BTreeMap<String, Usage>>,
+    started: Condvar,
+}
+
+struct Usage {
+    guests: usize,
+    memory_bytes: u64,
+    /// When the account's share will have covered the CPU time that it has used.
+    covered_at: Instant,
+}
+
+/// Counts a guest as running until it is dropped.
+pub struct Running {
+    scheduler: Arc<Scheduler>,
+    account: String,
+    memory_bytes: u64,
+}
+
+impl Scheduler {
+    pub fn new(cores: u32) -> Arc<Scheduler> {
+        Arc::new(Scheduler { cores, accounts: Mutex::default(), started: Condvar::new() })
+    }
+
+    /// Advances the engine's epoch for ever, but only while guests are running.
+    pub fn tick(&self, engine: &Engine) {
+        loop {
+            drop(self.started.wait_while(lock(&self.accounts), |accounts| accounts.is_empty()));
+            // tidy: sleep because this thread is the clock
+            std::thread::sleep(TICK);
+            engine.increment_epoch();
+        }
+    }
+
+    pub fn enter(self: &Arc<Scheduler>, account: String) -> Running {
+        lock(&self.accounts)
+            .entry(account.clone())
+            .or_insert(Usage { guests: 0, memory_bytes: 0, covered_at: Instant::now() })
+            .guests += 1;
+        self.started.notify_one();
+        Running { scheduler: self.clone(), account, memory_bytes: 0 }
+    }
+}
+
+impl Running {
+    /// Counts more memory, unless all guests would then have more than `max`, or the account's more than half of it.
+    pub fn reserve(&mut self, bytes: u64, max: u64) -> bool {
+        let mut accounts = lock(&self.scheduler.accounts);
+        let total: u64 = accounts.values().map(|usage| usage.memory_bytes).sum();
+        let fits = |usage: &&mut Usage| total + bytes <= max && usage.memory_bytes + bytes <= max / 2;
+        let Some(usage) = accounts.get_mut(&self.account).filter(fits) else { return false };
+        usage.memory_bytes += bytes;
+        self.memory_bytes += bytes;
+        true
+    }
+
+    /// Records CPU time that the guest has used until `now`, and returns how long it must pause.
+    pub fn charge(&self, used: Duration, now: Instant) -> Duration {
+        let mut accounts = lock(&self.scheduler.accounts);
+        let cost = used * accounts.len() as u32 / self.scheduler.cores;
+        let Some(usage) = accounts.get_mut(&self.account) else { return Duration::ZERO };
+        usage.covered_at = usage.covered_at.max(now.checked_sub(used).unwrap_or(now)) + cost;
+        usage.covered_at.saturating_duration_since(now)
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let mut accounts = lock(&self.scheduler.accounts);
+        let left = accounts.get_mut(&self.account).map(|usage| {
+            usage.memory_bytes -= self.memory_bytes;
+            usage.guests -= 1;
+            usage.guests
+        });
+        if left == Some(0) {
+            accounts.remove(&self.account);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_account_gets_half_of_the_memory() {
+        let scheduler = Scheduler::new(1);
+        let [mut a, mut again, mut b, mut c] = ["a", "a", "b", "c"].map(|account| scheduler.enter(account.into()));
+        assert!(a.reserve(50, 100) && !again.reserve(1, 100));
+        assert!(b.reserve(50, 100) && !c.reserve(1, 100));
+        drop(a);
+        assert!(again.reserve(50, 100));
+    }
+
+    #[test]
+    fn an_account_pauses_only_when_it_uses_more_than_its_share() {
+        let scheduler = Scheduler::new(2);
+        let busy = [(); 2].map(|()| scheduler.enter("busy".into()));
+        let pauses = |now| busy.each_ref().map(|guest| guest.charge(TICK, now));
+        let start = Instant::now();
+        assert_eq!(pauses(start + TICK), [Duration::ZERO; 2]);
+        let other = scheduler.enter("other".into());
+        let later = Instant::now() + 10 * TICK;
+        assert_eq!(pauses(later), [Duration::ZERO, TICK]);
+        assert_eq!(other.charge(TICK, later), Duration::ZERO);
+    }
+}

@@ -1,0 +1,194 @@
+//! The worker process. Its main thread reads the node's messages, and each load and call runs on a thread of a pool.
+
+use super::call::{self, Call};
+use super::command::Command;
+use super::component::HttpComponent;
+use super::link::Link;
+use super::scheduler::Scheduler;
+use super::script::{QuickJs, Script};
+use super::{STACK_BYTES, confine};
+use crate::lock;
+use crate::protocol::{FromWorker, Source, ToWorker};
+use service_support_guest::engine::{Failure, Invocation, Limits, Report};
+use service_support_guest::http::HttpResponse;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::io::Read;
+use std::os::fd::AsFd;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+use wasmtime::component::Component;
+use wasmtime::{Engine, Module, Precompiled, Result, ensure};
+
+/// The limits of parsing a script and stripping its types.
+const LOAD_LIMITS: Limits = Limits {
+    wall: Duration::from_secs(60),
+    cpu: Duration::from_secs(20),
+    memory_bytes: 256 << 20,
+    body_bytes: 0,
+    log_bytes: 0,
+};
+
+enum Program {
+    Script(Script),
+    Command(Command),
+    Component(HttpComponent),
+}
+
+enum Compiled {
+    Module(Module),
+    Component(Component),
+}
+
+struct Worker {
+    engine: Engine,
+    scheduler: Arc<Scheduler>,
+    output: Arc<Mutex<File>>,
+    quickjs: Mutex<Option<Arc<QuickJs>>>,
+    programs: Mutex<BTreeMap<u64, Arc<Program>>>,
+    requests: Mutex<BTreeMap<u64, Arc<Link>>>,
+}
+
+/// Serves the node until its input ends.
+pub fn main(cache: PathBuf) -> Result<()> {
+    let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+    let worker = Arc::new(Worker {
+        engine: super::engine()?,
+        scheduler: Scheduler::new(cores),
+        output: Arc::new(Mutex::new(std::io::stdout().as_fd().try_clone_to_owned()?.into())),
+        quickjs: Mutex::default(),
+        programs: Mutex::default(),
+        requests: Mutex::default(),
+    });
+    confine::this_process(Some(&cache))?;
+    let mut runtime = tokio::runtime::Builder::new_multi_thread();
+    let runtime = runtime.worker_threads(1).thread_stack_size(STACK_BYTES).enable_time().build()?;
+    let _entered = runtime.enter();
+    let ticking = worker.clone();
+    std::thread::spawn(move || ticking.scheduler.tick(&ticking.engine));
+    let (mut input, mut length) = (std::io::stdin().lock(), [0; 4]);
+    while input.read_exact(&mut length).is_ok() {
+        let mut bytes = vec![0; u32::from_le_bytes(length) as usize];
+        let Some(message) = input.read_exact(&mut bytes).ok().and_then(|()| wire::codec::decode(&bytes).ok()) else {
+            break;
+        };
+        worker.handle(message);
+    }
+    // Dropping the runtime would wait for the running guests.
+    std::process::exit(0)
+}
+
+impl Worker {
+    fn handle(self: &Arc<Worker>, message: ToWorker) {
+        let link = |id| lock(&self.requests).get(&id).cloned();
+        match message {
+            ToWorker::Load { id, account, source } => self.start(id, account, LOAD_LIMITS, move |worker, call| {
+                let link = call.link.clone();
+                let program = Arc::new(worker.load(source, call)?);
+                // If the node has given up on the load, its `Unload` may have come already.
+                let mut programs = lock(&worker.programs);
+                if !link.is_cancelled() {
+                    programs.insert(id, program);
+                }
+                Ok(HttpResponse::default())
+            }),
+            ToWorker::Unload { program } => drop(lock(&self.programs).remove(&program)),
+            ToWorker::Run { id, account, program, invocation } => {
+                let program = lock(&self.programs).get(&program).cloned();
+                let limits = Limits { wall: invocation.time, ..invocation.limits };
+                self.start(id, account, limits, move |_, call| match program {
+                    Some(program) => program.run(call, invocation),
+                    None => Err(Failure::Unavailable("the program is not loaded".into()).into()),
+                });
+            }
+            ToWorker::Reply { id, call, reply } => {
+                if let Some(link) = link(id) {
+                    link.reply(call, reply);
+                }
+            }
+            ToWorker::Cancel { id } => link(id).iter().for_each(|link| link.cancel()),
+        }
+    }
+
+    /// Runs `work` on a thread, and reports its result to the node.
+    fn start(
+        self: &Arc<Worker>,
+        id: u64,
+        account: String,
+        limits: Limits,
+        work: impl FnOnce(&Worker, Call) -> Result<HttpResponse> + Send + 'static,
+    ) {
+        let (worker, link) = (self.clone(), Arc::new(Link::new(id, self.output.clone())));
+        lock(&self.requests).insert(id, link.clone());
+        tokio::task::spawn_blocking(move || {
+            let call = Call::new(link.clone(), limits, worker.scheduler.enter(account));
+            let log = call.log.clone();
+            let result = match catch_unwind(AssertUnwindSafe(|| work(&worker, call))) {
+                Ok(result) => result.map_err(call::failure),
+                Err(_) => Err(Failure::Crashed("the engine panicked during this call".into())),
+            };
+            lock(&worker.requests).remove(&id);
+            link.send(&FromWorker::Done { id, report: Report { result, logs: log.take() } });
+        });
+    }
+
+    fn load(&self, source: Source, call: Call) -> Result<Program> {
+        match source {
+            Source::Script { text, is_typescript, quickjs } => {
+                let (quickjs, call) = self.quickjs(&quickjs, call)?;
+                Ok(Program::Script(Script::compile(quickjs, call, &text, is_typescript)?))
+            }
+            Source::Compiled(file) => match self.read(&file)? {
+                Compiled::Module(module) => Ok(Program::Command(Command::link(&module)?)),
+                Compiled::Component(component) => Ok(Program::Component(HttpComponent::link(&component)?)),
+            },
+        }
+    }
+
+    /// Returns QuickJS, and prepares it on first use within the limits of `call`.
+    fn quickjs(&self, file: &Path, call: Call) -> Result<(Arc<QuickJs>, Call)> {
+        let mut shared = lock(&self.quickjs);
+        if let Some(quickjs) = &*shared {
+            return Ok((quickjs.clone(), call));
+        }
+        let Compiled::Module(module) = self.read(file)? else { wasmtime::bail!("QuickJS is not a module") };
+        let (quickjs, call) = QuickJs::boot(&module, call)?;
+        Ok((shared.insert(Arc::new(quickjs)).clone(), call))
+    }
+
+    fn read(&self, file: &Path) -> Result<Compiled, Failure> {
+        let read = || {
+            let bytes = std::fs::read(file)?;
+            let (artefact, sum) = bytes.split_at(bytes.len().saturating_sub(4));
+            ensure!(sum == crc32fast::hash(artefact).to_le_bytes(), "the file is damaged");
+            // SAFETY: wasmtime requires bytes that its own compiler made. The node writes only the output of its
+            // compiler to the cache, this process cannot write there, and the checksum rules out damage.
+            #[allow(unsafe_code)]
+            Ok(match Engine::detect_precompiled(artefact) {
+                Some(Precompiled::Component) => {
+                    Compiled::Component(unsafe { Component::deserialize(&self.engine, artefact)? })
+                }
+                _ => Compiled::Module(unsafe { Module::deserialize(&self.engine, artefact)? }),
+            })
+        };
+        read().map_err(|error: wasmtime::Error| Failure::Unavailable(format!("cannot load compiled code: {error:#}")))
+    }
+}
+
+impl Program {
+    fn run(&self, mut call: Call, invocation: Invocation) -> Result<HttpResponse> {
+        call.shared_memory_bytes = invocation.shared_memory_bytes;
+        let limits = call.limits;
+        let response = match self {
+            Program::Script(script) => script.run(call, invocation)?,
+            // Linking has checked their imports and exports.
+            _ if invocation.request.is_none() => HttpResponse::default(),
+            Program::Command(command) => command.run(call, invocation)?,
+            Program::Component(component) => component.run(call, invocation)?,
+        };
+        call::check_size("the response", limits, "", &response.headers, &response.body.0)?;
+        Ok(response)
+    }
+}

@@ -1,0 +1,67 @@
+//! The engine that runs users' code: scripts in QuickJS, WASI commands and `wasi:http` components, all on wasmtime.
+//!
+//! The node itself never compiles or runs a guest. It starts copies of its own program for that:
+//!
+//! ```text
+//! node (supervisor) ──► compiler   one process for each module; its output goes to the node's cache directory
+//!                   ──► worker     one process, started on first use; runs each call on a thread, in a new instance
+//! ```
+//!
+//! Both get an empty environment and talk to the node only through their standard input and output. `docs/functions.md`
+//! describes the limits.
+
+mod child;
+mod protocol;
+mod supervisor;
+
+use service_support_guest::engine::SharedEngine;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+/// QuickJS, compiled to WebAssembly. See `data/NOTICE`.
+const QUICKJS: &[u8] = include_bytes!("../data/quickjs.wasm");
+/// The script that strips TypeScript's types.
+const SUCRASE: &str = include_str!("../data/sucrase.bundle");
+
+/// Returns an engine that keeps compiled code in `cache`. It starts no process and creates no file until it is used.
+/// The program must call [`run_child`] at the start of `main`.
+pub fn engine(cache: PathBuf) -> SharedEngine {
+    SharedEngine(Arc::new(supervisor::Supervisor::new(cache)))
+}
+
+/// Does the work of a child process if this process was started as one, and otherwise returns `None`.
+pub fn run_child() -> Option<ExitCode> {
+    let mut args = std::env::args_os().skip(1);
+    let done = match args.next()?.to_str()? {
+        protocol::WORKER => child::worker::main(args.next()?.into()),
+        protocol::COMPILER => child::compiler::main(),
+        _ => return None,
+    };
+    Some(done.map_or_else(
+        |error| {
+            eprintln!("{error:#}");
+            ExitCode::FAILURE
+        },
+        |()| ExitCode::SUCCESS,
+    ))
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+fn sha256(bytes: &[u8]) -> String {
+    data_encoding::HEXLOWER.encode(ring::digest::digest(&ring::digest::SHA256, bytes).as_ref())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_embedded_files_have_their_pinned_checksums() {
+        let sums = format!("{}  quickjs.wasm\n{}  sucrase.bundle\n", sha256(QUICKJS), sha256(SUCRASE.as_bytes()));
+        assert_eq!(sums, include_str!("../data/SHA256SUMS"));
+    }
+}

@@ -1,0 +1,60 @@
+//! The messages between the node and its worker. Each is sent as a little-endian `u32` length and a binary value.
+
+use serde::{Deserialize, Serialize};
+use service_support_guest::engine::{HostCall, HostReply, Invocation, Report};
+use std::path::PathBuf;
+
+/// The first argument of the worker process.
+pub const WORKER: &str = "--wasm-worker";
+/// The first argument of a compiler process.
+pub const COMPILER: &str = "--wasm-compiler";
+/// The longest message from the worker, which the node does not trust.
+pub const MESSAGE_BYTES_MAX: usize = 16 << 20;
+
+/// A message from the node. The worker ends each `Load` and `Run` with one `Done` of the same `id`.
+#[derive(Serialize, Deserialize)]
+pub enum ToWorker {
+    /// Prepares a program, which later messages name by this `id`.
+    Load {
+        id: u64,
+        account: String,
+        source: Source,
+    },
+    Unload {
+        program: u64,
+    },
+    Run {
+        id: u64,
+        account: String,
+        program: u64,
+        invocation: Invocation,
+    },
+    Reply {
+        id: u64,
+        call: u32,
+        reply: HostReply,
+    },
+    Cancel {
+        id: u64,
+    },
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+pub enum Source {
+    /// A script, with the file of the compiled QuickJS.
+    Script { text: String, is_typescript: bool, quickjs: PathBuf },
+    /// The file of a compiled module or component.
+    Compiled(PathBuf),
+}
+
+#[derive(Serialize, Deserialize)]
+pub enum FromWorker {
+    Call { id: u64, call: u32, request: HostCall },
+    Done { id: u64, report: Report },
+}
+
+/// Encodes a message with its length.
+pub fn frame(message: &impl Serialize) -> Vec<u8> {
+    let body = wire::codec::encode(message).expect("a message is plain data");
+    [&(body.len() as u32).to_le_bytes()[..], &body].concat()
+}

@@ -1,0 +1,180 @@
+//! The node's side of the engine. It loads programs into the worker, admits calls and relays their host calls.
+
+mod cache;
+mod process;
+mod slots;
+
+use crate::protocol::{Source, ToWorker};
+use crate::{QUICKJS, lock};
+use cache::Cache;
+use futures::future::BoxFuture;
+use lru::LruCache;
+use process::Worker;
+use service_support_guest::engine::{Engine, Failure, Host, Invocation, Language, Program, Report};
+use slots::Slots;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+use tokio::sync::OnceCell;
+use tokio::time::{Instant, timeout_at};
+
+/// The most programs that the worker keeps loaded.
+const PROGRAMS_MAX: usize = 1024;
+/// The most bytes of code that the worker keeps loaded.
+const LOADED_BYTES_MAX: usize = 256 << 20;
+const SCRIPT_BYTES_MAX: usize = 8 << 20;
+/// The longest time that the worker may take to load a program.
+const LOAD_TIME: Duration = Duration::from_secs(60);
+
+pub struct Supervisor {
+    cache: Arc<Cache>,
+    slots: Slots,
+    session: Mutex<Option<Arc<Session>>>,
+}
+
+/// One worker process, and the programs that it has loaded.
+struct Session {
+    worker: Arc<Worker>,
+    programs: Mutex<LruCache<Program, Arc<OnceCell<Loaded>>>>,
+}
+
+/// A program in the worker, which is unloaded when this is dropped.
+struct Loaded {
+    id: u64,
+    bytes: usize,
+    worker: Weak<Worker>,
+}
+
+impl Drop for Loaded {
+    fn drop(&mut self) {
+        if let Some(worker) = self.worker.upgrade() {
+            worker.send(&ToWorker::Unload { program: self.id });
+        }
+    }
+}
+
+impl Engine for Supervisor {
+    fn run<'a>(&'a self, program: &'a Program, invocation: Invocation, host: &'a dyn Host) -> BoxFuture<'a, Report> {
+        Box::pin(async move { self.invoke(program, invocation, host).await.unwrap_or_else(Report::from) })
+    }
+}
+
+impl Supervisor {
+    pub fn new(cache: PathBuf) -> Supervisor {
+        Supervisor { cache: Arc::new(Cache::new(cache)), slots: Slots::new(), session: Mutex::default() }
+    }
+
+    async fn invoke(&self, program: &Program, mut invocation: Invocation, host: &dyn Host) -> Result<Report, Failure> {
+        let (until, session) = (Instant::now() + invocation.time, self.session()?);
+        let cell = session.cell(program);
+        let loading = cell.get_or_try_init(|| self.load(&session, program, host, until));
+        let loaded = timeout_at(until, loading).await.map_err(|_| Failure::Compiling)??;
+        let slot = self.slots.take(&program.account, until).await?;
+        invocation.time = invocation.limits.wall.min(until.saturating_duration_since(Instant::now()));
+        let (id, time, account) = (session.worker.new_id(), invocation.time, program.account.clone());
+        let message = ToWorker::Run { id, account, program: loaded.id, invocation };
+        Ok(session.worker.request(id, message, slot, time, host).await)
+    }
+
+    /// Returns the running worker, or starts one.
+    fn session(&self) -> Result<Arc<Session>, Failure> {
+        let mut current = lock(&self.session);
+        if let Some(session) = current.as_ref().filter(|session| session.worker.is_alive()) {
+            return Ok(session.clone());
+        }
+        let worker = self.cache.directory().and_then(|directory| Worker::start(&directory));
+        let worker = worker.map_err(|error| Failure::Unavailable(format!("cannot start the engine: {error}")))?;
+        Ok(current.insert(Arc::new(Session { worker, programs: Mutex::new(LruCache::unbounded()) })).clone())
+    }
+
+    async fn load(
+        &self,
+        session: &Session,
+        program: &Program,
+        host: &dyn Host,
+        until: Instant,
+    ) -> Result<Loaded, Failure> {
+        match self.load_once(session, program, host, until).await {
+            // The cached file was damaged or made by another release, and has been deleted.
+            Err(Failure::Unavailable(_)) => self.load_once(session, program, host, until).await,
+            loaded => loaded,
+        }
+    }
+
+    async fn load_once(
+        &self,
+        session: &Session,
+        program: &Program,
+        host: &dyn Host,
+        until: Instant,
+    ) -> Result<Loaded, Failure> {
+        let code = async {
+            host.code().await.map_err(|error| Failure::Unavailable(format!("cannot read the code: {}", error.detail)))
+        };
+        let (source, file, bytes) = if program.language == Language::Wasm {
+            let file = self.cache.compiled(&program.account, &program.digest, code).await?;
+            let bytes = std::fs::metadata(&file).map_or(0, |metadata| metadata.len() as usize);
+            (Source::Compiled(file.clone()), file, bytes)
+        } else {
+            let text = script(code.await?)?;
+            // No account has the empty name, so QuickJS waits behind nobody's modules.
+            let quickjs =
+                self.cache.compiled("", include_str!("../../data/SHA256SUMS"), async { Ok(QUICKJS.to_vec()) });
+            let (quickjs, bytes) = (quickjs.await?, text.len());
+            let is_typescript = program.language == Language::TypeScript;
+            (Source::Script { text, is_typescript, quickjs: quickjs.clone() }, quickjs, bytes)
+        };
+        let (worker, slot) = (&session.worker, self.slots.take(&program.account, until).await?);
+        let loaded = Loaded { id: worker.new_id(), bytes, worker: Arc::downgrade(worker) };
+        let message = ToWorker::Load { id: loaded.id, account: program.account.clone(), source };
+        let result = worker.request(loaded.id, message, slot, LOAD_TIME, host).await.result;
+        if let Err(Failure::Unavailable(why)) = &result {
+            tracing::info!(file = %file.display(), why, "discarding compiled code that cannot be loaded");
+            let _ = std::fs::remove_file(&file);
+        }
+        result?;
+        session.make_room(bytes);
+        Ok(loaded)
+    }
+}
+
+impl Session {
+    fn cell(&self, program: &Program) -> Arc<OnceCell<Loaded>> {
+        let mut programs = lock(&self.programs);
+        let cell = programs.get_or_insert_ref(program, Arc::default).clone();
+        if programs.len() > PROGRAMS_MAX {
+            programs.pop_lru();
+        }
+        cell
+    }
+
+    /// Drops the programs that were used least recently, until `bytes` more fit.
+    fn make_room(&self, bytes: usize) {
+        let mut programs = lock(&self.programs);
+        let size = |cell: &OnceCell<Loaded>| cell.get().map_or(0, |loaded| loaded.bytes);
+        let mut total = bytes + programs.iter().map(|(_, cell)| size(cell)).sum::<usize>();
+        while total > LOADED_BYTES_MAX && programs.len() > 1 {
+            total -= programs.pop_lru().map_or(0, |(_, cell)| size(&cell)).min(total);
+        }
+    }
+}
+
+fn script(code: Vec<u8>) -> Result<String, Failure> {
+    if code.len() > SCRIPT_BYTES_MAX {
+        return Err(Failure::Invalid(format!("a script may have at most {} MiB", SCRIPT_BYTES_MAX >> 20)));
+    }
+    String::from_utf8(code).map_err(|error| Failure::Invalid(format!("the script is not UTF-8: {error}")))
+}
+
+/// Returns a command that runs this program as a child, which learns nothing of the node from its environment.
+fn child(role: &str) -> std::io::Result<tokio::process::Command> {
+    // On Linux this is the running program even after an upgrade has replaced its file.
+    let program = if cfg!(target_os = "linux") { "/proc/self/exe".into() } else { std::env::current_exe()? };
+    let mut command = tokio::process::Command::new(program);
+    command.arg0("commons").arg(role).env_clear().current_dir("/").kill_on_drop(true);
+    // Ctrl-C must reach only the node, which lets the calls in flight finish.
+    command.process_group(0);
+    command.envs(std::env::var_os("LD_LIBRARY_PATH").map(|path| ("LD_LIBRARY_PATH", path)));
+    command.stdin(std::process::Stdio::piped()).stdout(std::process::Stdio::piped());
+    Ok(command)
+}

@@ -1,0 +1,168 @@
+//! The node's connection to one worker process.
+
+use super::slots::Slot;
+use crate::lock;
+use crate::protocol::{FromWorker, MESSAGE_BYTES_MAX, ToWorker, WORKER, frame};
+use futures::StreamExt;
+use futures::stream::FuturesUnordered;
+use service_support_guest::engine::{CONCURRENT_CALLS_MAX, Failure, Host, Report};
+use std::collections::BTreeMap;
+use std::io;
+use std::path::Path;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
+use tokio::process::{Child, ChildStdin, ChildStdout};
+use tokio::sync::mpsc;
+use tokio::time::Instant;
+
+/// The worker is killed if a request is this much overdue, because it enforces the time limits itself.
+const OVERDUE: Duration = Duration::from_secs(10);
+const OVERDUE_CHECKED_EVERY: Duration = Duration::from_secs(1);
+
+pub struct Worker {
+    outbox: mpsc::UnboundedSender<Vec<u8>>,
+    /// The requests that the worker has not ended. It is `None` once the process is gone.
+    pending: Mutex<Option<BTreeMap<u64, Pending>>>,
+    next_id: AtomicU64,
+}
+
+/// A request in the worker. It holds its slot until the worker ends it, even if its caller has gone.
+struct Pending {
+    messages: mpsc::Sender<FromWorker>,
+    due: Instant,
+    _slot: Slot,
+}
+
+/// Cancels a request when its caller stops waiting for it.
+struct Cancel<'a>(Option<(&'a Worker, u64)>);
+
+impl Drop for Cancel<'_> {
+    fn drop(&mut self) {
+        if let Some((worker, id)) = self.0 {
+            worker.send(&ToWorker::Cancel { id });
+        }
+    }
+}
+
+impl Worker {
+    /// Starts a worker that may read the files in `cache`. It ends when the returned value is dropped.
+    pub fn start(cache: &Path) -> io::Result<Arc<Worker>> {
+        let process = super::child(WORKER)?.arg(cache).spawn()?;
+        tracing::info!(pid = process.id(), "started the process that runs functions");
+        let (outbox, messages) = mpsc::unbounded_channel();
+        let worker =
+            Arc::new(Worker { outbox, pending: Mutex::new(Some(BTreeMap::new())), next_id: AtomicU64::new(0) });
+        tokio::spawn(supervise(Arc::downgrade(&worker), process, messages));
+        Ok(worker)
+    }
+
+    pub fn is_alive(&self) -> bool {
+        lock(&self.pending).is_some()
+    }
+
+    pub fn new_id(&self) -> u64 {
+        self.next_id.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// Queues a message. If the process is gone, the pending requests report that.
+    pub fn send(&self, message: &ToWorker) {
+        let _ = self.outbox.send(frame(message));
+    }
+
+    /// Sends a `Load` or a `Run`, and answers its host calls until it ends.
+    pub async fn request(&self, id: u64, message: ToWorker, slot: Slot, time: Duration, host: &dyn Host) -> Report {
+        let crashed = || Failure::Crashed("the process that runs functions ended during this call".into()).into();
+        let (messages, mut inbox) = mpsc::channel(CONCURRENT_CALLS_MAX + 1);
+        match lock(&self.pending).as_mut() {
+            Some(pending) => pending.insert(id, Pending { messages, due: Instant::now() + time, _slot: slot }),
+            None => return crashed(),
+        };
+        self.send(&message);
+        drop(message);
+        let (mut cancel, mut calls) = (Cancel(Some((self, id))), FuturesUnordered::new());
+        loop {
+            tokio::select! {
+                biased;
+                Some((call, reply)) = calls.next() => self.send(&ToWorker::Reply { id, call, reply }),
+                message = inbox.recv() => match message {
+                    Some(FromWorker::Call { .. }) if calls.len() >= CONCURRENT_CALLS_MAX => {
+                        return Failure::Limit("the function has too many calls in flight".into()).into();
+                    }
+                    Some(FromWorker::Call { call, request, .. }) => {
+                        let reply = host.call(request);
+                        calls.push(async move { (call, reply.await) });
+                    }
+                    Some(FromWorker::Done { report, .. }) => {
+                        cancel.0.take();
+                        return report;
+                    }
+                    None => return crashed(),
+                },
+            }
+        }
+    }
+
+    fn deliver(&self, message: FromWorker) {
+        let mut pending = lock(&self.pending);
+        let Some(pending) = pending.as_mut() else { return };
+        let messages = match &message {
+            FromWorker::Call { id, .. } => pending.get(id).map(|request| request.messages.clone()),
+            FromWorker::Done { id, .. } => pending.remove(id).map(|request| request.messages),
+        };
+        // The caller may be gone. A worker that keeps to the limit of calls in flight never fills the channel.
+        let _ = messages.map(|messages| messages.try_send(message));
+    }
+}
+
+/// Moves messages until the process ends or misbehaves, and then fails the requests that were in it.
+async fn supervise(worker: Weak<Worker>, mut process: Child, messages: mpsc::UnboundedReceiver<Vec<u8>>) {
+    let (input, output) = (process.stdin.take(), process.stdout.take());
+    let why = tokio::select! {
+        biased;
+        ended = write(input.expect("stdin is piped"), messages) => ended,
+        ended = read(output.expect("stdout is piped"), &worker) => ended,
+        ended = watch(&worker) => ended,
+    };
+    let _ = process.start_kill();
+    let Some(calls) = worker.upgrade().and_then(|worker| lock(&worker.pending).take()).map(|all| all.len()) else {
+        return;
+    };
+    let status = process.wait().await.ok().map(|status| status.to_string());
+    let why = why.err().map(|error| error.to_string());
+    tracing::warn!(calls, status, why, "the process that runs functions ended; the next call starts another");
+}
+
+async fn write(mut input: ChildStdin, mut messages: mpsc::UnboundedReceiver<Vec<u8>>) -> io::Result<()> {
+    while let Some(message) = messages.recv().await {
+        input.write_all(&message).await?;
+    }
+    Ok(())
+}
+
+async fn read(output: ChildStdout, worker: &Weak<Worker>) -> io::Result<()> {
+    let mut output = BufReader::new(output);
+    loop {
+        let length = output.read_u32_le().await? as usize;
+        if length > MESSAGE_BYTES_MAX {
+            return Err(io::Error::other("a message is too long"));
+        }
+        let mut bytes = vec![0; length];
+        output.read_exact(&mut bytes).await?;
+        let message = wire::codec::decode(&bytes).map_err(|error| io::Error::other(error.to_string()))?;
+        let Some(worker) = worker.upgrade() else { return Ok(()) };
+        worker.deliver(message);
+    }
+}
+
+async fn watch(worker: &Weak<Worker>) -> io::Result<()> {
+    let mut checks = tokio::time::interval(OVERDUE_CHECKED_EVERY);
+    loop {
+        checks.tick().await;
+        let Some(worker) = worker.upgrade() else { return Ok(()) };
+        if lock(&worker.pending).iter().flat_map(BTreeMap::values).any(|request| request.due.elapsed() > OVERDUE) {
+            return Err(io::Error::other("a call did not end at its time limit"));
+        }
+    }
+}
