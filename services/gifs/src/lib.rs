@@ -1,0 +1,18 @@
+//! The `gifs` service searches Wikimedia Commons or Giphy for animated pictures. It returns their URLs, and never stores
+//! or forwards the pictures.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod commons;
+#[cfg(feature = "implementation")]
+mod giphy;
+#[cfg(feature = "implementation")]
+mod search;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,24 @@
+//! The `rss` service follows RSS, Atom and JSON feeds for an account and stores their entries.
+//!
+//! A timer in the feed's entity starts a job, so one node fetches the feed each time it is due. The job parses the
+//! document in the CPU pool and passes it to one command, which stores the changed entries and sets the next timer.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod crawl;
+#[cfg(feature = "implementation")]
+mod entries;
+#[cfg(feature = "implementation")]
+mod feeds;
+#[cfg(feature = "implementation")]
+mod rows;
+#[cfg(feature = "implementation")]
+mod schedule;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;

@@ -1,0 +1,16 @@
+//! The `twitter` service reads public posts, profiles and trends from a Mastodon server. It has its name and its field
+//! names from Micro Services, and does not call X.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod handlers;
+#[cfg(feature = "implementation")]
+mod mastodon;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;
