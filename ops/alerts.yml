@@ -179,7 +179,7 @@ groups:
           description: "Its log names the damage. It replaces its data by itself once the cluster can do without it."
 
       - alert: CommonsCertificateExpires
-        expr: commons_tls_expiry_timestamp_seconds - time() < 7 * 86400
+        expr: (commons_tls_expiry_timestamp_seconds > 0) - time() < 7 * 86400
         for: 1h
         labels: {severity: warning}
         annotations:

@@ -119,7 +119,7 @@ class Containers(PeerTest):
     isolated = True
 
     def form_cluster(self, name, containers, secret_path):
-        """Starts a node for each host name, arguments and environment. Returns the processes once they are a cluster."""
+        """Starts a node for each host name, arguments and environment. Returns them once they are a cluster."""
         folder = self.folder / name
         folder.mkdir()
         hosts, secret = folder / "hosts", folder / "secret"
