@@ -22,7 +22,7 @@ const REQUEST_BYTES_MAX: usize = 4 << 20;
 
 const METHOD: Bound = Bound::bytes(0, 16);
 const URL: Bound = Bound::bytes(0, 2048);
-const NAME: Bound = Bound::bytes(1, 256);
+const NAME: Bound = Bound::chars(1, 256);
 const VALUE: Bound = Bound::bytes(0, 8192);
 const PAIRS: Bound = Bound::entries(0, 64).names(&NAME).each(&VALUE);
 const BODY: Bound = Bound::bytes(0, 1 << 20).refused(TOO_LARGE, "body: at most 1 MiB");
