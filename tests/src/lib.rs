@@ -22,6 +22,7 @@ pub mod load;
 pub mod npm;
 pub mod place;
 pub mod port;
+pub mod providers;
 pub mod visitor;
 pub mod wait;
 

@@ -11,6 +11,7 @@ mod prepare;
 mod shape;
 
 use crate::http::Http;
+use crate::providers::RecordedProvider;
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
@@ -123,8 +124,18 @@ fn parse(service: &str, example: &Value) -> Result<Example> {
     })
 }
 
-/// Makes the call, after what the example takes for granted, and compares.
+/// Runs an example, against the service's recorded provider if it has one. `http` needs the scope `admin`.
 pub async fn check(http: &Http, example: &Example) -> Result<Found> {
+    let service = services::all().into_iter().find(|service| service.name() == example.service).context("service")?;
+    let Some(provider) = RecordedProvider::start(&service).await? else { return compare(http, example, false).await };
+    provider.configure(http).await?;
+    let found = compare(http, example, true).await;
+    provider.unconfigure(http).await.and(found)
+}
+
+/// Makes the call, after creating what the example assumes, and compares. A provider's data changes, so a reply from one
+/// must have only the documented shape.
+async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
     let id = example.id();
     let request = prepare::before(http, &id, example.request.clone()).await.context("what it takes for granted")?;
     let items = if example.stream {
@@ -136,6 +147,7 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
         shape::same(&item, &example.response, &example.free)?;
         let same = shape::has_value(&item, &example.response);
         match VARIES.iter().find(|(varies, _)| *varies == id) {
+            None if has_provider && !same => return Ok(Found::SameShape),
             None => ensure!(same, "answered {item}, documented is {}", example.response),
             Some(_) => return Ok(Found::SameShape),
         }

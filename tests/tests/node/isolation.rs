@@ -41,10 +41,10 @@ async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: 
     send(http, endpoint, request, step).await
 }
 
-/// Every value as text, by its place; but for countdowns.
+/// Every value as text, by its place; except countdowns and the time at which a provider answered.
 fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
     match value {
-        _ if at.ends_with("ttl") => BTreeMap::new(),
+        _ if at.ends_with("ttl") || at == "/updated" => BTreeMap::new(),
         Value::Object(fields) => fields.iter().flat_map(|(name, part)| leaves(part, format!("{at}/{name}"))).collect(),
         Value::Array(items) => {
             items.iter().enumerate().flat_map(|(n, part)| leaves(part, format!("{at}/{n}"))).collect()
@@ -110,6 +110,11 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         let missed: Vec<_> =
             service.endpoints().filter(|e| !e.internal && !covered.contains(e.name)).map(Endpoint::id).collect();
         ensure!(missed.is_empty(), "without an example: {missed:?}");
+        let provider = tests::providers::RecordedProvider::start(&service).await?;
+        for (provider, operator) in provider.iter().flat_map(|provider| nodes.iter().map(move |node| (provider, node)))
+        {
+            provider.configure(operator).await?;
+        }
         let (mut real, mut fared) = (Real::default(), Vec::new());
         for (step, (endpoint, example)) in steps.iter().enumerate() {
             let request = real.put_in(&example.request);

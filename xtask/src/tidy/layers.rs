@@ -18,7 +18,7 @@ const LAYERS: &[(&str, &[&str], &[&str])] = &[
     ("wasm", &["wire", "services"], &[]),
     ("node", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client", "wasm"], &[]),
     ("simulations", &["wire", "sdk", "services", "storage", "cluster", "actors", "backup", "client"], &[]),
-    ("tests", &["client", "services", "wire"], &[]),
+    ("tests", &["client", "sdk", "services", "wire"], &[]),
     ("benchmarks", &["client", "services", "wire"], &[]),
     ("fuzz", &["services", "wire"], &[]),
     ("examples", &["node", "sdk", "wire", "client", "services"], &["simulations"]),
