@@ -30,8 +30,28 @@ macro_rules! catalogue {
     };
 }
 
+/// Returns the data sets that an operator can add for the enabled services.
+#[cfg(feature = "implementation")]
+pub fn data_sets() -> Vec<&'static service_support_data::DataSet> {
+    vec![
+        #[cfg(feature = "address")]
+        &address::DATA,
+        #[cfg(feature = "evchargers")]
+        &evchargers::DATA,
+        #[cfg(feature = "ip")]
+        &ip::ASN_DATA,
+        #[cfg(feature = "ip")]
+        &ip::CITY_DATA,
+        #[cfg(feature = "postcode")]
+        &postcode::DATA,
+        #[cfg(feature = "sunnah")]
+        &sunnah::DATA,
+    ]
+}
+
 catalogue! {
     "ai" => service_ai as ai,
+    "address" => service_address as address,
     "analytics" => service_analytics as analytics,
     "answer" => service_answer as answer,
     "avatar" => service_avatar as avatar,
@@ -49,6 +69,7 @@ catalogue! {
     "email" => service_email as email,
     "emoji" => service_emoji as emoji,
     "ethereum" => service_ethereum as ethereum,
+    "evchargers" => service_evchargers as evchargers,
     "event" => service_event as event,
     "file" => service_file as file,
     "forex" => service_forex as forex,
@@ -59,6 +80,7 @@ catalogue! {
     "holidays" => service_holidays as holidays,
     "id" => service_id as id,
     "image" => service_image as image,
+    "ip" => service_ip as ip,
     "joke" => service_joke as joke,
     "lists" => service_lists as lists,
     "location" => service_location as location,
@@ -72,6 +94,7 @@ catalogue! {
     "password" => service_password as password,
     "ping" => service_ping as ping,
     "price" => service_price as price,
+    "postcode" => service_postcode as postcode,
     "qr" => service_qr as qr,
     "rss" => service_rss as rss,
     "search" => service_search as search,
@@ -83,6 +106,7 @@ catalogue! {
     "stock" => service_stock as stock,
     "stream" => service_stream as stream,
     "thumbnail" => service_thumbnail as thumbnail,
+    "sunnah" => service_sunnah as sunnah,
     "time" => service_time as time,
     "translate" => service_translate as translate,
     "tunnel" => service_tunnel as tunnel,

@@ -56,6 +56,9 @@ pub enum Command {
     Account(super::operate::AccountVerb),
     /// Create, list and revoke an account's tokens
     Token(super::operate::Tokens),
+    /// Load data sets, such as an IP database, for the services
+    #[command(subcommand)]
+    Data(super::data::Verb),
     /// Change the cluster's settings, such as the keys of providers
     #[command(subcommand)]
     Config(super::settings::Verb),

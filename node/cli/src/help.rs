@@ -10,7 +10,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("For account administrators", &["account", "token", "export", "import"]),
     (
         "For operators, to run a cluster",
-        &["start", "config", "secret", "plan", "drain", "undrain", "remove", "repair", "recover"],
+        &["start", "config", "data", "secret", "plan", "drain", "undrain", "remove", "repair", "recover"],
     ),
     (
         "For operators, to inspect a cluster",

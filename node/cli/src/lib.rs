@@ -10,6 +10,8 @@ mod call;
 mod complete;
 mod connect;
 mod context;
+mod data;
+mod data_files;
 mod describe;
 pub mod dev;
 mod failure;
@@ -82,6 +84,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
+        Command::Data(verb) => on_runtime(data::run(&target, verb, format)),
         Command::Config(verb) => on_runtime(settings::run(&target, verb, format)),
         Command::Status => on_runtime(status::run(&target, format)),
         Command::Nodes => on_runtime(operate::nodes(&target, format)),

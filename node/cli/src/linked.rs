@@ -6,6 +6,7 @@ use crate::Mail;
 use sdk::Service;
 use service_support_guest::engine::SharedEngine;
 use std::path::{Path, PathBuf};
+use service_support_data::DataSet;
 use std::sync::OnceLock;
 
 /// How to build the binary's services. They are functions because most commands need no service.
@@ -17,6 +18,8 @@ pub struct Linked {
     pub services_with_mail: fn(Mail) -> Vec<Service>,
     /// Returns the engine that runs functions, given the directory for its compiled code.
     pub engine: Option<fn(PathBuf) -> SharedEngine>,
+    /// Returns the data sets that the services can use.
+    pub data_sets: fn() -> Vec<&'static DataSet>,
 }
 
 static LINKED: OnceLock<Linked> = OnceLock::new();
@@ -41,8 +44,12 @@ pub fn engine(data: &Path) -> Option<SharedEngine> {
     linked().engine.map(|engine| engine(cache))
 }
 
+pub fn data_sets() -> Vec<&'static DataSet> {
+    (linked().data_sets)()
+}
+
 fn linked() -> &'static Linked {
     #[cfg(test)]
-    register(Linked { services: services::all, services_with_mail: |_| services::all(), engine: None });
+    register(Linked { services: services::all, services_with_mail: |_| services::all(), engine: None, data_sets: services::data_sets });
     LINKED.get().expect("`main` registers the services first")
 }

@@ -45,6 +45,8 @@ pub async fn dispatch(
     call: Call,
 ) -> Result<Answer, Error> {
     match call.endpoint.service {
+        // Data sets belong to the whole cluster, so their calls need no account.
+        SERVICE if call.endpoint.shared => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
         SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address, call)).await,
         actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
         _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call)?).await,
@@ -143,6 +145,7 @@ fn audited(call: &Call) -> Result<Option<serde_json::Value>, Error> {
             let request = (call.endpoint.request_to_json)(&call.body)?;
             Some(json!({ "key": crate::settings::printable_key(request["key"].as_str().unwrap_or_default()) }))
         }
+        "CommitData" | "RemoveData" => Some((call.endpoint.request_to_json)(&call.body)?),
         name if AUDITED.contains(&name) => Some((call.endpoint.request_to_json)(&call.body)?),
         _ => None,
     })

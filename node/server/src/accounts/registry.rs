@@ -46,7 +46,8 @@ pub fn service() -> Service {
         .query(snapshot)
         .query(snapshot_v2)
         .command(measured);
-    crate::settings::store::declare(sweep::declare(usage::declare(audit::declare(service))))
+    let service = crate::settings::store::declare(sweep::declare(usage::declare(audit::declare(service))));
+    service_support_data::store::declare(service)
 }
 
 fn find(rows: &impl Read) -> Result<Option<Account>> {

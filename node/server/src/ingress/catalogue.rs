@@ -64,7 +64,8 @@ impl Catalogue {
         let mut compiled: BTreeMap<_, _> =
             services.iter().map(|service| (service.name(), compile(service.endpoints().cloned()))).collect();
         compiled.insert(actors::system::SERVICE, compile(crate::system::endpoints()));
-        compiled.insert(crate::accounts::SERVICE, compile(crate::accounts::api::endpoints()));
+        let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
+        compiled.insert(crate::accounts::SERVICE, compile(registry));
         Catalogue { services: compiled, described: describe(services).into() }
     }
 

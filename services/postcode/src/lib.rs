@@ -1,0 +1,17 @@
+//! Looks up UK postcodes in a data set that an operator adds, or else at postcodes.io.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod import;
+#[cfg(feature = "implementation")]
+mod lookup;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use import::DATA;
+#[cfg(feature = "implementation")]
+pub use service::service;

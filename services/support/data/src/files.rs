@@ -1,0 +1,108 @@
+//! The files that an importer reads, and readers of CSV and JSON as people and publishers save them.
+
+use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
+use serde::de::DeserializeOwned;
+use std::borrow::Cow;
+use std::io::{BufRead, BufReader, Cursor, Read};
+
+/// Reads one file, given its path and content.
+pub type Visit<'a> = &'a mut dyn FnMut(&str, &mut dyn Read) -> Result<(), String>;
+
+/// The files that the operator has named, with directories and archives opened.
+pub trait Files {
+    /// Visits each file whose path is wanted, and adds the path to the visitor's error. It can be called again.
+    fn each(&mut self, is_wanted: &dyn Fn(&str) -> bool, visit: Visit) -> Result<(), String>;
+}
+
+/// Files in memory, for tests.
+pub struct MemoryFiles<'a>(pub &'a [(&'a str, &'a [u8])]);
+
+impl Files for MemoryFiles<'_> {
+    fn each(&mut self, is_wanted: &dyn Fn(&str) -> bool, visit: Visit) -> Result<(), String> {
+        let mut wanted = self.0.iter().filter(|(path, _)| is_wanted(path));
+        wanted.try_for_each(|&(path, mut content)| visit(path, &mut content).map_err(|why| format!("{path}: {why}")))
+    }
+}
+
+/// Returns whether a path ends with one of these extensions, in any case.
+pub fn has_extension(path: &str, extensions: &[&str]) -> bool {
+    path.rsplit_once('.').is_some_and(|(_, last)| extensions.iter().any(|one| one.eq_ignore_ascii_case(last)))
+}
+
+/// Parses a JSON file in UTF-8 or UTF-16.
+pub fn json<T: DeserializeOwned>(file: &mut dyn Read) -> Result<T, String> {
+    serde_json::from_reader(without_bom(file)?).map_err(|why| why.to_string())
+}
+
+/// Removes a byte order mark, and converts UTF-16 to UTF-8.
+fn without_bom(file: &mut dyn Read) -> Result<Box<dyn BufRead + '_>, String> {
+    let mut start = vec![];
+    file.take(3).read_to_end(&mut start).map_err(|why| why.to_string())?;
+    match Encoding::for_bom(&start) {
+        Some((encoding, _)) if encoding == UTF_8 => Ok(Box::new(BufReader::new(file))),
+        Some((encoding, _)) => {
+            file.read_to_end(&mut start).map_err(|why| why.to_string())?;
+            Ok(Box::new(Cursor::new(encoding.decode(&start).0.into_owned())))
+        }
+        None => Ok(Box::new(BufReader::new(Cursor::new(start).chain(file)))),
+    }
+}
+
+/// The rows of a CSV file. It may be separated by commas, semicolons or tabs, and be in UTF-8, UTF-16 or Windows-1252.
+pub struct Rows<'a> {
+    reader: csv::Reader<Box<dyn Read + 'a>>,
+    row: csv::ByteRecord,
+    /// The lines before the first row.
+    skipped: u64,
+}
+
+impl<'a> Rows<'a> {
+    /// Opens a file. Call [`Rows::advance`] to read its first row.
+    pub fn new(file: &'a mut dyn Read) -> Result<Rows<'a>, String> {
+        let (mut file, mut first, mut skipped) = (without_bom(file)?, vec![], 0);
+        // Spreadsheets may write a line such as `sep=;` first.
+        while file.by_ref().take(1 << 20).read_until(b'\n', &mut first).map_err(|why| why.to_string())? > 0
+            && (first.trim_ascii().is_empty() || first.starts_with(b"sep="))
+        {
+            first.clear();
+            skipped += 1;
+        }
+        let count = |delimiter: &u8| first.iter().filter(|byte| *byte == delimiter).count();
+        let delimiter = [b'\t', b';', b','].into_iter().max_by_key(count).unwrap_or(b',');
+        let content: Box<dyn Read> = Box::new(Cursor::new(first).chain(file));
+        let reader =
+            csv::ReaderBuilder::new().delimiter(delimiter).has_headers(false).flexible(true).from_reader(content);
+        Ok(Rows { reader, row: csv::ByteRecord::new(), skipped })
+    }
+
+    /// Moves to the next row that is not blank, and returns whether there is one.
+    pub fn advance(&mut self) -> Result<bool, String> {
+        while self.reader.read_byte_record(&mut self.row).map_err(|why| why.to_string())? {
+            if self.row.iter().any(|cell| !cell.trim_ascii().is_empty()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Returns the current row as column names, in lower case and with only their letters and digits.
+    pub fn names(&self) -> Vec<String> {
+        let name =
+            |column| self.cell(Some(column)).to_lowercase().chars().filter(char::is_ascii_alphanumeric).collect();
+        (0..self.row.len()).map(name).collect()
+    }
+
+    /// Returns the trimmed text of a cell, which is empty if there is no such column.
+    pub fn cell(&self, column: Option<usize>) -> Cow<'_, str> {
+        let bytes = column.and_then(|column| self.row.get(column)).unwrap_or_default();
+        match str::from_utf8(bytes) {
+            Ok(text) => text.trim().into(),
+            Err(_) => WINDOWS_1252.decode(bytes).0.trim().to_string().into(),
+        }
+    }
+
+    /// Returns an error message that names the current line.
+    pub fn fault(&self, what: impl std::fmt::Display) -> String {
+        format!("line {}: {what}", self.skipped + self.row.position().map_or(1, csv::Position::line))
+    }
+}
