@@ -9,7 +9,7 @@ fn lookup(ip: &str) -> Result<LookupResponse> {
 
 #[test]
 fn public_addresses_have_their_country() {
-    for (ip, code) in [("8.8.8.8", "US"), (" ::ffff:81.2.69.142 ", "GB"), ("[2001:200::1]", "JP"), ("240.0.0.1", "")] {
+    for (ip, code) in [("8.8.8.8", "US"), (" ::ffff:81.2.69.142 ", "GB"), ("[2003::1]", "DE"), ("240.0.0.1", "")] {
         let found = lookup(ip).unwrap();
         assert_eq!((found.ip.as_str(), found.country_code.as_str()), (ip, code));
     }
