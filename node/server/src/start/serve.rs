@@ -38,10 +38,9 @@ pub fn scrubber(node: &Assembled, options: &Options) -> Option<Scrubber> {
 pub fn gauges(budget: Budget, listeners: &Listeners, scrubber: Option<&Scrubber>) -> Vec<NodeGauge> {
     let mut gauges =
         vec![NodeGauge::new("memory_budget_bytes", "The memory that this node may use", move || budget.memory_bytes)];
-    if let Some(tls) = &listeners.tls {
-        let help = "When the certificate of --tls-cert expires, in seconds since 1970";
-        gauges.push(NodeGauge::new("tls_expiry_timestamp_seconds", help, tls.expiry()));
-    }
+    let help = "When the certificate of --tls-cert expires, in seconds since 1970, or 0 without one";
+    let expiry = listeners.tls.as_ref().map(http::tls::Tls::expiry);
+    gauges.push(NodeGauge::new("tls_expiry_timestamp_seconds", help, move || expiry.as_ref().map_or(0, |read| read())));
     if let Some(scrubber) = scrubber {
         let (progress, help) = (scrubber.progress.clone(), "Complete checks of all rows since this node started");
         gauges.push(NodeGauge::new("scrub_passes", help, move || progress.passes.load(Ordering::Relaxed)));
