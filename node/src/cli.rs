@@ -19,7 +19,12 @@ pub fn main_with(own: Vec<Service>) -> ExitCode {
 
 /// Runs the command line with the built-in services.
 pub fn main() -> ExitCode {
-    let linked = Linked { services: linked::services, services_with_mail, engine: Some(wasm::engine), data_sets: services::data_sets };
+    let linked = Linked {
+        services: linked::services,
+        services_with_mail,
+        engine: Some(wasm::engine),
+        data_sets: services::data_sets,
+    };
     wasm::run_child().unwrap_or_else(|| node_cli::main(linked))
 }
 

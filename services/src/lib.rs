@@ -50,8 +50,8 @@ pub fn data_sets() -> Vec<&'static service_support_data::DataSet> {
 }
 
 catalogue! {
-    "ai" => service_ai as ai,
     "address" => service_address as address,
+    "ai" => service_ai as ai,
     "analytics" => service_analytics as analytics,
     "answer" => service_answer as answer,
     "avatar" => service_avatar as avatar,
@@ -93,8 +93,8 @@ catalogue! {
     "otp" => service_otp as otp,
     "password" => service_password as password,
     "ping" => service_ping as ping,
-    "price" => service_price as price,
     "postcode" => service_postcode as postcode,
+    "price" => service_price as price,
     "qr" => service_qr as qr,
     "rss" => service_rss as rss,
     "search" => service_search as search,
@@ -105,8 +105,8 @@ catalogue! {
     "spam" => service_spam as spam,
     "stock" => service_stock as stock,
     "stream" => service_stream as stream,
-    "thumbnail" => service_thumbnail as thumbnail,
     "sunnah" => service_sunnah as sunnah,
+    "thumbnail" => service_thumbnail as thumbnail,
     "time" => service_time as time,
     "translate" => service_translate as translate,
     "tunnel" => service_tunnel as tunnel,

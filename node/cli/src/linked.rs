@@ -4,9 +4,9 @@
 
 use crate::Mail;
 use sdk::Service;
+use service_support_data::DataSet;
 use service_support_guest::engine::SharedEngine;
 use std::path::{Path, PathBuf};
-use service_support_data::DataSet;
 use std::sync::OnceLock;
 
 /// How to build the binary's services. They are functions because most commands need no service.
@@ -50,6 +50,11 @@ pub fn data_sets() -> Vec<&'static DataSet> {
 
 fn linked() -> &'static Linked {
     #[cfg(test)]
-    register(Linked { services: services::all, services_with_mail: |_| services::all(), engine: None, data_sets: services::data_sets });
+    register(Linked {
+        services: services::all,
+        services_with_mail: |_| services::all(),
+        engine: None,
+        data_sets: services::data_sets,
+    });
     LINKED.get().expect("`main` registers the services first")
 }
