@@ -10,12 +10,14 @@
 //! | [`runtime`] | Drives consensus with threads, the log and the state engine. |
 //! | [`group`], [`entry`] | The interface that services use to write to a group, and the format of what they write. |
 //! | [`meta`], [`topology`], [`placement`] | The cluster's metadata, and the decisions about where replicas and leaders go. |
+//! | [`eviction`] | The removal of lost nodes, and the rebuilding of groups that lost their quorum. |
 //! | [`member`] | The background tasks that keep a node in line with the metadata. |
 //! | [`transport`], [`gossip`], [`trust`] | Connections between nodes, liveness hints, and the cluster secret. |
 //! | [`skew`], [`invariants`] | Checks of the clock and of a replica's own state. |
 
 pub mod consensus;
 pub mod entry;
+pub mod eviction;
 pub mod gossip;
 pub mod group;
 pub mod invariants;

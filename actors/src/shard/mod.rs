@@ -332,6 +332,9 @@ impl Shard {
             if self.mutants.has(Mutant::TakeAgain) {
                 received_up_to = received_up_to.min(first - 1);
             }
+            if self.outbox.allows_gap_before(first) {
+                received_up_to = received_up_to.max(first - 1);
+            }
             let mut blocked_by = None;
             for (n, message) in (first..).zip(&messages) {
                 // Earlier messages came with an earlier copy of the batch. Those after a gap wait for the missing ones.

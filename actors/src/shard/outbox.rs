@@ -1,5 +1,8 @@
 //! A shard's outbox. Messages are stored in the entry of the command that sends them, and stay until their receiver
 //! acknowledges them (P7).
+//!
+//! A group that was rebuilt after losing its quorum may have forgotten messages that it sent. It therefore skips to
+//! numbers that it has never used, or its receivers would take new messages for copies of those (P29).
 
 use crate::messaging::{Ack, Message, MessageBatch, ShardAddress};
 use bytes::Bytes;
@@ -7,6 +10,7 @@ use sdk::runtime::{Op, Order, Rows, keys};
 use sdk::{Error, Time};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+use std::ops::Range;
 use wire::error::reasons;
 use wire::ids::GroupId;
 use wire::{Outcome, codec};
@@ -25,10 +29,15 @@ const ACKS_MAX: u64 = 2_000;
 const MESSAGES_MAX: usize = 256;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 
+/// After its nth rebuild, a group numbers new messages from n times this.
+const NUMBERS_PER_REBUILD: u64 = 1 << 40;
+
 /// All outgoing channels of a shard, in its speculative state.
 #[derive(Default)]
 pub(super) struct Outbox {
     channels: BTreeMap<ShardAddress, Channel>,
+    /// New messages get numbers above this. It is 0 unless the group was rebuilt.
+    floor: u64,
 }
 
 #[derive(Default)]
@@ -43,11 +52,47 @@ struct Channel {
     in_flight: bool,
     /// The number of batches in a row of which the receiver took nothing.
     failures: u32,
+    /// The numbers that rebuilds skipped, in order. Each range starts at the last number before the gap.
+    gaps: Vec<Range<u64>>,
 }
 
 impl Channel {
     fn is_waiting(&self) -> bool {
         !self.in_flight && self.last > self.acked
+    }
+
+    /// Returns the number just before the first message after `n`.
+    fn past_gap(&self, n: u64) -> u64 {
+        self.gaps.iter().find(|gap| gap.contains(&n)).map_or(n, |gap| gap.end)
+    }
+
+    fn backlog(&self) -> u64 {
+        let skipped: u64 = self.gaps.iter().filter(|gap| gap.start >= self.acked).map(|gap| gap.end - gap.start).sum();
+        self.last - self.acked - skipped
+    }
+
+    /// Loads a channel. Messages from before a rebuild keep their numbers, so that receivers recognise copies.
+    fn load(
+        rows: &dyn Rows,
+        service: &str,
+        to: &ShardAddress,
+        state: ChannelState,
+        floor: u64,
+    ) -> Result<Channel, Error> {
+        let mut channel = Channel { last: state.last.max(floor), ..Channel::default() };
+        if state.deleted < floor {
+            let (first, end) = (message_key(service, to, state.deleted + 1), message_key(service, to, floor + 1));
+            let old = rows.scan(&first, &end, Order::Ascending, CHANNELS_MAX)?;
+            let numbers = old.iter().filter_map(|(key, _)| key.last_chunk().copied().map(u64::from_be_bytes));
+            let mut before = state.deleted;
+            for n in numbers.chain([floor + 1]) {
+                channel.gaps.extend((n > before + 1).then_some(before..n - 1));
+                before = n;
+            }
+        }
+        channel.deleted = channel.past_gap(state.deleted);
+        channel.acked = channel.deleted;
+        Ok(channel)
     }
 }
 
@@ -60,16 +105,21 @@ pub(super) struct ChannelState {
 
 impl Outbox {
     pub(super) fn load(rows: &dyn Rows, service: &str) -> Result<Outbox, Error> {
-        let channel = |(to, ChannelState { last, deleted }): (ShardAddress, ChannelState)| {
-            (to, Channel { last, deleted, acked: deleted, ..Channel::default() })
-        };
-        Ok(Outbox { channels: channels(rows, service)?.into_iter().map(channel).collect() })
+        let floor = cluster::runtime::rebuild_count(|key| rows.get(key))? * NUMBERS_PER_REBUILD;
+        let channel = |(to, state)| Channel::load(rows, service, &to, state, floor).map(|channel| (to, channel));
+        Ok(Outbox { channels: channels(rows, service)?.into_iter().map(channel).collect::<Result<_, _>>()?, floor })
+    }
+
+    /// Whether this shard accepts a batch that starts at `first` although it has not seen the numbers before. Either the
+    /// sender skipped them, or this group took them and lost them in a rebuild.
+    pub(super) fn allows_gap_before(&self, first: u64) -> bool {
+        self.floor > 0 || first % NUMBERS_PER_REBUILD == 1
     }
 
     /// Fails if the backlog of any of these receivers is full.
     pub(super) fn check_capacity(&self, to: impl Iterator<Item = ShardAddress>) -> Result<(), Error> {
         for end in to {
-            if self.channels.get(&end).is_some_and(|channel| channel.last - channel.acked >= BACKLOG_MAX) {
+            if self.channels.get(&end).is_some_and(|channel| channel.backlog() >= BACKLOG_MAX) {
                 let detail =
                     format!("{BACKLOG_MAX} messages wait for {} in group {} already", end.service, end.group.0);
                 return Err(reasons::BACKLOG.refuse(detail).retry_after_ms(1000));
@@ -80,7 +130,8 @@ impl Outbox {
 
     /// Appends an encoded message to a channel. Nothing may fail after this, or the channel would have a gap.
     pub(super) fn put(&mut self, service: &str, to: ShardAddress, message: Bytes) -> [Op; 2] {
-        let channel = self.channels.entry(to.clone()).or_default();
+        let new = Channel { last: self.floor, acked: self.floor, deleted: self.floor, ..Channel::default() };
+        let channel = self.channels.entry(to.clone()).or_insert(new);
         channel.last += 1;
         let row = Op::Put { key: message_key(service, &to, channel.last), value: message };
         [row, channel_row(service, &to, channel)]
@@ -125,7 +176,7 @@ impl Outbox {
     pub(super) fn on_ack(&mut self, to: &ShardAddress, ack: Option<&Ack>) {
         let Some(channel) = self.channels.get_mut(to) else { return };
         channel.in_flight = false;
-        let received_up_to = ack.map_or(0, |ack| ack.received_up_to.min(channel.last));
+        let received_up_to = ack.map_or(0, |ack| channel.past_gap(ack.received_up_to.min(channel.last)));
         match received_up_to > channel.acked {
             true => (channel.acked, channel.failures) = (received_up_to, 0),
             false => channel.failures = channel.failures.saturating_add(1),
@@ -137,9 +188,10 @@ impl Outbox {
         let mut ops = Vec::new();
         for (to, channel) in self.channels.iter_mut().filter(|(_, channel)| channel.acked > channel.deleted) {
             let some = channel.acked.min(channel.deleted + ACKS_MAX.saturating_sub(ops.len() as u64));
+            let some = channel.gaps.iter().map(|gap| gap.start).filter(|n| *n > channel.deleted).fold(some, u64::min);
             if some > channel.deleted {
                 ops.extend((channel.deleted + 1..=some).map(|n| Op::Delete { key: message_key(service, to, n) }));
-                channel.deleted = some;
+                channel.deleted = channel.past_gap(some);
                 ops.push(channel_row(service, to, channel));
             }
         }
@@ -160,12 +212,17 @@ pub(crate) fn has_pending_messages(rows: &dyn Rows, service: &str) -> Result<boo
 /// The receiver, the number of messages and the time of the oldest message, for each channel that holds any.
 pub(crate) fn pending_channels(rows: &dyn Rows, service: &str) -> Result<Vec<(ShardAddress, u64, Time)>, Error> {
     let mut waiting = vec![];
-    for (to, channel) in channels(rows, service)?.into_iter().filter(|(_, channel)| channel.last > channel.deleted) {
+    for (to, channel) in Outbox::load(rows, service)?.channels.into_iter().filter(|(_, channel)| channel.is_waiting()) {
         if let Some(oldest) = rows.get(&message_key(service, &to, channel.deleted + 1))? {
-            waiting.push((to, channel.last - channel.deleted, wire::Rfc3339(decode::<Message>(&oldest)?.sent_ns)));
+            waiting.push((to, channel.backlog(), wire::Rfc3339(decode::<Message>(&oldest)?.sent_ns)));
         }
     }
     Ok(waiting)
+}
+
+/// The number of messages between two numbers of a channel, not counting any from before a rebuild.
+pub(super) fn messages_between(from: u64, to: u64) -> u64 {
+    (to - from).min(to % NUMBERS_PER_REBUILD)
 }
 
 fn channels(rows: &dyn Rows, service: &str) -> Result<Vec<(ShardAddress, ChannelState)>, Error> {
@@ -220,4 +277,39 @@ pub(super) fn encode<T: Serialize>(what: &T) -> Result<Bytes, Error> {
 pub(super) fn decode<T: serde::de::DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     let broken = |e| reasons::STORAGE.refuse(format!("a message's row does not decode: {e}"));
     codec::decode(bytes).map_err(broken).map_err(|error| error.with_outcome(Outcome::NotRun))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::messaging::MessageKind;
+    use crate::shard::tests::Committed;
+
+    fn send(outbox: &mut Outbox, rows: &mut Committed, to: &ShardAddress) {
+        let what = MessageKind::Report { saga: 1, done: 1, more: vec![], refused: None };
+        let message = encode(&Message { account: "a".into(), what, link: None, sent_ns: 0 }).unwrap();
+        rows.change(outbox.put("wallet", to.clone(), message).into());
+    }
+
+    #[test]
+    fn messages_from_before_a_rebuild_keep_their_numbers_and_new_ones_skip() {
+        let (mut rows, to) = (Committed::default(), ShardAddress { service: "wallet".into(), group: GroupId(2) });
+        for rebuilds in 0..3_u64 {
+            rows.0.insert(Bytes::from_static(b"\0~rebuild"), rebuilds.to_be_bytes().to_vec().into());
+            let mut outbox = Outbox::load(&rows, "wallet").unwrap();
+            (0..2).for_each(|_| send(&mut outbox, &mut rows, &to));
+        }
+        assert_eq!(pending_channels(&rows, "wallet").unwrap()[0].1, 6);
+        let mut outbox = Outbox::load(&rows, "wallet").unwrap();
+        for first in [1, NUMBERS_PER_REBUILD + 1, 2 * NUMBERS_PER_REBUILD + 1] {
+            let (batch, _) = outbox.take(&rows, &to).unwrap().remove(0);
+            assert_eq!((batch.first, batch.messages.len()), (first, 2));
+            assert!(Outbox::default().allows_gap_before(first) && !Outbox::default().allows_gap_before(first + 1));
+            // The receiver also has five messages that this group has lost.
+            outbox.on_ack(&to, Some(&Ack { received_up_to: first + 6, blocked_by: None }));
+        }
+        (0..3).for_each(|_| rows.change(outbox.acks("wallet")));
+        assert!(outbox.is_quiet() && !has_pending_messages(&rows, "wallet").unwrap());
+        assert!(rows.0.keys().all(|key| key[0] != MESSAGE));
+    }
 }

@@ -4,7 +4,7 @@
 //! exists.
 
 use super::incoming::HIGH_WATER_MARK;
-use super::outbox::{CHANNEL, ChannelState, MESSAGE, channel_prefix, decode, encode, end_of};
+use super::outbox::{CHANNEL, ChannelState, MESSAGE, channel_prefix, decode, encode, end_of, messages_between};
 use crate::messaging::ShardAddress;
 use sdk::Error;
 use sdk::runtime::{Order, Rows, keys};
@@ -64,7 +64,7 @@ impl Channels {
             } else if mark < deleted {
                 let key = channel_prefix(HIGH_WATER_MARK, &to.service, &from).into();
                 reconciled.ops.entry(to.group).or_default().push(Op::Put { key, value: encode(&deleted)? });
-                reconciled.lost += deleted - mark;
+                reconciled.lost += messages_between(mark, deleted);
             }
         }
         Ok(reconciled)

@@ -11,7 +11,7 @@ use super::view::{GroupView, Role};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
-use storage::log::LogBatch;
+use storage::log::{Entry, LogBatch};
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// The replica that this node has of a group.
@@ -43,6 +43,10 @@ pub struct Core {
     destroyed: Vec<ReplicaId>,
     next_tick: Duration,
     rolled_back: Option<Damage>,
+    /// The end of the node's lease, if it needs one (P29).
+    active_until: Option<Duration>,
+    /// The lease has ended. No replica leads, campaigns or handles messages.
+    suspended: bool,
 }
 
 impl Core {
@@ -59,6 +63,8 @@ impl Core {
             next_batch: BatchId(1),
             destroyed: Vec::new(),
             rolled_back: None,
+            active_until: None,
+            suspended: false,
         };
         for seed in seeds {
             core.insert_replica(&seed, now)?;
@@ -73,6 +79,7 @@ impl Core {
 
     /// Runs one turn. The caller must read `now` after it has collected `inputs` (Raft §1.1).
     pub fn turn(&mut self, inputs: Vec<Input>, now: Duration, out: &mut Vec<Effect>) {
+        self.check_lease(now);
         for input in inputs {
             self.handle_input(input, now, out);
         }
@@ -129,6 +136,7 @@ impl Core {
                 leader: None,
                 serving: false,
                 last: Index(0),
+                last_term: Term(0),
                 commit: Index(0),
                 applied: Index(0),
                 flushed: Index(0),
@@ -138,6 +146,28 @@ impl Core {
                 pressure: 0,
                 peers: Vec::new(),
             }),
+        }
+    }
+
+    /// Returns the replica's unapplied entries, committed or not. It returns `None` while a snapshot is being installed.
+    pub fn tail(&self, group: GroupId, replica: ReplicaId) -> Option<Vec<Entry>> {
+        let live = self.live(group).filter(|live| live.id == replica && !live.installing())?;
+        Some(live.node.store().after(live.applied))
+    }
+
+    /// Suspends all replicas if the node's lease has ended, and resumes them if it was renewed.
+    fn check_lease(&mut self, now: Duration) {
+        let was_suspended = self.suspended;
+        self.suspended = self.active_until.is_some_and(|until| now >= until);
+        if !self.suspended || was_suspended {
+            return;
+        }
+        for (group, slot) in &mut self.groups {
+            if let ReplicaEntry::Live(replica) = slot {
+                let raft = &mut replica.node.raft;
+                raft.become_follower(raft.term, raft::INVALID_ID);
+                self.touched.insert(*group);
+            }
         }
     }
 
@@ -179,6 +209,11 @@ impl Core {
         let settings = Arc::clone(&self.settings);
         match input {
             Input::Tick => self.tick(now, out),
+            Input::ActiveUntil(until) => {
+                self.active_until = until;
+                self.check_lease(now);
+            }
+            Input::Message { .. } if self.suspended => {}
             Input::Message { group, to, bytes } => {
                 if let Some(replica) = self.touch(group)
                     && let Err(damage) = replica.step(to, &bytes, now, &settings)
@@ -261,7 +296,10 @@ impl Core {
         self.next_tick = from + self.settings.tick;
         for (group, slot) in &mut self.groups {
             if let ReplicaEntry::Live(replica) = slot {
-                replica.tick(now, &self.settings, out);
+                replica.expire(now, &self.settings, out);
+                if !self.suspended {
+                    replica.tick(&self.settings);
+                }
                 self.touched.insert(*group);
             }
         }

@@ -3,6 +3,7 @@
 use super::effect::BatchId;
 use super::seed::{Conf, ReplicaSeed};
 use bytes::Bytes;
+use std::time::Duration;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
 /// Identifies a request, which is answered exactly once. The driver chooses it, and keeps it unique while it is open.
@@ -50,6 +51,8 @@ pub enum Input {
     Transfer { group: GroupId, to: ReplicaId },
     /// Stop leading, if leading (P13: a leader whose clock cannot be trusted).
     StepDown { group: GroupId },
+    /// Take part in consensus only until this time, when the node's lease ends (P29). `None` lifts the limit.
+    ActiveUntil(Option<Duration>),
     /// A replica is placed on this node.
     Open(ReplicaSeed),
     /// Destroy the replica. Meta orders this only after a quorum of the new members has flushed its removal (Raft §4).

@@ -97,6 +97,11 @@ impl Memory {
         self.cut = point;
     }
 
+    /// Returns the entries after `index`.
+    pub(super) fn after(&self, index: u64) -> Vec<Entry> {
+        self.entries.iter().filter(|entry| entry.index > index).map(entry_to_log).collect()
+    }
+
     pub(super) fn entries_to_log(entries: &[pb::Entry]) -> Vec<Entry> {
         entries.iter().map(entry_to_log).collect()
     }

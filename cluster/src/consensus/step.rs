@@ -98,10 +98,14 @@ impl Replica {
         sole && raft.raft_log.persisted < raft.raft_log.last_index() && !settings.mutants.has(Mutant::SoleVoterTicks)
     }
 
-    /// Advances the replica's timers. This runs at most once per turn (Raft §1.3).
-    pub(super) fn tick(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
+    /// Ends the reads and snapshot transfers that are overdue.
+    pub(super) fn expire(&mut self, now: Duration, settings: &Settings, out: &mut Vec<Effect>) {
         self.reads.expire(now, settings, out);
         self.expire_snapshots(now, settings);
+    }
+
+    /// Advances the replica's Raft timers. This runs at most once per turn (Raft §1.3).
+    pub(super) fn tick(&mut self, settings: &Settings) {
         if self.must_not_campaign(settings) {
             return;
         }

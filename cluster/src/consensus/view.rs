@@ -30,6 +30,8 @@ pub struct GroupView {
     /// changes may be proposed.
     pub serving: bool,
     pub last: Index,
+    /// The term of the entry at `last`.
+    pub last_term: Term,
     pub commit: Index,
     pub applied: Index,
     pub flushed: Index,
@@ -108,6 +110,7 @@ impl Replica {
             leader: self.leader(),
             serving: leads && raft.apply_to_current_term(),
             last: Index(raft.raft_log.last_index()),
+            last_term: Term(raft.raft_log.last_term()),
             commit: Index(raft.raft_log.committed),
             applied: Index(self.applied),
             flushed: Index(self.flushed),

@@ -1,5 +1,5 @@
 //! Compares this node's clock with those of its peers at regular intervals. A node whose clock is off leads no group
-//! (P13).
+//! (P13). The same requests renew the node's lease (P29).
 
 use super::{Member, MemberState, now_ns};
 use crate::meta::request::{MetaRequest, MetaResponse};
@@ -16,6 +16,8 @@ use wire::ids::NodeId;
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
 /// How often they are read until the first peer has answered.
 const FIRST_POLL_INTERVAL: Duration = Duration::from_millis(25);
+/// How often they are read while this node has no lease.
+const NO_LEASE_POLL_INTERVAL: Duration = Duration::from_millis(200);
 /// A slower response is too imprecise to use.
 const WITHIN: Duration = Duration::from_millis(900);
 /// If the wall clock and the monotonic clock diverge by more than this between two polls, the wall clock has jumped.
@@ -83,7 +85,9 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         let is_new = || inner.clock.lock().started_ms.is_none();
         let alone = is_new() && inner.group_views().await.iter().any(|view| view.conf.voters == [view.replica]);
         let mut answers: FuturesUnordered<_> = others.iter().map(|node| inner.compare(*node, &body)).collect();
+        let mut has_lease = inner.renew_lease();
         while answers.next().await.is_some() {
+            has_lease = has_lease || inner.renew_lease();
             // Requests are waiting for the verdict, so do not wait for a node that is down.
             let has_match = inner.clock.lock().skew.has_match(inner.started.elapsed());
             if has_match && is_new() {
@@ -92,6 +96,8 @@ pub(super) async fn keep(inner: Arc<MemberState>) {
         }
         if inner.update_skew_status(&others, alone, now) == SkewStatus::Unknown {
             ticker.reset_after(FIRST_POLL_INTERVAL);
+        } else if !has_lease {
+            ticker.reset_after(NO_LEASE_POLL_INTERVAL);
         }
     }
 }
@@ -102,6 +108,7 @@ impl MemberState {
         let answer = timeout(WITHIN, self.call(node, body)).await;
         let away = since.elapsed();
         if let Ok(Ok(MetaResponse::Clock { received, answered })) = answer {
+            self.lock_lease().answered(node, since.duration_since(self.started));
             let exchange = Exchange { asked, received, answered, away };
             self.clock.lock().skew.heard(node, exchange, self.started.elapsed());
         }

@@ -1,11 +1,14 @@
 //! Runs the placement controller while this node leads meta. The task places missing replicas and drops those that have
 //! left their groups.
 
-use super::MemberState;
-use crate::meta::controller;
+use super::{Member, MemberState};
+use crate::meta::absence::Absence;
+use crate::meta::{Meta, absence, controller};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
+use wire::ids::NodeId;
 
 const TICK: Duration = Duration::from_millis(500);
 
@@ -19,15 +22,43 @@ pub(super) async fn run(inner: Arc<MemberState>) {
         }
         let meta = inner.current_meta();
         let gone = inner.lock_controller().gone(&meta);
+        let absent = inner.absent(&meta);
+        let step = |meta: &mut Meta| {
+            absence::record(meta, &absent);
+            controller::reconcile(meta, &gone)
+        };
         let mut after = (*meta).clone();
-        let changed = controller::reconcile(&mut after, &gone);
+        let changed = step(&mut after);
         // The change was tried on a copy first, because there is usually nothing to write.
         if changed.is_err() || after == *meta {
             continue;
         }
-        let done = inner.update(move |meta| controller::reconcile(meta, &gone));
-        if let Err(answer) = done.await {
-            tracing::debug!(?answer, "could not update meta; will retry");
+        match inner.update(step).await {
+            Ok(((), after)) => log_replaced(&meta, &after),
+            Err(answer) => tracing::debug!(?answer, "could not update meta; will retry"),
         }
+    }
+}
+
+fn log_replaced(before: &Meta, after: &Meta) {
+    for (node, absence) in &after.absent {
+        if *absence == Absence::Replaced && before.absent.get(node) != Some(absence) {
+            tracing::warn!(%node, "this node has been down for too long; its replicas are rebuilt on other nodes");
+        }
+    }
+}
+
+impl Member {
+    /// Sets the function that says how long a node may be down before its replicas are rebuilt on other nodes. Until
+    /// then no node is replaced.
+    pub fn set_replace_after(&self, setting: impl Fn() -> Duration + Send + Sync + 'static) {
+        let _ = self.inner.replace_after.set(Box::new(setting));
+    }
+}
+
+impl MemberState {
+    fn absent(&self, meta: &Meta) -> BTreeMap<NodeId, Absence> {
+        let replace_after = self.replace_after.get().map_or(Duration::MAX, |setting| setting());
+        self.lock_controller().absent(meta, self.started.elapsed(), replace_after)
     }
 }

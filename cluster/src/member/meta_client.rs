@@ -1,8 +1,9 @@
 //! Sends a request to the meta leader. It tries the node that is believed to lead first, which may be this one, and
 //! then the other nodes that hold a meta replica.
 
-use super::{MemberState, kind};
+use super::{MemberState, RegistrationBlocker, kind};
 use crate::group::Group;
+use crate::meta::desired_state;
 use crate::meta::request::{MetaRequest, MetaResponse};
 use bytes::Bytes;
 use std::time::{Duration, Instant};
@@ -16,7 +17,6 @@ const TRIES: usize = 5;
 impl MemberState {
     /// Sends a request to the meta leader. An error describes the last failure.
     pub(super) async fn ask_leader(&self, request: &MetaRequest) -> Result<MetaResponse, String> {
-        let body = Bytes::from(wire::codec::encode(request).map_err(|why| why.to_string())?);
         let mut next = self.leader_candidates();
         let mut why = "nobody is known who holds meta".to_string();
         for _ in 0..TRIES {
@@ -24,9 +24,7 @@ impl MemberState {
                 break;
             }
             let node = next.remove(0);
-            let answer =
-                if node == self.me() { Ok(self.serve(request.clone()).await) } else { self.call(node, &body).await };
-            match answer {
+            match self.ask(node, request).await {
                 Ok(MetaResponse::Elsewhere(Some((hint, _)))) if hint != node => {
                     next.retain(|other| *other != hint);
                     next.insert(0, hint);
@@ -40,11 +38,28 @@ impl MemberState {
         Err(why)
     }
 
-    /// Sends an encoded request to one node.
+    /// Sends a request to one node, which may be this one.
+    pub(super) async fn ask(&self, node: NodeId, request: &MetaRequest) -> Result<MetaResponse, String> {
+        if node == self.me() {
+            return Ok(self.serve(request.clone()).await);
+        }
+        self.call(node, &wire::codec::encode(request).map_err(|why| why.to_string())?.into()).await
+    }
+
+    /// Sends an encoded request to another node.
     pub(super) async fn call(&self, node: NodeId, body: &Bytes) -> Result<MetaResponse, String> {
+        if self.lock_lease().evicted().contains(&node) {
+            return Err("it was removed".into());
+        }
         let called = self.network.call(node, kind::META, body.clone(), Instant::now() + REQUEST_TIMEOUT);
         let answer = called.await.map_err(|error| error.to_string())?;
-        wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))
+        let answer = wire::codec::decode(&answer).map_err(|why| format!("its answer does not decode: {why}"))?;
+        if let MetaResponse::Refused(why) = &answer
+            && *why == desired_state::removed(self.me())
+        {
+            self.registered.send_modify(|state| *state = Err(RegistrationBlocker::Refused(why.clone())));
+        }
+        Ok(answer)
     }
 
     /// Returns the nodes that may lead meta, the likeliest first.

@@ -12,9 +12,14 @@ use wire::ids::{GroupId, NodeId};
 const ALIVE_WITHIN: Duration = Duration::from_secs(2);
 
 impl Member {
-    /// Answers a call of kind `META`.
-    pub async fn answer(&self, body: &[u8]) -> Result<Bytes, wire::Error> {
+    /// Answers a call of kind `META`. A removed node may only read meta, so its lease is never renewed (P29).
+    pub async fn answer(&self, from: NodeId, body: &[u8]) -> Result<Bytes, wire::Error> {
+        let meta = self.inner.current_meta();
+        let is_member = self.inner.lock_lease().admit(from, &meta, self.inner.started.elapsed());
         match decode(body) {
+            Ok(request) if !is_member && !matches!(request, MetaRequest::Get { .. }) => {
+                Ok(encode(&MetaResponse::Refused(desired_state::removed(from))))
+            }
             Ok(request) => Ok(encode(&self.inner.serve(request).await)),
             Err(why) => Err(wire::error::reasons::BAD_BODY.refuse(format!("a question about meta: {why}"))),
         }
@@ -75,6 +80,8 @@ impl MemberState {
                     }
                 }
             }
+            MetaRequest::Survey { evict } => self.survey(&evict).await,
+            MetaRequest::Evict { eviction, meta } => self.apply_eviction(eviction, &meta).await,
             MetaRequest::Report(_) | MetaRequest::Overview => self.redirect(),
         }
     }

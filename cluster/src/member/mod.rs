@@ -8,6 +8,7 @@
 mod clock;
 mod controller_task;
 mod disk;
+mod eviction;
 mod meta_client;
 mod meta_server;
 mod reconcile;
@@ -15,7 +16,10 @@ mod replicas;
 mod secrets;
 mod shutdown;
 
+pub use eviction::EvictError;
+
 use crate::consensus::GroupView;
+use crate::eviction::NodeLease;
 use crate::group::Group;
 use crate::meta::controller::PlacementController;
 use crate::meta::request::{MetaRequest, MetaResponse};
@@ -26,7 +30,7 @@ use crate::transport::Network;
 use bytes::Bytes;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use storage::replica::ReplicaStore;
 use storage::state::Engine;
@@ -50,6 +54,9 @@ pub mod kind {
 /// Writes meta to the data directory.
 pub type Save = Box<dyn Fn(&Meta) -> io::Result<()> + Send + Sync>;
 
+/// Adds nodes to the evicted ones in the data directory.
+pub type SaveEvicted = Box<dyn Fn(&BTreeSet<NodeId>) -> io::Result<()> + Send + Sync>;
+
 /// What a member is made from.
 pub struct MemberParts {
     pub cluster: ClusterId,
@@ -63,6 +70,10 @@ pub struct MemberParts {
     pub meta: Arc<Meta>,
     /// Saves meta for the next start. The data is on disk when it returns.
     pub save: Save,
+    /// The nodes whose eviction this node recorded before it started.
+    pub evicted: BTreeSet<NodeId>,
+    /// Records an eviction. It is on disk when the function returns.
+    pub save_evicted: SaveEvicted,
 }
 
 /// A handle to this node's membership of the cluster. Clones share the state.
@@ -86,7 +97,12 @@ struct MemberState {
     meta: watch::Sender<Arc<Meta>>,
     /// Held while meta is saved, so that an older version cannot overwrite a newer one.
     adopting: Mutex<()>,
+    /// The origin of the monotonic clock, which consensus shares.
     started: Instant,
+    lease: Mutex<NodeLease>,
+    /// The first replicas of rebuilt groups that this process has created.
+    rebuilt: Mutex<BTreeSet<ReplicaId>>,
+    replace_after: OnceLock<Box<dyn Fn() -> Duration + Send + Sync>>,
     controller: Mutex<PlacementController>,
     /// The leadership transfers in the placement controller's last directives.
     transfers: Mutex<BTreeMap<GroupId, ReplicaId>>,
@@ -122,12 +138,17 @@ impl Member {
             network,
             meta,
             adopting: Mutex::default(),
-            started: Instant::now(),
+            started: running.started,
+            lease: Mutex::new(NodeLease::new(parts.evicted.clone(), running.started.elapsed())),
+            rebuilt: Mutex::default(),
+            replace_after: OnceLock::new(),
             controller: Mutex::default(),
             transfers: Mutex::default(),
             registered,
             parts,
         };
+        // This suspends consensus, if a lease is needed, before the caller connects it to the network.
+        inner.renew_lease();
         Member { inner: Arc::new(inner) }
     }
 
@@ -190,14 +211,18 @@ impl MemberState {
         self.meta_replica().is_some_and(|(handle, store)| meta::accepts_reports(handle, &store))
     }
 
+    /// If the node is stopping, the result is empty.
     async fn group_views(&self) -> Vec<GroupView> {
+        self.try_group_views().await.unwrap_or_default()
+    }
+
+    async fn try_group_views(&self) -> Option<Vec<GroupView>> {
         let (done, response) = oneshot::channel();
-        // If the node is stopping, the result is empty.
         let done = Box::new(move |views| drop(done.send(views)));
         if (self.send_request)(runtime::LoopRequest::Look { done }).is_some() {
-            return Vec::new();
+            return None;
         }
-        response.await.unwrap_or_default()
+        response.await.ok()
     }
 
     fn lock_controller(&self) -> MutexGuard<'_, PlacementController> {

@@ -11,7 +11,7 @@ use crate::runtime;
 use crate::topology::{Placement, ReplicaStage};
 use bytes::Bytes;
 use std::collections::BTreeSet;
-use std::sync::{Arc, PoisonError};
+use std::sync::{Arc, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 use tokio::time::MissedTickBehavior;
 use wire::ids::{GroupId, NodeId};
@@ -77,13 +77,17 @@ async fn follow(inner: Arc<MemberState>) {
 impl MemberState {
     /// Adopts a newer version of meta. It is saved first, because replicas are created according to it.
     pub(super) fn adopt_meta(&self, meta: &Meta) {
-        let _held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
-        if meta.version() <= self.current_meta().version() {
-            return;
+        let held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
+        if meta.version() > self.current_meta().version() {
+            self.replace_meta(&held, meta);
         }
+    }
+
+    /// Saves and publishes meta under the lock `adopting`. Returns false if it could not be saved.
+    pub(super) fn replace_meta(&self, _adopting: &MutexGuard<'_, ()>, meta: &Meta) -> bool {
         if let Err(error) = (self.parts.save)(meta) {
             tracing::error!(%error, "could not save the cluster metadata for the next start");
-            return;
+            return false;
         }
         if meta.active > self.current_meta().active {
             tracing::info!(active = %meta.active, "all nodes support a newer format; the cluster uses it from now on");
@@ -91,6 +95,13 @@ impl MemberState {
         self.network.set_active_format(meta.active);
         self.meta.send_replace(Arc::new(meta.clone()));
         self.network.set_peers(self.others(meta));
+        true
+    }
+
+    /// Builds this node's report from the views of its replicas.
+    pub(super) fn report_of(&self, version: u64, views: Vec<GroupView>) -> Report {
+        let groups = views.into_iter().map(GroupReport::of).collect();
+        Report { node: self.me(), version, yields: self.exclusions.list(), groups, incoming: self.receiver.incoming() }
     }
 
     pub(super) fn others(&self, meta: &Meta) -> Vec<NodeId> {
@@ -206,14 +217,7 @@ async fn report(inner: Arc<MemberState>) {
         }
         // Read the version first, so that the views reflect this version of meta or a newer one.
         let version = inner.current_meta().version();
-        let groups = inner.group_views().await.into_iter().map(GroupReport::of).collect();
-        let report = Report {
-            node: inner.me(),
-            version,
-            yields: inner.exclusions.list(),
-            groups,
-            incoming: inner.receiver.incoming(),
-        };
+        let report = inner.report_of(version, inner.group_views().await);
         let answer = inner.ask_leader(&MetaRequest::Report(report)).await;
         let Ok(MetaResponse::Reported(directives)) = answer else {
             inner.search().await;

@@ -1,11 +1,14 @@
 //! Creates, opens and destroys this node's replicas so that they match the placement in meta.
 
 use super::MemberState;
+use crate::eviction::{Rebuild, rebuild_on};
 use crate::meta::Meta;
 use crate::meta::reconciler::has_dropped;
 use crate::runtime;
 use crate::topology::ReplicaStage;
+use std::sync::PoisonError;
 use storage::replica::Error;
+use tokio::sync::oneshot;
 use wire::ids::{GroupId, ReplicaId};
 
 impl MemberState {
@@ -14,6 +17,11 @@ impl MemberState {
         for group in meta.topology.all() {
             let local = self.slots.get(&group).and_then(|slot| slot.get()).map(|store| store.replica());
             let mine = meta.topology.of(group).filter(|placed| placed.node == self.me());
+            let rebuild = rebuild_on(meta, group, self.me(), self.parts.floor);
+            if let Some(rebuild) = rebuild.filter(|rebuild| local.is_none() || local == rebuild.from) {
+                self.rebuild(meta, group, rebuild).await;
+                continue;
+            }
             match local {
                 Some(replica) if has_dropped(meta, group, replica) => self.destroy(group, replica),
                 Some(_) => {}
@@ -41,6 +49,42 @@ impl MemberState {
             Ok(Err(error)) => tracing::error!(%group, %replica, %error, "could not create a replica"),
             Err(panic) => tracing::error!(%group, %replica, %panic, "could not create a replica"),
         }
+    }
+
+    /// Creates the first replica of a rebuilt group, and replaces the surviving replica with it.
+    async fn rebuild(&self, meta: &Meta, group: GroupId, rebuild: Rebuild) {
+        let rebuilt = || self.rebuilt.lock().unwrap_or_else(PoisonError::into_inner);
+        if rebuilt().contains(&rebuild.into) {
+            return;
+        }
+        let survivor = match rebuild.from {
+            Some(replica) => self.survivor(group, replica).await,
+            None => None,
+        };
+        if survivor.is_none() && rebuild.from.is_some() {
+            return;
+        }
+        let (engine, meta) = (self.parts.engine.clone(), meta.clone());
+        match tokio::task::spawn_blocking(move || runtime::rebuild(&engine, &meta, group, rebuild, survivor)).await {
+            Ok(Ok((seed, store))) => {
+                tracing::warn!(%group, last = %seed.state.applied, "rebuilt a group that had lost its quorum");
+                rebuilt().insert(rebuild.into);
+                rebuild.from.into_iter().for_each(|replica| self.destroy(group, replica));
+                // The request fails only if the node is stopping.
+                let _ = (self.send_request)(runtime::LoopRequest::Open { seed, store });
+            }
+            Ok(Err(error)) => tracing::error!(%group, %error, "could not rebuild a group; will retry"),
+            Err(panic) => tracing::error!(%group, %panic, "could not rebuild a group; will retry"),
+        }
+    }
+
+    async fn survivor(&self, group: GroupId, replica: ReplicaId) -> Option<runtime::Survivor> {
+        let (done, tail) = oneshot::channel();
+        let done = Box::new(move |tail| drop(done.send(tail)));
+        // If the node is stopping, the request is dropped and the channel closes.
+        drop((self.send_request)(runtime::LoopRequest::Tail { group, replica, done }));
+        let tail = tail.await.ok()??;
+        Some(runtime::Survivor { store: self.slots.get(&group)?.get()?, tail })
     }
 
     /// Deletes interrupted snapshots that were not resumed.

@@ -4,16 +4,17 @@
 //! Changes to meta are plain functions, which the caller runs through [`super::update()`]. The nodes' reports are kept
 //! only in memory, in [`PlacementController`], because a new leader receives them all again within a second.
 
+use super::absence::{self, Absence};
 use super::request::{AgedReport, Directives, GroupReport, Overview, Report};
-use super::{Meta, NodeRow, desired_state};
+use super::{DesiredState, Meta, NodeRow, desired_state};
 use crate::consensus::Conf;
 use crate::placement::{NodeSpec, Plan, leaders, place};
 use crate::runtime::Exclusion;
 use crate::topology::{Placement, ReplicaStage};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
-use wire::Formats;
 use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
+use wire::{Format, Formats};
 
 /// An older report is ignored when deciding who may lead and which disks are full.
 const REPORT_MAX_AGE: Duration = Duration::from_secs(2);
@@ -64,11 +65,22 @@ pub fn register(meta: &mut Meta, row: NodeRow) -> Result<(), String> {
         }
         Some(known) => *known = row,
         None => {
+            replace_former_self(meta, &row);
             meta.nodes.push(row);
             meta.nodes.sort_unstable_by_key(|row| row.node);
         }
     }
     Ok(())
+}
+
+/// Starts the removal of any node that is registered at the address of a new one, whose disk must have been replaced.
+fn replace_former_self(meta: &mut Meta, new: &NodeRow) {
+    for former in meta.nodes.iter().filter(|row| !row.listen.is_empty() && row.listen == new.listen) {
+        meta.duties.insert(former.node, DesiredState::Leave);
+        if meta.active >= Format::V4 {
+            meta.absent.entry(former.node).or_insert(Absence::Down);
+        }
+    }
 }
 
 /// Handles the loss of a node's data: all its replicas are marked as leaving, and replacements are placed.
@@ -79,6 +91,7 @@ pub fn lost(meta: &mut Meta, node: NodeId) -> Result<(), String> {
     for placed in meta.topology.placed.iter_mut().filter(|placed| placed.node == node) {
         placed.stage = ReplicaStage::Leaving;
     }
+    meta.absent.remove(&node);
     apply_plan(meta, Some(node))
 }
 
@@ -92,7 +105,9 @@ pub fn plan(meta: &mut Meta) -> Result<(), String> {
 fn apply_plan(meta: &mut Meta, empty: Option<NodeId>) -> Result<(), String> {
     let groups: Vec<GroupId> = meta.topology.all().collect();
     let wanted = place(&node_specs(meta), &groups, meta.topology.replication.into(), &active_placement(meta));
+    let is_degraded = absence::is_degraded(meta);
     for (group, nodes) in wanted {
+        let nodes = if is_degraded { absence::urgent_moves(meta, group, &nodes) } else { nodes };
         let active: Vec<Placement> =
             meta.topology.of(group).filter(|p| p.stage == ReplicaStage::Active).copied().collect();
         let leaving: BTreeSet<NodeId> =
@@ -122,7 +137,7 @@ pub fn node_specs(meta: &Meta) -> Vec<NodeSpec> {
         node: row.node,
         zone: row.zone.clone(),
         weight: row.weight,
-        takes: !meta.duties.contains_key(&row.node),
+        takes: meta.takes_replicas(row.node),
     };
     meta.nodes.iter().map(spec).collect()
 }
@@ -162,6 +177,8 @@ pub struct PlacementController {
     removal_points: BTreeMap<ReplicaId, RemovalPoint>,
     /// For each leaving replica, the version of meta at which this controller first saw it leaving.
     leaving_since: BTreeMap<ReplicaId, u64>,
+    /// For each node that has not reported at all, when this controller first missed it.
+    missed_since: BTreeMap<NodeId, Duration>,
     stable_leaders: StableLeaders,
     /// `None` until the first report arrives.
     reporting: Option<ReportingPeriod>,
@@ -277,6 +294,31 @@ impl PlacementController {
             }
         }
         gone
+    }
+
+    /// Returns the nodes that have stopped reporting. A node is due to be replaced after `replace_after`, which starts
+    /// again with each new meta leader.
+    pub fn absent(&mut self, meta: &Meta, now: Duration, replace_after: Duration) -> BTreeMap<NodeId, Absence> {
+        // Without any reports, the fault is more likely this node's.
+        let Some(period) = self.reporting.filter(|period| is_fresh(period.last_at, now)) else {
+            return meta.absent.clone();
+        };
+        self.missed_since.retain(|node, _| meta.node(*node).is_some());
+        let mut absent = BTreeMap::new();
+        for node in meta.nodes.iter().map(|row| row.node) {
+            let since = match self.reports.get(&node) {
+                Some(latest) if latest.is_fresh(now) => continue,
+                Some(latest) => latest.at,
+                None => *self.missed_since.entry(node).or_insert(now),
+            };
+            let silence = now.saturating_sub(since.max(period.first_at));
+            if silence > REPORT_MAX_AGE.max(replace_after) {
+                absent.insert(node, Absence::Replaced);
+            } else if silence > REPORT_MAX_AGE || meta.absent.contains_key(&node) {
+                absent.insert(node, Absence::Down);
+            }
+        }
+        absent
     }
 
     /// Whether every node has reported recently, or has had the time to. A new meta leader starts without reports.

@@ -33,7 +33,7 @@ pub fn set(meta: &mut Meta, node: NodeId, state: Option<DesiredState>, force: bo
 }
 
 fn check_can_drain(meta: &Meta, node: NodeId, state: DesiredState, force: bool) -> Result<(), String> {
-    let stay = meta.nodes.iter().filter(|row| row.node != node && !meta.duties.contains_key(&row.node)).count();
+    let stay = meta.nodes.iter().filter(|row| row.node != node && meta.takes_replicas(row.node)).count();
     let (verb, replication) = (verb(state), meta.topology.replication);
     if stay == 0 {
         return Err(format!("{node} cannot be {verb}: no other node would take what it holds. Start one more first"));
@@ -58,11 +58,15 @@ pub fn retire(meta: &mut Meta) {
     let holds = |meta: &Meta, node: NodeId| meta.topology.placed.iter().any(|placed| placed.node == node);
     let leaving = meta.duties.iter().filter(|(_, state)| **state == DesiredState::Leave).map(|(node, _)| *node);
     let gone: Vec<NodeId> = leaving.filter(|node| !holds(meta, *node)).collect();
-    for node in gone {
-        meta.nodes.retain(|row| row.node != node);
-        meta.duties.remove(&node);
-        meta.removed.insert(node);
-    }
+    gone.into_iter().for_each(|node| unregister(meta, node));
+}
+
+/// Drops a node from the registry for ever. It must hold no replica.
+pub(crate) fn unregister(meta: &mut Meta, node: NodeId) {
+    meta.nodes.retain(|row| row.node != node);
+    meta.duties.remove(&node);
+    meta.absent.remove(&node);
+    meta.removed.insert(node);
 }
 
 /// Returns the error message for a node that was removed.

@@ -1,6 +1,7 @@
 //! *Meta* is the cluster's metadata: the node registry, the topology and the cluster's keys. It is stored as ordinary
 //! rows in a Raft group of its own, the meta group.
 
+pub mod absence;
 mod backups;
 pub mod controller;
 pub mod desired_state;
@@ -19,16 +20,18 @@ pub use key::{DataKey, rewrap};
 pub use lease::{LEASE, lease};
 pub use update::{bootstrap, update};
 
+use crate::eviction::Rebuild;
 use crate::group::{Group, Settled};
 use crate::topology::Topology;
 use crate::trust::rotation::Rotation;
+use absence::Absence;
 use futures::channel::oneshot;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::replica::ReplicaStore;
 use storage::state::{Op, View};
 use wire::codec;
-use wire::ids::{Incarnation, NodeId};
+use wire::ids::{GroupId, Incarnation, NodeId};
 use wire::{Format, Formats};
 
 /// The name of the writer in meta's log, and the tag of its rows.
@@ -98,19 +101,25 @@ pub struct Meta {
     pub duties: BTreeMap<NodeId, DesiredState>,
     /// The nodes that were removed. They can never rejoin.
     pub removed: BTreeSet<NodeId>,
+    /// The nodes that have stopped reporting.
+    pub absent: BTreeMap<NodeId, Absence>,
+    /// The latest rebuild of each group that has ever lost its quorum.
+    pub rebuilds: BTreeMap<GroupId, Rebuild>,
 }
 
 impl std::fmt::Debug for Meta {
     /// Never shows the key.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Meta { topology, nodes, active, duties, removed, .. } = self;
+        let Meta { topology, nodes, active, duties, removed, absent, rebuilds, .. } = self;
         let mut shown = f.debug_struct("Meta");
         shown
             .field("topology", topology)
             .field("nodes", nodes)
             .field("active", active)
             .field("duties", duties)
-            .field("removed", removed);
+            .field("removed", removed)
+            .field("absent", absent)
+            .field("rebuilds", rebuilds);
         shown.finish_non_exhaustive()
     }
 }
@@ -120,6 +129,7 @@ impl Meta {
     pub fn founding(me: NodeRow, topology: Topology, data_key: DataKey) -> Meta {
         let active = me.formats.newest;
         let (duties, removed) = (BTreeMap::new(), BTreeSet::new());
+        let (absent, rebuilds) = (BTreeMap::new(), BTreeMap::new());
         Meta {
             topology,
             nodes: vec![me],
@@ -129,6 +139,8 @@ impl Meta {
             rotation: None,
             duties,
             removed,
+            absent,
+            rebuilds,
         }
     }
 
@@ -140,6 +152,18 @@ impl Meta {
     /// What the registry knows of a node.
     pub fn node(&self, node: NodeId) -> Option<&NodeRow> {
         self.nodes.iter().find(|row| row.node == node)
+    }
+
+    /// Whether placement may put replicas on the node.
+    pub fn takes_replicas(&self, node: NodeId) -> bool {
+        !self.duties.contains_key(&node) && self.absent.get(&node) != Some(&Absence::Replaced)
+    }
+
+    /// Returns the earlier node at the same address that `node` is still replacing.
+    pub fn predecessor(&self, node: NodeId) -> Option<NodeId> {
+        let listen = &self.node(node)?.listen;
+        let is_leaving = |row: &&NodeRow| self.duties.get(&row.node) == Some(&DesiredState::Leave);
+        self.nodes.iter().filter(is_leaving).find(|row| row.node < node && row.listen == *listen).map(|row| row.node)
     }
 }
 

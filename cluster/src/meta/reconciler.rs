@@ -75,11 +75,12 @@ fn has_quorum_without(view: &GroupView, out: ReplicaId) -> bool {
 }
 
 /// Whether the peer is active and has nearly the whole log. `Probe` counts too, because a peer stays in that state
-/// after it has installed a snapshot of an idle group.
+/// after it has installed a snapshot of an idle group. A peer that has acknowledged nothing still needs its snapshot,
+/// however short the log is.
 fn is_caught_up(view: &GroupView, replica: ReplicaId) -> bool {
     const LAG_MAX: u64 = 64;
-    let close =
-        |peer: &PeerView| peer.active && peer.state != PeerState::Snapshot && peer.matched.0 + LAG_MAX >= view.last.0;
+    let follows = |peer: &PeerView| peer.active && peer.state != PeerState::Snapshot && peer.matched.0 > 0;
+    let close = |peer: &PeerView| follows(peer) && peer.matched.0 + LAG_MAX >= view.last.0;
     view.peers.iter().any(|peer| peer.replica == replica && close(peer))
 }
 
@@ -107,6 +108,7 @@ mod tests {
             leader: Some(ReplicaId(leader)),
             serving: true,
             last: Index(1000),
+            last_term: Term(2),
             commit: Index(1000),
             applied: Index(1000),
             flushed: Index(0),
@@ -137,6 +139,13 @@ mod tests {
         assert_eq!(next(&view(1, &[1], &[2, 3], &[]), &placed(&[1, 2, 3], &[]), None), None, "both far behind");
         assert_eq!(next(&view(1, &[1], &[2, 3], &[3]), &placed(&[1, 2, 3], &[]), None), change(Change::Promote(r(3))));
         assert_eq!(next(&view(1, &[1, 2, 3], &[], &[2, 3]), &placed(&[1, 2, 3], &[]), None), None);
+    }
+
+    #[test]
+    fn a_learner_without_its_snapshot_is_not_promoted_however_short_the_log_is() {
+        let mut short = GroupView { last: Index(5), ..view(1, &[1], &[2], &[]) };
+        short.peers[0].matched = Index(0);
+        assert_eq!(next(&short, &placed(&[1, 2], &[]), None), None);
     }
 
     #[test]

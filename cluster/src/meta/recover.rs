@@ -26,6 +26,7 @@ pub fn alone(meta: &mut Meta, me: NodeId) -> NodeId {
     meta.removed.extend(meta.nodes.drain(..).map(|row| row.node).chain([me]));
     meta.nodes.push(NodeRow { node, incarnation: Incarnation(0), ..row });
     meta.duties.clear();
+    meta.absent.clear();
     // Recovery creates a new secret, so any rotation is obsolete.
     meta.rotation = None;
     let topology = &mut meta.topology;

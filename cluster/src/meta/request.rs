@@ -5,9 +5,11 @@
 
 use super::{DesiredState, Meta, NodeRow};
 use crate::consensus::{Conf, GroupView, PeerState, Role};
+use crate::eviction::{Eviction, Survey};
 use crate::runtime::Exclusion;
 use crate::trust::rotation::{Begin, Phase};
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
 use wire::Formats;
 use wire::ids::{ClusterId, GroupId, Index, NodeId, ReplicaId, Term};
 
@@ -41,6 +43,11 @@ pub enum MetaRequest {
     Overview,
     /// Return the wall time. Any node answers this.
     Clock,
+    /// Record the eviction of these nodes, if any, and describe the local replicas. Any node answers this. Format 4.
+    Survey { evict: BTreeSet<NodeId> },
+    /// Apply an eviction that all survivors have recorded, and that was planned on `meta`. It goes to the meta leader,
+    /// or to the node that rebuilds the meta group. The response is meta. Format 4.
+    Evict { eviction: Eviction, meta: Box<Meta> },
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -75,13 +82,14 @@ pub enum MetaResponse {
         received: i64,
         answered: i64,
     },
+    Survey(Box<Survey>),
 }
 
 /// The cluster as the meta leader sees it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overview {
     pub meta: Meta,
-    /// The node that leads meta.
+    /// The node that leads meta, or node 0 if the overview was collected without a leader.
     pub leader: NodeId,
     /// The newest report of each node that sent one to this leader.
     pub heard: Vec<AgedReport>,

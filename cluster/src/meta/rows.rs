@@ -22,6 +22,9 @@ const FORMAT: &str = "format";
 const ROTATION: &str = "rotation";
 const DUTIES: &str = "duties";
 const REMOVED: &str = "removed";
+/// Format 4 introduced this row and the next.
+const ABSENT: &str = "absent";
+const REBUILDS: &str = "rebuilds";
 const NODE: &str = "node/";
 
 /// The layout version of all rows except a wrapped data key.
@@ -33,7 +36,7 @@ impl Meta {
     /// Encodes all of meta as rows.
     pub(super) fn rows(&self) -> Result<Rows, codec::CodecError> {
         // Destructure, so that a new field without a row does not compile.
-        let Meta { topology, nodes, data_key, backups, active, rotation, duties, removed } = self;
+        let Meta { topology, nodes, data_key, backups, active, rotation, duties, removed, absent, rebuilds } = self;
         let mut rows = Rows::from([
             (TOPOLOGY.into(), row(topology)?),
             (DATA_KEY.into(), key_row(data_key)?),
@@ -51,6 +54,12 @@ impl Meta {
         if !removed.is_empty() {
             rows.insert(REMOVED.into(), row(removed)?);
         }
+        if !absent.is_empty() {
+            rows.insert(ABSENT.into(), row(absent)?);
+        }
+        if !rebuilds.is_empty() {
+            rows.insert(REBUILDS.into(), row(rebuilds)?);
+        }
         for node in nodes {
             rows.insert(node_key(node.node), row(node)?);
         }
@@ -60,7 +69,10 @@ impl Meta {
     /// Returns the operations that replace any existing rows with these.
     pub(super) fn overwrite_ops(&self) -> Result<Vec<Op>, codec::CodecError> {
         let mut ops = vec![Op::DeleteRange { from: key(NODE.as_bytes()).into(), to: key(b"node0").into() }];
-        ops.extend([BACKUPS, ROTATION, DUTIES, REMOVED].map(|name| Op::Delete { key: key(name.as_bytes()).into() }));
+        ops.extend(
+            [BACKUPS, ROTATION, DUTIES, REMOVED, ABSENT, REBUILDS]
+                .map(|name| Op::Delete { key: key(name.as_bytes()).into() }),
+        );
         ops.extend(self.rows()?.into_iter().map(|(name, row)| put(&name, row)));
         Ok(ops)
     }
@@ -80,6 +92,8 @@ impl Meta {
             rotation: get(rows, ROTATION)?,
             duties: get(rows, DUTIES)?.unwrap_or_default(),
             removed: get(rows, REMOVED)?.unwrap_or_default(),
+            absent: get(rows, ABSENT)?.unwrap_or_default(),
+            rebuilds: get(rows, REBUILDS)?.unwrap_or_default(),
         })
     }
 }
@@ -147,6 +161,9 @@ mod tests {
         meta.backups.paused = true;
         meta.duties.insert(NodeId(2), DesiredState::Drain);
         meta.removed.insert(NodeId(9));
+        meta.absent.insert(NodeId(3), super::super::Absence::Down);
+        let rebuild = crate::eviction::Rebuild { number: 1, from: None, into: wire::ids::ReplicaId(2) };
+        meta.rebuilds.insert(wire::ids::GroupId(1), rebuild);
         meta
     }
 

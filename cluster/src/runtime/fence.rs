@@ -55,7 +55,7 @@ impl Fences {
             // The entry is committed, so stopping here would stop every replica at every start.
             tracing::error!(violation, "a committed entry violates an invariant; applying it anyway");
         }
-        Ok(Some(Op::Put { key: key(&fence.writer), value: encode(mark) }))
+        Ok(Some(put(&fence.writer, mark)))
     }
 }
 
@@ -77,7 +77,12 @@ pub fn mark_in(rows: &Rows<'_>, writer: &str) -> Result<Option<Mark>, Error> {
     }
 }
 
-fn key(writer: &str) -> Bytes {
+/// Returns the write of a writer's mark.
+pub(super) fn put(writer: &str, mark: Mark) -> Op {
+    Op::Put { key: key(writer), value: encode(mark) }
+}
+
+pub(super) fn key(writer: &str) -> Bytes {
     [&[MARK], writer.as_bytes()].concat().into()
 }
 

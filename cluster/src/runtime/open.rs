@@ -138,7 +138,14 @@ pub(super) fn open_stores(
 ) -> Result<Stores, OpenError> {
     let mut stores = Stores::new();
     for (id, state) in replica::replicas(&**engine)? {
+        // The draft of a rebuild has no membership at first, and later a higher id than the replica that it copies.
+        if state.conf_state.is_empty() {
+            continue;
+        }
         let (group, conf) = members(&state).map_err(|e| OpenError::Members(id, e))?;
+        if stores.contains_key(&group) {
+            continue;
+        }
         if let Some(store) = ReplicaStore::open(engine.clone(), id)? {
             stores.insert(group, (store, conf));
         }
@@ -177,7 +184,7 @@ pub(super) fn seed(
     let log = match recovered.replicas.get(&replica) {
         Some(found) => LogSeed { start: found.start, entries: found.entries.clone(), hard_state: found.hard_state },
         // The replica was created, but the node stopped before it began the log.
-        None if state.applied <= BOOTSTRAP_START.index => LogSeed::default(),
+        None if state.applied <= BOOTSTRAP_START.index || super::rebuild::is_unused(store)? => LogSeed::default(),
         None => return Err(OpenError::LogLost(replica)),
     };
     let state = StateSeed { applied: state.applied, applied_term: state.applied_term, conf };

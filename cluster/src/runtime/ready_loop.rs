@@ -40,7 +40,13 @@ pub enum LoopRequest {
     Look {
         done: ViewsDone,
     },
-    /// Add a replica to this node, unless its group already has one.
+    /// Return the unapplied entries of a replica, or `None` if they cannot be read now.
+    Tail {
+        group: GroupId,
+        replica: ReplicaId,
+        done: TailDone,
+    },
+    /// Add a replica to this node, as soon as the group's previous replica has been destroyed.
     Open {
         seed: ReplicaSeed,
         store: ReplicaStore,
@@ -56,6 +62,7 @@ pub enum LoopRequest {
 }
 
 pub type ChangeDone = Box<dyn FnOnce(Outcome) + Send>;
+pub type TailDone = Box<dyn FnOnce(Option<Vec<storage::log::Entry>>) + Send>;
 pub type ViewsDone = Box<dyn FnOnce(Vec<GroupView>) + Send>;
 
 impl LoopRequest {
@@ -100,6 +107,8 @@ pub struct ReadyLoop {
     /// The groups that this node leads but does not serve yet, because it has applied no entry of its term. Each has
     /// its term, and whether this node is the sole voter.
     awaiting: BTreeMap<GroupId, (Term, bool)>,
+    /// The requests to open a replica that wait for the destruction of its predecessor.
+    opening: BTreeMap<GroupId, LoopRequest>,
     effects: Vec<Effect>,
     slow_disk_detector: SlowDiskDetector,
     /// Why this node should lead no group.
@@ -122,6 +131,7 @@ impl ReadyLoop {
             next_ticket: 0,
             leaderships,
             awaiting: BTreeMap::new(),
+            opening: BTreeMap::new(),
             effects: Vec::new(),
             slow_disk_detector: SlowDiskDetector::default(),
             exclusions: Exclusions::default(),
@@ -147,8 +157,9 @@ impl ReadyLoop {
                 self.slow_disk_detector.synced(*id, now);
             }
         }
+        let requests = std::mem::take(&mut self.opening).into_values().chain(requests);
         let inputs: Vec<Input> =
-            requests.into_iter().filter_map(|request| self.input(request, &mut jobs, &mut view_requests)).collect();
+            requests.filter_map(|request| self.input(request, &mut jobs, &mut view_requests)).collect();
         let inputs = inputs.into_iter().chain(self.transfer_leaderships(now)).collect();
         self.core.turn(inputs, now, &mut self.effects);
         let is_answer = |effect: &Effect| matches!(effect, Effect::Answer { .. });
@@ -193,9 +204,17 @@ impl ReadyLoop {
                 view_requests.push(done);
                 return None;
             }
+            LoopRequest::Tail { group, replica, done } => {
+                done(self.core.tail(group, replica));
+                return None;
+            }
             LoopRequest::Open { seed, store } => {
-                // The sender will retry once the old replica is gone.
-                if self.core.view(seed.group).is_some() {
+                // The applier empties the group's cell before the core forgets the old replica, so a request can come
+                // early. It must not be dropped, because its sender cannot create the replica a second time.
+                if let Some(present) = self.core.view(seed.group) {
+                    if present.replica != seed.replica {
+                        self.opening.insert(seed.group, LoopRequest::Open { seed, store });
+                    }
                     return None;
                 }
                 // The applier must know the replica before any of its entries arrive.
@@ -203,6 +222,10 @@ impl ReadyLoop {
                 Input::Open(seed)
             }
             LoopRequest::Destroy { group, replica } => {
+                // A repeated request must not disturb the replica's successor.
+                if self.core.view(group).is_some_and(|present| present.replica != replica) {
+                    return None;
+                }
                 self.lead(group, None);
                 if let Some(leadership) = self.leaderships.get(&group) {
                     // A destroyed replica's knowledge of the leader is out of date.

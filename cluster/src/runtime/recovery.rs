@@ -102,29 +102,42 @@ impl SurvivingReplica {
 
     fn copy(&self, engine: &Arc<dyn Engine>, replica: ReplicaId) -> Result<ReplicaStore, Fatal> {
         let store = ReplicaStore::bootstrap(engine.clone(), replica, ReplicaState::default())?;
-        // Copy through the snapshot format, which is checked from end to end.
-        let (mut staging, mut staged) = (store.stage()?, Ok(None));
-        self.store.snapshot(CHUNK_BYTES, &mut |chunk| {
-            staged = staging.feed(chunk);
-            if matches!(staged, Ok(None)) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
-        })?;
-        store.flip(&staged?.ok_or(Fatal::NotStaged(self.group))?)?;
-        let (mut replica_applier, mut round) = (ReplicaApplier::new(store.clone()), Round::new());
-        for entry in &self.tail {
-            let what = match entry.kind {
-                EntryKind::Normal if !entry.data.is_empty() => EntryPayload::Entry(entry.data.clone()),
-                // Membership changes are skipped, because recovery sets the membership.
-                _ => EntryPayload::Nothing,
-            };
-            let committed = Committed { index: entry.index, term: entry.term, what, ticket: None };
-            replica_applier.apply(self.group, committed, &mut round, None)?;
-            if round.bytes() >= ROUND_BYTES {
-                std::mem::take(&mut round).write()?;
-            }
-        }
-        round.write()?;
+        copy_rows(self.group, &self.store, &store)?;
+        apply_tail(self.group, &store, self.tail.iter())?;
         Ok(store)
     }
+}
+
+/// Replaces the state of `to` with that of `from`. It uses the snapshot format, which is checked from end to end.
+pub(super) fn copy_rows(group: GroupId, from: &ReplicaStore, to: &ReplicaStore) -> Result<(), Fatal> {
+    let (mut staging, mut staged) = (to.stage()?, Ok(None));
+    from.snapshot(CHUNK_BYTES, &mut |chunk| {
+        staged = staging.feed(chunk);
+        if matches!(staged, Ok(None)) { ControlFlow::Continue(()) } else { ControlFlow::Break(()) }
+    })?;
+    to.flip(&staged?.ok_or(Fatal::NotStaged(group))?)?;
+    Ok(())
+}
+
+/// Applies log entries as if they were committed. Membership changes are skipped, because recovery sets the membership.
+pub(super) fn apply_tail<'a>(
+    group: GroupId,
+    store: &ReplicaStore,
+    tail: impl Iterator<Item = &'a Entry>,
+) -> Result<(), Fatal> {
+    let (mut replica_applier, mut round) = (ReplicaApplier::new(store.clone()), Round::new());
+    for entry in tail {
+        let what = match entry.kind {
+            EntryKind::Normal if !entry.data.is_empty() => EntryPayload::Entry(entry.data.clone()),
+            _ => EntryPayload::Nothing,
+        };
+        let committed = Committed { index: entry.index, term: entry.term, what, ticket: None };
+        replica_applier.apply(group, committed, &mut round, None)?;
+        if round.bytes() >= ROUND_BYTES {
+            std::mem::take(&mut round).write()?;
+        }
+    }
+    Ok(round.write()?)
 }
 
 impl CopiedReplica {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use storage::disk::MemoryDisk;
 use storage::log::{Log, Options};
 use storage::state::Memory;
-use wire::ids::{ClusterId, GroupId, NodeId};
+use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId};
 
 /// A new node of one.
 pub(super) fn founded() -> RuntimeParts {
@@ -50,4 +50,43 @@ fn a_read_is_answered_after_leadership_shows() {
         }
     }
     panic!("the read was never answered");
+}
+
+/// A member sees the group's cell empty, and asks to open the next replica, before the core has forgotten the old one.
+#[test]
+fn a_replica_that_is_opened_before_its_predecessor_is_forgotten_still_runs() {
+    let (mut parts, group, next) = (founded(), GroupId(1), ReplicaId(9));
+    let old = parts.stores[&group].clone();
+    let destroyed = parts.applier.apply(vec![ApplyJob::Destroy { group, replica: old.replica() }]).expect("destroyed");
+    let (seed, store) = super::join(old.engine(), group, next).expect("created");
+    parts.ready_loop.turn(vec![LoopRequest::Open { seed, store }], Duration::ZERO);
+    parts.ready_loop.turn(destroyed.into_iter().map(LoopRequest::Input).collect(), Duration::ZERO);
+    parts.ready_loop.turn(Vec::new(), Duration::ZERO);
+    assert_eq!(parts.ready_loop.core().view(group).map(|view| view.replica), Some(next));
+}
+
+#[test]
+fn an_interrupted_rebuild_is_ignored_at_a_start_and_then_continued() {
+    use storage::replica::{ReplicaState, ReplicaStore};
+    let (parts, group, into) = (founded(), GroupId(1), ReplicaId(9));
+    let (old, recovered) = (parts.stores[&group].clone(), storage::log::Recovered::default());
+    let engine = old.engine().clone();
+    let opened = || {
+        let stores = super::open::open_stores(&engine, &recovered, super::Origin::Joined(1)).expect("it opens");
+        let (store, conf) = &stores[&group];
+        super::open::seed(group, store, conf.clone(), &recovered).expect("it needs no log").replica
+    };
+    let draft = ReplicaStore::bootstrap(engine.clone(), into, ReplicaState::default()).expect("created");
+    assert_eq!(opened(), old.replica(), "an empty draft");
+    super::recovery::copy_rows(group, &old, &draft).expect("copied");
+    assert_eq!(opened(), old.replica(), "a draft with rows");
+    let rebuild = crate::eviction::Rebuild { number: 1, from: Some(old.replica()), into };
+    for _ in 0..2 {
+        let survivor = Some(super::Survivor { store: old.clone(), tail: Vec::new() });
+        let (seed, _) =
+            super::rebuild(&engine, &crate::meta::tests::founded(1), group, rebuild, survivor).expect("done");
+        assert_eq!((seed.state.applied.0, opened()), (2, old.replica()), "a complete copy beside the survivor");
+    }
+    old.destroy().expect("destroyed");
+    assert_eq!(opened(), into);
 }

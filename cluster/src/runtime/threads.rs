@@ -52,6 +52,8 @@ pub struct Running {
     pub on_fsync: OnFsync,
     /// Accepts the Raft messages of other nodes.
     pub driver: Arc<LoopDriver>,
+    /// The origin of the core's clock.
+    pub started: Instant,
     threads: Vec<JoinHandle<()>>,
 }
 
@@ -102,7 +104,21 @@ pub fn start(parts: RuntimeParts, engine: Arc<dyn Engine>, started: Instant, on_
             }
         }),
     ];
-    Running { handles, stores, slots, way, receiver, ask, yields, room, log_counters, on_fsync, driver, threads }
+    Running {
+        handles,
+        stores,
+        slots,
+        way,
+        receiver,
+        ask,
+        yields,
+        room,
+        log_counters,
+        on_fsync,
+        driver,
+        started,
+        threads,
+    }
 }
 
 impl Running {

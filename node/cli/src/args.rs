@@ -80,8 +80,8 @@ pub enum Command {
         #[arg(id = "of", value_name = "NODE", value_parser = node)]
         node: u64,
     },
-    /// Remove a running or dead node from the cluster permanently
-    Remove(DutyArgs),
+    /// Remove running or dead nodes from the cluster permanently
+    Remove(crate::operate::RemoveArgs),
     /// List, retry or drop messages that their receiver refused
     Parked(Parked),
     #[command(flatten)]

@@ -8,6 +8,7 @@ use super::table::columns;
 use super::{on_runtime, output};
 use cluster::runtime::SurvivingReplica;
 use node_server::recovery::lost_quorum::{Assessment, Done, Other, Plan, Reachability, RecoverError, look};
+use std::collections::BTreeSet;
 use std::path::Path;
 use wire::ids::GroupId;
 
@@ -44,6 +45,8 @@ fn prospect(plan: &Plan) -> String {
     let (me, cluster, next) = (plan.me.node, plan.me.cluster, plan.meta.topology.next_node);
     let old: Vec<String> = plan.others.iter().map(|other| other.node.to_string()).collect();
     let old = old.join(", ");
+    let is_down = |other: &&Other| other.reachability != Reachability::Answers;
+    let down: BTreeSet<_> = plan.others.iter().filter(is_down).map(|other| other.node).collect();
     let mut said = vec![
         format!("{me} of cluster {cluster} would become {next}, the only node of a new cluster, with this data:\n"),
         columns(std::iter::once(head()).chain(groups.iter().map(|group| row(*group, plan))).collect()),
@@ -68,6 +71,19 @@ fn prospect(plan: &Plan) -> String {
         said.push(
             "  If another node's data directory survives, run this command there too, and recover the node with the \
              newest logs: the higher term, or for equal terms the higher \"last\"."
+                .into(),
+        );
+    }
+    if cluster::eviction::can_evict(&plan.meta, &down) {
+        said.push(format!(
+            "  Enough nodes remain for this cluster to continue. To keep what all of them hold, do not recover: start this node, and \
+             run commons remove {} --force.",
+            cluster::eviction::names(&down, " ")
+        ));
+    } else if plan.meta.nodes.len() > 3 && plan.meta.active >= wire::Format::V4 {
+        said.push(
+            "  If at least half of the nodes can run, do not recover: start them and follow commons doctor, which \
+             keeps what all of them hold."
                 .into(),
         );
     }

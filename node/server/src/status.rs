@@ -109,17 +109,28 @@ impl Status for NodeStatus {
         if let SkewStatus::Off(_) = self.member.clock() {
             return Err(self.member.clock().describe().unwrap_or_default());
         }
+        let meta = self.member.meta().borrow().clone();
+        let is_isolated = meta.nodes.len() > 1 && self.alive(&meta) == [self.node];
         match &*self.member.registered().borrow() {
             Ok(()) => {}
+            Err(RegistrationBlocker::For(why)) if is_isolated => {
+                return Err(format!(
+                    "this node is not registered yet: {why}. No other node answers; if their addresses have changed, \
+                     start this one with --join and a new address"
+                ));
+            }
             Err(RegistrationBlocker::For(why)) => return Err(format!("this node is not registered yet: {why}")),
             Err(RegistrationBlocker::Refused(why)) => return Err(format!("this node was refused: {why}")),
         }
-        if self.member.cut_off(CUT_OFF) {
-            let meta = self.member.meta().borrow().clone();
+        if self.member.cut_off(CUT_OFF) || !self.member.has_lease() {
             let alive = self.alive(&meta);
             let missing = meta.nodes.iter().filter(|row| !alive.contains(&row.node));
             let missing: Vec<_> = missing.map(|row| format!("{} at {}", row.node, row.listen)).collect();
             return Err(format!("no quorum: nothing is heard of {}; start them", missing.join(", ")));
+        }
+        // Whoever replaces disks in turn waits for readiness, so it must mean that the next disk can go.
+        if let Some(former) = meta.predecessor(self.node) {
+            return Err(format!("this node is still taking over the replicas of {former}; see commons moves"));
         }
         let here = |group: &&GroupId| self.slots.get(group).is_some_and(|slot| slot.get().is_some());
         match self.handles.keys().filter(here).find(|group| self.handles[group].leader().is_none()) {

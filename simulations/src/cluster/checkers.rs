@@ -2,8 +2,11 @@
 
 use crate::invariants::{EntryId, EqualReplicas, History, Ids, OneLeaderATerm, Violation};
 use crate::oracle::ReadsNeverGoBack;
+use cluster::consensus::ReplicaSeed;
 use cluster::group::Settled;
+use storage::log::Entry;
 use storage::replica::StateHash;
+use wire::ids::Index;
 
 #[derive(Default)]
 pub struct Checkers {
@@ -15,6 +18,15 @@ pub struct Checkers {
 }
 
 impl Checkers {
+    /// Starts a group's history again at `seed`, from a survivor that had applied up to `applied` and held `tail`.
+    pub fn rebuilt(&mut self, seed: &ReplicaSeed, applied: Index, tail: &[Entry]) -> Result<(), Violation> {
+        if self.history.rebuilt(seed, applied, tail)? {
+            self.hashes.forget(seed.group);
+            self.reads.forget(seed.group);
+        }
+        Ok(())
+    }
+
     /// Records the outcome that an entry's proposer received.
     pub fn settled(&mut self, id: &EntryId, how: Settled) -> Result<(), Violation> {
         match how {

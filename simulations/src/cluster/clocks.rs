@@ -111,6 +111,7 @@ impl World {
     /// Asks all others what time it is.
     pub(super) fn compare(&mut self, machine: usize) {
         self.later(machine, ASK_MS * MS, Step::Clocks);
+        self.renew_lease(machine);
         let (wall, now, me) = (self.wall_ns(machine), self.now, self.row(machine).node);
         let apart_ms = (wall - now as i64 * 1_000) / MS_NS;
         let others = self.others(machine);
@@ -142,6 +143,11 @@ impl World {
             self.judge(machine);
         } else if compared.agreed.is_none() && compared.skew.has_match(at) {
             self.weigh_clock(machine, false);
+        }
+        let lease = &mut self.living(machine).lease;
+        lease.answered(node, Duration::from_micros(since));
+        if !lease.is_held(at) {
+            self.renew_lease(machine);
         }
     }
 

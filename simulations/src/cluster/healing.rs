@@ -10,7 +10,7 @@ use cluster::group::Group;
 use cluster::meta::{DesiredState, Meta, controller};
 use cluster::topology::ReplicaStage;
 use storage::state::{Order, View};
-use wire::ids::{GroupId, ReplicaId};
+use wire::ids::{GroupId, NodeId, ReplicaId};
 
 /// Virtual time in which every group answers, and in which all is at rest after that.
 pub const HEALING_MS: u64 = 10_000;
@@ -109,17 +109,17 @@ impl World {
         self.machines.iter().enumerate().filter(|(_, machine)| !machine.removed && !self.is_stranded(machine))
     }
 
-    /// It is in no registry (removed without knowing, or let in and never registered), and all others it knows of were removed.
-    /// Nobody dials it and it has nobody to ask: it stays unregistered until an operator ends it.
+    /// The founder was removed without learning of it, and so were all nodes that it knows. Nobody dials it and it has no
+    /// `--join` address to ask, so it stays unregistered until an operator ends it.
     pub(super) fn is_stranded(&self, machine: &Machine) -> bool {
-        let (Some(newest), Some(known), Some(node)) = (self.newest(), &machine.meta, machine.node) else {
-            return false;
-        };
-        let is_unlisted = match newest.removed.contains(&node) {
-            true => !known.removed.contains(&node),
-            false => newest.node(node).is_none() && !machine.removed,
-        };
-        is_unlisted && known.nodes.iter().all(|row| newest.removed.contains(&row.node))
+        let is_unaware = machine.meta.as_ref().is_some_and(|known| !known.removed.contains(&NodeId(1)));
+        let is_removed = self.newest().is_some_and(|newest| newest.removed.contains(&NodeId(1)));
+        machine.node == Some(NodeId(1)) && is_removed && is_unaware && self.knows_only_removed_nodes(machine)
+    }
+
+    pub(super) fn knows_only_removed_nodes(&self, machine: &Machine) -> bool {
+        let (Some(newest), Some(known)) = (self.newest(), &machine.meta) else { return false };
+        known.nodes.iter().all(|row| newest.removed.contains(&row.node))
     }
 
     /// What is not as it should be at rest.
@@ -139,6 +139,9 @@ impl World {
         }
         if let Some(node) = newest.duties.iter().find(|(_, duty)| **duty == DesiredState::Leave).map(|(node, _)| node) {
             return Some(format!("{node} is still to leave"));
+        }
+        if let Some(node) = newest.absent.keys().next() {
+            return Some(format!("{node} is still recorded as absent"));
         }
         let mut after = newest.clone();
         if controller::plan(&mut after).is_err() || after != *newest {

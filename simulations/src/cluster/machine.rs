@@ -5,8 +5,10 @@ use super::mutants::Mutant;
 use super::process::{NodeProcess, OpenFailure};
 use super::tasks::Tasks;
 use super::world::{Event, MS, Step, World};
+use cluster::eviction::NodeLease;
 use cluster::meta::Meta;
 use cluster::runtime::DiskLevel;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use storage::disk::{CrashMode, MemoryDisk};
 use storage::state::Memory;
@@ -27,6 +29,8 @@ pub struct Machine {
     /// The lowest replica id that this disk may open; lower ones were never on it or are lost. It is `None` if the disk
     /// was lost and meta does not know that yet.
     pub floor: Option<ReplicaId>,
+    /// The nodes whose eviction is recorded on its disk.
+    pub evicted: BTreeSet<NodeId>,
     pub life: Option<NodeProcess>,
     /// The number of the current incarnation, or of the last one.
     pub lives: u64,
@@ -53,6 +57,7 @@ impl Machine {
             engine: Arc::new(Memory::new()),
             meta: None,
             floor: Some(ReplicaId(0)),
+            evicted: BTreeSet::new(),
             life: None,
             lives: 0,
             weight: 1,
@@ -111,7 +116,8 @@ impl World {
         self.book.insert(node, machine);
         let at = &mut self.machines[machine];
         let life = life.map_err(|error: OpenFailure| format!("machine {machine} does not start again: {error}"))?;
-        at.life = Some(NodeProcess { tasks, ..life });
+        at.life = Some(NodeProcess { tasks, lease: NodeLease::new(at.evicted.clone(), now), ..life });
+        self.renew_lease(machine);
         self.counts.lives += 1;
         self.trace
             .line(self.now, format_args!("machine {machine} starts as {node}, life {}", self.machines[machine].lives));

@@ -47,6 +47,8 @@ pub struct Membership {
     pub stopping: Option<u64>,
     /// Led here when it was told so, and by nobody else yet.
     pub open: BTreeSet<GroupId>,
+    /// The first replicas of rebuilt groups that this process has created.
+    pub rebuilt: BTreeSet<ReplicaId>,
     seen: Option<(ReplicaId, Generation, Index)>,
     beats: u64,
 }
@@ -147,7 +149,7 @@ impl World {
         let others: Vec<NodeId> =
             holders.chain(meta.nodes.iter().map(|row| row.node)).filter(|n| Some(*n) != me).collect();
         let any = self.rng.pick(&others).copied();
-        if let Some(node) = self.stranger(machine, &meta).or(any) {
+        if let Some(node) = self.stranger(machine, &meta).or(self.join_address(machine)).or(any) {
             self.ask(machine, node, MetaRequest::Get { newer_than: meta.version() });
         }
     }
@@ -161,6 +163,14 @@ impl World {
         let ahead = heard.filter(|there| there.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));
         let ahead: Vec<NodeId> = ahead.filter_map(|there| there.node).collect();
         ahead.first().copied().filter(|_| ahead.iter().all(|node| meta.node(*node).is_none()))
+    }
+
+    /// Returns the node at this one's `--join` address, which is taken to be a name that always leads to a member. Only
+    /// the requests of a node that has nobody else to ask are simulated. The founder has no such address.
+    fn join_address(&self, machine: usize) -> Option<NodeId> {
+        let at = &self.machines[machine];
+        let member = self.newest()?.nodes.first()?.node;
+        (at.node != Some(NodeId(1)) && self.knows_only_removed_nodes(at)).then_some(member)
     }
 
     fn ask(&mut self, machine: usize, node: NodeId, ask: MetaRequest) {

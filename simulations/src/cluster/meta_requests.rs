@@ -1,14 +1,14 @@
 //! Answers other nodes' meta requests. A change to meta runs as the production future, which is polled after every step
 //! of its node.
 
-use super::mutants::{Mutant, retire_at_once};
+use super::mutants::{Mutant, RecoveryMutant, retire_at_once};
 use super::network::Arrival;
 use super::world::{MS, Step, World};
 use crate::invariants::who_may_lead;
 use cluster::consensus::Input;
 use cluster::group::Group;
 use cluster::meta::request::{MetaRequest, MetaResponse};
-use cluster::meta::{DataKey, Meta, MetaError, accepts_reports, bootstrap, controller, update};
+use cluster::meta::{DataKey, Meta, MetaError, absence, accepts_reports, bootstrap, controller, desired_state, update};
 use cluster::topology::Topology;
 use std::future::Future;
 use std::pin::Pin;
@@ -43,10 +43,13 @@ impl World {
             .seat(machine)
             .is_some_and(|store| accepts_reports(&self.living(machine).handles[&GroupId::META], &store));
         let now = self.clock();
+        let from = self.machines[who.0].node.filter(|_| !self.plan.has(Mutant::LetInAgain)).unwrap_or_default();
+        let is_member = self.living(machine).lease.admit(from, &meta, now);
         let answer = match ask {
             MetaRequest::Get { newer_than } => {
                 MetaResponse::Meta((meta.version() > newer_than).then(|| (*meta).clone()))
             }
+            _ if !is_member => MetaResponse::Refused(desired_state::removed(from)),
             MetaRequest::Clock => {
                 MetaResponse::Clock { received: self.wall_ns(machine), answered: self.wall_ns(machine) }
             }
@@ -174,11 +177,16 @@ impl World {
             return Ok(());
         };
         let gone = self.living(machine).member.steward.gone(&meta);
+        let (now, replace_after, ignores) =
+            (self.clock(), self.replace_after, self.lacks(RecoveryMutant::IgnoreAbsence));
+        let mut absent = self.living(machine).member.steward.absent(&meta, now, replace_after);
+        absent.retain(|_, _| !ignores);
         let hasty = self.plan.has(Mutant::RetireAtOnce);
         let turn = move |meta: &mut Meta| {
             if hasty {
                 retire_at_once(meta);
             }
+            absence::record(meta, &absent);
             controller::reconcile(meta, &gone)
         };
         let mut after = (*meta).clone();

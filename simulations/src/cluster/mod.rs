@@ -14,6 +14,7 @@ mod checkers;
 mod clients;
 mod clocks;
 mod disks;
+mod eviction;
 mod exclusions;
 mod faults;
 mod healing;
@@ -35,7 +36,7 @@ mod tasks;
 mod tests;
 mod world;
 
-pub use mutants::Mutant;
+pub use mutants::{Mutant, RecoveryMutant};
 pub use plan::Plan;
 pub use tasks::{ClientCall, ClientEvent};
 pub use world::{Counts, Services, World};

@@ -36,6 +36,26 @@ pub enum Mutant {
     Shard(actors::shard::Mutant),
 }
 
+/// A mutant of the rules for lost nodes. Scripted scenarios find these.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum RecoveryMutant {
+    /// A node takes part in consensus without a lease (P29).
+    NoLease,
+    /// Nodes are evicted before their leases have expired (P29).
+    EvictAtOnce,
+    /// A survivor forgets an eviction when it restarts (P29).
+    ForgetEviction,
+    /// A group is rebuilt from a survivor that does not have the newest log (P29).
+    AnySurvivor,
+    /// A rebuild leaves out the entries that the survivor had not applied (P29).
+    DropTail,
+    /// A rebuilt group continues its message numbers where its survivor stood (P29).
+    ReuseMessageNumbers,
+    /// Placement does not know which nodes are down (P30).
+    IgnoreAbsence,
+}
+
 /// Whatever is on them, nodes that are to leave are nodes no more.
 pub(super) fn retire_at_once(meta: &mut Meta) {
     let leave: Vec<NodeId> =

@@ -108,6 +108,7 @@ impl World {
             life.member.heard.insert(from, self.now);
         }
         match arrival {
+            Arrival::Frame { from, .. } | Arrival::Answer { from, .. } if self.has_evicted(machine, from) => {}
             Arrival::Frame { messages, .. } => {
                 if let Some(life) = &self.machines[machine].life {
                     messages

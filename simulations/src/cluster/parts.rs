@@ -109,6 +109,9 @@ impl World {
         for (group, handle) in &life.handles {
             let Some(term) = handle.leading() else { continue };
             let Some(view) = life.ready_loop.core().view(*group) else { continue };
+            if self.checkers.history.is_superseded(*group, view.replica) {
+                return Err(format!("{} leads {group} in {term} after its group was rebuilt", view.replica));
+            }
             let before = self.checkers.leaders.elections();
             self.checkers.leaders.leads(*group, term, view.replica)?;
             if self.checkers.leaders.elections() > before {
@@ -171,6 +174,7 @@ impl World {
             self.trace.line(self.now, format_args!("machine {machine}: {input:?}"));
             if let Input::Applied { group, .. } | Input::Flipped { group, .. } = input
                 && let Some(store) = life.slots.get(group).and_then(|slot| slot.get())
+                && !self.checkers.history.is_superseded(*group, store.replica())
                 // It reads every row, and services have many.
                 && (self.crowd.is_none() || store.state().applied.0.is_multiple_of(HASHED_EVERY))
             {

@@ -13,6 +13,7 @@ use crate::invariants::EntryId;
 use crate::node::Queue;
 use actors::clock::SlewedClock;
 use cluster::consensus::{GroupView, Settings, SnapshotId};
+use cluster::eviction::NodeLease;
 use cluster::group::Settled;
 use cluster::runtime::{
     Applier, ApplyJob, GroupHandle, LogJob, LogWriter, LoopRequest, OpenError, Origin, ReadyLoop, Receiver,
@@ -51,6 +52,9 @@ pub struct NodeProcess {
     pub held: BTreeMap<SnapshotId, SnapshotData>,
     pub built: u64,
     pub member: Membership,
+    pub lease: NodeLease,
+    /// The end of the lease, as consensus last received it.
+    pub active_until: Option<Duration>,
     pub amends: Vec<Amending>,
     pub leases: Vec<Leasing>,
     pub compared: ClockComparison,
@@ -137,6 +141,8 @@ impl NodeProcess {
             held: BTreeMap::new(),
             built: 0,
             member: Membership::default(),
+            lease: NodeLease::new(BTreeSet::new(), now),
+            active_until: None,
             amends: Vec::new(),
             leases: Vec::new(),
             compared: ClockComparison::default(),

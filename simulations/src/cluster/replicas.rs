@@ -2,6 +2,7 @@
 
 use super::mutants::Mutant;
 use super::world::World;
+use cluster::eviction::rebuild_on;
 use cluster::meta::Meta;
 use cluster::meta::reconciler::has_dropped;
 use cluster::runtime;
@@ -20,6 +21,11 @@ impl World {
             let stays = |stage| !hasty || stage == ReplicaStage::Active;
             let mut mine = meta.topology.of(group).filter(|placed| placed.node == me && stays(placed.stage));
             let leaves = |replica| !mine.clone().any(|placed| placed.replica == replica);
+            let rebuild = self.machines[machine].floor.and_then(|floor| rebuild_on(meta, group, me, floor));
+            if let Some(rebuild) = rebuild.filter(|rebuild| here.is_none() || here == rebuild.from) {
+                self.rebuild(machine, meta, group, rebuild)?;
+                continue;
+            }
             match here {
                 Some(replica) if has_dropped(meta, group, replica) || hasty && leaves(replica) => {
                     self.trace.line(self.now, format_args!("machine {machine} destroys {replica} of {group}"));

@@ -173,6 +173,9 @@ pub struct World {
     pub faulty: bool,
     /// Whether the clients have stopped making calls.
     resting: bool,
+    pub(super) recovery_mutant: Option<super::RecoveryMutant>,
+    /// How long a node is down before its replicas are rebuilt on other nodes.
+    pub(super) replace_after: Duration,
 }
 
 impl World {
@@ -201,6 +204,9 @@ impl World {
             counts: Counts::default(),
             faulty: plan.faulty_ms > 0,
             resting: false,
+            recovery_mutant: None,
+            // A third of the random runs replace nodes during their faults.
+            replace_after: Duration::from_secs(if plan.faulty_ms > 0 && plan.seed % 3 == 1 { 3 } else { 600 }),
             plan,
         }
     }

@@ -15,6 +15,11 @@ impl<D> Default for EqualReplicas<D> {
 }
 
 impl<D: Copy + Debug + PartialEq> EqualReplicas<D> {
+    /// Forgets the states of a group whose history starts again.
+    pub fn forget(&mut self, group: GroupId) {
+        self.0.retain(|(of, _), _| *of != group);
+    }
+
     /// A replica stands at `index`.
     pub fn has(&mut self, group: GroupId, replica: ReplicaId, index: Index, digest: D) -> Result<(), Violation> {
         let (first, known) = *self.0.entry((group, index)).or_insert((replica, digest));

@@ -1,12 +1,13 @@
 //! Each group has one history. Every replica applies the same entry at each index, and every acknowledged entry is in
-//! the history exactly once and stays there.
+//! the history exactly once and stays there. A rebuild cuts the history, but never before what any survivor had applied.
 
 use crate::oracle::Ledger;
 use bytes::Bytes;
-use cluster::consensus::{Committed, EntryPayload};
+use cluster::consensus::{Committed, EntryPayload, ReplicaSeed};
 use cluster::entry::Entry;
 use cluster::invariants::clock_never_falls;
 use std::collections::BTreeMap;
+use storage::log::{self, EntryKind};
 use storage::state::Op;
 use wire::ids::{GroupId, Index, ReplicaId, Term};
 
@@ -24,6 +25,10 @@ pub struct History {
     changed: BTreeMap<GroupId, Index>,
     /// How far each replica's rows are on its disk.
     flushed: BTreeMap<ReplicaId, Index>,
+    /// The first replica of each rebuilt group. Earlier replicas no longer count.
+    rebuilt: BTreeMap<GroupId, ReplicaId>,
+    /// What the next rebuild of each group must keep.
+    kept: BTreeMap<GroupId, Index>,
 }
 
 /// What a group's rows must be, by the entries alone.
@@ -43,6 +48,9 @@ impl Default for Model {
 
 impl History {
     pub fn applied(&mut self, group: GroupId, replica: ReplicaId, committed: &Committed) -> Result<(), String> {
+        if self.is_superseded(group, replica) {
+            return Ok(());
+        }
         let Committed { index, term, what, .. } = committed;
         let model = self.groups.entry(group).or_default();
         if *index <= model.applied {
@@ -76,6 +84,53 @@ impl History {
         model.views.insert(writer.clone(), (epoch, n, entry.now_ns));
         entry.ops.into_iter().for_each(|op| model.write(op));
         self.ledger.landed((group, writer, epoch, n), *index)
+    }
+
+    /// Whether the replica is from before its group's latest rebuild.
+    pub fn is_superseded(&self, group: GroupId, replica: ReplicaId) -> bool {
+        self.rebuilt.get(&group).is_some_and(|first| replica < *first)
+    }
+
+    /// The number of groups that were rebuilt.
+    pub fn rebuilds(&self) -> usize {
+        self.rebuilt.len()
+    }
+
+    /// Records that a survivor of the group has applied its history up to `index`.
+    pub fn must_keep(&mut self, group: GroupId, index: Index) {
+        self.kept.insert(group, index);
+    }
+
+    /// Replaces a group's history with its entries up to `applied`, followed by `tail`. Returns false if this rebuild
+    /// was recorded before.
+    pub fn rebuilt(&mut self, seed: &ReplicaSeed, applied: Index, tail: &[log::Entry]) -> Result<bool, String> {
+        let (group, start) = (seed.group, &seed.state);
+        if self.rebuilt.insert(group, seed.replica) == Some(seed.replica) {
+            return Ok(false);
+        }
+        let old = self.entries.range((group, Index(0))..=(group, applied));
+        let mut entries: BTreeMap<Index, _> = old.map(|((_, index), entry)| (*index, entry.clone())).collect();
+        for entry in tail.iter().filter(|entry| entry.index > applied) {
+            let is_proposal = entry.kind == EntryKind::Normal && !entry.data.is_empty();
+            let what = if is_proposal { EntryPayload::Entry(entry.data.clone()) } else { EntryPayload::Nothing };
+            entries.insert(entry.index, (entry.term, what));
+        }
+        let kept = self.kept.remove(&group).unwrap_or_default();
+        if entries.get(&kept).map(|(term, _)| term) != self.entries.get(&(group, kept)).map(|(term, _)| term) {
+            return Err(format!("{group} is rebuilt without entry {kept}, which a survivor had applied"));
+        }
+        let last = entries.keys().next_back().copied().unwrap_or(applied);
+        if start.applied.0 != last.0 + 1 {
+            return Err(format!("{group} is rebuilt at {}, and its survivor's log ends at {last}", start.applied));
+        }
+        entries.insert(start.applied, (start.applied_term, EntryPayload::Members(start.conf.clone())));
+        self.entries.retain(|(of, _), _| *of != group);
+        self.groups.insert(group, Model::default());
+        self.ledger.forget(|id| id.0 == group);
+        for (index, (term, what)) in entries.into_iter().filter(|(index, _)| index.0 > 1) {
+            self.applied(group, seed.replica, &Committed { index, term, what, ticket: None })?;
+        }
+        Ok(true)
     }
 
     pub fn flushed(&mut self, replica: ReplicaId, index: Index) {

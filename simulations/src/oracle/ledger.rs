@@ -40,6 +40,12 @@ impl<Id: Ord + Debug> Ledger<Id> {
         Ok(())
     }
 
+    /// Forgets the writes that `is_lost` selects.
+    pub fn forget(&mut self, is_lost: impl Fn(&Id) -> bool) {
+        self.landed.retain(|id, _| !is_lost(id));
+        self.never.retain(|id| !is_lost(id));
+    }
+
     /// Where it had its effect.
     pub fn place_of(&self, id: &Id) -> Option<Index> {
         self.landed.get(id).copied()

@@ -21,6 +21,11 @@ impl ReadsNeverGoBack {
         *floor = (*floor).max(index);
     }
 
+    /// Forgets what was shown of a group whose history starts again.
+    pub fn forget(&mut self, group: GroupId) {
+        self.floor.remove(&group);
+    }
+
     /// What a read that begins now must show at least.
     pub fn floor(&self, group: GroupId) -> Index {
         self.floor.get(&group).copied().unwrap_or_default()

@@ -19,6 +19,7 @@ const SLOW_TESTS: &[&str] = &[
     "contract::services_and_describe_answer_from_the_binary",
     "flipped_bits::a_bit_in_any_file_of_a_node_that_is_down",
     "full_disk::a_full_node_alone_refuses_growth_by_name_and_deletes_make_room",
+    "lost_nodes::every_pair_of_five_is_lost",
     "recover::killed_anywhere_it_is_undone_or_done",
 ];
 

@@ -1,9 +1,10 @@
-//! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain`, `remove` and
-//! `doctor`. Its submodules implement `account`, `token`, `parked` and `tree`.
+//! This module implements the operator commands `nodes`, `groups`, `plan`, `moves`, `drain`, `undrain` and
+//! `doctor`. Its submodules implement `remove`, `account`, `token`, `parked` and `tree`.
 
 mod account;
 mod follow;
 mod parked;
+mod remove;
 #[cfg(test)]
 mod tests;
 mod token;
@@ -11,6 +12,7 @@ mod tree;
 
 pub use account::{AccountVerb, account};
 pub use parked::parked;
+pub use remove::{RemoveArgs, remove};
 pub use token::{Tokens, token};
 pub use tree::tree;
 
@@ -23,8 +25,7 @@ use super::table::table;
 use client::Client;
 use node_server::admin::api::{
     DoctorRequest, DoctorResponse, DrainRequest, DutyResponse, GroupInfo, GroupsRequest, GroupsResponse, MoveInfo,
-    MovesRequest, MovesResponse, NodeInfo, NodesRequest, NodesResponse, PlanRequest, PlanResponse, RemoveRequest,
-    UndrainRequest,
+    MovesRequest, MovesResponse, NodeInfo, NodesRequest, NodesResponse, PlanRequest, PlanResponse, UndrainRequest,
 };
 use wire::Request;
 
@@ -125,17 +126,6 @@ pub async fn drain(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Re
 pub async fn undrain(target: &ConnectArgs, node: u64, format: Format) -> Result<(), Failure> {
     let told = ask(&target.connect().await?, &UndrainRequest { node }).await?;
     show(format, &told, |told: &DutyResponse| format!("n{} can hold replicas again", told.node))
-}
-
-/// `commons remove`.
-pub async fn remove(target: &ConnectArgs, asked: &DutyArgs, format: Format) -> Result<(), Failure> {
-    let client = target.connect().await?;
-    let told = ask(&client, &RemoveRequest { node: asked.node, force: asked.force }).await?;
-    let told = if asked.no_wait { told } else { follow::until_done(&client, told).await? };
-    show(format, &told, |told: &DutyResponse| match told.state.as_str() {
-        "removed" => format!("n{} was removed from the cluster; you can delete its data directory", told.node),
-        _ => going_on(told),
-    })
 }
 
 fn going_on(told: &DutyResponse) -> String {

@@ -92,7 +92,7 @@ pub struct ReplicaInfo {
     pub replica: u64,
     /// The node that holds the replica.
     pub node: u64,
-    /// One of `coming`, `learner`, `voter` and `leaving`.
+    /// One of `coming`, `learner`, `voter` and `leaving`. In a group without a leader, `placed` or `down`.
     pub role: String,
     /// How many entries the replica is behind its leader, or -1 if that is unknown.
     pub lag: i64,

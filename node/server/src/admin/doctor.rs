@@ -5,6 +5,7 @@ use super::groups::{lag, leader};
 use super::moves::moves;
 use super::nodes::{heard, is_dead};
 use actors::system::parked::ParkedResponse;
+use cluster::eviction;
 use cluster::meta::request::Overview;
 use cluster::meta::{DesiredState, NodeRow};
 use cluster::runtime::Exclusion;
@@ -39,18 +40,24 @@ fn list(of: impl IntoIterator<Item = impl ToString>) -> String {
 }
 
 fn without_leader(seen: &Overview) -> Vec<Finding> {
-    let mut without = seen.meta.topology.all().filter(|group| leader(seen, *group).is_none()).peekable();
-    match without.peek() {
-        None => vec![],
-        Some(_) => vec![finding(
-            ERROR,
-            format!("groups without a leader: {}", list(without.map(|group| group.0))),
-            "start the nodes that are down; `commons groups` shows where their replicas are",
-        )],
+    let without: Vec<GroupId> = seen.meta.topology.all().filter(|group| leader(seen, *group).is_none()).collect();
+    if without.is_empty() {
+        return vec![];
     }
+    let down: BTreeSet<NodeId> = seen.meta.nodes.iter().map(|row| row.node).filter(|n| is_dead(seen, *n)).collect();
+    let remedy = match down.is_empty() {
+        true => "wait for the election, or for the copy after a forced removal; if this lasts, check the network between the nodes".into(),
+        false => format!(
+            "start {}, which loses no data. If that is impossible (the last writes may be lost): {}",
+            list(&down),
+            eviction::remedy(&seen.meta, &down)
+        ),
+    };
+    vec![finding(ERROR, format!("groups without a leader: {}", list(without.iter().map(|group| group.0))), remedy)]
 }
 
 fn dead(seen: &Overview) -> Vec<Finding> {
+    let has_leaders = seen.meta.topology.all().all(|group| leader(seen, group).is_some());
     let dead = seen.meta.nodes.iter().filter(|row| is_dead(seen, row.node));
     let found = dead.map(|row| {
         let node = row.node;
@@ -60,13 +67,23 @@ fn dead(seen: &Overview) -> Vec<Finding> {
             }
             None => format!("{node} ({}) is down", row.listen),
         };
-        finding(
-            ERROR,
-            what,
+        if !seen.meta.topology.placed.iter().any(|placed| placed.node == node) {
+            return finding(
+                WARNING,
+                format!("{what}, and holds no replicas"),
+                format!("start it, or commons remove {node}"),
+            );
+        }
+        let remedy = if !has_leaders {
+            "start it, or follow the advice for the groups without a leader".into()
+        } else if !seen.meta.takes_replicas(node) {
+            "wait: its replicas are being rebuilt on other nodes (commons moves)".into()
+        } else {
             format!(
                 "start it; if it never comes back: commons remove {node}, with --force if too few nodes would be left"
-            ),
-        )
+            )
+        };
+        finding(ERROR, what, remedy)
     });
     found.collect()
 }

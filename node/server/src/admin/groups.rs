@@ -16,7 +16,10 @@ fn shown(seen: &Overview, group: GroupId) -> GroupInfo {
     let replicas = seen.meta.topology.of(group).map(|placed| ReplicaInfo {
         replica: placed.replica.0,
         node: placed.node.0,
-        role: role(leader.map(|(_, report)| report), placed).into(),
+        role: match leader {
+            None if is_dead(seen, placed.node) => "down".into(),
+            _ => role(leader.map(|(_, report)| report), placed).into(),
+        },
         lag: leader.and_then(|(_, report)| lag(report, placed)).map_or(-1, |lag| lag as i64),
     });
     GroupInfo {

@@ -2,10 +2,11 @@
 //!
 //! They belong to the system service `_`, and are called like any other endpoint over HTTP, RPC or the CLI. Any node
 //! accepts them and asks the leader of the meta group. Every listing is computed from one [`Overview`] by a pure
-//! function.
+//! function. Without a meta leader, `Nodes`, `Groups` and `Doctor` ask the nodes directly.
 
 pub mod api;
 mod doctor;
+pub mod force_remove;
 pub mod groups;
 pub mod moves;
 pub mod nodes;
@@ -24,6 +25,7 @@ use bytes::Bytes;
 use cluster::member::Member;
 use cluster::meta::request::{MetaRequest, MetaResponse, Overview};
 use cluster::meta::{DesiredState, Meta};
+use force_remove::ForceRemoveRequest;
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -39,11 +41,13 @@ pub const NO_ANSWER: Reason = Reason::unavailable("no_meta_leader");
 /// A new leader of meta knows how all nodes are within this.
 const KNOWN_WITHIN: Duration = Duration::from_secs(5);
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
+/// A listing that needs no quorum waits no longer for the meta leader.
+const LEADER_WITHIN: Duration = Duration::from_secs(3);
 /// The doctor waits no longer for what groups say.
 const PARKED_WITHIN: Duration = Duration::from_secs(1);
 
 /// The endpoints, for the catalogue.
-pub fn endpoints() -> [Endpoint; 8] {
+pub fn endpoints() -> [Endpoint; 9] {
     [
         Endpoint::of::<NodesRequest>(),
         Endpoint::of::<GroupsRequest>(),
@@ -53,6 +57,7 @@ pub fn endpoints() -> [Endpoint; 8] {
         Endpoint::of::<UndrainRequest>(),
         Endpoint::of::<RemoveRequest>(),
         Endpoint::of::<DoctorRequest>(),
+        Endpoint::of::<ForceRemoveRequest>(),
     ]
 }
 
@@ -64,11 +69,11 @@ pub async fn answer(
     call: &Call,
 ) -> Result<Bytes, Error> {
     match call.endpoint.name {
-        NodesRequest::ENDPOINT => encode(&nodes::nodes(&look(member, call).await?)),
-        GroupsRequest::ENDPOINT => encode(&groups::groups(&look(member, call).await?)),
+        NodesRequest::ENDPOINT => encode(&nodes::nodes(&look_or_survey(member, call).await?)),
+        GroupsRequest::ENDPOINT => encode(&groups::groups(&look_or_survey(member, call).await?)),
         MovesRequest::ENDPOINT => encode(&moves::moves(&look(member, call).await?)),
         DoctorRequest::ENDPOINT => {
-            let (seen, parked) = futures::join!(look(member, call), parked(router, call));
+            let (seen, parked) = futures::join!(look_or_survey(member, call), parked(router, call));
             encode(&doctor::doctor(&seen?, services, parked.as_ref()))
         }
         PlanRequest::ENDPOINT => {
@@ -86,6 +91,9 @@ pub async fn answer(
         RemoveRequest::ENDPOINT => {
             let asked: RemoveRequest = wire::endpoint::decode(&call.body)?;
             set(member, asked.node, Some(DesiredState::Leave), asked.force).await
+        }
+        ForceRemoveRequest::ENDPOINT => {
+            encode(&force_remove::force_remove(member, wire::endpoint::decode(&call.body)?).await?)
         }
         name => Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("the runtime has no endpoint {name:?}"))),
     }
@@ -125,6 +133,15 @@ async fn look(member: &Member, call: &Call) -> Result<Overview, Error> {
     }
 }
 
+async fn look_or_survey(member: &Member, call: &Call) -> Result<Overview, Error> {
+    let error = match tokio::time::timeout(LEADER_WITHIN, look(member, call)).await {
+        Ok(Ok(overview)) => return Ok(overview),
+        Ok(Err(error)) => error,
+        Err(_) => nobody("it did not answer in time"),
+    };
+    member.overview_without_leader().await.ok_or(error)
+}
+
 async fn set(member: &Member, node: u64, duty: Option<DesiredState>, force: bool) -> Result<Bytes, Error> {
     if node == 0 {
         return Err(REFUSED.refuse("node: which one? A node's number, such as 3"));
@@ -141,7 +158,9 @@ async fn set(member: &Member, node: u64, duty: Option<DesiredState>, force: bool
 }
 
 fn nobody(why: &str) -> Error {
-    NO_ANSWER.refuse(format!("whoever leads the registry cannot be asked just now: {why}"))
+    NO_ANSWER.refuse(format!(
+        "whoever leads the registry cannot be asked just now: {why}. If this lasts, run commons doctor"
+    ))
 }
 
 fn held(meta: &Meta, node: NodeId) -> DutyResponse {

@@ -50,7 +50,7 @@ fn step(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> Op
                 return Some(("snapshot", percent(coming.bytes, coming.bytes_total)));
             }
             match (peer, lag(leader, placed)) {
-                (Some(peer), _) if peer.snapshot => Some(("snapshot", -1)),
+                (Some(peer), _) if peer.snapshot || peer.matched.0 == 0 => Some(("snapshot", -1)),
                 (_, Some(lag)) if lag <= NEAR => Some(("joining the voters", -1)),
                 (Some(peer), _) => Some(("catching up", percent(peer.matched.0, leader.last.0))),
                 (None, _) => Some(("catching up", -1)),
@@ -67,7 +67,7 @@ fn percent(part: u64, whole: u64) -> i64 {
 }
 
 fn waits_for(seen: &Overview, leader: Option<&GroupReport>, placed: &Placement) -> String {
-    let Some(leader) = leader else { return "a leader of its group: start the nodes that hold it".into() };
+    let Some(leader) = leader else { return "a leader of its group: see commons doctor".into() };
     if placed.stage == ReplicaStage::Active && is_dead(seen, placed.node) {
         return format!("{}, which is down: start it, or remove it", placed.node);
     }

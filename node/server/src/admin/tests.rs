@@ -104,6 +104,18 @@ fn the_doctor_names_what_is_down_and_the_command() {
 }
 
 #[test]
+fn without_a_quorum_the_doctor_names_the_command_that_is_safe() {
+    let remedy = |count: u64| {
+        let mut seen = whole(count);
+        seen.heard.truncate(count as usize - 2);
+        seen.heard.iter_mut().for_each(|heard| heard.report.groups.clear());
+        doctor::doctor(&seen, &[], None).findings.remove(0).mend
+    };
+    assert!(remedy(5).ends_with("commons remove n4 n5 --force"), "{}", remedy(5));
+    assert!(remedy(3).contains("commons recover --lost-quorum"), "{}", remedy(3));
+}
+
+#[test]
 fn the_doctor_says_what_is_parked() {
     let seen = whole(3);
     let message = ParkedMessage { to: "wallet.Finish".into(), entity: "w1".into(), ..Default::default() };

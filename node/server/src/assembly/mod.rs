@@ -8,7 +8,7 @@ pub(crate) mod scrub;
 use crate::VERSION;
 use crate::backups::{self, Backups};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
-use crate::bootstrap::formats;
+use crate::bootstrap::{formats, removed_nodes};
 use crate::disk;
 use crate::settings::Replica;
 use crate::status::NodeStatus;
@@ -208,7 +208,8 @@ impl Opened {
         let _ = incoming.receiver.set(running.receiver.clone());
         let network = node_parts.network(&incoming, gossip.clone()).map_err(AssemblyError::Network)?;
         let alone = cached.meta.nodes.iter().all(|row| row.node == node_parts.node);
-        let member = Member::new(node_parts.member(cached, me), &running, network.clone());
+        let member =
+            Member::new(node_parts.member(cached, me).map_err(AssemblyError::Kept)?, &running, network.clone());
         read_damage::watch(&*node_parts.engine, member.meta(), on_fatal);
         let _ = incoming.member.set(member.clone());
         let _ = running.way.set(outward(&network, &member, tokio::runtime::Handle::current()));
@@ -223,6 +224,7 @@ impl Opened {
         let resources = sdk::Resources::default();
         let settings = Replica::new(&resources);
         let backups = Backups::start(agent, &member, &running, node_parts.cluster, &resources);
+        crate::recovery::replacement::follow(&member, resources.get_or_default());
         let meta = member.meta();
         let outbound = node_egress::Client::for_node(
             outbound,
@@ -307,9 +309,12 @@ impl NodeParts {
         }
     }
 
-    fn member(&self, cached: CachedMeta, me: NodeRow) -> member::MemberParts {
+    fn member(&self, cached: CachedMeta, me: NodeRow) -> std::io::Result<member::MemberParts> {
         let (folder, keyring, floor) = (self.folder.clone(), self.keyring.clone(), cached.floor);
-        member::MemberParts {
+        let data = folder.clone();
+        Ok(member::MemberParts {
+            evicted: removed_nodes::load(&data)?,
+            save_evicted: Box::new(move |nodes| removed_nodes::add(&data, nodes)),
             cluster: self.cluster,
             me,
             floor,
@@ -321,7 +326,7 @@ impl NodeParts {
                 storage::data_dir::raise(&folder, meta.active).map_err(std::io::Error::other)?;
                 cached_meta::save(&folder, &keyring, &CachedMeta { floor, lost: false, meta: meta.clone() })
             }),
-        }
+        })
     }
 
     fn network(&self, incoming: &Arc<Incoming>, gossip: Arc<OnceLock<Gossip>>) -> std::io::Result<Network> {

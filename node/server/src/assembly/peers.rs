@@ -33,6 +33,13 @@ pub struct Incoming {
     pub telemetry: OnceLock<OnTelemetry>,
 }
 
+impl Incoming {
+    /// Whether the node was removed by force. Nothing that it sends may have any effect (P29).
+    fn refuses(&self, node: NodeId) -> bool {
+        self.member.get().is_none_or(|member| member.has_evicted(node))
+    }
+}
+
 /// As the network holds it: its parts hold the network, and nothing would ever end if both held on.
 pub struct PeerHandler(pub Weak<Incoming>);
 
@@ -46,7 +53,7 @@ impl PeerHandler {
 impl Inbound for PeerHandler {
     fn raft(&self, from: NodeId, frame: Bytes) {
         let Some(incoming) = self.0.upgrade() else { return };
-        let Some(driver) = incoming.driver.get() else { return };
+        let Some(driver) = incoming.driver.get().filter(|_| !incoming.refuses(from)) else { return };
         match messages(frame) {
             Some(inputs) => driver.run_turn(inputs),
             None => tracing::warn!(%from, "cannot decode a consensus frame"),
@@ -57,8 +64,9 @@ impl Inbound for PeerHandler {
         let starting = || reasons::NO_LEADER.refuse("this node is starting").retry_after_ms(100);
         let incoming = self.get()?;
         match what {
+            kind::ROUTER if incoming.refuses(from) => Err(starting()),
             kind::ROUTER => incoming.router.get().ok_or_else(starting)?.remote(from, body, time_left).await,
-            kind::META => incoming.member.get().ok_or_else(starting)?.answer(&body).await,
+            kind::META => incoming.member.get().ok_or_else(starting)?.answer(from, &body).await,
             kind::BACKUP => incoming.backup.get().ok_or_else(starting)?.serve(&body).await,
             kind::OBSERVE => incoming.telemetry.get().ok_or_else(starting)?(&body),
             // Whatever it is of the list of: no cluster is founded while there is one.
@@ -75,7 +83,8 @@ impl Inbound for PeerHandler {
         have: tokio::sync::watch::Sender<Option<u64>>,
     ) -> Result<(), String> {
         let incoming = self.get().map_err(|error| error.to_string())?;
-        let receiver = incoming.receiver.get().cloned().ok_or("this node is starting")?;
+        let receiver = incoming.receiver.get().filter(|_| !incoming.refuses(from));
+        let receiver = receiver.cloned().ok_or("this node is starting, or has removed the sender")?;
         let have = move |next| _ = have.send_replace(Some(next));
         let taken = tokio::task::spawn_blocking(move || receiver.receive(&head, have, || chunks.blocking_recv())).await;
         match taken {

@@ -3,7 +3,8 @@
 //! A node with an empty data directory creates a cluster, joins one (`join`), or forms one together with the other nodes of
 //! `--expect N` (`formation`). From then on its directory holds a copy of the cluster's metadata ([`cached_meta`]) and the
 //! cluster's token ([`token`]). At every start the node announces the [`formats`] that it can read, checks that no other
-//! process runs under its id (`duplicates`) and starts gossip (`discovery`).
+//! process runs under its id (`duplicates`) and starts gossip (`discovery`). A node that cannot find its cluster asks its
+//! `--join` addresses again (`rediscovery`), and one that is listed in `removed_nodes` does not start.
 
 pub mod cached_meta;
 pub(crate) mod discovery;
@@ -11,4 +12,6 @@ pub(crate) mod duplicates;
 pub(crate) mod formation;
 pub mod formats;
 pub(crate) mod join;
+pub(crate) mod rediscovery;
+pub(crate) mod removed_nodes;
 pub mod token;

@@ -32,6 +32,7 @@ fn node_settings() -> Vec<&'static Setting> {
     let groups: Vec<Vec<&'static Setting>> = vec![
         // Scheduled backups.
         crate::backups::SETTINGS.into(),
+        vec![&crate::recovery::replacement::REPLACE_AFTER],
         // The provider layer.
         vec![&sdk::provider::RATE_LIMITS],
         // Outbound connections.

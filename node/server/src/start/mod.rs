@@ -28,7 +28,7 @@ use crate::admin::removed;
 use crate::assembly::{Assembled, Opened};
 use crate::bootstrap::cached_meta::{self, CachedMeta};
 use crate::bootstrap::formation::List;
-use crate::bootstrap::{discovery, duplicates, formats, token};
+use crate::bootstrap::{discovery, duplicates, formats, rediscovery, token};
 use crate::error::StartError;
 use crate::ingress::{IngressState, http, rpc};
 use crate::recovery::damage;
@@ -93,6 +93,7 @@ pub async fn run_with(
         // The node was stopped before a cluster admitted it.
         return Ok(());
     };
+    removed::refuse_start(&config.data, identity.node)?;
     let token = token::load_or_create(&config.data).map_err(|e| StartError::File("the token", e))?;
     refuse_duplicate(identity, cached.as_ref(), &config, &keyring).await?;
     let opened =
@@ -176,7 +177,8 @@ async fn launch(
     };
     discovery::begin(settings, identity, &node.member, keyring, &gossip)?;
     tokio::spawn(duplicates::watch(config.data.clone(), gossip));
-    tokio::spawn(removed::watch(node.member.clone(), identity.node));
+    tokio::spawn(removed::watch(node.member.clone(), identity.node, config.data.clone()));
+    tokio::spawn(rediscovery::watch(node.member.clone(), identity.cluster, config.join.clone(), keyring.clone()));
     Ok(node)
 }
 

@@ -84,8 +84,26 @@ fn a_removed_node_whose_acquaintances_are_all_removed_too_hears_nothing_and_lead
         until(&mut world, |world| world.counts.removes == node);
         assert_eq!(world.is_stranded(&world.machines[first]), node == 3, "while one is left, that one would tell it");
     }
+    until(&mut world, |world| world.machines[1..3].iter().all(|machine| machine.removed));
     world.start_again(first);
     world.heal().expect("it heals without it");
     let life = world.machines[first].life.as_ref().expect("nobody has told it");
     assert!(!life.member.registered);
+}
+
+#[test]
+fn a_removed_node_whose_acquaintances_are_all_removed_too_learns_it_from_its_join_address() {
+    let (mut world, second) = (World::new(Plan { join_every_ms: 5_000, ..Plan::calm(1, 6) }, Trace::default()), 1);
+    world.start();
+    until(&mut world, |world| world.counts.joins == 2 && world.now > 14_000_000);
+    world.crash(second, 600_000_000);
+    until(&mut world, |world| world.newest().is_some_and(|meta| meta.nodes.len() == 6));
+    for (removes, node) in (1..).zip([2, 1, 3]) {
+        want(&mut world, node, Some(DesiredState::Leave));
+        until(&mut world, |world| world.counts.removes == removes);
+    }
+    until(&mut world, |world| world.machines[0].removed && world.machines[2].removed);
+    world.start_again(second);
+    until(&mut world, |world| world.machines[second].removed);
+    world.heal().expect("it heals without it");
 }

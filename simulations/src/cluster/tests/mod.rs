@@ -9,7 +9,11 @@ mod determinism;
 mod directed;
 mod disks;
 mod duties;
+#[cfg(feature = "long-tests")]
+mod lost_messages;
+mod lost_nodes;
 mod mutants;
 mod old_disks;
+mod replacement;
 mod seeds;
 mod yields;

@@ -48,7 +48,7 @@ pub enum RecoverError {
     #[error("{} is a cluster of one: there is nothing to recover. Start it with commons start --data", .0.display())]
     Alone(PathBuf),
     #[error(
-        "a quorum still answers: {who}, and this node. Nothing is lost: start this node again (commons start --data {}), and take lost nodes out with commons remove", data.display()
+        "a quorum still answers: {who}, and this node. A recovery would discard what the others hold. Start this node again (commons start --data {}), and run commons doctor: it names the lost nodes and the command that removes them", data.display()
     )]
     Quorum { data: PathBuf, who: String },
     #[error(

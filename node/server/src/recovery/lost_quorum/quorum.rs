@@ -70,6 +70,8 @@ mod tests {
             backups: Default::default(),
             duties,
             removed,
+            absent: BTreeMap::new(),
+            rebuilds: BTreeMap::new(),
         }
     }
 

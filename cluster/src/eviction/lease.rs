@@ -1,0 +1,88 @@
+//! A node's lease on its membership of the cluster (P29).
+//!
+//! Every node asks every other for the time once a second. An answer also promises that the asking node will not be
+//! evicted for [`SILENCE`]. A node that has such promises from enough others holds its lease.
+
+use super::Electorate;
+use crate::meta::Meta;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use wire::ids::NodeId;
+
+/// How long an answer counts, from when its request was sent.
+pub const LEASE: Duration = Duration::from_secs(10);
+/// A node can be evicted after this much silence. The excess over [`LEASE`] allows for clocks that run at other rates.
+pub const SILENCE: Duration = Duration::from_secs(12);
+
+/// The promises that a node has received and given. All times are readings of one monotonic clock.
+pub struct NodeLease {
+    /// An earlier process of this node may have given promises up to this time.
+    started: Duration,
+    /// For each node, when the newest request that it answered was sent.
+    received: BTreeMap<NodeId, Duration>,
+    /// When each node was last answered.
+    given: BTreeMap<NodeId, Duration>,
+    evicted: BTreeSet<NodeId>,
+    /// `None` while this node needs no lease.
+    until: Option<Duration>,
+}
+
+impl NodeLease {
+    /// Returns the state of a process that has just started. `evicted` comes from its disk.
+    pub fn new(evicted: BTreeSet<NodeId>, now: Duration) -> NodeLease {
+        NodeLease { started: now, received: BTreeMap::new(), given: BTreeMap::new(), evicted, until: Some(now) }
+    }
+
+    /// Returns whether a request from `node` may be answered, and if so records the promise.
+    pub fn admit(&mut self, node: NodeId, meta: &Meta, now: Duration) -> bool {
+        let is_member = !self.evicted.contains(&node) && !meta.removed.contains(&node);
+        if is_member {
+            self.given.insert(node, now);
+        }
+        is_member
+    }
+
+    /// Records that `node` answered a request that was sent at `sent`.
+    pub fn answered(&mut self, node: NodeId, sent: Duration) {
+        let newest = self.received.entry(node).or_insert(sent);
+        *newest = sent.max(*newest);
+    }
+
+    /// Extends the lease as far as the answers allow, and returns its end. `None` means that no lease is needed.
+    pub fn renew(&mut self, meta: &Meta, me: NodeId, now: Duration) -> Option<Duration> {
+        let electorate = Electorate::of(meta, &self.evicted);
+        if electorate.prevails(|node| node == me) {
+            self.until = None;
+            return None;
+        }
+        let mut times: Vec<Duration> = self.received.values().copied().collect();
+        times.sort_unstable();
+        let enough_since = |since: &Duration| {
+            electorate.prevails(|node| node == me || self.received.get(&node).is_some_and(|sent| sent >= since))
+        };
+        let newest = times[..times.partition_point(enough_since)].last().map(|sent| *sent + LEASE);
+        // A cluster that has just grown gets one lease in which to hear from its new nodes.
+        self.until = self.until.or(Some(now + LEASE)).max(newest);
+        self.until
+    }
+
+    /// Whether the node may take part in consensus.
+    pub fn is_held(&self, now: Duration) -> bool {
+        self.until.is_none_or(|until| now < until)
+    }
+
+    /// Returns the time since the last promise to `node`.
+    pub fn silence(&self, node: NodeId, now: Duration) -> Duration {
+        now.saturating_sub(self.given.get(&node).copied().unwrap_or(self.started))
+    }
+
+    /// The nodes that this node refuses for ever.
+    pub fn evicted(&self) -> &BTreeSet<NodeId> {
+        &self.evicted
+    }
+
+    /// Refuses these nodes from now on. The caller has checked their silence, and has stored them durably.
+    pub fn evict(&mut self, nodes: &BTreeSet<NodeId>) {
+        self.evicted.extend(nodes);
+    }
+}

@@ -1,0 +1,168 @@
+//! Eviction removes nodes that are down from a cluster, and rebuilds the groups that lost their quorum with them.
+//!
+//! Raft cannot change the membership of such a group, so the group starts again under a new replica id, from the
+//! surviving replica with the newest log. That is safe only if the old group never makes progress again, whatever the
+//! evicted nodes do. Three rules ensure it (P29):
+//!
+//! 1. A node takes part in consensus only while it holds a [`NodeLease`], which other nodes renew.
+//! 2. Nodes are evicted only if they cannot renew each other's leases, and only after their leases have expired.
+//! 3. Every survivor records the eviction on disk before any group is rebuilt, and refuses those nodes from then on.
+//!
+//! This module has no I/O. [`plan()`] decides what to rebuild, and [`Eviction::apply`] records that in meta.
+//! `crate::member` carries the steps out, and `crate::runtime::rebuild` copies the rows.
+
+mod lease;
+mod plan;
+#[cfg(test)]
+mod tests;
+
+pub use lease::{LEASE, NodeLease, SILENCE};
+pub use plan::{Holding, Survey, plan};
+
+use crate::meta::{Meta, controller, desired_state};
+use crate::topology::Placement;
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
+use wire::Format;
+use wire::ids::{GroupId, Index, NodeId, ReplicaId, Term};
+
+/// The evicted nodes may have used versions, replica ids and terms that no survivor has seen. This many are skipped.
+pub const SKIPPED: u64 = 1_000_000;
+
+/// A cluster with no more nodes than this uses no leases. Its survivors are either a quorum or a single node.
+const SMALL_CLUSTER: usize = 3;
+
+/// The nodes to evict and the groups to rebuild.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Eviction {
+    pub lost: BTreeSet<NodeId>,
+    pub rebuilt: BTreeMap<GroupId, Source>,
+    /// The rebuilds that meta had recorded when this was planned. Any later one makes the plan obsolete.
+    earlier: BTreeMap<GroupId, Rebuild>,
+}
+
+/// Where a group is rebuilt, and from what.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Source {
+    pub node: NodeId,
+    /// `None` if no replica survived, so that the group starts empty.
+    pub replica: Option<ReplicaId>,
+    /// The term and index at which that replica's log ends.
+    pub last: (Term, Index),
+}
+
+/// Meta's record of a group's latest rebuild.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rebuild {
+    /// Counts the group's rebuilds, from 1.
+    pub number: u64,
+    /// The surviving replica, if there was one.
+    pub from: Option<ReplicaId>,
+    /// The first replica of the rebuilt group. It is on the same node.
+    pub into: ReplicaId,
+}
+
+impl Eviction {
+    /// Returns the groups that would start without any rows. Meta is never among them, because every node has a copy.
+    pub fn emptied(&self) -> impl Iterator<Item = GroupId> {
+        let empty = self.rebuilt.iter().filter(|(group, source)| **group != GroupId::META && source.replica.is_none());
+        empty.map(|(group, _)| *group)
+    }
+
+    /// Whether a second round of surveys allows this eviction: every survivor has recorded it, and nothing that it was
+    /// planned from has changed. Two equal rounds show that the groups to rebuild have really stopped.
+    pub fn is_confirmed_by(&self, meta: &Meta, surveys: &[Survey]) -> bool {
+        // An eviction that only rebuilds groups names nodes that were removed earlier.
+        let named = self.lost.union(&meta.removed).copied().collect();
+        surveys.iter().all(|survey| self.lost.is_subset(&survey.evicted))
+            && plan(meta, &named, surveys).is_ok_and(|again| again.as_ref() == Some(self))
+    }
+
+    /// Removes the lost nodes from meta, and replaces the replicas of each rebuilt group with a new one.
+    pub fn apply(&self, meta: &mut Meta) -> Result<(), String> {
+        let is_there = |(group, source): (&GroupId, &Source)| match source.replica {
+            Some(replica) => meta.topology.node_of(*group, replica) == Some(source.node),
+            None => meta.node(source.node).is_some(),
+        };
+        if meta.rebuilds != self.earlier || !self.rebuilt.iter().all(is_there) {
+            return Err("the cluster changed while the removal was planned".into());
+        }
+        let stays = |placed: &Placement| !self.lost.contains(&placed.node) && !self.rebuilt.contains_key(&placed.group);
+        meta.topology.placed.retain(stays);
+        self.lost.iter().for_each(|node| desired_state::unregister(meta, *node));
+        for (group, source) in &self.rebuilt {
+            let number = meta.rebuilds.get(group).map_or(0, |before| before.number) + 1;
+            let into = meta.topology.place(*group, source.node);
+            meta.rebuilds.insert(*group, Rebuild { number, from: source.replica, into });
+        }
+        controller::plan(meta)
+    }
+
+    /// Returns the next version of meta when the meta group itself is rebuilt. Only the node that rebuilds it may call
+    /// this, which makes the result unique without consensus.
+    pub fn next_meta(&self, meta: &Meta) -> Result<Meta, String> {
+        let mut next = meta.clone();
+        next.topology.version += SKIPPED;
+        next.topology.next_replica.0 += SKIPPED;
+        self.apply(&mut next).map(|()| next)
+    }
+}
+
+/// Returns the group's latest rebuild if its first replica belongs on `node`. Replicas below `floor` are lost.
+pub fn rebuild_on(meta: &Meta, group: GroupId, node: NodeId, floor: ReplicaId) -> Option<Rebuild> {
+    let rebuild = *meta.rebuilds.get(&group)?;
+    (meta.topology.node_of(group, rebuild.into) == Some(node) && rebuild.into >= floor).then_some(rebuild)
+}
+
+/// Whether the placement alone suggests that the nodes in `down` can be evicted. [`plan()`] makes the decision.
+pub fn can_evict(meta: &Meta, down: &BTreeSet<NodeId>) -> bool {
+    let (electorate, is_down) = (Electorate::of(meta, &BTreeSet::new()), |node: NodeId| down.contains(&node));
+    let holds_quorum = electorate.groups.values().any(|nodes| is_majority(nodes, is_down));
+    meta.active >= Format::V4 && (!electorate.prevails(is_down) || !holds_quorum)
+}
+
+/// Tells an operator how to continue without the nodes in `down`, which took the quorum of a group.
+pub fn remedy(meta: &Meta, down: &BTreeSet<NodeId>) -> String {
+    match can_evict(meta, down) {
+        true => format!("commons remove {} --force", names(down, " ")),
+        false => "stop the other nodes, and run commons recover --lost-quorum on one of them".into(),
+    }
+}
+
+/// Joins the names of nodes.
+pub fn names<'a>(nodes: impl IntoIterator<Item = &'a NodeId>, separator: &str) -> String {
+    nodes.into_iter().map(NodeId::to_string).collect::<Vec<_>>().join(separator)
+}
+
+/// The nodes that count towards a lease, which are those that hold replicas.
+struct Electorate {
+    nodes: Vec<NodeId>,
+    groups: BTreeMap<GroupId, Vec<NodeId>>,
+    uses_leases: bool,
+}
+
+impl Electorate {
+    fn of(meta: &Meta, evicted: &BTreeSet<NodeId>) -> Electorate {
+        let mut groups: BTreeMap<GroupId, Vec<NodeId>> = BTreeMap::new();
+        for placed in meta.topology.placed.iter().filter(|placed| !evicted.contains(&placed.node)) {
+            groups.entry(placed.group).or_default().push(placed.node);
+        }
+        let nodes: BTreeSet<NodeId> = groups.values().flatten().copied().collect();
+        let is_large = nodes.len() > SMALL_CLUSTER.max(meta.topology.replication.into());
+        Electorate { nodes: nodes.into_iter().collect(), groups, uses_leases: is_large && meta.active >= Format::V4 }
+    }
+
+    /// Whether the nodes of a set can renew each other's leases. Where leases are used, two disjoint sets never can.
+    ///
+    /// A majority of the nodes is enough, unless the others hold a majority of every group. Those others must keep
+    /// running, as when the largest of three zones fails.
+    fn prevails(&self, is_in: impl Fn(NodeId) -> bool + Copy) -> bool {
+        let holds_all = || self.groups.values().all(|nodes| is_majority(nodes, is_in));
+        let others_hold_all = || self.groups.values().all(|nodes| is_majority(nodes, |node| !is_in(node)));
+        !self.uses_leases || holds_all() || (is_majority(&self.nodes, is_in) && !others_hold_all())
+    }
+}
+
+fn is_majority<T: Copy>(all: &[T], is_in: impl Fn(T) -> bool) -> bool {
+    all.iter().filter(|one| is_in(**one)).count() * 2 > all.len()
+}

@@ -1,0 +1,181 @@
+//! Carries out an eviction (P29): the steps of the node that the operator asked, and the other nodes' answers.
+//!
+//! No step needs a quorum, and every step can be repeated. An eviction that was interrupted is finished by asking for it
+//! again, on any surviving node.
+
+use super::{Member, MemberState};
+use crate::consensus::Input;
+use crate::eviction::{self, Eviction, Holding, NodeLease, Survey};
+use crate::meta::Meta;
+use crate::meta::request::{AgedReport, MetaRequest, MetaResponse, Overview};
+use crate::runtime::LoopRequest;
+use futures::future::join_all;
+use std::collections::BTreeSet;
+use std::sync::{Arc, MutexGuard, PoisonError};
+use std::time::Duration;
+use wire::Format;
+use wire::ids::{GroupId, NodeId};
+
+/// Why an eviction was not carried out.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum EvictError {
+    /// It is not allowed. The text says what to do instead.
+    Refused(String),
+    /// It may have begun, and asking again finishes it.
+    NotYet(String),
+}
+
+impl Member {
+    /// Plans the eviction of `named` without changing anything, and returns it with the time until it may begin. `None`
+    /// means that no eviction is needed to remove them.
+    pub async fn plan_eviction(&self, named: &BTreeSet<NodeId>) -> Result<Option<(Eviction, Duration)>, EvictError> {
+        let (meta, surveys) = self.inner.survey_all(&BTreeSet::new()).await;
+        let planned = eviction::plan(&meta, named, &surveys).map_err(EvictError::Refused)?;
+        Ok(planned.map(|eviction| {
+            let wait = surveys.iter().map(|survey| survey.wait_for(&eviction.lost)).max().unwrap_or_default();
+            (eviction, wait)
+        }))
+    }
+
+    /// Carries out a plan of [`Member::plan_eviction`]. The groups are rebuilt in the background afterwards.
+    pub async fn evict(&self, planned: Eviction) -> Result<(), EvictError> {
+        let not_yet = |why: &str| Err(EvictError::NotYet(why.into()));
+        let (meta, surveys) = self.inner.survey_all(&planned.lost).await;
+        if !planned.is_confirmed_by(&meta, &surveys) {
+            return not_yet("the cluster changed while the removal was planned");
+        }
+        let rebuilds_meta = planned.rebuilt.get(&GroupId::META).map(|source| source.node);
+        let request = MetaRequest::Evict { eviction: planned, meta: Box::new((*meta).clone()) };
+        let answer = match rebuilds_meta {
+            Some(node) => self.inner.ask(node, &request).await,
+            None => self.inner.ask_leader(&request).await,
+        };
+        match answer {
+            Ok(MetaResponse::Meta(Some(meta))) => {
+                self.inner.adopt_meta(&meta);
+                Ok(())
+            }
+            Ok(MetaResponse::Refused(why) | MetaResponse::NotYet(why)) | Err(why) => not_yet(&why),
+            Ok(other) => not_yet(&format!("unexpected answer: {other:?}")),
+        }
+    }
+
+    /// Builds an overview by asking every node, which needs no meta leader. Its `leader` is node 0. Nodes of format 3
+    /// cannot be asked.
+    pub async fn overview_without_leader(&self) -> Option<Overview> {
+        if self.inner.current_meta().active < Format::V4 {
+            return None;
+        }
+        let (meta, surveys) = self.inner.survey_all(&BTreeSet::new()).await;
+        let heard = surveys.into_iter().map(|survey| AgedReport { age_ms: 0, report: survey.report }).collect();
+        Some(Overview { meta: (*meta).clone(), leader: NodeId(0), heard })
+    }
+
+    /// Whether this node refuses all traffic from `node`.
+    pub fn has_evicted(&self, node: NodeId) -> bool {
+        self.inner.lock_lease().evicted().contains(&node)
+    }
+
+    /// Whether this node holds its lease, without which it takes no part in consensus.
+    pub fn has_lease(&self) -> bool {
+        self.inner.lock_lease().is_held(self.inner.started.elapsed())
+    }
+
+    /// Adopts a newer meta that came from an address instead of a known node. It is ignored during an eviction, because
+    /// it may come from an evicted node.
+    pub fn offer_meta(&self, meta: &Meta) {
+        if !meta.nodes.iter().any(|row| self.has_evicted(row.node)) {
+            self.inner.adopt_meta(meta);
+        }
+    }
+}
+
+impl MemberState {
+    pub(super) fn lock_lease(&self) -> MutexGuard<'_, NodeLease> {
+        self.lease.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Extends the lease and passes its end to consensus. Returns whether it is held.
+    pub(super) fn renew_lease(&self) -> bool {
+        let (meta, now, mut lease) = (self.current_meta(), self.started.elapsed(), self.lock_lease());
+        let until = lease.renew(&meta, self.me(), now);
+        // The request fails only if the node is stopping.
+        let _ = (self.send_request)(LoopRequest::Input(Input::ActiveUntil(until)));
+        lease.is_held(now)
+    }
+
+    /// Surveys all nodes, and returns the newest meta that any has. Each node records the eviction of `evict` first.
+    async fn survey_all(&self, evict: &BTreeSet<NodeId>) -> (Arc<Meta>, Vec<Survey>) {
+        let request = MetaRequest::Survey { evict: evict.clone() };
+        let (mut asked, mut surveys) = (evict.clone(), Vec::new());
+        loop {
+            let meta = self.current_meta();
+            let nodes: Vec<NodeId> = meta.nodes.iter().map(|row| row.node).filter(|node| asked.insert(*node)).collect();
+            if nodes.is_empty() {
+                return (meta, surveys);
+            }
+            for answer in join_all(nodes.iter().map(|node| self.ask(*node, &request))).await {
+                if let Ok(MetaResponse::Survey(survey)) = answer {
+                    self.adopt_meta(&survey.meta);
+                    surveys.push(*survey);
+                }
+            }
+        }
+    }
+
+    /// Answers [`MetaRequest::Survey`].
+    pub(super) async fn survey(&self, evict: &BTreeSet<NodeId>) -> MetaResponse {
+        if let Err(why) = self.record_eviction(evict) {
+            return MetaResponse::NotYet(why);
+        }
+        let meta = self.current_meta();
+        // A node that is stopping must not appear to hold nothing.
+        let Some(views) = self.try_group_views().await else { return MetaResponse::NotYet("it is stopping".into()) };
+        let holdings = views.iter().filter_map(Holding::of).collect();
+        let (report, lease) = (self.report_of(meta.version(), views), self.lock_lease());
+        let silence = self.others(&meta).into_iter().map(|node| (node, self.silence(&lease, node))).collect();
+        let (meta, floor, evicted) = ((*meta).clone(), self.parts.floor, lease.evicted().clone());
+        MetaResponse::Survey(Box::new(Survey { report, meta, floor, holdings, silence, evicted }))
+    }
+
+    fn silence(&self, lease: &NodeLease, node: NodeId) -> Duration {
+        let since_promise = lease.silence(node, self.started.elapsed());
+        self.network.heard(node).map_or(since_promise, |silent| silent.min(since_promise))
+    }
+
+    /// Stores the eviction of `nodes` durably. The lock is held throughout, so that no promise is given in between.
+    fn record_eviction(&self, nodes: &BTreeSet<NodeId>) -> Result<(), String> {
+        let mut lease = self.lock_lease();
+        if nodes.is_subset(lease.evicted()) {
+            return Ok(());
+        }
+        let is_recent = |node: &&NodeId| self.silence(&lease, **node) < eviction::SILENCE;
+        if let Some(node) = nodes.difference(lease.evicted()).find(is_recent) {
+            return Err(format!("{node} was in contact a moment ago"));
+        }
+        (self.parts.save_evicted)(nodes).map_err(|error| format!("cannot record the removal: {error}"))?;
+        lease.evict(nodes);
+        drop(lease);
+        tracing::warn!(
+            nodes = eviction::names(nodes, ", "),
+            "these nodes were removed by force and are refused from now on"
+        );
+        self.renew_lease();
+        Ok(())
+    }
+
+    /// Answers [`MetaRequest::Evict`]. `newest` is the meta on which the eviction was planned.
+    pub(super) async fn apply_eviction(&self, eviction: Eviction, newest: &Meta) -> MetaResponse {
+        if !eviction.rebuilt.contains_key(&GroupId::META) {
+            let applied = self.update(move |meta| eviction.apply(meta)).await;
+            return applied.map_or_else(|answer| answer, |((), meta)| MetaResponse::Meta(Some(meta)));
+        }
+        self.adopt_meta(newest);
+        let held = self.adopting.lock().unwrap_or_else(PoisonError::into_inner);
+        match eviction.next_meta(&self.current_meta()) {
+            Ok(next) if self.replace_meta(&held, &next) => MetaResponse::Meta(Some(next)),
+            Ok(_) => MetaResponse::NotYet("the cluster metadata could not be saved".into()),
+            Err(why) => MetaResponse::NotYet(why),
+        }
+    }
+}

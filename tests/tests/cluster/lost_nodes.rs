@@ -1,0 +1,145 @@
+//! Nodes and disks are lost for good, and the cluster returns to full redundancy with every key.
+
+use anyhow::{Context, Result, ensure};
+use serde_json::json;
+use std::fs;
+use std::time::Duration;
+use tests::cli::{Ran, commons};
+use tests::cluster::{Cluster, Size};
+use tests::http::Http;
+use tests::{Node, wait};
+
+const SOON: Duration = Duration::from_secs(90);
+const KEYS: usize = 40;
+
+fn operate(node: &Node, line: &str) -> Result<Ran> {
+    let (at, token) = (node.listen().to_string(), node.token().context("a token")?);
+    commons(["--node", &at, "--token", &token].into_iter().chain(line.split(' ')))
+}
+
+/// Starts a cluster with keys in every group, and waits until every replica has them.
+async fn filled(nodes: usize) -> Result<Cluster> {
+    let cluster = Cluster::start(Size { nodes, groups: 4 }, None).await?;
+    cluster.at_rest(SOON).await?;
+    for n in 0..KEYS {
+        cluster
+            .http(0)
+            .call("/v1/cache/Set", &json!({"key": format!("k{n}"), "value": n.to_string()}))
+            .await?
+            .done()?;
+    }
+    for http in cluster.https(0) {
+        has_every_key(&http).await?;
+    }
+    Ok(cluster)
+}
+
+async fn has_every_key(http: &Http) -> Result<()> {
+    for n in 0..KEYS {
+        let found = http.call("/v1/cache/Get", &json!({"key": format!("k{n}")})).await?.done()?;
+        ensure!(found["value"] == *n.to_string(), "k{n} is {found}");
+    }
+    Ok(())
+}
+
+/// Loses two of five nodes and follows the doctor's advice. Returns whether the meta group lost its quorum.
+async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
+    let groups = cluster.status(0).await?["groups"].clone();
+    let is_on_both = |group: &&serde_json::Value| {
+        group["nodes"].as_array().is_some_and(|nodes| lost.iter().all(|number| nodes.contains(&json!(number + 1))))
+    };
+    let stuck: Vec<_> = groups.as_array().context("groups")?.iter().filter(is_on_both).map(|it| &it["id"]).collect();
+    lost.iter().try_for_each(|number| cluster.nodes[*number].kill())?;
+    let survivor = (0..5).find(|number| !lost.contains(number)).context("a survivor")?;
+    let [first, second] = lost.map(|number| format!("n{}", number + 1));
+    let remedy = format!("remove {first} {second} --force");
+    if !stuck.is_empty() {
+        let node = &cluster.nodes[survivor];
+        let advises = || async { Ok(operate(node, "doctor")?.out.contains(&remedy).then_some(())) };
+        wait::until("the doctor's remedy", SOON, advises).await?;
+        ensure!(operate(node, "nodes")?.out.matches("dead").count() == 2);
+        ensure!(operate(node, "groups")?.out.contains(&format!("{first} down")));
+        let half = operate(node, &format!("remove {first} --force"))?;
+        ensure!(half.code == Some(1) && half.err.contains(&remedy), "{half:?}");
+        let planned = operate(node, &format!("--output json {remedy} --dry-run"))?.json()?;
+        let planned: Vec<_> = planned["groups"].as_array().context("groups")?.iter().map(|it| &it["group"]).collect();
+        ensure!(planned == stuck, "{planned:?} would be rebuilt, and {stuck:?} lost their quorum");
+    }
+    let ran = operate(&cluster.nodes[survivor], &remedy)?;
+    ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes") != stuck.is_empty(), "{ran:?}");
+
+    // Both return at once. They learn of their removal, and remember it.
+    lost.iter().try_for_each(|number| cluster.nodes[*number].spawn())?;
+    for number in lost {
+        let node = &mut cluster.nodes[number];
+        ensure!(node.ended(SOON).await?.said.contains("was removed"));
+        node.spawn()?;
+        let exit = node.ended(SOON).await?;
+        ensure!(exit.code() == Some(1) && exit.said.contains("was removed from this cluster"), "{exit:?}");
+        cluster.leave(number)?;
+    }
+    cluster.at_rest(SOON).await?;
+    // The rebuilt groups tolerate a failure again.
+    cluster.nodes[survivor].kill()?;
+    has_every_key(&cluster.https(1)[0]).await?;
+    cluster.check_no_panic()?;
+    Ok(stuck.contains(&&json!(0)))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn every_pair_of_five_is_lost() -> Result<()> {
+    let mut of_meta = 0;
+    for lost in (0..5).flat_map(|first| (first + 1..5).map(move |second| [first, second])) {
+        of_meta += usize::from(lose(filled(5).await?, lost).await.with_context(|| format!("{lost:?}"))?);
+    }
+    ensure!(of_meta > 0, "no pair took the quorum of the meta group");
+    Ok(())
+}
+
+/// The only signal that the operator waits for is the new node's readiness.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn all_three_disks_are_replaced_one_after_another() -> Result<()> {
+    let mut cluster = filled(3).await?;
+    let (secret, token) = (cluster.nodes[0].setup.folder().join("secret"), cluster.nodes[0].token());
+    for number in 0..3 {
+        let other = cluster.nodes[(number + 1) % 3].listen().to_string();
+        let node = &mut cluster.nodes[number];
+        node.kill()?;
+        fs::remove_dir_all(node.data())?;
+        node.setup.set("--join", other);
+        node.setup.set("--secret-file", &secret);
+        node.restart().await?;
+    }
+    has_every_key(&Http::new(cluster.nodes[2].http(), token)).await?;
+    let nodes = operate(&cluster.nodes[0], "--output json nodes")?.json()?;
+    let ids: Vec<_> = nodes["nodes"].as_array().context("nodes")?.iter().map(|node| &node["node"]).collect();
+    ensure!(json!(ids) == json!([4, 5, 6]), "{nodes}");
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn one_of_two_continues_without_a_restart() -> Result<()> {
+    let mut cluster = filled(2).await?;
+    cluster.nodes[0].kill()?;
+    let ran = operate(&cluster.nodes[1], "remove n1 --force")?;
+    ensure!(ran.code == Some(0) && ran.err.contains("may lose their last writes"), "{ran:?}");
+    has_every_key(&cluster.http(1)).await?;
+    cluster.nodes[1].kill()?;
+    cluster.nodes[1].restart().await?;
+    has_every_key(&cluster.http(1)).await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_replicas_of_a_dead_node_are_rebuilt_after_the_delay() -> Result<()> {
+    let mut cluster = filled(4).await?;
+    ensure!(operate(&cluster.nodes[0], "config set cluster.replace_after 0")?.err.contains("at least 5s"));
+    ensure!(operate(&cluster.nodes[0], "config set cluster.replace_after 5s")?.code == Some(0));
+    cluster.nodes[3].kill()?;
+    let node = &cluster.nodes[0];
+    let is_empty = || async { Ok(operate(node, "doctor")?.out.contains("holds no replicas").then_some(())) };
+    wait::until("the dead node's replicas to move", SOON, is_empty).await?;
+    cluster.nodes[0].kill()?;
+    has_every_key(&cluster.http(1)).await?;
+    cluster.check_no_panic()
+}
