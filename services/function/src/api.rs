@@ -346,7 +346,9 @@ api_types! {
         pub runtimes: Vec<String>,
     }
 
-    /// Holds a name for a year, so that no other account gets it as its id. Repeat the call to extend the time.
+    /// Holds a name for a year, so that no other account gets it as its id.
+    ///
+    /// Repeat the call to extend the time.
     pub struct ReserveRequest {
         /// The name.
         #[schemars(transform = NAME.on())]

@@ -65,6 +65,7 @@ pub fn sample(root: &Value, part: &Value) -> Value {
         (Some("string"), Some("byte")) => json!("AP8="),
         (Some("string"), _) => json!("Ünïcödé \0"),
         (Some("integer"), Some("int32")) => json!(i32::MIN),
+        (Some("integer"), Some("uint16")) => json!(u16::MAX),
         (Some("integer"), Some("uint32")) => json!(u32::MAX),
         (Some("integer"), Some("uint64")) => json!(u64::MAX),
         (Some("integer"), _) => json!(i64::MIN),
