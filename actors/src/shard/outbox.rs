@@ -288,7 +288,17 @@ mod tests {
     fn send(outbox: &mut Outbox, rows: &mut Committed, to: &ShardAddress) {
         let what = MessageKind::Report { saga: 1, done: 1, more: vec![], refused: None };
         let message = encode(&Message { account: "a".into(), what, link: None, sent_ns: 0 }).unwrap();
-        rows.change(outbox.put("wallet", to.clone(), message).into());
+        write(rows, outbox.put("wallet", to.clone(), message));
+    }
+
+    fn write(rows: &mut Committed, ops: impl IntoIterator<Item = Op>) {
+        for op in ops {
+            match op {
+                Op::Put { key, value } => drop(rows.0.insert(key, value)),
+                Op::Delete { key } => drop(rows.0.remove(&key)),
+                Op::DeleteRange { .. } => panic!("an outbox deletes single rows"),
+            }
+        }
     }
 
     #[test]
@@ -308,7 +318,7 @@ mod tests {
             // The receiver also has five messages that this group has lost.
             outbox.on_ack(&to, Some(&Ack { received_up_to: first + 6, blocked_by: None }));
         }
-        (0..3).for_each(|_| rows.change(outbox.acks("wallet")));
+        (0..3).for_each(|_| write(&mut rows, outbox.acks("wallet")));
         assert!(outbox.is_quiet() && !has_pending_messages(&rows, "wallet").unwrap());
         assert!(rows.0.keys().all(|key| key[0] != MESSAGE));
     }
