@@ -45,7 +45,7 @@ class DataSets(PeerTest):
 
         examples = objects(yaml.safe_load(path.read_text()))
         site = next(one for one in examples if isinstance(one.get("Connections"), list) and one.get("AddressInfo"))
-        plug = site["Connections"][0]["ConnectionType"]
+        plug = {"ID": site["Connections"][0]["ConnectionTypeID"], "Title": "A plug"}
         with zipfile.ZipFile(self.folder / "ocm.zip", "w", zipfile.ZIP_DEFLATED) as archive:
             archive.writestr("ocm-export/data/AU/OCM-1.json", json.dumps(site, default=str))
             archive.writestr("ocm-export/data/referencedata.json", json.dumps({"ConnectionTypes": [plug]}))

@@ -166,7 +166,7 @@ fn poi(site: &Site, reference: &ReferenceDataResponse) -> Poi {
         power: connector.power,
         current: id(connector.current),
         connection_type: find!(connection_types, connector.plug),
-        level: find!(charger_types, connector.level),
+        level: (connector.level != 0).then(|| find!(charger_types, connector.level)),
         status: find!(status_types, connector.status),
     };
     let [cost, title, address_line_1, address_line_2, town, state_or_province, access_comments, postcode] =

@@ -85,8 +85,8 @@ wire::api_types! {
         pub current: String,
         /// The plug.
         pub connection_type: ConnectionType,
-        /// The level.
-        pub level: ChargerType,
+        /// The level, or null if it is unknown.
+        pub level: Option<ChargerType>,
         /// The state of the connector.
         pub status: StatusType,
     }

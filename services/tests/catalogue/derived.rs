@@ -43,7 +43,10 @@ fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
         let note = if endpoint.not_yet.is_empty() { "" } else { " (not implemented)" };
         format!("{}{note}", endpoint.name)
     });
-    format!("| `{name}` | {summary} | {} | {} |\n", needs(name), names.collect::<Vec<_>>().join(", "))
+    let has_page =
+        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../docs/services/{name}.md")).exists();
+    let title = if has_page { format!("[`{name}`](services/{name}.md)") } else { format!("`{name}`") };
+    format!("| {title} | {summary} | {} | {} |\n", needs(name), names.collect::<Vec<_>>().join(", "))
 }
 
 /// Returns what a service needs besides a node. Its manifest says so in `[package.metadata.commons]`, as `needs = "…"`.
@@ -53,7 +56,7 @@ fn needs(service: &str) -> String {
     let needs =
         manifest["package"].get("metadata").and_then(|metadata| metadata.get("commons")?.get("needs")?.as_str());
     let needs = needs.unwrap_or_else(|| panic!("{path} has no `needs` in [package.metadata.commons]"));
-    let known = ["nothing", "a built-in data set", "a provider"];
+    let known = ["nothing", "a built-in data set", "a data set", "a provider"];
     assert!(known.iter().any(|start| needs.starts_with(start)), "{path}: `needs` must begin with one of {known:?}");
     needs.into()
 }

@@ -28,6 +28,7 @@ async fn run() -> Result<usize> {
         let said = match check(&node.caller(), &example).await {
             Ok(Found::Same) => "same value".into(),
             Ok(Found::SameShape) => "same shape".into(),
+            Ok(Found::Refused) => "refused".into(),
             Err(why) => {
                 wrong += 1;
                 format!("WRONG {why:#}")

@@ -42,7 +42,7 @@ async fn run() -> Result<()> {
     let installed = Path::new(&installed);
     // The clone it was started in: others share the target folder, and may have built this.
     let folder = std::env::current_dir()?.join("tests/clients/schemathesis");
-    let node = Setup::new(Verb::Dev)?.start().await?;
+    let node = Setup::new(Verb::Dev)?.arg("--outbound=off").start().await?;
     let paths = std::env::join_paths([installed, &folder])?;
     let mut command = Command::new("python3");
     // What it leaves behind goes to its own folder.

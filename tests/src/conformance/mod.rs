@@ -6,8 +6,8 @@
 //! the documented ones.
 
 mod people;
-mod picture;
 mod prepare;
+mod servers;
 mod shape;
 
 use crate::http::Http;
@@ -36,6 +36,8 @@ pub enum Found {
     Same,
     /// The documented shape; the value is chance or time's.
     SameShape,
+    /// The refusal that the original gave too.
+    Refused,
 }
 
 /// Endpoints whose documented value nobody can repeat, and why. All others have to answer it.
@@ -53,6 +55,7 @@ const VARIES: &[(&str, &str)] = &[
     ("comments.Read", "ids are new each time, and time passes"),
     ("contact.List", "ids are new each time, and time passes"),
     ("contact.Read", "ids are new each time, and time passes"),
+    ("evchargers.Search", "the data set is another"),
     ("event.Consume", "the example's reply is of another topic than its request"),
     ("event.Read", "an event's id is new each time"),
     ("function.List", "the example lists a function in Go, and time passes"),
@@ -62,10 +65,12 @@ const VARIES: &[(&str, &str)] = &[
     ("id.Generate", "an id is new each time"),
     ("image.Resize", "the example's reply is its request, not resized"),
     ("image.Upload", "the picture is at the node that keeps it"),
+    ("ip.Lookup", "the example needs a database of cities"),
     ("joke.Random", "jokes are drawn by chance"),
     ("lists.Create", "ids are new each time, and time passes"),
     ("lists.List", "ids are new each time, and time passes"),
     ("lists.Update", "ids are new each time, and time passes"),
+    ("minecraft.Ping", "the server is another"),
     ("notes.Create", "ids are new each time, and time passes"),
     ("notes.Delete", "ids are new each time, and time passes"),
     ("notes.Events", "ids are new each time, and time passes"),
@@ -77,6 +82,7 @@ const VARIES: &[(&str, &str)] = &[
     ("space.Read", "the link is this cluster's own"),
     ("space.Update", "the link is this cluster's own"),
     ("stream.ListChannels", "time passes"),
+    ("thumbnail.Screenshot", "the link is this cluster's own"),
     ("time.Now", "time passes"),
     ("time.Zone", "time passes"),
     ("url.Create", "time passes, and the link is at the node that made it"),
@@ -138,6 +144,11 @@ pub async fn check(http: &Http, example: &Example) -> Result<Found> {
 async fn compare(http: &Http, example: &Example, has_provider: bool) -> Result<Found> {
     let id = example.id();
     let request = prepare::before(http, &id, example.request.clone()).await.context("what it takes for granted")?;
+    // The original announced this endpoint and refused every call too, although its example shows an empty reply.
+    if id == "nft.Create" {
+        ensure!(http.call(&example.path, &request).await?.code == 501, "it is documented as not implemented");
+        return Ok(Found::Refused);
+    }
     let items = if example.stream {
         heard(http, example, &request).await?
     } else {

@@ -1,5 +1,6 @@
 //! Creates the data that an example assumes. The original examples were recorded on an account that already had data.
 
+use super::servers;
 use crate::http::Http;
 use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
@@ -31,7 +32,19 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             let source = "exports.helloworld = (req, res) => res.json({ message: `Hello ${req.body.name}!` })";
             http.deploy("helloworld", source, json!({})).await?;
         }
-        "image.Upload" => request["url"] = super::picture::serve().await?.into(),
+        "image.Upload" => request["url"] = format!("http://{}/cat.png", servers::web(servers::PICTURE).await?).into(),
+        "tunnel.Send" | "thumbnail.Screenshot" => {
+            request["url"] = format!("http://{}/", servers::web(servers::PAGE).await?).into()
+        }
+        "ping.Tcp" => request["address"] = servers::web(servers::PAGE).await?.to_string().into(),
+        "minecraft.Ping" => request["address"] = servers::minecraft().await?.to_string().into(),
+        "rss.Remove" | "rss.Feed" => {
+            let url = format!("http://{}/feed.xml", servers::web(servers::FEED).await?);
+            http.call("/v1/rss/Add", &json!({"name": request["name"], "url": url})).await?.done()?;
+        }
+        // The example leaves out the recipient, which the original required too.
+        "email.Send" => request["to"] = json!("joe@example.com"),
+        "evchargers.Search" => add_chargers(http).await?,
         "location.Read" => {
             let location = json!({"latitude": 51.511061, "longitude": -0.120022, "timestamp": "1622802761"});
             let body = json!({"entity": {"id": request["id"], "type": "bike", "location": location}});
@@ -104,4 +117,18 @@ async fn wallet(http: &Http, id: &Value) -> Result<()> {
     let made = http.call("/v1/wallet/Create", &json!({"id": id, "name": "of an example"})).await?;
     ensure!(matches!(made.code, 200 | 409), "wallet {id}: {} {}", made.code, made.text());
     Ok(())
+}
+
+/// Loads a data set with one site, as `commons data add` does.
+async fn add_chargers(http: &Http) -> Result<()> {
+    let files: [(&str, &[u8]); 2] = [
+        ("evchargers.json", include_bytes!("../../../services/evchargers/recordings/evchargers.json")),
+        ("referencedata.json", include_bytes!("../../../services/evchargers/recordings/referencedata.json")),
+    ];
+    let pack = (services::evchargers::DATA.import)(&mut service_support_data::MemoryFiles(&files));
+    let blocks = pack.and_then(|pack| pack.into_blocks()).map_err(anyhow::Error::msg)?;
+    let begun = http.call("/v1/account/BeginData", &json!({"name": "evchargers"})).await?.done()?;
+    let upload = |blocks: Value| json!({"name": "evchargers", "version": begun["version"], "blocks": blocks});
+    http.call("/v1/account/PutData", &upload(json!(blocks))).await?.done()?;
+    http.call("/v1/account/CommitData", &upload(json!(blocks.len()))).await?.done().map(drop)
 }

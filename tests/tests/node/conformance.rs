@@ -1,6 +1,6 @@
 //! Runs the catalogue's published examples, as `cargo xtask conformance` does.
 
-use anyhow::{Context, Result};
+use anyhow::{Result, ensure};
 use tests::conformance::{check, examples};
 use tests::{Setup, Verb};
 
@@ -11,8 +11,12 @@ async fn every_published_example_is_answered_as_documented() -> Result<()> {
     for service in ["cache", "helloworld", "wallet"] {
         assert!(all.iter().any(|example| example.service == service), "no example of {service}");
     }
+    let mut failures = vec![];
     for example in all {
-        check(&node.caller(), &example).await.with_context(|| format!("{}: {}", example.id(), example.title))?;
+        if let Err(why) = check(&node.caller(), &example).await {
+            failures.push(format!("{} ({}): {why:#}", example.id(), example.title));
+        }
     }
+    ensure!(failures.is_empty(), "{}", failures.join("\n"));
     node.check_no_panic()
 }
