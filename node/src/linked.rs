@@ -1,6 +1,6 @@
 //! The services linked into this program: the catalogue, and those of whoever built it.
 
-use sdk::Service;
+use sdk::{Format, Service};
 use services::email::{Fallback, with_fallback};
 use services::sms::without_outbox;
 use services::user::MailProvider;
@@ -9,10 +9,16 @@ use std::sync::OnceLock;
 /// As much a fact of the program as its version, so the same for every node and command of a process.
 static OWN: OnceLock<Vec<Service>> = OnceLock::new();
 
-/// Before anything asks for [`services`].
+/// Adds a program's own services, before anything asks for [`services`].
+///
+/// One of them may have the name of a service that joined the catalogue after release 0.1.0, and then takes its place.
+/// The program may be older than that service, and must keep working on its rows.
 pub fn add(own: Vec<Service>) -> Result<(), String> {
+    let is_in_first_release =
+        |service: &&Service| service.endpoints().any(|endpoint| !endpoint.internal && endpoint.since < Format::V4);
+    let reserved = [actors::system::SERVICE, crate::accounts::SERVICE];
     let mut names: Vec<_> =
-        services::all().iter().map(Service::name).chain([actors::system::SERVICE, crate::accounts::SERVICE]).collect();
+        services::all().iter().filter(is_in_first_release).map(Service::name).chain(reserved).collect();
     for name in own.iter().map(Service::name) {
         if names.contains(&name) {
             return Err(format!("this program has two services named {name:?}: they would share their rows"));
@@ -22,22 +28,32 @@ pub fn add(own: Vec<Service>) -> Result<(), String> {
     OWN.set(own).map_err(|_| "this program's services were added twice".into())
 }
 
-/// All of them.
+/// Returns all services.
 pub fn services() -> Vec<Service> {
-    services::all().into_iter().chain(OWN.get().into_iter().flatten().cloned()).collect()
+    join(services::all(), own())
+}
+
+fn own() -> &'static [Service] {
+    OWN.get().map_or(&[], Vec::as_slice)
+}
+
+fn join(mut catalogue: Vec<Service>, own: &[Service]) -> Vec<Service> {
+    catalogue.retain(|service| own.iter().all(|own| own.name() != service.name()));
+    catalogue.extend_from_slice(own);
+    catalogue
 }
 
 /// Returns all services, with `provider` for mail until the cluster's settings name another. Text messages go to an
 /// outbox only if mail does.
 pub fn services_with_mail(provider: MailProvider) -> Vec<Service> {
     let (all, fallback) = match provider.clone() {
-        MailProvider::Outbox => (services(), Fallback::Outbox),
-        MailProvider::None => (without_outbox(services()), Fallback::None),
+        MailProvider::Outbox => (services::all(), Fallback::Outbox),
+        MailProvider::None => (without_outbox(services::all()), Fallback::None),
         MailProvider::SendGrid { url, key, from } => {
-            (without_outbox(services()), Fallback::SendGrid { url, key, from })
+            (without_outbox(services::all()), Fallback::SendGrid { url, key, from })
         }
     };
-    services::user::with_mail(with_fallback(all, fallback), provider)
+    join(services::user::with_mail(with_fallback(all, fallback), provider), own())
 }
 
 #[cfg(test)]
@@ -45,5 +61,18 @@ mod tests {
     #[test]
     fn a_name_of_the_catalogue_is_refused() {
         assert!(super::add(vec![sdk::Service::new("wallet", "Mine")]).unwrap_err().contains("two services"));
+    }
+
+    #[test]
+    fn a_programs_service_replaces_one_that_the_catalogue_gained_later() {
+        let later = services::all().into_iter().filter(|service| {
+            service.endpoints().all(|endpoint| endpoint.internal || endpoint.since >= sdk::Format::V4)
+        });
+        assert_eq!(services::all().len() - later.count(), 34, "every endpoint of a later service says `since`");
+        let all = super::join(services::all(), &[sdk::Service::new("email", "Mine")]);
+        assert_eq!(
+            all.iter().filter(|one| one.name() == "email").map(|one| one.summary()).collect::<Vec<_>>(),
+            ["Mine"]
+        );
     }
 }
