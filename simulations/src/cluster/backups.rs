@@ -14,7 +14,7 @@ use futures::future::BoxFuture;
 use rand::Rng;
 use std::collections::BTreeMap;
 use std::sync::{Arc, LazyLock};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use wire::error::reasons;
 use wire::ids::{ClusterId, GroupId, NodeId, ReplicaId, Term};
@@ -31,8 +31,8 @@ pub static SECRET: LazyLock<Secret> = LazyLock::new(|| {
 /// How the nodes of a world take backups.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mode {
-    /// Takes away what only helps a cut to succeed: no proposal is held back, and followers claim to lead. Fewer cuts
-    /// succeed then, but those must still be right.
+    /// Takes away what only helps a cut to succeed: no proposal is held back, followers claim to lead, and the
+    /// requests between nodes are delayed. Fewer cuts succeed then, but those must still be right.
     pub unaided: bool,
     pub mutant: Option<Mutant>,
 }
@@ -60,7 +60,7 @@ impl Mode {
             data_key: KEY,
             groups: groups.iter_mut().map(gate).collect(),
             meta,
-            host: Arc::new(SimulatedHost { peers, env }),
+            host: Arc::new(SimulatedHost { peers, env, delay_ms_max: if self.unaided { 80 } else { 0 } }),
             snapshots: Snapshots::Copied,
             mutant: self.mutant,
         })
@@ -75,13 +75,16 @@ pub fn answers(endpoint: &Endpoint) -> bool {
 struct SimulatedHost {
     peers: Arc<dyn Peers>,
     env: Arc<dyn Env>,
+    delay_ms_max: u64,
 }
 
 impl Host for SimulatedHost {
     fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, Error>> {
-        let reply = self.peers.call(to, [PREFIX, &body].concat().into(), deadline);
+        let (peers, delay_ms) = (self.peers.clone(), self.env.random().random_range(0..=self.delay_ms_max));
         Box::pin(async move {
-            reply.await.map_err(|error| match error {
+            // tidy: sleep because the clock is virtual, and the delay is an injected fault
+            tokio::time::sleep(Duration::from_millis(delay_ms)).await;
+            peers.call(to, [PREFIX, &body].concat().into(), deadline).await.map_err(|error| match error {
                 PeerError::Refused(error) => error,
                 error => reasons::NO_LEADER.refuse(error.to_string()),
             })
@@ -101,7 +104,8 @@ impl Host for SimulatedHost {
     }
 }
 
-/// A replica that claims to lead its group. Meta's is honest, because backups are recorded on its leader.
+/// Makes every other replica claim to lead its group, so that a cut is spread over leaders and followers of several
+/// nodes. Meta's replicas are honest, because backups are recorded on its leader.
 struct Pretender(GroupEntry);
 
 impl Group for Pretender {
@@ -110,7 +114,8 @@ impl Group for Pretender {
     }
 
     fn leading(&self) -> Option<Term> {
-        self.0.handle.leading().or(self.0.rows.get().filter(|_| self.id() != GroupId::META).map(|_| Term(1)))
+        let pretends = self.0.rows.get().is_some_and(|rows| rows.replica().0.is_multiple_of(2));
+        self.0.handle.leading().or((pretends && self.id() != GroupId::META).then_some(Term(1)))
     }
 
     fn leader(&self) -> Option<ReplicaId> {

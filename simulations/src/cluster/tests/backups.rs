@@ -3,12 +3,10 @@
 
 use crate::cluster::backups::{Mode, SECRET};
 use crate::cluster::world::MS;
-use crate::cluster::{Plan, Services, World, run_world};
+use crate::cluster::{Plan, Services, World};
 use crate::consensus::Trace;
-use crate::hunt;
 use crate::run::{Client, Run};
 use crate::workload::Workload;
-use backup::cut::Mutant;
 use backup::read::Unlocked;
 use backup::store::Memory;
 use futures::TryStreamExt;
@@ -149,19 +147,21 @@ fn restore(plan: &Plan, store: &Memory, backup: &Unlocked, acknowledged: [usize;
     if is_done(&world) { Ok(()) } else { Err("a transfer stays in flight for ever".into()) }
 }
 
-/// Runs one seed, and returns the number of backups that succeeded and were restored.
-fn run(seed: u64, mode: Mode) -> Result<usize, String> {
-    // The world's own clients are slowed down, because an unaided cut needs a moment without writes.
-    let plan = Plan::of(seed);
-    let (nodes, chunk_bytes, think_us) = (plan.nodes.max(3), 64 * plan.chunk_bytes, (200_000, 600_000));
-    let plan = Plan { nodes, groups: 3, clients: 1, faulty_ms: 10_000, chunk_bytes, think_us, ..plan };
+/// Runs one plan, and returns the number of backups that succeeded and were restored.
+fn run(plan: Plan, mode: Mode) -> Result<usize, String> {
+    let (nodes, chunk_bytes) = (plan.nodes.max(3), 64 * plan.chunk_bytes);
+    let plan = Plan { nodes, groups: 3, clients: 1, faulty_ms: 10_000, chunk_bytes, ..plan };
     let record = Arc::new(Record::default());
     let shared = record.clone();
     let workload = Workload::new("bank", move |run| bank(run, shared.clone())).within_ms(30_000);
-    run_world(plan.clone(), Trace::default(), |world| {
-        world.backups = Some(mode);
-        world.populate(services(), &[workload]);
-    })?;
+    // The world's own clients are slow during the faults, because an unaided cut needs a moment without writes.
+    let mut world = World::new(Plan { think_us: (200_000, 600_000), ..plan.clone() }, Trace::default());
+    world.backups = Some(mode);
+    world.populate(services(), &[workload]);
+    world.start();
+    world.run_until(plan.faulty_ms * MS, |_| false)?;
+    world.plan.think_us = plan.think_us;
+    world.heal()?;
     let backups = record.backups.lock().unwrap();
     for (backup, acknowledged) in &*backups {
         let failed = |why| format!("restored backup {}: {why}", backup.manifest.name);
@@ -174,7 +174,8 @@ fn run(seed: u64, mode: Mode) -> Result<usize, String> {
 fn holds(unaided: bool) {
     let usual = if cfg!(feature = "long-tests") { 40 } else { 2 };
     let seeds = std::env::var("BACKUP_SEEDS").map_or(usual, |seeds| seeds.parse().expect("a number"));
-    let run = |seed| run(seed, Mode { unaided, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    let run =
+        |seed| run(Plan::of(seed), Mode { unaided, mutant: None }).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
     let restored: usize = (0..seeds).map(run).sum();
     println!("{restored} backups of {seeds} seeds were restored");
     assert!(restored as u64 >= seeds, "only {restored} backups succeeded");
@@ -190,22 +191,34 @@ fn a_cut_is_right_without_the_pause_and_on_followers() {
     holds(true);
 }
 
-fn found(mutant: Mutant) {
-    let fails = |seed| run(seed, Mode { unaided: true, mutant: Some(mutant) }).err();
-    hunt::found(mutant, 200, |seed| fails(seed).filter(|why| why.starts_with("restored backup")));
-}
+#[cfg(feature = "long-tests")]
+mod mutants {
+    use super::{Mode, Plan, run};
+    use crate::hunt;
+    use backup::cut::Mutant;
 
-#[test]
-fn mutant_a_cut_that_is_accepted_although_a_group_moved() {
-    found(Mutant::IgnoreMoves);
-}
+    /// Hunts in a world whose only fault is that messages are late, so that followers lag. It is clean without the mutant.
+    fn found(mutant: Mutant) {
+        let run = |seed, mutant| {
+            let plan = Plan { late_pm: [300, 0][seed as usize % 2], late_us_max: 200_000, ..Plan::calm(seed, 3) };
+            run(plan, Mode { unaided: true, mutant })
+        };
+        let seed = hunt::found(mutant, 100, |seed| run(seed, Some(mutant)).err());
+        run(seed, None).expect("clean with all rules on");
+    }
 
-#[test]
-fn mutant_a_cut_that_is_confirmed_without_a_linearizable_read() {
-    found(Mutant::ConfirmLocally);
-}
+    #[test]
+    fn a_cut_that_is_accepted_although_a_group_moved() {
+        found(Mutant::IgnoreMoves);
+    }
 
-#[test]
-fn mutant_a_cut_that_is_confirmed_before_all_groups_are_pinned() {
-    found(Mutant::ConfirmEarly);
+    #[test]
+    fn a_cut_that_is_confirmed_without_a_linearizable_read() {
+        found(Mutant::ConfirmLocally);
+    }
+
+    #[test]
+    fn a_cut_that_is_confirmed_before_all_groups_are_pinned() {
+        found(Mutant::ConfirmEarly);
+    }
 }
