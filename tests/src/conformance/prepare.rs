@@ -50,6 +50,8 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
             let body = json!({"entity": {"id": request["id"], "type": "bike", "location": location}});
             http.call("/v1/location/Save", &body).await?.done()?;
         }
+        // The example names a template of Imgflip, whose pictures are not free to distribute.
+        "memegen.Generate" => request["id"] = json!("local-sunburst"),
         "qr.Codes" => {
             http.call("/v1/qr/Generate", &json!({"text": "Helloworld"})).await?.done()?;
         }
