@@ -1,4 +1,5 @@
 //! The fields, types and endpoints that Commons adds to the interface of Micro Services.
+// tidy: long because it is four plain lists
 
 /// Endpoint, side, field, type: the additions that the catalogue's pages ask for.
 pub const ADDED: &[(&str, &str, &str, &str)] = &[
