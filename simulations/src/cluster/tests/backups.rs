@@ -10,9 +10,10 @@ use crate::workload::Workload;
 use backup::read::Unlocked;
 use backup::store::Memory;
 use futures::TryStreamExt;
-use futures::future::{join_all, try_join_all};
+use futures::future::{Either, join_all, select, try_join_all};
 use services::wallet::{CreateRequest, CreditRequest, TransactionsRequest, TransferRequest, reconcile};
 use std::collections::BTreeSet;
+use std::pin::pin;
 use std::sync::{Arc, Mutex};
 use storage::replica::keys;
 use storage::state::{Batch, Op};
@@ -89,7 +90,14 @@ async fn back_up(run: &Run, record: &Record) -> Result<(), String> {
     for number in (0..).take_while(|_| run.goes_on()) {
         let options = backup::create::Options { name: format!("{number:04}"), ..Default::default() };
         let before = *record.acknowledged.lock().unwrap();
-        if let Ok(made) = backup::create::create(&operator, &record.store, &options, &|_, _| ()).await {
+        // An unaided cut may never succeed while the world heals, because its clients then write all the time.
+        let run_ends = async {
+            while run.goes_on() {
+                run.pause(400).await;
+            }
+        };
+        let made = backup::create::create(&operator, &record.store, &options, &|_, _| ());
+        if let Either::Left((Ok(made), _)) = select(pin!(made), pin!(run_ends)).await {
             let backup = Unlocked::new(made.manifest, std::slice::from_ref(&SECRET)).map_err(text)?;
             record.backups.lock().unwrap().push((backup, before));
         }
@@ -203,7 +211,9 @@ mod mutants {
             let plan = Plan { late_pm: [300, 0][seed as usize % 2], late_us_max: 200_000, ..Plan::calm(seed, 3) };
             run(plan, Mode { unaided: true, mutant })
         };
-        let seed = hunt::found(mutant, 100, |seed| run(seed, Some(mutant)).err());
+        let seed = hunt::found(mutant, 100, |seed| {
+            run(seed, Some(mutant)).err().filter(|why| why.starts_with("restored backup"))
+        });
         run(seed, None).expect("clean with all rules on");
     }
 
