@@ -84,6 +84,14 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
     ("currency.convert", "response", "amount_text", "string"),
     ("currency.convert", "response", "effective_date", "string"),
     ("currency.history", "response", "effective_date", "string"),
+    ("geocoding.lookup", "response", "precision", "string"),
+    ("geocoding.reverse", "response", "precision", "string"),
+    ("prayer.times", "request", "method", "string"),
+    ("prayer.times", "request", "asr", "string"),
+    ("prayer.times", "response", "timezone", "string"),
+    ("routing.route", "response", "estimated", "bool"),
+    ("routing.eta", "response", "estimated", "bool"),
+    ("routing.directions", "response", "estimated", "bool"),
     ("forex.quote", "response", "indicative", "bool"),
     ("forex.price", "response", "effective_date", "string"),
     ("forex.history", "response", "indicative", "bool"),
@@ -359,6 +367,7 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
 
 /// Service, message, field, type: additions inside of messages.
 pub const ADDED_INSIDE: &[(&str, &str, &str, &str)] = &[
+    ("prayer", "PrayerTime", "note", "string"),
     ("function", "Func", "version", "int32"),
     ("function", "Func", "error", "string"),
     ("function", "Func", "scopes", "list of string"),

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{Reason, endpoints};
+use wire::{Reason, api_types, endpoints};
 
 endpoints! { time:
     Local Now(NowRequest)         -> NowResponse;
@@ -11,6 +11,10 @@ endpoints! { time:
     Local Convert(ConvertRequest) -> ConvertResponse;
     Local List(ListRequest)       -> ListResponse;
     Local Batch(BatchRequest)     -> BatchResponse;
+    replaces(NowRequest) reads Handler NowV2(NowV2Request) -> NowResponse;
+    replaces(ZoneRequest) reads Handler ZoneV2(ZoneV2Request) -> ZoneResponse;
+    replaces(ConvertRequest) reads Handler ConvertV2(ConvertV2Request) -> ConvertResponse;
+    replaces(BatchRequest) reads Handler BatchV2(BatchV2Request) -> BatchResponse;
 }
 
 /// The location is blank, an ambiguous abbreviation, or coordinates or an offset out of range.
@@ -225,4 +229,59 @@ pub struct BatchFailure {
     pub reason: String,
     /// The error's detail, for people.
     pub detail: String,
+}
+
+// These requests have the fields of the released ones, and their locations can also be postcodes and IP addresses.
+api_types! {
+    /// Get the time at a place, now or at another instant.
+    pub struct NowV2Request {
+        /// A location, written as for Zone. The default is UTC.
+        #[schemars(transform = PLACE.on())]
+        pub location: String,
+        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+        /// 9999.
+        #[schemars(transform = MOMENT.on())]
+        pub at: String,
+    }
+
+    /// Get a place's time zone, with its offset, daylight saving time and next clock change.
+    pub struct ZoneV2Request {
+        /// A city (`Paris, Texas`), `lat,lng`, a UK postcode, an IP address, or a zone given as an IANA name
+        /// (`Europe/London`), an abbreviation (`JST`), an offset (`UTC+2`) or a Windows name
+        /// (`Tokyo Standard Time`).
+        #[schemars(transform = SOME_PLACE.on())]
+        pub location: String,
+        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+        /// 9999.
+        #[schemars(transform = MOMENT.on())]
+        pub at: String,
+    }
+
+    /// Convert a time from one time zone to another.
+    pub struct ConvertV2Request {
+        /// A local time at `from`, such as `2026-07-01 12:00`, or an RFC 3339 time with an offset. The default is now.
+        #[schemars(transform = MOMENT.on())]
+        pub time: String,
+        /// The location to convert from, written as for Zone. The default is UTC.
+        #[schemars(transform = PLACE.on())]
+        pub from: String,
+        /// The location to convert to, written as for Zone. The default is UTC.
+        #[schemars(transform = PLACE.on())]
+        pub to: String,
+        /// How to read a local time that the clocks skip or repeat: `earlier`, `later` or `reject`. By default a repeated
+        /// time is the first of the two, and a skipped time is read as if the clocks had not gone forward.
+        #[schemars(transform = WORD.on())]
+        pub pick: String,
+    }
+
+    /// Get the time zones of several places at once.
+    pub struct BatchV2Request {
+        /// The locations, each written as for Zone.
+        #[schemars(transform = PLACES.on())]
+        pub locations: Vec<String>,
+        /// An instant to use instead of now, in RFC 3339, such as `2026-07-01T12:00:00Z`. The year must be from 1900 to
+        /// 9999.
+        #[schemars(transform = MOMENT.on())]
+        pub at: String,
+    }
 }

@@ -15,20 +15,20 @@ const LAST: Timestamp = Timestamp::constant(253_402_128_000, 0);
 
 pub fn now(here: &NodeContext, req: NowRequest) -> Result<NowResponse> {
     let at = moment(here, &req.at)?;
-    let (location, zone) = if req.location.trim().is_empty() {
-        ("Prime Meridian".to_string(), Zone::utc())
-    } else {
-        let zone = locate(&req.location)?.zone;
-        (zone.name.to_string(), zone)
-    };
+    Ok(now_in(zone_if_given(&req.location)?, at))
+}
+
+pub fn now_in(zone: Option<Zone>, at: Timestamp) -> NowResponse {
+    let location = zone.as_ref().map_or("Prime Meridian".into(), |zone| zone.name.to_string());
+    let zone = zone.unwrap_or_else(Zone::utc);
     let Moment { timestamp, abbreviation, .. } = zone.moment(at);
-    Ok(NowResponse {
+    NowResponse {
         localtime: zone.local(at).strftime("%H:%M:%S").to_string(),
         timestamp,
         location,
         timezone: abbreviation,
         unix: unix(at),
-    })
+    }
 }
 
 pub fn zone(here: &NodeContext, req: ZoneRequest) -> Result<ZoneResponse> {
@@ -37,15 +37,26 @@ pub fn zone(here: &NodeContext, req: ZoneRequest) -> Result<ZoneResponse> {
 }
 
 pub fn convert(here: &NodeContext, req: ConvertRequest) -> Result<ConvertResponse> {
-    let pick = match req.pick.as_str() {
+    convert_between(here, &req.time, &req.pick, zone_if_given(&req.from), zone_if_given(&req.to))
+}
+
+/// Takes the zones with their errors, because those of `pick` and `time` come first.
+pub fn convert_between(
+    here: &NodeContext,
+    time: &str,
+    pick: &str,
+    from: Result<Option<Zone>>,
+    to: Result<Option<Zone>>,
+) -> Result<ConvertResponse> {
+    let pick = match pick {
         "" => Disambiguation::Compatible,
         "earlier" => Disambiguation::Earlier,
         "later" => Disambiguation::Later,
         "reject" => Disambiguation::Reject,
         other => return Err(INVALID_PICK.because(format!("pick must be earlier, later or reject, not {other:?}"))),
     };
-    let time = ParsedTime::read(&req.time)?;
-    let (from, to) = (zone_or_utc(&req.from)?, zone_or_utc(&req.to)?);
+    let time = ParsedTime::read(time)?;
+    let (from, to) = (from?.unwrap_or_else(Zone::utc), to?.unwrap_or_else(Zone::utc));
     let (at, ambiguity) = match time {
         ParsedTime::Nothing => (moment(here, "")?, Ambiguity::None),
         ParsedTime::Moment(at) => (at, Ambiguity::None),
@@ -78,25 +89,29 @@ pub fn list(here: &NodeContext, req: ListRequest) -> Result<ListResponse> {
 
 pub fn batch(here: &NodeContext, req: BatchRequest) -> Result<BatchResponse> {
     let at = moment(here, &req.at)?;
+    Ok(batch_of(req.locations.iter().map(|query| (query.clone(), locate(query))), at))
+}
+
+pub fn batch_of(found: impl Iterator<Item = (String, Result<Location>)>, at: Timestamp) -> BatchResponse {
     let mut response = BatchResponse::default();
-    for query in req.locations {
-        match locate(&query) {
+    for (query, location) in found {
+        match location {
             Ok(spot) => response.zones.push(BatchZone { query, zone: zone_of(spot, at) }),
             Err(why) => {
                 response.failed.push(BatchFailure { query, reason: why.reason.into_owned(), detail: why.detail });
             }
         }
     }
-    Ok(response)
+    response
 }
 
-fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
+pub fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
     let (local, next) = (spot.zone.local(at), spot.zone.next_change(at));
     let Moment { timezone, abbreviation, dst, offset_seconds, .. } = spot.zone.moment(at);
     ZoneResponse {
         location: spot.name.clone(),
         region: spot.region.into(),
-        country: spot.country.into(),
+        country: spot.country,
         latitude: spot.latitude,
         longitude: spot.longitude,
         timezone,
@@ -112,12 +127,12 @@ fn zone_of(spot: Location, at: Timestamp) -> ZoneResponse {
     }
 }
 
-fn zone_or_utc(location: &str) -> Result<Zone> {
-    if location.trim().is_empty() { Ok(Zone::utc()) } else { Ok(locate(location)?.zone) }
+fn zone_if_given(location: &str) -> Result<Option<Zone>> {
+    if location.trim().is_empty() { Ok(None) } else { Ok(Some(locate(location)?.zone)) }
 }
 
 /// The moment that `at` names, or now.
-fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
+pub fn moment(here: &NodeContext, at: &str) -> Result<Timestamp> {
     match ParsedTime::read(at) {
         Ok(ParsedTime::Moment(at)) => within("at", at),
         Ok(ParsedTime::Nothing) => Timestamp::from_nanosecond(here.now().0.into())

@@ -1,11 +1,11 @@
-//! The `time` service gives the time and the time zone of any place. It uses data in the binary and no network.
+//! The `time` service gives the time and the time zone of any place. It uses data in the binary.
 //!
 //! Places are the cities of GeoNames, zones come from the IANA database, and the zone of a point comes from the
 //! polygons of OpenStreetMap. See `places/data/NOTICE`. Dublin's summer time counts as daylight saving time, as in the
 //! database's rearguard form, although Irish law defines it the other way round.
 //!
-//! Postcodes and IP addresses are not looked up, and the 404 says so. Holidays are not reported. Airports are found
-//! only by the codes that GeoNames gives to cities: LAX is found, but LHR is not.
+//! UK postcodes and IP addresses are looked up by the `postcode` and `ip` services. Holidays are not reported.
+//! Airports are found only by the codes that GeoNames gives to cities: LAX is found, but LHR is not.
 
 #[cfg(feature = "implementation")]
 mod abbreviations;
@@ -16,6 +16,8 @@ mod api;
 mod commands;
 #[cfg(feature = "implementation")]
 mod locate;
+#[cfg(feature = "implementation")]
+mod lookups;
 #[cfg(feature = "implementation")]
 mod service;
 #[cfg(all(test, feature = "implementation"))]

@@ -14,7 +14,7 @@ const NEAR_KM: f64 = 50.0;
 pub struct Location {
     pub name: String,
     pub region: &'static str,
-    pub country: &'static str,
+    pub country: String,
     pub latitude: f64,
     pub longitude: f64,
     pub zone: Zone,
@@ -52,7 +52,7 @@ fn coordinates(text: &str) -> Option<(f64, f64)> {
     Some((decimal(latitude)?, decimal(longitude)?))
 }
 
-fn at_point(latitude: f64, longitude: f64) -> Result<Location> {
+pub fn at_point(latitude: f64, longitude: f64) -> Result<Location> {
     let Some(zone) = places::zone_at(latitude, longitude) else {
         return Err(INVALID_LOCATION.because("invalid location: latitude must be -90 to 90, longitude -180 to 180"));
     };
@@ -60,7 +60,7 @@ fn at_point(latitude: f64, longitude: f64) -> Result<Location> {
     Ok(Location {
         name: city.map_or("", |city| city.name).into(),
         region: city.map_or("", |city| city.region),
-        country: city.map_or("", |city| city.country),
+        country: city.map_or("", |city| city.country).into(),
         latitude,
         longitude,
         zone: known(zone)?,
@@ -75,7 +75,7 @@ fn spot(place: Place<'static>, zone: Zone) -> Location {
     Location {
         name: place.name.into(),
         region: place.region,
-        country: place.country,
+        country: place.country.into(),
         latitude: place.latitude,
         longitude: place.longitude,
         zone,
@@ -101,7 +101,7 @@ fn of_zone(zone: Zone) -> Location {
 }
 
 fn without_place(zone: Zone) -> Location {
-    Location { name: zone.name.to_string(), region: "", country: "", latitude: 0.0, longitude: 0.0, zone }
+    Location { name: zone.name.to_string(), region: "", country: String::new(), latitude: 0.0, longitude: 0.0, zone }
 }
 
 fn known(zone: &str) -> Result<Zone> {

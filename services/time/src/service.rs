@@ -2,6 +2,7 @@
 
 use super::api::*;
 use super::commands::{batch, convert, list, now, zone};
+use super::lookups;
 use sdk::Service;
 
 /// Returns the `time` service.
@@ -14,16 +15,14 @@ pub fn service() -> Service {
         .local(convert)
         .local(list)
         .local(batch)
+        .handler(lookups::now)
+        .handler(lookups::zone)
+        .handler(lookups::convert)
+        .handler(lookups::batch)
         .example(
             "Get the time in London at an instant in 2021",
             NowRequest { location: london(), at: at() },
-            NowResponse {
-                localtime: "15:35:44".into(),
-                timestamp: "2021-09-13T15:35:44.144293723+01:00".into(),
-                location: "Europe/London".into(),
-                timezone: "BST".into(),
-                unix: 1_631_543_744,
-            },
+            now_in_london(),
         )
         .example("Get the zone of London", ZoneRequest { location: london(), at: at() }, london_in_2021())
         .example(
@@ -34,20 +33,7 @@ pub fn service() -> Service {
                 to: "Asia/Kolkata".into(),
                 pick: String::new(),
             },
-            ConvertResponse {
-                from: noon_in_new_york(),
-                to: Moment {
-                    timezone: "Asia/Kolkata".into(),
-                    abbreviation: "IST".into(),
-                    localtime: "2026-07-01 21:30:00".into(),
-                    timestamp: "2026-07-01T21:30:00.000000000+05:30".into(),
-                    offset_seconds: 19_800,
-                    dst: false,
-                },
-                unix: 1_782_921_600,
-                difference_seconds: 34_200,
-                ambiguity: String::new(),
-            },
+            noon_in_india(),
         )
         .example(
             "List the zones that begin with America/New",
@@ -66,6 +52,45 @@ pub fn service() -> Service {
                 }],
             },
         )
+        .example("Get the time at a place", NowV2Request { location: london(), at: at() }, now_in_london())
+        .example("Get the zone of a place", ZoneV2Request { location: london(), at: at() }, london_in_2021())
+        .example(
+            "Convert a time between two places",
+            ConvertV2Request::default().time("2026-07-01 12:00".into()).from("New York".into()).to("Mumbai".into()),
+            noon_in_india(),
+        )
+        .example(
+            "Look up a list of places",
+            BatchV2Request { locations: vec![london()], at: at() },
+            BatchResponse { zones: vec![BatchZone { query: london(), zone: london_in_2021() }], failed: vec![] },
+        )
+}
+
+fn now_in_london() -> NowResponse {
+    NowResponse {
+        localtime: "15:35:44".into(),
+        timestamp: "2021-09-13T15:35:44.144293723+01:00".into(),
+        location: "Europe/London".into(),
+        timezone: "BST".into(),
+        unix: 1_631_543_744,
+    }
+}
+
+fn noon_in_india() -> ConvertResponse {
+    ConvertResponse {
+        from: noon_in_new_york(),
+        to: Moment {
+            timezone: "Asia/Kolkata".into(),
+            abbreviation: "IST".into(),
+            localtime: "2026-07-01 21:30:00".into(),
+            timestamp: "2026-07-01T21:30:00.000000000+05:30".into(),
+            offset_seconds: 19_800,
+            dst: false,
+        },
+        unix: 1_782_921_600,
+        difference_seconds: 34_200,
+        ambiguity: String::new(),
+    }
 }
 
 fn london_in_2021() -> ZoneResponse {

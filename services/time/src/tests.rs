@@ -3,6 +3,7 @@
 mod aliases;
 mod convert;
 mod fuzz;
+mod lookups;
 mod places;
 mod zones;
 

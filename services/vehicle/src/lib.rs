@@ -1,0 +1,13 @@
+//! Looks up UK vehicles at the Driver and Vehicle Licensing Agency (DVLA).
+
+mod api;
+#[cfg(feature = "implementation")]
+mod handlers;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;
