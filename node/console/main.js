@@ -7,6 +7,8 @@ import { icon } from "./lib/icons.js";
 import { button, heading, notice } from "./lib/widgets.js";
 import { accounts, audit } from "./pages/accounts.js";
 import { actors } from "./pages/actors.js";
+import { apps } from "./pages/apps.js";
+import { functions } from "./pages/functions.js";
 import { jobs } from "./pages/jobs.js";
 import { logs } from "./pages/logs.js";
 import { nodes } from "./pages/nodes.js";
@@ -20,13 +22,13 @@ import { traces } from "./pages/traces.js";
 import { usage } from "./pages/usage.js";
 
 const SECTIONS = {
-  "": { overview, services, streams },
+  "": { overview, services, streams, functions, apps },
   Access: { accounts, tokens, usage, audit },
   Operations: { nodes, settings, actors, jobs, parked, traces, logs },
 };
 const PAGES = new Map(Object.values(SECTIONS).flatMap(Object.entries));
 /** All others need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
-const FOR_EVERYBODY = ["services", "streams", "tokens", "usage"];
+const FOR_EVERYBODY = ["services", "streams", "functions", "apps", "tokens", "usage"];
 const THEME = "commons.theme";
 
 const [sidebar, main] = [h("header.sidebar"), h("main.stack", { tabindex: -1 })];

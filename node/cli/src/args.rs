@@ -51,6 +51,9 @@ pub enum Command {
     /// Deploy and call functions, and read their logs
     #[command(subcommand)]
     Function(super::function::Verb),
+    /// Deploy static sites and web apps
+    #[command(subcommand)]
+    App(super::app::Verb),
     /// Manage accounts and quotas; show usage and the audit log
     #[command(subcommand)]
     Account(super::operate::AccountVerb),

@@ -4,6 +4,7 @@
 //! usage was wrong or no node could be reached.
 
 mod account_data;
+mod app;
 mod args;
 mod backups;
 mod call;
@@ -82,6 +83,7 @@ pub fn main(linked: Linked) -> ExitCode {
         Command::Describe(wanted) => on_runtime(describe::describe(&target, &wanted, format)),
         Command::Outcome(asked) => on_runtime(outcome::run(&target, &asked, format)),
         Command::Function(verb) => on_runtime(function::run(&target, verb, format)),
+        Command::App(verb) => on_runtime(app::run(&target, verb, format)),
         Command::Account(verb) => on_runtime(operate::account(&target, verb, format)),
         Command::Token(asked) => on_runtime(operate::token(&target, asked, format)),
         Command::Data(verb) => on_runtime(data::run(&target, verb, format)),

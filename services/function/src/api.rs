@@ -212,7 +212,7 @@ api_types! {
         /// The function's name.
         #[schemars(transform = NAME.on())]
         pub name: String,
-        /// The new code, as in `Deploy`.
+        /// The new code, as in `Deploy`. Without it, a function from a repository is downloaded again.
         #[schemars(transform = SOURCE.on())]
         pub source: String,
         /// The id of a finished `Upload` to take the code from, instead of `source`.

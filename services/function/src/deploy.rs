@@ -1,7 +1,7 @@
 //! The handlers that change a function. They check the caller and the code, and then store the change with one command.
 
 use super::api::*;
-use super::{ids, invoke};
+use super::{ids, invoke, repo};
 use base64::Engine as _;
 use futures::FutureExt;
 use sdk::blob::PIECE_BYTES;
@@ -9,14 +9,12 @@ use sdk::prelude::*;
 use sdk::schedule::Schedule;
 use service_support_common::inner;
 use service_support_guest::code::digest;
-use service_support_guest::directory::{check_name, normal};
+use service_support_guest::directory::{REGIONS, check_name, normal};
 use service_support_guest::engine::Language;
 use service_support_guest::gateway::Context;
 use service_support_guest::run::Guest;
 use service_support_guest::settings::{Settings, language, scopes_for};
 
-/// The regions of the original service. All of them mean this cluster.
-pub const REGIONS: [&str; 5] = ["europe-west1", "us-central1", "us-east1", "us-west1", "asia-east1"];
 /// A function with a topic reads its events.
 const TOPIC_SCOPE: &str = "event:Consume";
 
@@ -33,9 +31,8 @@ pub async fn deploy(cx: Cx, req: DeployRequest) -> Result<DeployResponse> {
 }
 
 async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
-    if req.source.is_empty() && req.upload.is_empty() {
-        let why = if req.repo.is_empty() { "Missing source or repo" } else { "repo: give the code as source instead" };
-        return Err(BAD_SOURCE.because(why));
+    if req.source.is_empty() && req.upload.is_empty() && req.repo.is_empty() {
+        return Err(BAD_SOURCE.because("Missing source or repo"));
     }
     let region = or(req.region, REGIONS[0]);
     if !REGIONS.contains(&region.as_str()) {
@@ -89,7 +86,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     apply(&cx, &req.context, change, &req.source, Some(&old)).await.map(|()| UpdateResponse {})
 }
 
-/// Checks and stores a version. Its code is `source`, the upload that `change` names, or else that of `old`.
+/// Checks and stores a version. Its code is `source`, the upload or repository that `change` names, or else that of `old`.
 async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str, old: Option<&Loaded>) -> Result<()> {
     let language = language(&change.settings.runtime).ok_or_else(|| unsupported(&change.settings.runtime))?;
     if !source.is_empty() && !change.upload.is_empty() {
@@ -102,7 +99,14 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
         Schedule::parse(&triggers.schedule).map_err(|why| BAD_SCHEDULE.because(format!("schedule: {why}")))?;
     }
     authorize(cx, caller, &change.settings, &triggers.topic)?;
-    let code = decode(source, language)?;
+    if !source.is_empty() || !change.upload.is_empty() {
+        // Otherwise the next update would replace this code with the repository's.
+        change.origin = Origin::default().region(change.origin.region);
+    }
+    let code = match change.origin.repo.as_str() {
+        "" => decode(source, language)?,
+        _ => repo::code(cx, caller, &mut change, language).await?,
+    };
     // Scripts compile in milliseconds, so their errors can be the reply.
     change.is_checked = language != Language::Wasm && change.upload.is_empty();
     match old {
@@ -115,6 +119,7 @@ async fn apply(cx: &Cx, caller: &Context, mut change: StoreRequest, source: &str
             Guest { label, settings: &change.settings, digest: &digest(&code), code: &read }.check(cx, caller).await?;
         }
     }
+    let triggers = &mut change.triggers;
     if !triggers.topic.is_empty() {
         let start = service_event::PlaceRequest { topic: triggers.topic.clone(), ..Default::default() };
         triggers.after = inner::call(cx, start).await?.after;

@@ -17,6 +17,8 @@ mod invoke;
 #[cfg(feature = "implementation")]
 mod queries;
 #[cfg(feature = "implementation")]
+mod repo;
+#[cfg(feature = "implementation")]
 mod rows;
 #[cfg(feature = "implementation")]
 mod service;

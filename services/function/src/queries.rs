@@ -1,13 +1,12 @@
 //! The endpoints that only read.
 
 use super::api::*;
-use super::deploy::REGIONS;
 use super::rows::*;
 use sdk::blob;
 use sdk::prelude::*;
 use service_support_common::inner::{self, as_own};
 use service_support_guest::code::{Code, Piece};
-use service_support_guest::directory::normal;
+use service_support_guest::directory::{REGIONS, normal};
 use service_support_guest::engine::Language;
 use service_support_guest::logs::{self, LogLines};
 use service_support_guest::settings::language;

@@ -5,6 +5,9 @@ use super::rows::{BUILD_LOG, CODE, FUNCTION, ID, LOG, VERSIONS};
 use super::{deploy, ids, invoke, queries, triggers, versions};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
+use service_support_guest::directory::REGIONS;
+use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
+use service_support_source::repo;
 
 const CHANGE_ERRORS: &[Reason] = &[
     MISSING_NAME,
@@ -16,6 +19,9 @@ const CHANGE_ERRORS: &[Reason] = &[
     BAD_RUNTIME,
     BAD_ENV,
     BAD_SCHEDULE,
+    BAD_REPO,
+    DOWNLOAD_FAILED,
+    BAD_ARCHIVE,
     BAD_CODE,
     TOO_DEEP,
     BUSY,
@@ -37,7 +43,7 @@ const CALL_ERRORS: &[Reason] = &[
 /// Returns the `function` service.
 pub fn service() -> Service {
     examples(
-        Service::new("function", "Run JavaScript, TypeScript and WebAssembly functions")
+        repo::declare(Service::new("function", "Run JavaScript, TypeScript and WebAssembly functions"))
             .category("hosting")
             .display_name("Functions")
             .row(&FUNCTION)
@@ -152,7 +158,7 @@ fn examples(service: Service) -> Service {
         )
         .example("Find a function's URL", ProxyRequest { id: name() }, ProxyResponse { url: url() })
         .example("Reserve a name", ReserveRequest { name: "shop".into() }, ReserveResponse { reservation })
-        .example("List the regions", RegionsRequest {}, RegionsResponse { regions: words(&deploy::REGIONS) })
+        .example("List the regions", RegionsRequest {}, RegionsResponse { regions: words(&REGIONS) })
         .example(
             "List the runtimes",
             RuntimesRequest {},

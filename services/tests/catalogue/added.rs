@@ -3,6 +3,20 @@
 
 /// Endpoint, side, field, type: the additions that the catalogue's pages ask for.
 pub const ADDED: &[(&str, &str, &str, &str)] = &[
+    ("app.run", "request", "upload", "string"),
+    ("app.run", "request", "source", "string"),
+    ("app.run", "request", "scopes", "list of string"),
+    ("app.update", "request", "repo", "string"),
+    ("app.update", "request", "branch", "string"),
+    ("app.update", "request", "path", "string"),
+    ("app.update", "request", "upload", "string"),
+    ("app.update", "request", "source", "string"),
+    ("app.update", "request", "scopes", "list of string"),
+    ("app.list", "request", "limit", "int64"),
+    ("app.list", "request", "cursor", "string"),
+    ("app.list", "response", "cursor", "string"),
+    ("github.authorize", "request", "token", "string"),
+    ("github.token", "request", "repo", "string"),
     ("function.deploy", "request", "upload", "string"),
     ("function.deploy", "request", "scopes", "list of string"),
     ("function.deploy", "request", "schedule", "string"),
@@ -368,6 +382,10 @@ pub const ADDED: &[(&str, &str, &str, &str)] = &[
 /// Service, message, field, type: additions inside of messages.
 pub const ADDED_INSIDE: &[(&str, &str, &str, &str)] = &[
     ("prayer", "PrayerTime", "note", "string"),
+    ("app", "Service", "version", "int32"),
+    ("app", "Service", "error", "string"),
+    ("app", "Service", "scopes", "list of string"),
+    ("app", "Service", "source", "string"),
     ("function", "Func", "version", "int32"),
     ("function", "Func", "error", "string"),
     ("function", "Func", "scopes", "list of string"),
@@ -467,6 +485,11 @@ pub const ADDED_ENDPOINTS: &[&str] = &[
     "price.history",
     "price.delete",
     "price.reports",
+    "app.upload",
+    "app.versions",
+    "app.rollback",
+    "github.installations",
+    "github.unlink",
     "function.tail",
     "function.upload",
     "function.versions",

@@ -5,6 +5,7 @@
 //! items. A reply may have additional fields, which `services/tests/catalogue/original.rs` lists, but it must have all
 //! the documented ones.
 
+mod apps;
 mod people;
 mod prepare;
 mod servers;

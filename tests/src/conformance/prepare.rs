@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 /// Brings it about; the request, with what only a call can tell (a code) put in.
 pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> {
+    super::apps::before(http, id).await?;
     super::people::before(http, id, &mut request).await?;
     match id {
         "wallet.Delete" | "wallet.Balance" => wallet(http, &request["id"]).await?,

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 /// A longer script is uploaded in pieces, as WebAssembly always is.
 const INLINE_BYTES_MAX: usize = 2 << 20;
-const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
+pub const STATUS_READ_EVERY: Duration = Duration::from_millis(200);
 
 /// Options that are left out keep their value when the function exists.
 #[derive(Args)]
@@ -153,6 +153,6 @@ fn summary(function: &Value) -> String {
     printable(&(head + &lines.collect::<String>()))
 }
 
-fn variable(text: &str) -> Result<(String, String), &'static str> {
+pub fn variable(text: &str) -> Result<(String, String), &'static str> {
     text.split_once('=').map(|(name, value)| (name.into(), value.into())).ok_or("expected NAME=VALUE")
 }

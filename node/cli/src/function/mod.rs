@@ -1,6 +1,6 @@
 //! `commons function …` deploys, calls and inspects functions.
 
-mod deploy;
+pub mod deploy;
 
 use crate::connect::ConnectArgs;
 use crate::failure::Failure;
@@ -123,11 +123,11 @@ async fn ask(client: &Client, endpoint: &str, request: Value) -> Result<Value, c
     client.call_json("function", endpoint, &request).await
 }
 
-fn text(object: &Value, field: &str) -> String {
+pub fn text(object: &Value, field: &str) -> String {
     object[field].as_str().map_or_else(|| object[field].to_string(), String::from)
 }
 
-fn rows(list: &Value, fields: &[&str]) -> String {
+pub fn rows(list: &Value, fields: &[&str]) -> String {
     let head: Vec<String> = fields.iter().map(|field| field.to_uppercase()).collect();
     let row = |item: &Value| fields.iter().map(|field| output::one_line(&text(item, field))).collect();
     table::table(&head.iter().map(String::as_str).collect::<Vec<_>>(), list.as_array().into_iter().flatten().map(row))
@@ -139,6 +139,6 @@ fn log_line(line: &Value) -> String {
 }
 
 /// Keeps the line breaks of a log, but no other control character.
-fn printable(text: &str) -> String {
+pub fn printable(text: &str) -> String {
     text.lines().map(output::one_line).collect::<Vec<_>>().join("\n")
 }

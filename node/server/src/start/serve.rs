@@ -100,7 +100,8 @@ pub async fn until_stopped(
     let trust = trust(keyring, &node.network);
     // The listeners have a signal of their own, because they stay open while leaderships are handed over.
     let (closer, closing) = shutdown::channel();
-    let routes = http::public_routes::Routes::new(services, node.router.site().clone());
+    let routes =
+        http::public_routes::Routes::new(services, node.router.site().clone(), node.resources.get_or_default());
     let (http_result, rpc_result, (), ()) = tokio::join!(
         http::serve_within(
             listeners.http,

@@ -15,6 +15,9 @@ pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
 /// Another account has reserved the name or uses it.
 pub const NAME_TAKEN: Reason = Reason::conflict("name_taken");
 
+/// The regions of the original service. All of them mean this cluster.
+pub const REGIONS: [&str; 5] = ["europe-west1", "us-central1", "us-east1", "us-west1", "asia-east1"];
+
 const CLAIMED_FOR: Duration = Duration::from_secs(86_400);
 const RESERVED_FOR: Duration = Duration::from_secs(365 * 86_400);
 /// An id must fit into one label of a host name.

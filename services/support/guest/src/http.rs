@@ -2,7 +2,7 @@
 //!
 //! For `/PREFIX/ID/…` the server calls two internal endpoints of the service. `Resolve`, a shared query with the fields
 //! of [`Resolve`], returns the [`Owned`] name. `Serve`, a handler with the fields of [`Serve`], then runs as that account
-//! and returns the [`HttpResponse`].
+//! and returns the [`HttpResponse`]. A service that has a public `Resolve` calls the internal one `Locate`.
 
 use crate::gateway::Context;
 use wire::limits::Bound;
@@ -57,6 +57,20 @@ api_types! {
         pub headers: Vec<Header>,
         /// The body.
         pub body: Bytes,
+        /// Stored content that the server sends as the body, piece by piece.
+        pub stored: Option<Span>,
+    }
+
+    /// A part of an app's stored content. The service's internal query `ReadContent` takes it and returns its first piece.
+    pub struct Span {
+        /// The app's name.
+        pub name: String,
+        /// The digest of the content.
+        pub digest: String,
+        /// The offset of the part.
+        pub at: u64,
+        /// The length of the part.
+        pub bytes: u64,
     }
 
     /// Finds the owner of a public id.
@@ -109,6 +123,7 @@ impl HttpResponse {
             status,
             headers: vec![Header::new("content-type", "application/json")],
             body: Bytes(json.into()),
+            stored: None,
         }
     }
 }

@@ -8,6 +8,7 @@
 //! | [`settings`] | a guest's environment, scopes and limits |
 //! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
 //! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
+//! | [`site`] | the host names of apps, and the limits of their archives |
 //! | [`testing`] | an engine and a gateway for `Sandbox` tests |
 
 pub mod code;
@@ -19,4 +20,5 @@ pub mod logs;
 pub mod reasons;
 pub mod run;
 pub mod settings;
+pub mod site;
 pub mod testing;

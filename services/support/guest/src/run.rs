@@ -211,6 +211,6 @@ impl GuestHost<'_, '_> {
         }
         let fetched = self.cx.fetch(fetch).await?;
         let headers = fetched.headers.into_iter().map(|(name, value)| Header { name, value }).collect();
-        Ok(HttpResponse { status: fetched.status, headers, body: Bytes(fetched.body) })
+        Ok(HttpResponse { status: fetched.status, headers, body: Bytes(fetched.body), stored: None })
     }
 }

@@ -4,7 +4,7 @@
 //! of a write.
 
 use super::compress::Compressor;
-use super::public_routes::{PublicRouter, Routes};
+use super::public_routes::{PublicRouter, Routes, is_apps_host};
 use super::{call, cors, origin, reply, routes};
 use crate::hint::Credential;
 use crate::ingress::IngressState;
@@ -47,16 +47,20 @@ impl Middleware {
         );
         let (mut parts, body) = request.into_parts();
         let visited = self.public_router.as_ref().and_then(|public_router| public_router.divert(&mut parts));
+        // An app has cookies, so it must decide by itself which origins may read its responses.
+        let has_cors = !is_apps_host(&parts);
         let credential = origin::credential(&parts);
         let request = Request::from_parts(parts, body);
-        let mut response = if info.is_preflight {
+        let mut response = if info.is_preflight && has_cors {
             ().into_response()
         } else if let Some(resolved) = routes::plain_call(&self.ingress, &request).filter(|_| visited.is_none()) {
             call::to(&self.ingress, Ok(resolved), request).await
         } else {
             visited.unwrap_or(&self.own).clone().oneshot(request).await.into_response()
         };
-        info.add_headers(response.headers_mut());
+        if has_cors {
+            info.add_headers(response.headers_mut());
+        }
         if visited.is_none() {
             reply::explain_unauthorized(&mut response, credential);
             if self.ingress.access.is_keyless() && credential == Credential::Foreign {

@@ -18,6 +18,7 @@
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
 //! | `/fn/ID/…` | no | the response of a function |
+//! | `/apps/ID/…`, and every path on an app's own host | no | the response of an app |
 //! | any `OPTIONS` | no | an empty 200 |
 //!
 //! A body is JSON, `application/x-www-form-urlencoded` or `multipart/form-data`, and may be compressed with gzip or

@@ -103,7 +103,8 @@ fn sites(headers: &HeaderMap) -> Vec<&str> {
     headers.get_all(SEC_FETCH_SITE).iter().map(|site| site.to_str().unwrap_or_default()).collect()
 }
 
-/// `localhost`, `127.0.0.1`, `[::1]`, with or without a port.
+/// `localhost`, `127.0.0.1`, `[::1]`, with or without a port. `NAME.localhost` is not among them, because the pages of
+/// apps run there.
 fn is_loopback(host: &str) -> bool {
     let Ok(authority) = host.parse::<Authority>() else { return false };
     // `user@host` would hide what follows.
@@ -132,6 +133,7 @@ mod tests {
             "",
             "evil.com",
             "localhost.evil.com",
+            "app.localhost:8080",
             "127.0.0.1.evil.com",
             "10.0.0.1",
             "[::2]",

@@ -1,7 +1,7 @@
 //! Serves the public routes of services ([`sdk::public`]). They need no token, and ignore one that is sent.
 //!
 //! A route is served below `/NAME/` on any host. It is also served at the root of the subdomain `NAME` of the public
-//! URL's host, where nothing else is served.
+//! URL's host, where nothing else is served. Likewise, an app's host serves only that app.
 
 mod get;
 mod guests;
@@ -20,6 +20,8 @@ use axum::response::Response;
 use sdk::Service;
 use sdk::fetch::{Host, Url};
 use sdk::public::{NO_SUCH_LINK, PublicRequest, Routed, Served, Site};
+use sdk::settings::Settings;
+use service_support_guest::site;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Instant;
@@ -40,6 +42,7 @@ pub struct Routes {
     domain: Option<String>,
     held: Arc<Semaphore>,
     guests: Vec<Arc<guests::GuestRoute>>,
+    settings: Arc<Settings>,
 }
 
 /// Whose origin a reply has.
@@ -47,7 +50,7 @@ pub struct Routes {
 enum Origin {
     /// That of the console and the API.
     Node,
-    /// The route's own host.
+    /// The own host of the route or the app.
     Route,
 }
 
@@ -70,7 +73,7 @@ struct RouteCall {
 }
 
 impl Routes {
-    pub fn new(services: &[Service], site: Site) -> Routes {
+    pub fn new(services: &[Service], site: Site, settings: Arc<Settings>) -> Routes {
         let mut by_name = BTreeMap::new();
         for routed in services.iter().flat_map(Service::routes) {
             let (name, resolved) = (routed.route.name(), Arc::new(ResolvedEndpoint::of(routed.endpoint.clone())));
@@ -86,7 +89,14 @@ impl Routes {
             domain,
             held: Arc::new(Semaphore::new(PIECES_HELD_MAX)),
             guests: guests::routes(services),
+            settings,
         }
+    }
+
+    fn find_app(&self, parts: &Parts) -> Option<guests::Target> {
+        let host = public::host(parts).to_ascii_lowercase();
+        let id = site::id_of(&self.settings, self.domain.as_deref().unwrap_or_default(), host.split(':').next()?)?;
+        guests::at_host(&self.guests, id, parts)
     }
 
     fn find(&self, parts: &Parts) -> Option<Found> {
@@ -118,14 +128,22 @@ impl PublicRouter {
 
     /// Who answers, if the request is a route's.
     pub fn divert(&self, parts: &mut Parts) -> Option<&Router> {
-        let Some(found) = self.routes.find(parts) else {
-            let target = guests::find(&self.routes.guests, parts)?;
+        let found = self.routes.find(parts);
+        let is_routes_host = found.as_ref().is_some_and(|found| found.origin == Origin::Route);
+        let app = if is_routes_host { None } else { self.routes.find_app(parts) };
+        let Some(found) = found.filter(|_| app.is_none()) else {
+            let target = app.or_else(|| guests::find(&self.routes.guests, parts))?;
             parts.extensions.insert(target);
             return Some(&self.guests);
         };
         parts.extensions.insert(found);
         Some(&self.router)
     }
+}
+
+/// Returns whether [`PublicRouter::divert`] has found that the request is for an app's own host.
+pub(super) fn is_apps_host(parts: &Parts) -> bool {
+    parts.extensions.get::<guests::Target>().is_some_and(|target| target.origin == Origin::Route)
 }
 
 async fn answer(

@@ -2,6 +2,10 @@
 //!
 //! These paths share the console's origin. A response is therefore sandboxed, and loses the headers that would affect
 //! the whole origin. Cookies and Commons tokens, which belong to that origin, are not passed to the code.
+//!
+//! An app also has a host of its own, where it gets every path, its cookies and no sandbox.
+
+mod response;
 
 use super::{Origin, for_strangers, sandboxing};
 use crate::accounts::secret;
@@ -10,16 +14,16 @@ use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
 use crate::request::IngressRequest;
 use axum::body::Body;
 use axum::extract::{Extension, Request, State};
-use axum::http::{HeaderName, HeaderValue, StatusCode, header, request::Parts};
+use axum::http::{HeaderValue, header, request::Parts};
 use axum::response::Response;
 use sdk::Service;
 use sdk::public::{ANYBODY, NO_SUCH_LINK};
 use serde::{Serialize, de::DeserializeOwned};
+use service_support_guest::code::Piece;
 use service_support_guest::gateway::{Context, SERVICES};
 use service_support_guest::http::{
-    BODY_BYTES_MAX, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve,
+    BODY_BYTES_MAX, DEPTH_HEADER, Header, HttpRequest, HttpResponse, Owned, Resolve, Serve, Span,
 };
-use service_support_guest::reasons::FAILED;
 use sha2::{Digest, Sha256};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -43,28 +47,14 @@ const HOP_BY_HOP: &[&str] = &[
     "transfer-encoding",
     "upgrade",
 ];
-/// Response headers with which code could affect the whole origin, or instruct a proxy in front of it.
-const ORIGIN_WIDE: &[&str] = &[
-    "accept-ch",
-    "alt-svc",
-    "clear-site-data",
-    "nel",
-    "proxy-authenticate",
-    "report-to",
-    "reporting-endpoints",
-    "service-worker-allowed",
-    "set-cookie",
-    "strict-transport-security",
-    "www-authenticate",
-    "x-accel-redirect",
-    "x-sendfile",
-];
 
 /// The endpoints behind one prefix.
 pub(super) struct GuestRoute {
     prefix: &'static str,
     resolve: Arc<ResolvedEndpoint>,
     serve: Arc<ResolvedEndpoint>,
+    /// The query that reads stored bodies, which only apps have.
+    content: Option<Arc<ResolvedEndpoint>>,
 }
 
 /// A request for a guest.
@@ -74,6 +64,7 @@ pub(super) struct Target {
     id: String,
     /// The path and query after the id.
     rest: String,
+    pub origin: Origin,
 }
 
 pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
@@ -85,7 +76,8 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
             found.internal = false;
             Some(Arc::new(ResolvedEndpoint::of(found)))
         };
-        Some(Arc::new(GuestRoute { prefix, resolve: endpoint("Resolve")?, serve: endpoint("Serve")? }))
+        let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
+        Some(Arc::new(GuestRoute { prefix, resolve, serve: endpoint("Serve")?, content: endpoint("ReadContent") }))
     };
     SERVICES.iter().filter_map(route).collect()
 }
@@ -94,7 +86,16 @@ pub(super) fn find(routes: &[Arc<GuestRoute>], parts: &Parts) -> Option<Target> 
     let (prefix, target) = parts.uri.path_and_query()?.as_str().strip_prefix('/')?.split_once('/')?;
     let route = routes.iter().find(|route| route.prefix == prefix)?.clone();
     let (id, rest) = target.split_at(target.find(['/', '?']).unwrap_or(target.len()));
-    Some(Target { route, id: id.into(), rest: format!("/{}", rest.strip_prefix('/').unwrap_or(rest)) })
+    let rest = format!("/{}", rest.strip_prefix('/').unwrap_or(rest));
+    Some(Target { route, id: id.into(), rest, origin: Origin::Node })
+}
+
+/// Returns the target of a request to the own host of the app `id`.
+pub(super) fn at_host(routes: &[Arc<GuestRoute>], id: &str, parts: &Parts) -> Option<Target> {
+    let route = routes.iter().find(|route| route.serve.endpoint.service == "app")?.clone();
+    let target = parts.uri.path_and_query().map_or("", |target| target.as_str());
+    let rest = format!("/{}", target.strip_prefix('/').unwrap_or(target));
+    Some(Target { route, id: id.into(), rest, origin: Origin::Route })
 }
 
 pub(super) async fn answer(
@@ -103,15 +104,22 @@ pub(super) async fn answer(
     request: Request,
 ) -> Response {
     let (parts, body) = request.into_parts();
-    let served = serve(&ingress, &target, &parts, body).await.and_then(response);
+    let served = serve(&ingress, &target, &parts, body).await;
     let service = target.route.serve.endpoint.service;
     let mut response = served.unwrap_or_else(|error| reply::error(&Error { id: service.into(), ..error }));
-    sandboxing::every_reply(response.headers_mut());
+    match target.origin {
+        Origin::Node => sandboxing::every_reply(response.headers_mut()),
+        Origin::Route => {
+            response.headers_mut().insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+            // This keeps two apps from joining their origins through `document.domain`.
+            response.headers_mut().insert("origin-agent-cluster", HeaderValue::from_static("?1"));
+        }
+    }
     response
 }
 
-async fn serve(ingress: &IngressState, target: &Target, parts: &Parts, sent: Body) -> Result<HttpResponse, Error> {
-    let Target { route, id, rest } = target;
+async fn serve(ingress: &Arc<IngressState>, target: &Target, parts: &Parts, sent: Body) -> Result<Response, Error> {
+    let Target { route, id, rest, origin } = target;
     let resolving = async {
         if id.is_empty() || id.len() > ID_BYTES_MAX {
             return Err(NO_SUCH_LINK.refuse("not found"));
@@ -126,15 +134,39 @@ async fn serve(ingress: &IngressState, target: &Target, parts: &Parts, sent: Bod
         }
     };
     let body = body::bytes(&parts.headers, sent, BODY_BYTES_MAX, &mut ingress.gate.arriving()).await?;
-    let mut headers = passed_headers(parts);
-    headers.push(Header::new("x-forwarded-prefix", format!("/{}/{id}", route.prefix)));
+    let mut headers = passed_headers(parts, *origin);
+    if *origin == Origin::Node {
+        headers.push(Header::new("x-forwarded-prefix", format!("/{}/{id}", route.prefix)));
+    }
     let request = HttpRequest::default().method(parts.method.to_string()).url(public::server(parts) + rest);
     let request = request.headers(headers).body(wire::Bytes(body));
     let depth = parts.headers.get(DEPTH_HEADER).and_then(|depth| depth.to_str().ok()?.parse().ok()).unwrap_or(0);
     let (request_id, time_ms) = (request_id(parts, &request)?, TIME.as_millis() as u64);
     let context = Context { scopes: vec![], request_id, depth, time_ms };
     let serve = Serve::default().id(id.clone()).name(owned.name).request(request).context(context);
-    ask(ingress, &owned.account, &route.serve, &serve).await
+    let mut served: HttpResponse = ask(ingress, &owned.account, &route.serve, &serve).await?;
+    let stored = served.stored.take().zip(route.content.clone());
+    let mut response = response::of(served, *origin)?;
+    if let Some((span, read)) = stored {
+        response.headers_mut().insert(header::CONTENT_LENGTH, span.bytes.into());
+        *response.body_mut() = stored_body(ingress.clone(), owned.account, read, span);
+    }
+    Ok(response)
+}
+
+/// Returns a body that reads each piece when the visitor has taken the one before.
+fn stored_body(ingress: Arc<IngressState>, account: String, read: Arc<ResolvedEndpoint>, span: Span) -> Body {
+    Body::from_stream(futures::stream::try_unfold(span, move |span| {
+        let (ingress, account, read) = (ingress.clone(), account.clone(), read.clone());
+        async move {
+            if span.bytes == 0 {
+                return Ok::<_, Error>(None);
+            }
+            let piece = ask::<Piece>(&ingress, &account, &read, &span).await?.content.0;
+            let (at, bytes) = (span.at + piece.len() as u64, span.bytes.saturating_sub(piece.len() as u64));
+            Ok(Some((piece, span.at(at).bytes(bytes))))
+        }
+    }))
 }
 
 /// Calls an endpoint as a visitor of `account`.
@@ -154,11 +186,12 @@ async fn ask<T: DeserializeOwned>(
     }
 }
 
-fn passed_headers(parts: &Parts) -> Vec<Header> {
+fn passed_headers(parts: &Parts, origin: Origin) -> Vec<Header> {
     let has_token = headers::key(&parts.headers).is_some_and(|key| secret::is_commons_token(&key));
     let is_withheld = |name: &str| {
         HOP_BY_HOP.contains(&name)
-            || ["content-encoding", "cookie", "x-forwarded-prefix"].contains(&name)
+            || ["content-encoding", "x-forwarded-prefix"].contains(&name)
+            || origin == Origin::Node && name == "cookie"
             || name.starts_with("commons-")
             || has_token && name == "authorization"
     };
@@ -176,22 +209,4 @@ fn request_id(parts: &Parts, request: &HttpRequest) -> Result<String, Error> {
     let target = parts.uri.path_and_query().map(|target| target.as_str());
     let covered = wire::endpoint::encode(&(key, &request.method, target, credentials, &request.body))?;
     Ok(sdk::hex(&Sha256::digest(covered)))
-}
-
-fn response(served: HttpResponse) -> Result<Response, Error> {
-    let invalid = |what: &str| FAILED.because(format!("function failed: its response has an invalid {what}"));
-    let status = StatusCode::from_u16(served.status).ok().filter(|status| (200..600).contains(&status.as_u16()));
-    let mut response = Response::new(Body::from(served.body.0));
-    *response.status_mut() = status.ok_or_else(|| invalid("status"))?;
-    let (mut content_type, headers) = (String::new(), response.headers_mut());
-    for Header { name, value, .. } in served.headers {
-        let name = HeaderName::try_from(name).map_err(|_| invalid("header name"))?;
-        if name == header::CONTENT_TYPE {
-            content_type = value;
-        } else if ![HOP_BY_HOP, ORIGIN_WIDE].iter().any(|names| names.contains(&name.as_str())) {
-            headers.append(name, HeaderValue::try_from(value).map_err(|_| invalid("header value"))?);
-        }
-    }
-    headers.insert(header::CONTENT_TYPE, super::value(&sandboxing::describe(&content_type, Origin::Node).0)?);
-    Ok(response)
 }

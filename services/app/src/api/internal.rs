@@ -1,0 +1,348 @@
+//! The requests and responses of the internal endpoints.
+
+use super::{App, PORT, SOURCE, TEXT, VERSION};
+use service_support_guest::code::{Code, OFFSET, PIECE};
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{HttpRequest, ID};
+use service_support_guest::logs::{LINES, LogLine};
+use service_support_guest::settings::{Settings, WORD};
+use wire::limits::Bound;
+use wire::{Bytes, api_types};
+
+pub(crate) const FILES_PER_WRITE: usize = 500;
+pub(crate) const WHY_BYTES_MAX: usize = 4 << 10;
+
+const WHY: Bound = Bound::bytes(0, WHY_BYTES_MAX);
+const FILES: Bound = Bound::items(0, FILES_PER_WRITE);
+const PATHS: Bound = Bound::items(0, 8).each(&TEXT);
+const ATTEMPT: Bound = Bound::range(0, i32::MAX as i64);
+
+api_types! {
+    /// The empty reply of an internal endpoint.
+    pub struct Done {}
+
+    /// Reads a page of the stored apps.
+    pub struct PageRequest {
+        /// The most apps to return.
+        pub limit: i64,
+        /// The cursor of the previous page.
+        pub cursor: String,
+    }
+
+    /// A page of apps, without their addresses.
+    pub struct PageResponse {
+        /// The apps.
+        pub apps: Vec<App>,
+        /// The cursor for the next page.
+        pub cursor: String,
+    }
+
+    /// Where a version came from.
+    pub struct Origin {
+        /// The git repository, if any.
+        #[schemars(transform = TEXT.on())]
+        pub repo: String,
+        /// The branch.
+        #[schemars(transform = TEXT.on())]
+        pub branch: String,
+        /// The folder in the repository.
+        #[schemars(transform = TEXT.on())]
+        pub path: String,
+        /// Whether the download may use the account's GitHub links.
+        pub uses_links: bool,
+        /// Whether it was given as `source`.
+        pub is_script: bool,
+    }
+
+    /// What a version serves. Its content is the module, followed by the files.
+    pub struct Layout {
+        /// The module's runtime. It is empty if there is no module.
+        #[schemars(transform = WORD.on())]
+        pub runtime: String,
+        /// The digest of the module.
+        #[schemars(transform = WORD.on())]
+        pub code_digest: String,
+        /// The length of the module.
+        #[schemars(transform = OFFSET.on())]
+        pub code_bytes: u64,
+        /// The path at which a new version must answer.
+        #[schemars(transform = TEXT.on())]
+        pub health: String,
+        /// Whether `index.html` is the page for unknown paths.
+        pub is_spa: bool,
+        /// Whether there are static files.
+        pub has_files: bool,
+    }
+
+    /// A static file.
+    pub struct File {
+        /// The path, without a leading slash.
+        #[schemars(transform = TEXT.on())]
+        pub path: String,
+        /// Its offset in the content.
+        #[schemars(transform = OFFSET.on())]
+        pub at: u64,
+        /// Its length.
+        #[schemars(transform = OFFSET.on())]
+        pub bytes: u64,
+        /// Its media type.
+        #[schemars(transform = WORD.on())]
+        pub media_type: String,
+        /// The digest of its bytes.
+        #[schemars(transform = WORD.on())]
+        pub digest: String,
+    }
+
+    /// Reads an app with one of its versions.
+    pub struct LoadRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version, or 0 for the one in use. If none is in use, 0 means the newest.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+    }
+
+    /// An app with one of its versions.
+    pub struct Loaded {
+        /// The app, without its addresses and environment.
+        pub app: App,
+        /// The version's settings.
+        pub settings: Settings,
+        /// Where the version came from.
+        pub origin: Origin,
+        /// What it serves.
+        pub layout: Layout,
+        /// Its content or, until it has been deployed, its upload.
+        pub content: Code,
+        /// Whether `content` and `layout` are final.
+        pub is_built: bool,
+        /// A value that changes whenever the app does.
+        pub revision: String,
+        /// The request id of the last `Run`, `Update` or `Rollback`.
+        pub request_id: String,
+    }
+
+    /// Returns the first of some files that exists.
+    pub struct FindRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The paths to try.
+        #[schemars(transform = PATHS.on())]
+        pub paths: Vec<String>,
+    }
+
+    /// The result of a search for a file.
+    pub struct Found {
+        /// The file, if there is one.
+        pub file: Option<File>,
+    }
+
+    /// Reads the first piece of a span. It has the fields of `Span`, in the same order.
+    pub struct ReadContentRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The digest of the content.
+        #[schemars(transform = WORD.on())]
+        pub digest: String,
+        /// The offset of the span.
+        #[schemars(transform = OFFSET.on())]
+        pub at: u64,
+        /// The length of the span.
+        #[schemars(transform = OFFSET.on())]
+        pub bytes: u64,
+    }
+
+    /// Stores a version and starts its deployment. It creates the app if `revision` is empty.
+    pub struct StoreRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+        /// The revision that the change is based on.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+        /// The request id of the change.
+        #[schemars(transform = WORD.on())]
+        pub request_id: String,
+        /// The region of a new app.
+        #[schemars(transform = WORD.on())]
+        pub region: String,
+        /// The port of a new app.
+        #[schemars(transform = PORT.on())]
+        pub port: i32,
+        /// The upload that holds the archive, if any.
+        #[schemars(transform = WORD.on())]
+        pub upload: String,
+        /// The script, if any.
+        #[schemars(transform = SOURCE.on())]
+        pub source: String,
+        /// The version's settings.
+        pub settings: Settings,
+        /// Where it comes from.
+        pub origin: Origin,
+    }
+
+    /// Stores a part of a deployment's content. A later attempt discards what the earlier ones wrote.
+    pub struct WriteRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The id of the deployment.
+        #[schemars(transform = WORD.on())]
+        pub deployment: String,
+        /// The attempt of the job.
+        #[schemars(transform = ATTEMPT.on())]
+        pub attempt: u32,
+        /// The offset of the piece.
+        #[schemars(transform = OFFSET.on())]
+        pub at: u64,
+        /// The piece, if any.
+        #[schemars(transform = PIECE.on())]
+        pub content: Bytes,
+        /// Further files.
+        #[schemars(transform = FILES.on())]
+        pub files: Vec<File>,
+    }
+
+    /// Ends a deployment.
+    pub struct FinishRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The id of the deployment.
+        #[schemars(transform = WORD.on())]
+        pub deployment: String,
+        /// Why it failed. It is empty if it succeeded.
+        #[schemars(transform = WHY.on())]
+        pub why: String,
+        /// The attempt of the job that succeeded.
+        #[schemars(transform = ATTEMPT.on())]
+        pub attempt: u32,
+        /// What was written. It is absent if the content stays the same.
+        pub layout: Option<Layout>,
+        /// The branch that was downloaded.
+        #[schemars(transform = TEXT.on())]
+        pub branch: String,
+        /// Lines for the build log.
+        #[schemars(transform = LINES.on())]
+        pub lines: Vec<LogLine>,
+    }
+
+    /// Uses another stored version.
+    pub struct SwitchRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The revision that the change is based on.
+        #[schemars(transform = WORD.on())]
+        pub revision: String,
+        /// The request id of the change.
+        #[schemars(transform = WORD.on())]
+        pub request_id: String,
+    }
+
+    /// Deletes the uploads that were not deployed in time.
+    pub struct SweepRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+    }
+
+    /// Adds lines to the runtime log.
+    pub struct AppendRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The lines.
+        #[schemars(transform = LINES.on())]
+        pub lines: Vec<LogLine>,
+    }
+
+    /// Claims a public id.
+    pub struct ClaimRequest {
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+    }
+
+    /// Keeps or frees a public id.
+    pub struct BindRequest {
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+        /// Whether the app exists.
+        pub is_used: bool,
+    }
+
+    /// Reserves a name as a public id.
+    pub struct HoldRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The name of the calling account.
+        #[schemars(transform = WORD.on())]
+        pub account: String,
+    }
+
+    /// Finds the owner of a public id.
+    pub struct LocateRequest {
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+    }
+
+    /// Answers a visitor's request.
+    pub struct ServeRequest {
+        /// The public id.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The request.
+        pub request: HttpRequest,
+        /// Set by the server.
+        #[serde(skip_serializing_if = "Context::is_empty")]
+        #[schemars(skip)]
+        pub context: Context,
+    }
+
+    /// Deploys a version.
+    pub struct BuildRequest {
+        /// The app's name.
+        #[schemars(transform = ID.on())]
+        pub name: String,
+        /// The version.
+        #[schemars(transform = VERSION.on())]
+        pub version: i32,
+        /// The id of the deployment.
+        #[schemars(transform = WORD.on())]
+        pub deployment: String,
+    }
+}

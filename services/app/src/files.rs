@@ -1,0 +1,104 @@
+//! Serves static files, with validators and byte ranges.
+
+use super::api::*;
+use super::queries;
+use percent_encoding::percent_decode_str;
+use sdk::blob::PIECE_BYTES;
+use sdk::prelude::*;
+use service_support_common::inner;
+use service_support_guest::http::{Header, HttpRequest, HttpResponse, Span};
+use service_support_guest::site::PATH_BYTES_MAX;
+use std::ops::Range;
+
+const INDEX: &str = "index.html";
+const NOT_FOUND_PAGE: &str = "404.html";
+
+/// Returns the response to a request, or `None` if the module must answer it.
+pub async fn respond(cx: &Cx, loaded: &Loaded, request: &HttpRequest) -> Result<Option<HttpResponse>> {
+    let (layout, has_module) = (&loaded.layout, !loaded.layout.runtime.is_empty());
+    if !layout.has_files || !matches!(request.method.as_str(), "GET" | "HEAD") {
+        return Ok((!has_module).then(|| plain(405, "Method not allowed", vec![Header::new("allow", "GET, HEAD")])));
+    }
+    let target = request.url.splitn(4, '/').nth(3).unwrap_or_default();
+    let (encoded, query) = target.split_at(target.find('?').unwrap_or(target.len()));
+    let path = percent_decode_str(encoded).decode_utf8_lossy();
+    let in_folder = format!("{path}/{INDEX}");
+    let own = match &*path {
+        path if path.is_empty() || path.ends_with('/') => vec![format!("{path}{INDEX}")],
+        path => vec![path.into(), format!("{path}.html"), in_folder.clone()],
+    };
+    let mut paths: Vec<String> = own.iter().filter(|path| path.len() <= PATH_BYTES_MAX).cloned().collect();
+    // Only a navigation gets the fallback, so that a missing script is an error and a module still gets its API calls.
+    if layout.is_spa && header(request, "accept").is_some_and(|accept| accept.contains("text/html")) {
+        paths.push(INDEX.into());
+    }
+    if !has_module {
+        paths.push(NOT_FOUND_PAGE.into());
+    }
+    let find = FindRequest { name: loaded.app.name.clone(), version: loaded.app.version, paths };
+    let Some(file) = inner::call(cx, find).await?.file else {
+        return Ok((!has_module).then(|| plain(404, "Not found", vec![])));
+    };
+    if file.path == in_folder {
+        // A relative location works both on the app's host and below `/apps/ID/`.
+        let location = format!("./{}/{query}", encoded.rsplit('/').next().unwrap_or_default());
+        return Ok(Some(plain(302, "Found", vec![Header::new("location", location)])));
+    }
+    let is_missing = file.path == NOT_FOUND_PAGE && !own.contains(&file.path);
+    send(cx, loaded, &file, (!is_missing).then_some(request)).await.map(Some)
+}
+
+/// Sends a file. Without a request it is the page for status 404, to which no condition applies.
+async fn send(cx: &Cx, loaded: &Loaded, file: &File, request: Option<&HttpRequest>) -> Result<HttpResponse> {
+    let (etag, asked) = (format!("\"{}\"", file.digest), |name: &str| header(request?, name));
+    let mut headers = vec![
+        Header::new("content-type", &file.media_type),
+        Header::new("etag", &etag),
+        Header::new("cache-control", "no-cache"),
+        Header::new("accept-ranges", "bytes"),
+    ];
+    if asked("if-none-match").is_some_and(|tags| tags.contains(&etag) || tags == "*") {
+        return Ok(HttpResponse::default().status(304).headers(headers));
+    }
+    let range = asked("range").filter(|_| asked("if-range").is_none_or(|tag| tag == etag));
+    let (status, range) = match range.and_then(|range| parse_range(range, file.bytes)) {
+        None => (if request.is_some() { 200 } else { 404 }, 0..file.bytes),
+        Some(range) if range.is_empty() => {
+            let size = Header::new("content-range", format!("bytes */{}", file.bytes));
+            return Ok(plain(416, "Range not satisfiable", vec![size]));
+        }
+        Some(range) => {
+            headers
+                .push(Header::new("content-range", format!("bytes {}-{}/{}", range.start, range.end - 1, file.bytes)));
+            (206, range)
+        }
+    };
+    let (at, bytes) = (file.at + range.start, range.end - range.start);
+    let response = HttpResponse::default().status(status).headers(headers);
+    if bytes <= PIECE_BYTES as u64 {
+        return Ok(response.body(Bytes(queries::read(cx, loaded, at, bytes).await?)));
+    }
+    let span = Span::default().name(loaded.app.name.clone()).digest(loaded.content.digest.clone());
+    Ok(response.stored(Some(span.at(at).bytes(bytes))))
+}
+
+/// Parses one byte range. The result is empty if it is not satisfiable, and `None` if the header must be ignored.
+fn parse_range(text: &str, size: u64) -> Option<Range<u64>> {
+    match text.trim().strip_prefix("bytes=")?.split_once('-')? {
+        ("", last) => Some(size.saturating_sub(last.parse().ok()?)..size),
+        (first, "") => Some(first.parse().ok()?..size),
+        (first, last) => {
+            let (first, last): (u64, u64) = (first.parse().ok()?, last.parse().ok()?);
+            (first <= last).then(|| first..last.saturating_add(1).min(size))
+        }
+    }
+}
+
+fn header<'a>(request: &'a HttpRequest, name: &str) -> Option<&'a str> {
+    request.headers.iter().find(|header| header.name == name).map(|header| header.value.as_str())
+}
+
+fn plain(status: u16, text: &str, mut headers: Vec<Header>) -> HttpResponse {
+    headers.push(Header::new("content-type", "text/plain; charset=utf-8"));
+    HttpResponse::default().status(status).headers(headers).body(Bytes(format!("{text}\n").into()))
+}

@@ -1,0 +1,65 @@
+//! The endpoints of public ids.
+
+use super::api::*;
+use super::rows::ID;
+use sdk::prelude::*;
+use sdk::public::Route;
+use service_support_common::inner;
+use service_support_guest::directory::{self, Claimed, check_name, normal};
+use service_support_guest::http::Owned;
+use service_support_guest::site;
+
+/// The server answers this path itself, because an app takes any method and sets its own headers.
+const PUBLIC: Route = Route::shared("apps");
+
+/// Fills in an app's addresses. They are not stored, because they follow the cluster's settings.
+pub fn addressed(cx: &Cx, app: App) -> Result<App> {
+    let backend = cx.links().to(&PUBLIC, &app.id) + "/";
+    let url = site::url(&cx.settings(), cx.node_context().public_url(), &app.id)?;
+    Ok(app.url(url.unwrap_or_else(|| backend.clone())).backend(backend))
+}
+
+/// Returns the public id for a new app.
+pub async fn claim_for(cx: &Cx, name: &str) -> Result<String> {
+    let mut request = ClaimRequest::default().id(name.into()).name(name.into()).account(cx.account().to_string());
+    loop {
+        match inner::call(cx, request.clone()).await?.instead {
+            instead if instead.is_empty() => return Ok(request.id),
+            instead => request.id = instead,
+        }
+    }
+}
+
+pub fn claim(tx: &mut Tx, req: ClaimRequest) -> Result<Claimed> {
+    directory::claim(tx, &ID, owned(req.account, req.name))
+}
+
+pub fn bind(tx: &mut Tx, req: BindRequest) -> Result<Done> {
+    let change = if req.is_used { directory::bind } else { directory::release };
+    change(tx, &ID, owned(req.account, req.name)).map(|()| Done {})
+}
+
+pub async fn reserve(cx: Cx, req: ReserveRequest) -> Result<ReserveResponse> {
+    let name = normal(&req.name);
+    check_name(&name)?;
+    Ok(ReserveResponse {
+        reservation: inner::call(&cx, HoldRequest { name, account: cx.account().to_string() }).await?,
+    })
+}
+
+pub fn hold(tx: &mut Tx, req: HoldRequest) -> Result<Reservation> {
+    directory::reserve(tx, &ID, owned(req.account, req.name))
+}
+
+pub fn locate(view: &View, _: LocateRequest) -> Result<Owned> {
+    directory::resolve(view, &ID)?.ok_or_else(|| NOT_FOUND.because("not found"))
+}
+
+pub fn resolve(view: &View, req: ResolveRequest) -> Result<ResolveResponse> {
+    directory::resolve(view, &ID)?.ok_or_else(|| NOT_FOUND.because(format!("{} does not exist", req.id)))?;
+    Ok(ResolveResponse { url: view.links().to(&PUBLIC, &req.id) + "/" })
+}
+
+fn owned(account: String, name: String) -> Owned {
+    Owned::default().account(account).name(name)
+}

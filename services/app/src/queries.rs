@@ -1,0 +1,102 @@
+//! The endpoints that only read.
+
+use super::api::*;
+use super::ids;
+use super::rows::*;
+use sdk::blob;
+use sdk::prelude::*;
+use service_support_common::inner;
+use service_support_guest::code::{Code, Piece};
+use service_support_guest::directory::{REGIONS, normal};
+use service_support_guest::logs;
+
+pub async fn get(cx: Cx, req: GetRequest) -> Result<GetResponse> {
+    let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
+    let source = if loaded.origin.is_script { read(&cx, &loaded, 0, loaded.layout.code_bytes).await? } else { vec![] };
+    let app = loaded.app.env_vars(loaded.settings.env).source(String::from_utf8_lossy(&source).into());
+    Ok(GetResponse { service: ids::addressed(&cx, app)? })
+}
+
+pub async fn status(cx: Cx, req: StatusRequest) -> Result<StatusResponse> {
+    let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
+    Ok(StatusResponse { service: ids::addressed(&cx, loaded.app.env_vars(loaded.settings.env))? })
+}
+
+pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
+    let page = inner::call(&cx, PageRequest { limit: req.limit, cursor: req.cursor }).await?;
+    let services = page.apps.into_iter().map(|app| ids::addressed(&cx, app)).collect::<Result<_>>()?;
+    Ok(ListResponse { services, cursor: page.cursor })
+}
+
+pub fn page() -> Listing<PageRequest, Record> {
+    Listing::of(&APP, |_, record, _| Some(record.shown))
+}
+
+pub fn regions(_: &NodeContext, _: RegionsRequest) -> Result<RegionsResponse> {
+    Ok(RegionsResponse { regions: REGIONS.map(String::from).into() })
+}
+
+pub fn versions(view: &View, _: VersionsRequest) -> Result<VersionsResponse> {
+    let current = Record::read(view)?.shown.version;
+    let usable = StoredVersion::all(view)?.into_iter().filter(|(_, stored)| stored.is_usable);
+    let shown = |(version, stored): (i32, StoredVersion)| Version {
+        version,
+        created: stored.created,
+        bytes: stored.content.bytes as i64,
+        current: version == current,
+    };
+    Ok(VersionsResponse { versions: usable.map(shown).collect() })
+}
+
+pub fn logs(view: &View, req: LogsRequest) -> Result<LogsResponse> {
+    let log = match normal(&req.logs_type).as_str() {
+        "" | "runtime" => &LOG,
+        "build" => &BUILD_LOG,
+        _ => return Err(BAD_LOGS_TYPE.because("Invalid logs_type specified: use runtime or build")),
+    };
+    Record::read(view)?;
+    Ok(LogsResponse { logs: logs::text(view, log)? })
+}
+
+pub fn load(view: &View, req: LoadRequest) -> Result<Loaded> {
+    let record = Record::read(view)?;
+    let version = StoredVersion::read(view, if req.version > 0 { req.version } else { record.base_version() })?;
+    Ok(Loaded {
+        app: record.shown,
+        settings: version.open_settings(view)?,
+        content: Code::of(&version.content),
+        is_built: version.key != UPLOADS,
+        origin: version.origin,
+        layout: version.layout,
+        revision: record.revision,
+        request_id: record.request_id,
+    })
+}
+
+pub fn find(view: &View, req: FindRequest) -> Result<Found> {
+    let key = StoredVersion::read(view, req.version)?.key;
+    let mut found = req.paths.into_iter().filter_map(|path| view.get_at(&FILES, &(key, path)).transpose());
+    Ok(Found { file: found.next().transpose()? })
+}
+
+/// Content is named by its digest, so that a download continues unchanged across an update.
+pub fn read_content(view: &View, req: ReadContentRequest) -> Result<Piece> {
+    let mut versions = StoredVersion::all(view)?.into_iter().map(|(_, version)| version);
+    let version =
+        versions.find(|version| Code::of(&version.content).digest == req.digest && req.at < version.content.bytes);
+    let version = version.ok_or_else(|| NOT_FOUND.because("the version has been deleted"))?;
+    let mut content = blob::read(view, &CONTENT, &version.key, &version.content, req.at)?;
+    content.truncate(req.bytes as usize);
+    Ok(Piece::default().content(Bytes(content)))
+}
+
+/// Reads `bytes` of a version's content from the offset `at`.
+pub async fn read(cx: &Cx, loaded: &Loaded, at: u64, bytes: u64) -> Result<Vec<u8>> {
+    let mut content = Vec::with_capacity(bytes as usize);
+    while (content.len() as u64) < bytes {
+        let (name, digest, done) = (loaded.app.name.clone(), loaded.content.digest.clone(), content.len() as u64);
+        let next = ReadContentRequest { name, digest, at: at + done, bytes: bytes - done };
+        content.extend(inner::call(cx, next).await?.content.0);
+    }
+    Ok(content)
+}

@@ -1,0 +1,46 @@
+//! Answers a visitor with a static file if there is one, and otherwise with the module.
+
+use super::api::*;
+use super::{files, queries};
+use futures::FutureExt;
+use sdk::prelude::*;
+use service_support_common::inner;
+use service_support_guest::gateway::Context;
+use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::run::Guest;
+
+pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
+    let loaded = match inner::call(&cx, LoadRequest::default().name(req.name)).await {
+        Ok(loaded) if loaded.app.id == req.id && loaded.app.version > 0 => loaded,
+        Err(error) if !error.is(&NOT_FOUND) => return Err(error),
+        _ => return Err(NOT_FOUND.because("not found")),
+    };
+    if let Some(response) = files::respond(&cx, &loaded, &req.request).await? {
+        return Ok(response);
+    }
+    // An exception or the key of a secret is only for the owner to read.
+    run(&cx, &req.context, &loaded, req.request).await.map_err(|error| {
+        let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
+        if is_private { FAILED.because("the app failed: its log has the details") } else { error }
+    })
+}
+
+async fn run(cx: &Cx, context: &Context, loaded: &Loaded, request: HttpRequest) -> Result<HttpResponse> {
+    let (name, read) = (&loaded.app.name, || read_code(cx, loaded).boxed());
+    let guest =
+        Guest { label: label(name), settings: &loaded.settings, digest: &loaded.layout.code_digest, code: &read };
+    let ran = guest.run(cx, context, request).await;
+    if !ran.logs.is_empty() {
+        // The app has run and the visitor needs its response, so a failure to store the log is ignored.
+        let _ = cx.call(AppendRequest { name: name.clone(), lines: ran.logs }).await;
+    }
+    ran.result
+}
+
+pub async fn read_code(cx: &Cx, loaded: &Loaded) -> Result<Vec<u8>> {
+    queries::read(cx, loaded, 0, loaded.layout.code_bytes).await
+}
+
+pub fn label(name: &str) -> String {
+    format!("app:{name}")
+}

@@ -1,0 +1,22 @@
+//! The `github` service links an account to its GitHub repositories, so that `app` and `function` can deploy private ones.
+//!
+//! A link is either the account's own access token or an installation of the cluster's GitHub App. All links of an
+//! account are one entity. Webhooks are not supported.
+
+mod api;
+#[cfg(feature = "implementation")]
+mod client;
+#[cfg(feature = "implementation")]
+mod installation;
+#[cfg(feature = "implementation")]
+mod links;
+#[cfg(feature = "implementation")]
+mod repos;
+#[cfg(feature = "implementation")]
+mod service;
+#[cfg(all(test, feature = "implementation"))]
+mod tests;
+
+pub use api::*;
+#[cfg(feature = "implementation")]
+pub use service::service;
