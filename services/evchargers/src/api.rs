@@ -9,7 +9,7 @@ endpoints! { evchargers:
     since(Format::V4) reads Handler ReferenceData(ReferenceDataRequest) -> ReferenceDataResponse;
 }
 
-/// A position, box or id is invalid. The detail names the field.
+/// A box or an id is invalid. The detail names the field.
 pub const INVALID_SEARCH: Reason = Reason::bad_request("invalid_search");
 
 const DISTANCE: Bound = Bound::range(0, 500_000).or_zero("5000");
@@ -19,7 +19,9 @@ const ID: Bound = Bound::bytes(0, 16);
 const IDS: Bound = Bound::items(0, 100).each(&ID);
 
 api_types! {
-    /// Finds sites near a position, in a box, or anywhere. A site must pass every filter, and any id in a list passes.
+    /// Finds sites near a position, in a box, or anywhere.
+    ///
+    /// A site must pass every filter, and any id in a list passes.
     pub struct SearchRequest {
         /// The centre of the search. The nearest sites come first.
         pub location: Option<Coordinates>,

@@ -63,11 +63,11 @@ enum Area {
 impl Area {
     fn new(request: &SearchRequest) -> Result<Area> {
         let point = |field: &str, given: &Option<Coordinates>| match given {
-            Some(at) if at.latitude.abs() <= 90.0 && at.longitude.abs() <= 180.0 => {
+            Some(at) => {
                 Ok((at.latitude.into(), at.longitude.into()))
             }
             _ => Err(INVALID_SEARCH
-                .because(format!("{field}: needs a latitude from -90 to 90 and a longitude from -180 to 180"))),
+                .because(format!("{field}: this corner is missing"))),
         };
         if request.location.is_some() {
             let metres = if request.distance > 0 { request.distance } else { 5000 };

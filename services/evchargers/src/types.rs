@@ -4,8 +4,10 @@ wire::api_types! {
     /// A position in WGS 84.
     pub struct Coordinates {
         /// The latitude, from -90 to 90.
+        #[schemars(range(min = -90, max = 90))]
         pub latitude: f32,
         /// The longitude, from -180 to 180.
+        #[schemars(range(min = -180, max = 180))]
         pub longitude: f32,
     }
 

@@ -30,7 +30,7 @@ fn fields_of_the_wrong_type() {
             let wrong: Vec<Value> = match part["type"].as_str() {
                 // An enum of words, or a message.
                 None if part["$ref"].is_string() || part["anyOf"].is_array() => {
-                    vec![json!("no such word"), json!(1), json!([[]])]
+                    vec![json!("no such word"), json!(1), json!([[true]])]
                 }
                 Some("object") if part["additionalProperties"] == true => vec![json!("a"), json!(1), json!([])],
                 Some("object") => vec![json!("a"), json!(1), json!([]), json!({"k": [1]})],
