@@ -3,6 +3,50 @@
 
 use super::*;
 
+example!(address_lookuppostcode_1, "address", "LookupPostcode", r#"{"postcode":"SW1A 2AA"}"#, |client| {
+    let reply = client.call(address::LookupPostcodeRequest::default()
+        .postcode("SW1A 2AA".into())).await?;
+});
+
+example!(ai_chat_1, "ai", "Chat", r#"{"prompt":"What is the capital of France?","model":"","role":"","context":[],"messages":[],"max_tokens":0,"temperature":null,"json":false}"#, |client| {
+    let reply = client.call(ai::ChatRequest::default()
+        .prompt("What is the capital of France?".into())).await?;
+});
+
+example!(ai_stream_1, "ai", "Stream", r#"{"prompt":"What is the capital of France?","model":"","messages":[],"max_tokens":3,"temperature":null}"#, |client| {
+    let mut items = client.stream(ai::StreamRequest::default()
+        .prompt("What is the capital of France?".into())
+        .max_tokens(3)).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(ai_complete_1, "ai", "Complete", r#"{"text":"What is the capital of France?"}"#, |client| {
+    let reply = client.call(ai::CompleteRequest::default()
+        .text("What is the capital of France?".into())).await?;
+});
+
+example!(ai_edit_1, "ai", "Edit", r#"{"text":"The wether is nice.","instruction":""}"#, |client| {
+    let reply = client.call(ai::EditRequest::default()
+        .text("The wether is nice.".into())).await?;
+});
+
+example!(ai_embed_1, "ai", "Embed", r#"{"texts":["The weather is lovely today."],"model":""}"#, |client| {
+    let reply = client.call(ai::EmbedRequest::default()
+        .texts(vec!["The weather is lovely today.".into()])).await?;
+});
+
+example!(ai_moderate_1, "ai", "Moderate", r#"{"text":"I will hurt you."}"#, |client| {
+    let reply = client.call(ai::ModerateRequest::default()
+        .text("I will hurt you.".into())).await?;
+});
+
+example!(ai_generate_1, "ai", "Generate", r#"{"text":"A lighthouse at dawn","limit":0,"size":""}"#, |client| {
+    let reply = client.call(ai::GenerateRequest::default()
+        .text("A lighthouse at dawn".into())).await?;
+});
+
 example!(analytics_track_1, "analytics", "Track", r#"{"name":"click","value":0,"timestamp":"1970-01-01T00:00:00Z","properties":{},"id":""}"#, |client| {
     let reply = client.call(analytics::TrackRequest {
         name: "click".into(),
@@ -57,6 +101,85 @@ example!(analytics_uniques_1, "analytics", "Uniques", r#"{"name":"click"}"#, |cl
     }).await?;
 });
 
+example!(answer_question_1, "answer", "Question", r#"{"query":"What is water?"}"#, |client| {
+    let reply = client.call(answer::QuestionRequest::default()
+        .query("What is water?".into())).await?;
+});
+
+example!(answer_question_2, "answer", "Question", r#"{"query":"5 miles in km"}"#, |client| {
+    let reply = client.call(answer::QuestionRequest::default()
+        .query("5 miles in km".into())).await?;
+});
+
+example!(app_run_1, "app", "Run", r#"{"name":"blog","repo":"github.com/example/blog","branch":"main","region":"","port":0,"env_vars":{},"path":"","upload":"","source":"","scopes":[]}"#, |client| {
+    let reply = client.call(app::RunRequest::default()
+        .name("blog".into())
+        .repo("github.com/example/blog".into())
+        .branch("main".into())).await?;
+});
+
+example!(app_update_1, "app", "Update", r#"{"name":"blog","env_vars":{},"repo":"","branch":"","path":"","upload":"","source":"","scopes":[]}"#, |client| {
+    let reply = client.call(app::UpdateRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_get_1, "app", "Get", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(app::GetRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_status_1, "app", "Status", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(app::StatusRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_list_1, "app", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(app::ListRequest::default()).await?;
+});
+
+example!(app_delete_1, "app", "Delete", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(app::DeleteRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_resolve_1, "app", "Resolve", r#"{"id":"blog"}"#, |client| {
+    let reply = client.call(app::ResolveRequest::default()
+        .id("blog".into())).await?;
+});
+
+example!(app_regions_1, "app", "Regions", r#"{}"#, |client| {
+    let reply = client.call(app::RegionsRequest::default()).await?;
+});
+
+example!(app_reserve_1, "app", "Reserve", r#"{"name":"shop"}"#, |client| {
+    let reply = client.call(app::ReserveRequest::default()
+        .name("shop".into())).await?;
+});
+
+example!(app_logs_1, "app", "Logs", r#"{"name":"blog","logs_type":"build"}"#, |client| {
+    let reply = client.call(app::LogsRequest::default()
+        .name("blog".into())
+        .logs_type("build".into())).await?;
+});
+
+example!(app_upload_1, "app", "Upload", r#"{"name":"blog","upload":"build-7","at":0,"content":"H4sIAA=="}"#, |client| {
+    let reply = client.call(app::UploadRequest::default()
+        .name("blog".into())
+        .upload("build-7".into())
+        .content(wire::Bytes(b"\x1f\x8b\x08\x00".to_vec()))).await?;
+});
+
+example!(app_versions_1, "app", "Versions", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(app::VersionsRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(app_rollback_1, "app", "Rollback", r#"{"name":"blog","version":1}"#, |client| {
+    let reply = client.call(app::RollbackRequest::default()
+        .name("blog".into())
+        .version(1)).await?;
+});
+
 example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"lovelace","format":"svg","upload":false,"size":0,"style":"initials","background":"#264653"}"##, |client| {
     let reply = client.call(avatar::GenerateRequest {
         username: "lovelace".into(),
@@ -65,6 +188,26 @@ example!(avatar_generate_1, "avatar", "Generate", r##"{"gender":"","username":"l
         background: "#264653".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(bitcoin_lookup_1, "bitcoin", "Lookup", r#"{"address":"1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK","limit":0,"offset":0}"#, |client| {
+    let reply = client.call(bitcoin::LookupRequest::default()
+        .address("1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK".into())).await?;
+});
+
+example!(bitcoin_price_1, "bitcoin", "Price", r#"{"symbol":"EUR"}"#, |client| {
+    let reply = client.call(bitcoin::PriceRequest::default()
+        .symbol("EUR".into())).await?;
+});
+
+example!(bitcoin_balance_1, "bitcoin", "Balance", r#"{"address":"1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK"}"#, |client| {
+    let reply = client.call(bitcoin::BalanceRequest::default()
+        .address("1MDUoxL1bGvMxhuoDYx6i11ePytECAk9QK".into())).await?;
+});
+
+example!(bitcoin_transaction_1, "bitcoin", "Transaction", r#"{"hash":"f854aebae95150b379cc1187d848d58225f3c4157fe992bcd166f58bd5063449"}"#, |client| {
+    let reply = client.call(bitcoin::TransactionRequest::default()
+        .hash("f854aebae95150b379cc1187d848d58225f3c4157fe992bcd166f58bd5063449".into())).await?;
 });
 
 example!(cache_get_1, "cache", "Get", r#"{"key":"name"}"#, |client| {
@@ -144,6 +287,14 @@ example!(cache_setmany_1, "cache", "SetMany", r#"{"entries":[{"key":"a","value":
             },
         ],
     }).await?;
+});
+
+example!(carbon_offset_1, "carbon", "Offset", r#"{"number":0}"#, |client| {
+    let reply = client.call(carbon::OffsetRequest::default()).await?;
+});
+
+example!(carbon_purchases_1, "carbon", "Purchases", r#"{"limit":0,"before":0}"#, |client| {
+    let reply = client.call(carbon::PurchasesRequest::default()).await?;
 });
 
 example!(chat_create_1, "chat", "Create", r#"{"name":"general","description":"The general group","user_ids":[],"private":false}"#, |client| {
@@ -420,6 +571,53 @@ example!(cron_rotatesecret_1, "cron", "RotateSecret", r#"{"id":"report","overlap
         .overlap_seconds(86400)).await?;
 });
 
+example!(crypto_news_1, "crypto", "News", r#"{"symbol":"BTC"}"#, |client| {
+    let reply = client.call(crypto::NewsRequest::default()
+        .symbol("BTC".into())).await?;
+});
+
+example!(crypto_quote_1, "crypto", "Quote", r#"{"symbol":"BTC-USD"}"#, |client| {
+    let reply = client.call(crypto::QuoteRequest::default()
+        .symbol("BTC-USD".into())).await?;
+});
+
+example!(crypto_price_1, "crypto", "Price", r#"{"symbol":"BTCUSD"}"#, |client| {
+    let reply = client.call(crypto::PriceRequest::default()
+        .symbol("BTCUSD".into())).await?;
+});
+
+example!(crypto_history_1, "crypto", "History", r#"{"symbol":"BTCUSD"}"#, |client| {
+    let reply = client.call(crypto::HistoryRequest::default()
+        .symbol("BTCUSD".into())).await?;
+});
+
+example!(crypto_symbols_1, "crypto", "Symbols", r#"{}"#, |client| {
+    let reply = client.call(crypto::SymbolsRequest::default()).await?;
+});
+
+example!(currency_codes_1, "currency", "Codes", r#"{"prefix":"EU"}"#, |client| {
+    let reply = client.call(currency::CodesRequest::default()
+        .prefix("EU".into())).await?;
+});
+
+example!(currency_rates_1, "currency", "Rates", r#"{"code":"EUR"}"#, |client| {
+    let reply = client.call(currency::RatesRequest::default()
+        .code("EUR".into())).await?;
+});
+
+example!(currency_convert_1, "currency", "Convert", r#"{"from":"USD","to":"GBP","amount":10.0,"amount_text":"","date":""}"#, |client| {
+    let reply = client.call(currency::ConvertRequest::default()
+        .from("USD".into())
+        .to("GBP".into())
+        .amount(10.0)).await?;
+});
+
+example!(currency_history_1, "currency", "History", r#"{"code":"EUR","date":"2026-03-15"}"#, |client| {
+    let reply = client.call(currency::HistoryRequest::default()
+        .code("EUR".into())
+        .date("2026-03-15".into())).await?;
+});
+
 example!(db_create_1, "db", "Create", r#"{"table":"users","record":{"id":"1","name":"Jane","age":42},"id":""}"#, |client| {
     let reply = client.call(db::CreateRequest {
         table: "users".into(),
@@ -596,6 +794,54 @@ example!(db_watch_1, "db", "Watch", r#"{"table":"users","after":4}"#, |client| {
     }
 });
 
+example!(dns_query_1, "dns", "Query", r#"{"name":"example.com","type":"MX"}"#, |client| {
+    let reply = client.call(dns::QueryRequest::default()
+        .name("example.com".into())
+        .r#type("MX".into())).await?;
+});
+
+example!(dns_whois_1, "dns", "Whois", r#"{"domain":"www.example.com"}"#, |client| {
+    let reply = client.call(dns::WhoisRequest::default()
+        .domain("www.example.com".into())).await?;
+});
+
+example!(email_send_1, "email", "Send", r#"{"from":"Example Shop","to":"joe@example.com","reply_to":"","subject":"Your order has shipped","text_body":"It arrives on Tuesday.","html_body":"","cc":[],"bcc":[],"attachments":[]}"#, |client| {
+    let reply = client.call(email::SendRequest::default()
+        .from("Example Shop".into())
+        .to("joe@example.com".into())
+        .subject("Your order has shipped".into())
+        .text_body("It arrives on Tuesday.".into())).await?;
+});
+
+example!(email_parse_1, "email", "Parse", r#"{"address":"Joe Blogs <joe@example.com>"}"#, |client| {
+    let reply = client.call(email::ParseRequest::default()
+        .address("Joe Blogs <joe@example.com>".into())).await?;
+});
+
+example!(email_validate_1, "email", "Validate", r#"{"address":"joe@example.com"}"#, |client| {
+    let reply = client.call(email::ValidateRequest::default()
+        .address("joe@example.com".into())).await?;
+});
+
+example!(email_status_1, "email", "Status", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(email::StatusRequest::default()
+        .id("12056e59-5d56-40f6-aef0-90f0cd25a209".into())).await?;
+});
+
+example!(email_messages_1, "email", "Messages", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(email::MessagesRequest::default()).await?;
+});
+
+example!(email_outbox_1, "email", "Outbox", r#"{"to":"joe@example.com"}"#, |client| {
+    let reply = client.call(email::OutboxRequest::default()
+        .to("joe@example.com".into())).await?;
+});
+
+example!(email_unsuppress_1, "email", "Unsuppress", r#"{"address":"joe@example.com"}"#, |client| {
+    let reply = client.call(email::UnsuppressRequest::default()
+        .address("joe@example.com".into())).await?;
+});
+
 example!(emoji_find_1, "emoji", "Find", r#"{"alias":":beer:","tone":0}"#, |client| {
     let reply = client.call(emoji::FindRequest {
         alias: ":beer:".into(),
@@ -646,6 +892,36 @@ example!(emoji_list_1, "emoji", "List", r#"{"group":"food","limit":1,"cursor":""
         limit: 1,
         ..Default::default()
     }).await?;
+});
+
+example!(ethereum_balance_1, "ethereum", "Balance", r#"{"address":"0x70997970C51812dc3A010C7d01b50e0d17dc79C8"}"#, |client| {
+    let reply = client.call(ethereum::BalanceRequest::default()
+        .address("0x70997970C51812dc3A010C7d01b50e0d17dc79C8".into())).await?;
+});
+
+example!(ethereum_broadcast_1, "ethereum", "Broadcast", r#"{"hex":"0x02f874827a6980843b9aca0084773594008252089470997970c51812dc3a010c7d01b50e0d17dc79c8880de0b6b3a764000080c080a074128fd7d42631897474d93692787a2e56b813754468caaca4993c641c986a37a06d5a3b027177cc2841199b70400fece0a29ac5eabee2fa9cbf9b6aa213716c48"}"#, |client| {
+    let reply = client.call(ethereum::BroadcastRequest::default()
+        .hex("0x02f874827a6980843b9aca0084773594008252089470997970c51812dc3a010c7d01b50e0d17dc79c8880de0b6b3a764000080c080a074128fd7d42631897474d93692787a2e56b813754468caaca4993c641c986a37a06d5a3b027177cc2841199b70400fece0a29ac5eabee2fa9cbf9b6aa213716c48".into())).await?;
+});
+
+example!(ethereum_transaction_1, "ethereum", "Transaction", r#"{"hash":"0x7d4c13ed95c0cee830d7457ec5a5976db1fc301cfa7a23fef0039a7ccf6aea87"}"#, |client| {
+    let reply = client.call(ethereum::TransactionRequest::default()
+        .hash("0x7d4c13ed95c0cee830d7457ec5a5976db1fc301cfa7a23fef0039a7ccf6aea87".into())).await?;
+});
+
+example!(evchargers_search_1, "evchargers", "Search", r#"{"location":{"latitude":51.53125,"longitude":-0.015625},"distance":1000,"box":null,"max_results":0,"country_id":"","operators":[],"connection_types":[],"levels":[],"min_power":50,"usage_types":[]}"#, |client| {
+    let reply = client.call(evchargers::SearchRequest::default()
+        .location(Some(
+            evchargers::Coordinates::default()
+                .latitude(51.53125)
+                .longitude(-0.015625),
+        ))
+        .distance(1000)
+        .min_power(50)).await?;
+});
+
+example!(evchargers_referencedata_1, "evchargers", "ReferenceData", r#"{}"#, |client| {
+    let reply = client.call(evchargers::ReferenceDataRequest::default()).await?;
 });
 
 example!(event_publish_1, "event", "Publish", r#"{"topic":"user","message":{"type":"signup"},"key":""}"#, |client| {
@@ -784,6 +1060,150 @@ example!(file_download_1, "file", "Download", r#"{"project":"examples","path":"/
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
+});
+
+example!(forex_quote_1, "forex", "Quote", r#"{"symbol":"EUR/USD"}"#, |client| {
+    let reply = client.call(forex::QuoteRequest::default()
+        .symbol("EUR/USD".into())).await?;
+});
+
+example!(forex_price_1, "forex", "Price", r#"{"symbol":"GBPUSD"}"#, |client| {
+    let reply = client.call(forex::PriceRequest::default()
+        .symbol("GBPUSD".into())).await?;
+});
+
+example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client| {
+    let reply = client.call(forex::HistoryRequest::default()
+        .symbol("EURUSD".into())).await?;
+});
+
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0}"#, |client| {
+    let reply = client.call(function::DeployRequest::default()
+        .name("hello".into())
+        .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
+        .runtime("js".into())
+        .scopes(vec!["none".into()])).await?;
+});
+
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0}"#, |client| {
+    let reply = client.call(function::UpdateRequest::default()
+        .name("hello".into())
+        .env_vars([("LANGUAGE".into(), "en".into())].into())
+        .schedule(Some("0 9 * * *".into()))).await?;
+});
+
+example!(function_call_1, "function", "Call", r#"{"name":"hello","request":{"name":"Ann"}}"#, |client| {
+    let reply = client.call(function::CallRequest::default()
+        .name("hello".into())
+        .request([("name".into(), wire::Json(serde_json::json!("Ann")))].into())).await?;
+});
+
+example!(function_describe_1, "function", "Describe", r#"{"name":"hello"}"#, |client| {
+    let reply = client.call(function::DescribeRequest::default()
+        .name("hello".into())).await?;
+});
+
+example!(function_list_1, "function", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(function::ListRequest::default()).await?;
+});
+
+example!(function_delete_1, "function", "Delete", r#"{"name":"hello"}"#, |client| {
+    let reply = client.call(function::DeleteRequest::default()
+        .name("hello".into())).await?;
+});
+
+example!(function_proxy_1, "function", "Proxy", r#"{"id":"hello"}"#, |client| {
+    let reply = client.call(function::ProxyRequest::default()
+        .id("hello".into())).await?;
+});
+
+example!(function_regions_1, "function", "Regions", r#"{}"#, |client| {
+    let reply = client.call(function::RegionsRequest::default()).await?;
+});
+
+example!(function_runtimes_1, "function", "Runtimes", r#"{}"#, |client| {
+    let reply = client.call(function::RuntimesRequest::default()).await?;
+});
+
+example!(function_reserve_1, "function", "Reserve", r#"{"name":"shop"}"#, |client| {
+    let reply = client.call(function::ReserveRequest::default()
+        .name("shop".into())).await?;
+});
+
+example!(function_logs_1, "function", "Logs", r#"{"name":"hello","logs_type":""}"#, |client| {
+    let reply = client.call(function::LogsRequest::default()
+        .name("hello".into())).await?;
+});
+
+example!(function_tail_1, "function", "Tail", r#"{"name":"hello","after":0}"#, |client| {
+    let mut items = client.stream(function::TailRequest::default()
+        .name("hello".into())).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(function_upload_1, "function", "Upload", r#"{"name":"hello","upload":"build-7","at":0,"content":"AGFzbQEAAAA="}"#, |client| {
+    let reply = client.call(function::UploadRequest::default()
+        .name("hello".into())
+        .upload("build-7".into())
+        .content(wire::Bytes(b"\x00asm\x01\x00\x00\x00".to_vec()))).await?;
+});
+
+example!(function_versions_1, "function", "Versions", r#"{"name":"hello"}"#, |client| {
+    let reply = client.call(function::VersionsRequest::default()
+        .name("hello".into())).await?;
+});
+
+example!(function_rollback_1, "function", "Rollback", r#"{"name":"hello","version":0}"#, |client| {
+    let reply = client.call(function::RollbackRequest::default()
+        .name("hello".into())).await?;
+});
+
+example!(geocoding_lookup_1, "geocoding", "Lookup", r#"{"address":"Place du Casino","city":"Monaco","postcode":"","country":""}"#, |client| {
+    let reply = client.call(geocoding::LookupRequest::default()
+        .address("Place du Casino".into())
+        .city("Monaco".into())).await?;
+});
+
+example!(geocoding_reverse_1, "geocoding", "Reverse", r#"{"latitude":43.73944,"longitude":7.42722}"#, |client| {
+    let reply = client.call(geocoding::ReverseRequest::default()
+        .latitude(Some(43.73944))
+        .longitude(Some(7.42722))).await?;
+});
+
+example!(gifs_search_1, "gifs", "Search", r#"{"query":"happy cat","limit":1,"offset":0,"rating":"","lang":""}"#, |client| {
+    let reply = client.call(gifs::SearchRequest::default()
+        .query("happy cat".into())
+        .limit(1)).await?;
+});
+
+example!(github_authorize_1, "github", "Authorize", r#"{"installation_id":"","code":"","token":"TOKEN"}"#, |client| {
+    let reply = client.call(github::AuthorizeRequest::default()
+        .token("TOKEN".into())).await?;
+});
+
+example!(github_listrepos_1, "github", "ListRepos", r#"{}"#, |client| {
+    let reply = client.call(github::ListReposRequest::default()).await?;
+});
+
+example!(github_listbranches_1, "github", "ListBranches", r#"{"repo":"example/blog"}"#, |client| {
+    let reply = client.call(github::ListBranchesRequest::default()
+        .repo("example/blog".into())).await?;
+});
+
+example!(github_installations_1, "github", "Installations", r#"{}"#, |client| {
+    let reply = client.call(github::InstallationsRequest::default()).await?;
+});
+
+example!(github_unlink_1, "github", "Unlink", r#"{"installation_id":"token"}"#, |client| {
+    let reply = client.call(github::UnlinkRequest::default()
+        .installation_id("token".into())).await?;
+});
+
+example!(google_search_1, "google", "Search", r#"{"query":"how to make donuts"}"#, |client| {
+    let reply = client.call(google::SearchRequest::default()
+        .query("how to make donuts".into())).await?;
 });
 
 example!(helloworld_call_1, "helloworld", "Call", r#"{"name":"John","language":"en"}"#, |client| {
@@ -973,6 +1393,11 @@ example!(image_link_1, "image", "Link", r#"{"name":"dot.gif","ttl":60}"#, |clien
         name: "dot.gif".into(),
         ttl: 60,
     }).await?;
+});
+
+example!(ip_lookup_1, "ip", "Lookup", r#"{"ip":"93.148.214.31"}"#, |client| {
+    let reply = client.call(ip::LookupRequest::default()
+        .ip("93.148.214.31".into())).await?;
 });
 
 example!(joke_random_1, "joke", "Random", r#"{"count":0,"category":"animals","lang":"","exclude":[]}"#, |client| {
@@ -1206,6 +1631,33 @@ example!(location_delete_1, "location", "Delete", r#"{"id":"1"}"#, |client| {
     let reply = client.call(location::DeleteRequest { id: "1".into() }).await?;
 });
 
+example!(memegen_templates_1, "memegen", "Templates", r#"{}"#, |client| {
+    let reply = client.call(memegen::TemplatesRequest::default()).await?;
+});
+
+example!(memegen_generate_1, "memegen", "Generate", r#"{"id":"local-plain","top_text":"It compiles","bottom_text":"Ship it","font":"","max_font_size":"","image":""}"#, |client| {
+    let reply = client.call(memegen::GenerateRequest::default()
+        .id("local-plain".into())
+        .top_text("It compiles".into())
+        .bottom_text("Ship it".into())).await?;
+});
+
+example!(memegen_delete_1, "memegen", "Delete", r#"{"id":"16c702ebf2e5b3f2a951639964ad1b5a"}"#, |client| {
+    let reply = client.call(memegen::DeleteRequest::default()
+        .id("16c702ebf2e5b3f2a951639964ad1b5a".into())).await?;
+});
+
+example!(minecraft_ping_1, "minecraft", "Ping", r#"{"address":"play.example.com:25565"}"#, |client| {
+    let reply = client.call(minecraft::PingRequest::default()
+        .address("play.example.com:25565".into())).await?;
+});
+
+example!(movie_search_1, "movie", "Search", r#"{"language":"","query":"inception","page":0,"region":"","year":2010,"primary_release_year":0}"#, |client| {
+    let reply = client.call(movie::SearchRequest::default()
+        .query("inception".into())
+        .year(2010)).await?;
+});
+
 example!(mq_publish_1, "mq", "Publish", r#"{"topic":"orders","message":{"id":1}}"#, |client| {
     let reply = client.call(mq::PublishRequest {
         topic: "orders".into(),
@@ -1220,6 +1672,38 @@ example!(mq_subscribe_1, "mq", "Subscribe", r#"{"topic":"orders"}"#, |client| {
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
+});
+
+example!(news_headlines_1, "news", "Headlines", r#"{"language":"","locale":"us,ca","date":""}"#, |client| {
+    let reply = client.call(news::HeadlinesRequest::default()
+        .locale("us,ca".into())).await?;
+});
+
+example!(news_topstories_1, "news", "TopStories", r#"{"language":"en","locale":"us","date":""}"#, |client| {
+    let reply = client.call(news::TopStoriesRequest::default()
+        .language("en".into())
+        .locale("us".into())).await?;
+});
+
+example!(nft_assets_1, "nft", "Assets", r#"{"limit":1,"offset":0,"order":"","order_by":"","collection":"cryptopunks","cursor":"","owner":""}"#, |client| {
+    let reply = client.call(nft::AssetsRequest::default()
+        .limit(1)
+        .collection("cryptopunks".into())).await?;
+});
+
+example!(nft_collections_1, "nft", "Collections", r#"{"limit":1,"offset":0,"owner":""}"#, |client| {
+    let reply = client.call(nft::CollectionsRequest::default().limit(1)).await?;
+});
+
+example!(nft_asset_1, "nft", "Asset", r#"{"contract_address":"0xb47e3cd837ddf8e4c57f05d70ab865de6e193bbb","token_id":"1"}"#, |client| {
+    let reply = client.call(nft::AssetRequest::default()
+        .contract_address("0xb47e3cd837ddf8e4c57f05d70ab865de6e193bbb".into())
+        .token_id("1".into())).await?;
+});
+
+example!(nft_collection_1, "nft", "Collection", r#"{"slug":"doodles-official"}"#, |client| {
+    let reply = client.call(nft::CollectionRequest::default()
+        .slug("doodles-official".into())).await?;
 });
 
 example!(notes_create_1, "notes", "Create", r#"{"title":"Ideas","text":"Grow basil","tags":[]}"#, |client| {
@@ -1332,6 +1816,12 @@ example!(otp_unenroll_1, "otp", "Unenroll", r#"{"id":"asim@example.com"}"#, |cli
     }).await?;
 });
 
+example!(otp_send_1, "otp", "Send", r#"{"id":"asim@example.com","to":"","from":"Example","subject":"","text":"","size":0,"expiry":0,"purpose":"","alphabet":""}"#, |client| {
+    let reply = client.call(otp::SendRequest::default()
+        .id("asim@example.com".into())
+        .from("Example".into())).await?;
+});
+
 example!(password_generate_1, "password", "Generate", r#"{"length":16,"lowercase":true,"uppercase":true,"numbers":true,"special":false,"exclude_ambiguous":false,"exclude":"","symbols":"","words":0,"separator":"","count":0}"#, |client| {
     let reply = client.call(password::GenerateRequest {
         length: 16,
@@ -1355,6 +1845,95 @@ example!(password_strength_1, "password", "Strength", r#"{"password":"P@ssw0rd"}
     }).await?;
 });
 
+example!(ping_ip_1, "ping", "Ip", r#"{"address":"example.com"}"#, |client| {
+    let reply = client.call(ping::IpRequest::default()
+        .address("example.com".into())).await?;
+});
+
+example!(ping_tcp_1, "ping", "Tcp", r#"{"address":"example.com:80","data":""}"#, |client| {
+    let reply = client.call(ping::TcpRequest::default()
+        .address("example.com:80".into())).await?;
+});
+
+example!(ping_url_1, "ping", "Url", r#"{"address":"example.com","method":""}"#, |client| {
+    let reply = client.call(ping::UrlRequest::default()
+        .address("example.com".into())).await?;
+});
+
+example!(place_nearby_1, "place", "Nearby", r#"{"location":"43.7307,7.4170","radius":100,"keyword":"","name":"","open_now":false,"type":"supermarket"}"#, |client| {
+    let reply = client.call(place::NearbyRequest::default()
+        .location("43.7307,7.4170".into())
+        .radius(100)
+        .r#type("supermarket".into())).await?;
+});
+
+example!(place_search_1, "place", "Search", r#"{"query":"Carrefour, Fontvieille","location":"","radius":0,"open_now":false,"type":""}"#, |client| {
+    let reply = client.call(place::SearchRequest::default()
+        .query("Carrefour, Fontvieille".into())).await?;
+});
+
+example!(postcode_lookup_1, "postcode", "Lookup", r#"{"postcode":"sw1a2aa"}"#, |client| {
+    let reply = client.call(postcode::LookupRequest::default()
+        .postcode("sw1a2aa".into())).await?;
+});
+
+example!(postcode_random_1, "postcode", "Random", r#"{}"#, |client| {
+    let reply = client.call(postcode::RandomRequest::default()).await?;
+});
+
+example!(postcode_validate_1, "postcode", "Validate", r#"{"postcode":"SW1A 2AA"}"#, |client| {
+    let reply = client.call(postcode::ValidateRequest::default()
+        .postcode("SW1A 2AA".into())).await?;
+});
+
+example!(prayer_times_1, "prayer", "Times", r#"{"date":"2021-09-22","days":0,"location":"","latitude":51.5073509,"longitude":-0.1277583,"method":"","asr":""}"#, |client| {
+    let reply = client.call(prayer::TimesRequest::default()
+        .date("2021-09-22".into())
+        .latitude(51.5073509)
+        .longitude(-0.1277583)).await?;
+});
+
+example!(price_add_1, "price", "Add", r#"{"name":"Coffee","price":3.2,"symbol":"","currency":"USD","source":"","author":"","price_text":""}"#, |client| {
+    let reply = client.call(price::AddRequest::default()
+        .name("Coffee".into())
+        .price(3.2)
+        .currency("USD".into())).await?;
+});
+
+example!(price_get_1, "price", "Get", r#"{"name":"","symbol":"BTC","currency":""}"#, |client| {
+    let reply = client.call(price::GetRequest::default()
+        .symbol("BTC".into())).await?;
+});
+
+example!(price_list_1, "price", "List", r#"{"currency":"","limit":2,"offset":0}"#, |client| {
+    let reply = client.call(price::ListRequest::default().limit(2)).await?;
+});
+
+example!(price_index_1, "price", "Index", r#"{"own":true}"#, |client| {
+    let reply = client.call(price::IndexRequest::default().own(true)).await?;
+});
+
+example!(price_report_1, "price", "Report", r#"{"name":"Coffee","symbol":"COFFEE","comment":"It costs 3.40 now."}"#, |client| {
+    let reply = client.call(price::ReportRequest::default()
+        .name("Coffee".into())
+        .symbol("COFFEE".into())
+        .comment("It costs 3.40 now.".into())).await?;
+});
+
+example!(price_history_1, "price", "History", r#"{"symbol":"COFFEE","currency":""}"#, |client| {
+    let reply = client.call(price::HistoryRequest::default()
+        .symbol("COFFEE".into())).await?;
+});
+
+example!(price_delete_1, "price", "Delete", r#"{"symbol":"COFFEE","currency":""}"#, |client| {
+    let reply = client.call(price::DeleteRequest::default()
+        .symbol("COFFEE".into())).await?;
+});
+
+example!(price_reports_1, "price", "Reports", r#"{}"#, |client| {
+    let reply = client.call(price::ReportsRequest::default()).await?;
+});
+
 example!(qr_generate_1, "qr", "Generate", r#"{"text":"https://example.com","size":300,"format":"png","inline":false,"level":"M","color":"","background":"","margin":0,"logo":"","dynamic":false,"wifi":null,"contact":null,"event":null,"payment":null}"#, |client| {
     let reply = client.call(qr::GenerateRequest {
         text: "https://example.com".into(),
@@ -1371,6 +1950,78 @@ example!(qr_delete_1, "qr", "Delete", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25
     let reply = client.call(qr::DeleteRequest {
         id: "12056e59-5d56-40f6-aef0-90f0cd25a209".into(),
     }).await?;
+});
+
+example!(quran_chapters_1, "quran", "Chapters", r#"{"language":""}"#, |client| {
+    let reply = client.call(quran::ChaptersRequest::default()).await?;
+});
+
+example!(quran_summary_1, "quran", "Summary", r#"{"chapter":1,"language":""}"#, |client| {
+    let reply = client.call(quran::SummaryRequest::default().chapter(1)).await?;
+});
+
+example!(quran_verses_1, "quran", "Verses", r#"{"chapter":112,"language":"","words":false,"interpret":false,"translate":true,"page":2,"limit":1}"#, |client| {
+    let reply = client.call(quran::VersesRequest::default()
+        .chapter(112)
+        .translate(true)
+        .page(2)
+        .limit(1)).await?;
+});
+
+example!(quran_search_1, "quran", "Search", r#"{"query":"الصمد","language":"","limit":0,"page":0}"#, |client| {
+    let reply = client.call(quran::SearchRequest::default()
+        .query("الصمد".into())).await?;
+});
+
+example!(routing_route_1, "routing", "Route", r#"{"origin":{"latitude":43.73113,"longitude":7.41944},"destination":{"latitude":43.73113,"longitude":7.42}}"#, |client| {
+    let reply = client.call(routing::RouteRequest::default()
+        .origin(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.41944)))
+        .destination(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.42)))).await?;
+});
+
+example!(routing_eta_1, "routing", "Eta", r#"{"origin":{"latitude":43.73113,"longitude":7.41944},"destination":{"latitude":43.73113,"longitude":7.42},"type":"","speed":0.0}"#, |client| {
+    let reply = client.call(routing::EtaRequest::default()
+        .origin(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.41944)))
+        .destination(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.42)))).await?;
+});
+
+example!(routing_directions_1, "routing", "Directions", r#"{"origin":{"latitude":43.73113,"longitude":7.41944},"destination":{"latitude":43.73113,"longitude":7.42}}"#, |client| {
+    let reply = client.call(routing::DirectionsRequest::default()
+        .origin(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.41944)))
+        .destination(routing::Point::default()
+            .latitude(Some(43.73113))
+            .longitude(Some(7.42)))).await?;
+});
+
+example!(rss_add_1, "rss", "Add", r#"{"name":"blog","url":"https://example.com/feed.xml","category":"news"}"#, |client| {
+    let reply = client.call(rss::AddRequest::default()
+        .name("blog".into())
+        .url("https://example.com/feed.xml".into())
+        .category("news".into())).await?;
+});
+
+example!(rss_remove_1, "rss", "Remove", r#"{"name":"blog"}"#, |client| {
+    let reply = client.call(rss::RemoveRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(rss_feed_1, "rss", "Feed", r#"{"name":"blog","limit":0,"offset":0,"category":""}"#, |client| {
+    let reply = client.call(rss::FeedRequest::default()
+        .name("blog".into())).await?;
+});
+
+example!(rss_list_1, "rss", "List", r#"{"limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(rss::ListRequest::default()).await?;
 });
 
 example!(search_index_1, "search", "Index", r#"{"index":"customers","data":{"name":"John Doe"},"id":"1","replace":false}"#, |client| {
@@ -1532,6 +2183,23 @@ example!(sentiment_batch_1, "sentiment", "Batch", r#"{"texts":["this is amazing"
     }).await?;
 });
 
+example!(sms_send_1, "sms", "Send", r#"{"from":"Example Shop","to":"+447700900123","message":"Your order has shipped."}"#, |client| {
+    let reply = client.call(sms::SendRequest::default()
+        .from("Example Shop".into())
+        .to("+447700900123".into())
+        .message("Your order has shipped.".into())).await?;
+});
+
+example!(sms_status_1, "sms", "Status", r#"{"id":"12056e59-5d56-40f6-aef0-90f0cd25a209"}"#, |client| {
+    let reply = client.call(sms::StatusRequest::default()
+        .id("12056e59-5d56-40f6-aef0-90f0cd25a209".into())).await?;
+});
+
+example!(sms_outbox_1, "sms", "Outbox", r#"{"to":"+447700900123"}"#, |client| {
+    let reply = client.call(sms::OutboxRequest::default()
+        .to("+447700900123".into())).await?;
+});
+
 example!(space_create_1, "space", "Create", r#"{"object":"SGVsbG8=","name":"docs/hello.txt","visibility":"public","content_type":"","metadata":{},"ttl":0}"#, |client| {
     let reply = client.call(space::CreateRequest {
         object: wire::Bytes(b"Hello".to_vec()),
@@ -1650,6 +2318,22 @@ example!(spam_read_1, "spam", "Read", r#"{}"#, |client| {
     let reply = client.call(spam::ReadRequest {}).await?;
 });
 
+example!(stock_quote_1, "stock", "Quote", r#"{"symbol":"AAPL"}"#, |client| {
+    let reply = client.call(stock::QuoteRequest::default()
+        .symbol("AAPL".into())).await?;
+});
+
+example!(stock_price_1, "stock", "Price", r#"{"symbol":"AAPL"}"#, |client| {
+    let reply = client.call(stock::PriceRequest::default()
+        .symbol("AAPL".into())).await?;
+});
+
+example!(stock_history_1, "stock", "History", r#"{"stock":"AAPL","date":"2020-10-01","symbol":""}"#, |client| {
+    let reply = client.call(stock::HistoryRequest::default()
+        .stock("AAPL".into())
+        .date("2020-10-01".into())).await?;
+});
+
 example!(stream_createchannel_1, "stream", "CreateChannel", r#"{"name":"general","description":"The channel for all things"}"#, |client| {
     let reply = client.call(stream::CreateChannelRequest {
         name: "general".into(),
@@ -1698,11 +2382,47 @@ example!(stream_deletechannel_1, "stream", "DeleteChannel", r#"{"name":"general"
     }).await?;
 });
 
+example!(sunnah_collections_1, "sunnah", "Collections", r#"{"page":0,"limit":1}"#, |client| {
+    let reply = client.call(sunnah::CollectionsRequest::default()
+        .limit(1)).await?;
+});
+
+example!(sunnah_books_1, "sunnah", "Books", r#"{"collection":"bukhari","page":0,"limit":1}"#, |client| {
+    let reply = client.call(sunnah::BooksRequest::default()
+        .collection("bukhari".into())
+        .limit(1)).await?;
+});
+
+example!(sunnah_chapters_1, "sunnah", "Chapters", r#"{"collection":"bukhari","book":0,"page":0,"limit":1}"#, |client| {
+    let reply = client.call(sunnah::ChaptersRequest::default()
+        .collection("bukhari".into())
+        .limit(1)).await?;
+});
+
+example!(sunnah_hadiths_1, "sunnah", "Hadiths", r#"{"collection":"bukhari","book":0,"page":0,"limit":1,"markup":false}"#, |client| {
+    let reply = client.call(sunnah::HadithsRequest::default()
+        .collection("bukhari".into())
+        .limit(1)).await?;
+});
+
+example!(thumbnail_screenshot_1, "thumbnail", "Screenshot", r#"{"url":"https://example.com","width":600,"height":600,"wait":0}"#, |client| {
+    let reply = client.call(thumbnail::ScreenshotRequest::default()
+        .url("https://example.com".into())
+        .width(600)
+        .height(600)).await?;
+});
+
 example!(time_now_1, "time", "Now", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
     let reply = client.call(time::NowRequest {
         location: "London".into(),
         at: "2021-09-13T14:35:44.144293723Z".into(),
     }).await?;
+});
+
+example!(time_now_2, "time", "Now", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::NowV2Request::default()
+        .location("London".into())
+        .at("2021-09-13T14:35:44.144293723Z".into())).await?;
 });
 
 example!(time_zone_1, "time", "Zone", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
@@ -1712,6 +2432,12 @@ example!(time_zone_1, "time", "Zone", r#"{"location":"London","at":"2021-09-13T1
     }).await?;
 });
 
+example!(time_zone_2, "time", "Zone", r#"{"location":"London","at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::ZoneV2Request::default()
+        .location("London".into())
+        .at("2021-09-13T14:35:44.144293723Z".into())).await?;
+});
+
 example!(time_convert_1, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"New York","to":"Asia/Kolkata","pick":""}"#, |client| {
     let reply = client.call(time::ConvertRequest {
         time: "2026-07-01 12:00".into(),
@@ -1719,6 +2445,13 @@ example!(time_convert_1, "time", "Convert", r#"{"time":"2026-07-01 12:00","from"
         to: "Asia/Kolkata".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(time_convert_2, "time", "Convert", r#"{"time":"2026-07-01 12:00","from":"New York","to":"Mumbai","pick":""}"#, |client| {
+    let reply = client.call(time::ConvertV2Request::default()
+        .time("2026-07-01 12:00".into())
+        .from("New York".into())
+        .to("Mumbai".into())).await?;
 });
 
 example!(time_list_1, "time", "List", r#"{"prefix":"america/new","at":"2026-07-01T16:00:00Z"}"#, |client| {
@@ -1733,6 +2466,45 @@ example!(time_batch_1, "time", "Batch", r#"{"locations":["London","Narnia"],"at"
         locations: vec!["London".into(), "Narnia".into()],
         at: "2021-09-13T14:35:44.144293723Z".into(),
     }).await?;
+});
+
+example!(time_batch_2, "time", "Batch", r#"{"locations":["London"],"at":"2021-09-13T14:35:44.144293723Z"}"#, |client| {
+    let reply = client.call(time::BatchV2Request::default()
+        .locations(vec!["London".into()])
+        .at("2021-09-13T14:35:44.144293723Z".into())).await?;
+});
+
+example!(translate_text_1, "translate", "Text", r#"{"content":"The house is small.","source":"en","target":"es","format":"","model":""}"#, |client| {
+    let reply = client.call(translate::TextRequest::default()
+        .content("The house is small.".into())
+        .source("en".into())
+        .target("es".into())).await?;
+});
+
+example!(tunnel_send_1, "tunnel", "Send", r#"{"method":"","host":"","path":"","headers":{},"params":{},"body":"","url":"https://example.com","no_redirects":false}"#, |client| {
+    let reply = client.call(tunnel::SendRequest::default()
+        .url("https://example.com".into())).await?;
+});
+
+example!(twitter_timeline_1, "twitter", "Timeline", r#"{"username":"example","limit":1}"#, |client| {
+    let reply = client.call(twitter::TimelineRequest::default()
+        .username("example".into())
+        .limit(1)).await?;
+});
+
+example!(twitter_search_1, "twitter", "Search", r#"{"query":"cats","limit":1}"#, |client| {
+    let reply = client.call(twitter::SearchRequest::default()
+        .query("cats".into())
+        .limit(1)).await?;
+});
+
+example!(twitter_user_1, "twitter", "User", r#"{"username":"example"}"#, |client| {
+    let reply = client.call(twitter::UserRequest::default()
+        .username("example".into())).await?;
+});
+
+example!(twitter_trends_1, "twitter", "Trends", r#"{}"#, |client| {
+    let reply = client.call(twitter::TrendsRequest::default()).await?;
 });
 
 example!(url_create_1, "url", "Create", r#"{"id":"my-site","destinationURL":"https://mysite.com/this-is-a-rather-long-web-address","expiresAt":"1970-01-01T00:00:00Z","maxHits":0}"#, |client| {
@@ -1951,6 +2723,11 @@ example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
     let reply = client.call(user::OutboxRequest::default()).await?;
 });
 
+example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#, |client| {
+    let reply = client.call(vehicle::LookupRequest::default()
+        .registration("lc60 ota".into())).await?;
+});
+
 example!(wallet_create_1, "wallet", "Create", r#"{"id":"holiday","name":"Holiday","description":"For the beach","currency":"EUR","overdraft_limit":0}"#, |client| {
     let reply = client.call(wallet::CreateRequest {
         id: "holiday".into(),
@@ -2061,6 +2838,17 @@ example!(wallet_statement_1, "wallet", "Statement", r#"{"id":"holiday","from":"1
     }).await?;
 });
 
+example!(weather_now_1, "weather", "Now", r#"{"location":"London"}"#, |client| {
+    let reply = client.call(weather::NowRequest::default()
+        .location("London".into())).await?;
+});
+
+example!(weather_forecast_1, "weather", "Forecast", r#"{"location":"London","days":1}"#, |client| {
+    let reply = client.call(weather::ForecastRequest::default()
+        .location("London".into())
+        .days(1)).await?;
+});
+
 example!(wordle_guess_1, "wordle", "Guess", r#"{"player":"ada","word":"noise","hard":false,"date":"","challenge":""}"#, |client| {
     let reply = client.call(wordle::GuessRequest {
         player: "ada".into(),
@@ -2106,4 +2894,14 @@ example!(wordle_delete_1, "wordle", "Delete", r#"{"player":"ada"}"#, |client| {
     let reply = client.call(wordle::DeleteRequest {
         player: "ada".into(),
     }).await?;
+});
+
+example!(youtube_search_1, "youtube", "Search", r#"{"query":"donuts"}"#, |client| {
+    let reply = client.call(youtube::SearchRequest::default()
+        .query("donuts".into())).await?;
+});
+
+example!(youtube_embed_1, "youtube", "Embed", r#"{"url":"https://www.youtube.com/watch?v=GWRWZu7XsJ0"}"#, |client| {
+    let reply = client.call(youtube::EmbedRequest::default()
+        .url("https://www.youtube.com/watch?v=GWRWZu7XsJ0".into())).await?;
 });

@@ -42,7 +42,9 @@ const NAME: Bound = Bound::chars(1, 128).missing(MISSING_NAME, "name is required
 const LABEL: Bound = Bound::chars(0, 128);
 
 api_types! {
-    /// Follow an RSS, Atom or JSON feed. It is fetched at once in the background, and then about every 15 minutes.
+    /// Follow an RSS, Atom or JSON feed.
+    ///
+    /// It is fetched at once in the background, and then about every 15 minutes.
     pub struct AddRequest {
         /// Your name for the feed. If the name exists, its URL and category are replaced and its entries stay.
         #[schemars(transform = NAME.on())]

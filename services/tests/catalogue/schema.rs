@@ -71,6 +71,9 @@ pub fn sample(root: &Value, part: &Value) -> Value {
         (Some("integer"), _) => json!(i64::MIN),
         (Some("number"), _) => json!(-51.5),
         (Some("boolean"), _) => json!(true),
+        (Some("array"), _) if let Some(tuple) = part["prefixItems"].as_array() => {
+            tuple.iter().map(|item| sample(root, item)).collect()
+        }
         (Some("array"), _) => json!([sample(root, &part["items"])]),
         (Some("object"), _) if part["additionalProperties"].is_object() => {
             json!({"key": sample(root, &part["additionalProperties"])})

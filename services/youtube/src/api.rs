@@ -57,7 +57,9 @@ api_types! {
         pub url: String,
     }
 
-    /// Get the HTML that embeds a video. This makes no call to YouTube and does not check that the video exists.
+    /// Get the HTML that embeds a video.
+    ///
+    /// This makes no call to YouTube and does not check that the video exists.
     pub struct EmbedRequest {
         /// The URL of a video, short or live stream. A start time in `t` or `start` is kept.
         #[schemars(transform = Bound::bytes(1, 2048).missing(MISSING_URL, "missing url").on())]
