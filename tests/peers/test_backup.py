@@ -54,14 +54,25 @@ class Backup(PeerTest):
         config.write_text(json.dumps({"identities": [{"name": "b", "credentials": credentials, "actions": ["Admin"]}]}))
         (cls.folder / "weed").mkdir()
         flags = ["-ip=127.0.0.1", "-ip.bind=127.0.0.1", f"-dir={cls.folder / 'weed'}", "-master.telemetry=false"]
-        flags += ["-master.volumeSizeLimitMB=512", "-volume.max=20", "-volume.preStopSeconds=0", "-volume.minFreeSpace=0"]
+        flags += [
+            "-master.volumeSizeLimitMB=512",
+            "-volume.max=20",
+            "-volume.preStopSeconds=0",
+            "-volume.minFreeSpace=0",
+        ]
         flags += ["-s3", f"-s3.config={config}", "-s3.port.iceberg=0", "-s3.port.https=8334"]
         cls.start([weed, "server", *flags, f"-s3.cert.file={cls.certificate}", f"-s3.key.file={key}"], port=8333)
         run([weed, "shell", "-master=127.0.0.1:9333"], input="s3.bucket.create -name backups\n")
 
     def commons(self, node, *arguments, env=None):
         """Returns the exit code, the output, the errors and the peak memory in MiB of a command."""
-        env = {"AWS_ENDPOINT_URL": HTTP, **KEYS, "COMMONS_NODE": node.address, "COMMONS_TOKEN": node.token, **(env or {})}
+        env = {
+            "AWS_ENDPOINT_URL": HTTP,
+            **KEYS,
+            "COMMONS_NODE": node.address,
+            "COMMONS_TOKEN": node.token,
+            **(env or {}),
+        }
         command = [os.environ["COMMONS_BIN"], "--output", "json", *map(str, arguments)]
         with subprocess.Popen(command, env=env, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as child:
             out, errors = child.stdout.read(), child.stderr.read()
@@ -110,7 +121,9 @@ class Backup(PeerTest):
         self.assertEqual(listed, [second])
 
         data = self.folder / "restored"
-        self.measured("restore", node, "restore", "--from", location, "--data", data, "--secret-file", node.data / "secret")
+        self.measured(
+            "restore", node, "restore", "--from", location, "--data", data, "--secret-file", node.data / "secret"
+        )
         node.stop()
         restored = self.start_in(data)
         for number in {*changed[:5], *random.Random(1).sample(range(FILES), 20)}:

@@ -63,11 +63,8 @@ enum Area {
 impl Area {
     fn new(request: &SearchRequest) -> Result<Area> {
         let point = |field: &str, given: &Option<Coordinates>| match given {
-            Some(at) => {
-                Ok((at.latitude.into(), at.longitude.into()))
-            }
-            _ => Err(INVALID_SEARCH
-                .because(format!("{field}: this corner is missing"))),
+            Some(at) => Ok((at.latitude.into(), at.longitude.into())),
+            _ => Err(INVALID_SEARCH.because(format!("{field}: this corner is missing"))),
         };
         if request.location.is_some() {
             let metres = if request.distance > 0 { request.distance } else { 5000 };

@@ -2,12 +2,12 @@
 
 use crate::point::named_zone;
 use crate::{LatLng, nominatim};
+use core::net::IpAddr;
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, civil::DateTime};
 use sdk::fetch::OUTBOUND_OFF;
 use sdk::{Cx, Result};
 use service_time::{INVALID_LOCATION, LOCATION_NOT_FOUND, ZoneV2Request};
-use std::net::IpAddr;
 
 /// A place with its time zone. Names that are unknown are empty.
 pub struct Located {
