@@ -1,10 +1,11 @@
 """The tables of `ip`: ip.py OUT, in the folder where their sources are unpacked. Its countries.rs has the format."""
 
 import csv
-import importlib
 import json
 import sys
 from pathlib import Path
+
+import zstandard
 
 CONTINENTS = {
     "AF": "Africa",
@@ -55,7 +56,7 @@ def ranges(version: int, width: int, lines: dict[str, int]) -> bytes:
 def main() -> None:
     out, table = Path(sys.argv[1]) / "ip/data", countries()
     (out / "countries.tsv").write_text("".join("\t".join(line) + "\n" for line in table))
-    compressor = importlib.import_module("zstandard").ZstdCompressor(level=15)
+    compressor = zstandard.ZstdCompressor(level=15)
     for version, width in [(4, 4), (6, 16)]:
         packed = compressor.compress(ranges(version, width, {line[0]: n for n, line in enumerate(table)}))
         (out / f"ipv{version}.zst").write_bytes(packed)
