@@ -10,7 +10,7 @@ use super::spinner::Spinner;
 use super::{describe, fields, on_runtime, table};
 use clap::ValueEnum;
 use client::Client;
-use sdk::describe::{DescribedEndpoint, describe as described};
+use sdk::describe::DescribedEndpoint;
 use serde_json::Value;
 use std::io::Read;
 use std::process::ExitCode;
@@ -45,7 +45,7 @@ async fn prepare(
     target: &mut ConnectArgs,
     format: &mut Option<Format>,
 ) -> Result<Option<PreparedCall>, Failure> {
-    let own = described(&crate::linked::services());
+    let own = describe::linked_for(&call.service);
     let found = match describe::endpoint(&own, &call.service, &call.endpoint) {
         // The node may have an endpoint that this binary lacks.
         Err(unknown) if target.is_known() => {

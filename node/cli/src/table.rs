@@ -93,7 +93,12 @@ pub fn wrapped(rows: Vec<Vec<String>>) -> String {
     let widths = widths(rows().map(|(_, leading)| leading));
     let indent = 2 + widths.iter().map(|width| width + 2).sum::<usize>();
     let line = |(last, leading): (&String, &[String])| {
-        let lines = broken(last, WIDTH.saturating_sub(indent).max(20));
+        // If the other cells leave too little space, the last one goes below them.
+        if indent + 20 > WIDTH {
+            let lines = std::iter::once(padded(leading, &widths).trim_end().to_string()).chain(broken(last, WIDTH - 6));
+            return lines.collect::<Vec<_>>().join("\n      ").trim_end().to_string();
+        }
+        let lines = broken(last, WIDTH - indent);
         format!("{}{}", padded(leading, &widths), lines.join(&format!("\n{:indent$}", ""))).trim_end().to_string()
     };
     rows().map(line).collect::<Vec<_>>().join("\n")

@@ -25,7 +25,7 @@ endpoints! { app:
     since(Format::V4) reads Handler List(ListRequest) -> ListResponse;
     since(Format::V4) frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
     since(Format::V4) shared Query Resolve(ResolveRequest) -> ResolveResponse, key id;
-    Local Regions(RegionsRequest) -> RegionsResponse;
+    since(Format::V4) Local Regions(RegionsRequest) -> RegionsResponse;
     since(Format::V4) Handler Reserve(ReserveRequest) -> ReserveResponse;
     since(Format::V4) Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
     since(Format::V4) Command Upload(UploadRequest) -> UploadResponse, key(|r: &UploadRequest| normal(&r.name), "name");

@@ -26,8 +26,8 @@ endpoints! { function:
     since(Format::V4) Gather List(ListRequest) -> ListResponse, page(functions: Func, 100..1000);
     since(Format::V4) frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| normal(&r.name), "name");
     since(Format::V4) shared Query Proxy(ProxyRequest) -> ProxyResponse, key id;
-    Local Regions(RegionsRequest) -> RegionsResponse;
-    Local Runtimes(RuntimesRequest) -> RuntimesResponse;
+    since(Format::V4) Local Regions(RegionsRequest) -> RegionsResponse;
+    since(Format::V4) Local Runtimes(RuntimesRequest) -> RuntimesResponse;
     since(Format::V4) Handler Reserve(ReserveRequest) -> ReserveResponse;
     since(Format::V4) Query Logs(LogsRequest) -> LogsResponse, key(|r: &LogsRequest| normal(&r.name), "name");
     since(Format::V4) reads Stream Tail(TailRequest) -> LogLine;

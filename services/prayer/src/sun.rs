@@ -20,8 +20,8 @@ struct Position {
 
 fn position(instant: f64) -> Position {
     let centuries = instant / 36_525.0;
-    let mean_longitude = 280.46646 + 36_000.76983 * centuries;
-    let anomaly = 357.52911 + 35_999.05029 * centuries;
+    let mean_longitude = 280.46646 + 36_000.769_83 * centuries;
+    let anomaly = 357.52911 + 35_999.050_29 * centuries;
     let centre = (1.914602 - 0.004817 * centuries) * sin(anomaly)
         + 0.019993 * sin(2.0 * anomaly)
         + 0.000289 * sin(3.0 * anomaly);

@@ -42,6 +42,11 @@ pub async fn before(http: &Http, id: &str, mut request: Value) -> Result<Value> 
         "rss.Remove" | "rss.Feed" => {
             let url = format!("http://{}/feed.xml", servers::web(servers::FEED).await?);
             http.call("/v1/rss/Add", &json!({"name": request["name"], "url": url})).await?.done()?;
+            let has_entries = || async {
+                let feed = http.call("/v1/rss/Feed", &request).await?.done()?;
+                Ok(feed["entries"].get(0).map(drop))
+            };
+            crate::wait::until("the first fetch of the feed", std::time::Duration::from_secs(20), has_entries).await?;
         }
         // The example leaves out the recipient, which the original required too.
         "email.Send" => request["to"] = json!("joe@example.com"),

@@ -85,7 +85,7 @@ async fn state(node: &Node) -> Result<Value> {
 
 /// A node whose shards are awake, so that anything written from now on is somebody's call.
 async fn awake() -> Result<Node> {
-    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").start().await?;
+    let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
     let client = node.client().await?;
     client
         .call(wallet::CreditRequest { amount: 7, reference: "before".into(), visible: true, ..Default::default() })
@@ -257,7 +257,7 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
                 // Only a wallet and a chat can be made of nothing.
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
                 // And these are about what an account has one of by default.
-                let sets = ["db.configuretable", "spam.forget", "spam.setlists", "wordle.delete"]
+                let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
                     .contains(&endpoint.id().as_str());
                 ensure!(makes || sets || state(&node).await? == before, "{path} {body:?} wrote: {}", reply.text());
                 continue;
@@ -265,9 +265,16 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
             let error = reply.json()?;
             // A field that must be given stops at the door; what else is missing is the service's to say.
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
-            ensure!(known || (reply.code == 404 && error["reason"] == "no_table"), "{path} {body:?}: {error}");
+            let is_absent = reply.code == 404 && (error["reason"] == "no_table" || endpoint.service == "github");
+            // A request that needs no field gets as far as the provider, which this node lacks.
+            let lacks_provider =
+                ["not_configured", "no_data_set", "outbound_off"].iter().any(|reason| error["reason"] == *reason);
+            ensure!(known || is_absent || lacks_provider, "{path} {body:?}: {error}");
             ensure!(error["reason"].as_str().is_some_and(|reason| !reason.is_empty()), "{path} {body:?}: {error}");
-            ensure!(error["id"] == endpoint.id(), "{path} {body:?}: {error}");
+            // The original gave these services' own errors other ids, which clients may match.
+            let has_own_ids =
+                error["source"] == "service" && ["dns", "geocoding", "routing"].contains(&&*endpoint.service);
+            ensure!(has_own_ids || error["id"] == endpoint.id(), "{path} {body:?}: {error}");
             assert_eq!(state(&node).await?, before, "{path} {body:?} was refused and left a trace");
         }
     }

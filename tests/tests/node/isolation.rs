@@ -12,8 +12,17 @@ use tests::http::Http;
 use tests::{Setup, Verb};
 use wire::{Endpoint, Kind};
 
-/// Short links and the ids of functions are each one name space, and anybody may look them up.
-const PUBLIC: &[&str] = &["url.create", "url.resolve", "function.deploy", "function.reserve", "function.proxy"];
+/// Short links and the ids of functions and apps are each one name space, and anybody may look them up.
+const PUBLIC: &[&str] = &[
+    "url.create",
+    "url.resolve",
+    "function.deploy",
+    "function.reserve",
+    "function.proxy",
+    "app.run",
+    "app.reserve",
+    "app.resolve",
+];
 
 #[derive(Debug, PartialEq)]
 struct Heard {
@@ -30,7 +39,12 @@ async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) ->
         return Ok(Heard { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
     }
     let reply = http.call_once(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
-    Ok(Heard { done: reply.code == 200, body: reply.json()? })
+    let mut body = reply.json()?;
+    // Each cluster asks a provider at a time of its own.
+    if body.get("source").is_some() && body.get("updated").is_some() {
+        body["updated"] = Value::Null;
+    }
+    Ok(Heard { done: reply.code == 200, body })
 }
 
 /// A feed hears of a change after its command is answered: whoever goes on behind the first one has read that before.
@@ -103,7 +117,7 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
     // The nodes share their compiled code, so no example has to wait for the compiler after this.
     nodes[0].deploy("first", "exports.first = () => ({})", json!({})).await?;
     let (owner, undisturbed) = (nodes[0].new_account("owner").await?, nodes[1].new_account("owner").await?);
-    let (mut done, mut tried) = (0, 0);
+    let (mut refused, mut tried, mut leaks) = (vec![], 0, vec![]);
     for service in services::all() {
         let of = |name: &str| service.endpoints().find(|endpoint| endpoint.name == name && !endpoint.internal);
         let steps: Vec<_> =
@@ -120,9 +134,9 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         let (mut real, mut fared) = (Real::default(), Vec::new());
         for (step, (endpoint, example)) in steps.iter().enumerate() {
             let request = real.put_in(&example.request);
-            intrude(&nodes, endpoint, &request, step).await?;
+            leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
             let heard = send_as_owner(&owner, endpoint, &request, step).await?;
-            intrude(&nodes, endpoint, &request, step).await?;
+            leaks.extend(intrude(&nodes, endpoint, &request, step).await.err().map(|why| format!("{why:#}")));
             fared.push((real.learn(&example.response, &heard.body), heard));
         }
         let mut real = Real::default();
@@ -131,15 +145,15 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
             // Each cluster has its own word of the day: one of the two may be as documented by luck.
             let is_chance = endpoint.kind == Kind::Local || endpoint.service == "wordle";
             let is_fixed = real.learn(&example.response, &alone.body) && !is_chance;
-            ensure!(
-                heard.done == alone.done && (as_documented || !is_fixed),
-                "{}: {heard:?}, alone {alone:?}",
-                endpoint.id()
-            );
-            (done, tried) = (done + usize::from(heard.done), tried + 1);
+            if heard.done != alone.done || is_fixed && !as_documented {
+                leaks.push(format!("{}: {heard:?}, alone {alone:?}", endpoint.id()));
+            }
+            refused.extend((!heard.done).then(|| endpoint.id()));
+            tried += 1;
         }
     }
-    ensure!(done * 10 >= tried * 9, "only {done} of {tried} examples ran: the owner had little to take");
+    ensure!(leaks.is_empty(), "{}\nrefused of {tried}: {refused:?}", leaks.join("\n"));
+    ensure!(refused.len() * 10 <= tried, "of {tried} examples, too many did not run to show anything: {refused:?}");
     shared.check_no_panic()
 }
 

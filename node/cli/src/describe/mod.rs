@@ -29,12 +29,20 @@ pub async fn services(target: &ConnectArgs, format: Format) -> Result<(), Failur
 }
 
 pub async fn describe(target: &ConnectArgs, wanted: &Describe, format: Format) -> Result<(), Failure> {
-    let all = catalogue(target).await?;
+    let all = if target.is_told() { of_node(target).await? } else { linked_for(&wanted.service) };
     let Some(name) = &wanted.endpoint else {
         return output::show(format, service(&all, &wanted.service)?, text::service);
     };
     let (service, endpoint) = endpoint(&all, &wanted.service, name)?;
     output::show(format, &endpoint, |endpoint| text::endpoint(&service, endpoint))
+}
+
+/// Describes this binary's service of this name. If there is none it describes all, so that the nearest can be named.
+pub fn linked_for(name: &str) -> Vec<Described> {
+    let all = crate::linked::services();
+    described(
+        all.iter().find(|service| service.name().eq_ignore_ascii_case(name)).map_or(&all[..], std::slice::from_ref),
+    )
 }
 
 async fn catalogue(target: &ConnectArgs) -> Result<Vec<Described>, Failure> {

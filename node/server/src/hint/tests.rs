@@ -50,8 +50,10 @@ fn hints_name_reasons_and_endpoints_that_exist() {
     let catalogue = Catalogue::new(&services);
     let hints = table::SERVICES.iter().map(|row| row.2).chain(table::GENERAL.iter().map(|row| row.1));
     for word in hints.flat_map(str::split_whitespace) {
-        if let Some((service, endpoint)) = word.trim_end_matches(['.', ',']).split_once('.') {
-            assert!(catalogue.exact(service, endpoint).is_some(), "{word}");
+        let word = word.trim_end_matches(['.', ',', '`']);
+        if let Some((service, endpoint)) = word.split_once('.') {
+            let is_setting = services.iter().flat_map(|service| service.settings()).any(|setting| setting.key == word);
+            assert!(is_setting || catalogue.exact(service, endpoint).is_some(), "{word}");
         }
     }
 }
