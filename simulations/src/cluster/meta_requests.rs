@@ -103,7 +103,7 @@ impl World {
     }
 
     fn answer(&mut self, machine: usize, (to, life, call): Caller, answer: MetaResponse) {
-        self.send(machine, to, Arrival::Answer { from: machine, life, call, answer });
+        self.send(machine, to, Arrival::Answer { from: machine, life, call, answer: Box::new(answer) });
     }
 
     /// Changes meta, if it is led here.

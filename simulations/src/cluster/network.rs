@@ -32,7 +32,7 @@ pub enum Arrival {
         from: usize,
         life: u64,
         call: u64,
-        answer: MetaResponse,
+        answer: Box<MetaResponse>,
     },
     Lease {
         from: usize,
@@ -117,7 +117,7 @@ impl World {
                 }
             }
             Arrival::Ask { from, life, call, ask } => self.serve(machine, (from, life, call), ask)?,
-            Arrival::Answer { life, call, answer, .. } => self.hear_answer(machine, life, call, answer)?,
+            Arrival::Answer { life, call, answer, .. } => self.hear_answer(machine, life, call, *answer)?,
             Arrival::Lease { from, life, asked } => self.serve_lease(machine, (from, life), asked)?,
             Arrival::Leased { life, asked, number } => self.leased(machine, life, asked, number)?,
             Arrival::Call { from, life, call, body, left } => {

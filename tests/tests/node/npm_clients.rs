@@ -129,7 +129,7 @@ fn check_astray(seen: &Value) {
     let no_endpoint = |wrong: &str, near: &str| {
         format!("No such API: helloworld has no endpoint \"{wrong}\"; did you mean \"{near}\"?")
     };
-    let no_service = "No such API: there is no service \"nothing\"";
+    let no_service = "No such API: there is no service \"nothing\"; did you mean \"routing\"?";
     refused(seen, "call, unknown endpoint", 404, "v1", &no_endpoint("Cal", "Call"));
     refused(seen, "call, unknown service", 404, "v1", no_service);
     replied(seen, "small letter", json!({"message": "Hello x"}));

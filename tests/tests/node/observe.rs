@@ -18,11 +18,19 @@ async fn metrics_count_calls_and_have_all_that_ops_asks_for() -> Result<()> {
     for endpoint in ["Debit", "Credit", "Credit", "MadeUp"] {
         http.call(&format!("/v1/wallet/{endpoint}"), &json!({"amount": 5, "reference": "tip"})).await?;
     }
+    // The age of the last backup is a metric only once there is one.
+    let (listen, token, folder) = (node.listen().to_string(), node.token().context("a token")?, node.path("backups"));
+    let to = folder.to_str().context("a path")?;
+    let backup = tests::cli::commons(["--node", &listen, "--token", &token, "backup", "create", "--to", to])?;
+    assert_eq!(backup.code, Some(0), "{backup:?}");
     assert_eq!(Http::new(node.http(), None).get("/metrics").await?.code, 401);
     // A busy machine leaves out what takes too long.
     let reply = wait::until("a whole scrape", SOON, || async {
         let reply = http.get("/metrics").await?;
-        Ok(["commons_cluster_", "commons_outbox_"].iter().all(|part| reply.text().contains(part)).then_some(reply))
+        Ok(["commons_cluster_", "commons_outbox_", "commons_backup_age"]
+            .iter()
+            .all(|part| reply.text().contains(part))
+            .then_some(reply))
     })
     .await?;
     assert!(reply.header("content-type").is_some_and(|media| media.starts_with("application/openmetrics-text")));

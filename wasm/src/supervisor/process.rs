@@ -112,7 +112,9 @@ impl Worker {
             FromWorker::Done { id, .. } => pending.remove(id).map(|request| request.messages),
         };
         // The caller may be gone. A worker that keeps to the limit of calls in flight never fills the channel.
-        let _ = messages.map(|messages| messages.try_send(message));
+        if let Some(messages) = messages {
+            let _ = messages.try_send(message);
+        }
     }
 }
 

@@ -46,10 +46,13 @@ pub struct Session {
     pub response: Option<HttpResponse>,
     /// The body of the request or the last reply, until the prelude takes it.
     body: Vec<u8>,
-    replies: (mpsc::Sender<(u32, HostReply)>, mpsc::Receiver<(u32, HostReply)>),
+    replies: (mpsc::Sender<NumberedReply>, mpsc::Receiver<NumberedReply>),
     /// The host calls whose replies the prelude has not taken.
     in_flight: usize,
 }
+
+/// The number of a host call, and its reply.
+type NumberedReply = (u32, HostReply);
 
 /// Ends the check of a script whose top level makes a host call, because a deploy must have no such effects.
 #[derive(Debug)]
