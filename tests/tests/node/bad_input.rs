@@ -83,6 +83,22 @@ async fn state(node: &Node) -> Result<Value> {
     Ok(json!({"keys": keys, "accounts": accounts, "transactions": transactions, "applied": applied}))
 }
 
+/// Returns whether a call has written since `before`, and updates that. The log also grows when an earlier write expires,
+/// so growth without a visible change counts only if it happens again when the call is repeated.
+async fn wrote<T, F: Future<Output = Result<T>>>(
+    node: &Node,
+    before: &mut Value,
+    call: impl Fn() -> F,
+) -> Result<bool> {
+    let now = state(node).await?;
+    if now == *before {
+        return Ok(false);
+    }
+    before["applied"] = now["applied"].clone();
+    call().await?;
+    Ok(state(node).await? != *before)
+}
+
 /// A node whose shards are awake, so that anything written from now on is somebody's call.
 async fn awake() -> Result<Node> {
     let node = Setup::new(Verb::Start)?.arg("--groups").arg("1").arg("--outbound=off").start().await?;
@@ -244,22 +260,28 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
     let http = node.caller();
     for endpoint in endpoints()? {
         let path = endpoint.path();
-        let before = state(&node).await?;
+        let mut before = state(&node).await?;
         // These need no field, and never end.
-        if matches!(endpoint.name.as_str(), "Events" | "Watch") && http.follow(&path, &json!({})).await.is_ok() {
-            assert_eq!(state(&node).await?, before, "{path} wrote");
+        let follow = || async { http.follow(&path, &json!({})).await.map(drop) };
+        if matches!(endpoint.name.as_str(), "Events" | "Watch") && follow().await.is_ok() {
+            ensure!(!wrote(&node, &mut before, follow).await?, "{path} wrote");
             continue;
         }
         // The unknown field comes first, because a destructive call refuses it where an empty body may write.
         for body in [r#"{"no_such_field": [1, {"a": null}]}"#, "", "{}", " \n"] {
-            let reply = http.send("POST", &path, &[], body.as_bytes()).await?;
+            let send = || async { anyhow::Ok(http.send("POST", &path, &[], body.as_bytes()).await?) };
+            let reply = send().await?;
             if reply.code == 200 {
                 // Only a wallet and a chat can be made of nothing.
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
                 // And these are about what an account has one of by default.
                 let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
                     .contains(&endpoint.id().as_str());
-                ensure!(makes || sets || state(&node).await? == before, "{path} {body:?} wrote: {}", reply.text());
+                ensure!(
+                    makes || sets || !wrote(&node, &mut before, send).await?,
+                    "{path} {body:?} wrote: {}",
+                    reply.text()
+                );
                 continue;
             }
             let error = reply.json()?;
@@ -275,7 +297,7 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
             let has_own_ids =
                 error["source"] == "service" && ["dns", "geocoding", "routing"].contains(&&*endpoint.service);
             ensure!(has_own_ids || error["id"] == endpoint.id(), "{path} {body:?}: {error}");
-            assert_eq!(state(&node).await?, before, "{path} {body:?} was refused and left a trace");
+            ensure!(!wrote(&node, &mut before, send).await?, "{path} {body:?} was refused and left a trace");
         }
     }
     node.check_no_panic()

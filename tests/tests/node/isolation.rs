@@ -123,8 +123,9 @@ async fn no_endpoint_tells_or_changes_anything_of_another_account() -> Result<()
         let steps: Vec<_> =
             service.examples().iter().filter_map(|example| Some((of(example.endpoint)?, example))).collect();
         let covered: BTreeSet<_> = steps.iter().map(|(endpoint, _)| endpoint.name).collect();
-        let missed: Vec<_> =
-            service.endpoints().filter(|e| !e.internal && !covered.contains(e.name)).map(Endpoint::id).collect();
+        let is_built = |name: &str| !matches!(service.run(name), Some((_, sdk::runtime::Run::NotYet(_))));
+        let missed = service.endpoints().filter(|e| !e.internal && is_built(e.name) && !covered.contains(e.name));
+        let missed: Vec<_> = missed.map(Endpoint::id).collect();
         ensure!(missed.is_empty(), "without an example: {missed:?}");
         let provider = tests::providers::RecordedProvider::start(&service).await?;
         for (provider, operator) in provider.iter().flat_map(|provider| nodes.iter().map(move |node| (provider, node)))

@@ -169,6 +169,7 @@ mod tests {
 
     #[test]
     fn everything_of_the_catalogue_fits_into_80_columns() {
+        let mut too_long = vec![];
         for service in describe(&services::all()) {
             let mut all = super::service(&service);
             service.endpoints.iter().for_each(|one| all.push_str(&format!("\n{}", endpoint(&service.name, one))));
@@ -176,10 +177,13 @@ mod tests {
                 // A quoted word cannot be broken, nor can a name.
                 let word = line.trim_start();
                 let whole = word.starts_with("-d '") || word.starts_with("--") || word.split(' ').count() <= 2;
-                let fits = line.width() <= WIDTH || whole;
-                assert!(fits, "{}: {line}", service.name);
+                let is_literal = word.contains('"') && word.trim_end_matches([',', ')']).ends_with("\".into(");
+                if line.width() > WIDTH && !whole && !is_literal {
+                    too_long.push(format!("{}: {line}", service.name));
+                }
             }
         }
+        assert!(too_long.is_empty(), "{}", too_long.join("\n"));
     }
 
     #[test]

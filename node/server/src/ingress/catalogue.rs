@@ -6,7 +6,7 @@ use sdk::Service;
 use sdk::describe::{Described, describe};
 use serde_json::Value;
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use wire::coerce::{Coercer, Origin};
 use wire::error::reasons;
 use wire::{Endpoint, Error, Format};
@@ -25,7 +25,9 @@ pub struct ResolvedEndpoint {
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
     services: BTreeMap<&'static str, BTreeMap<&'static str, Arc<Operation>>>,
-    described: Arc<[Described]>,
+    definitions: Vec<Service>,
+    /// Built on first use, because it would take a third of the time that a node needs to start.
+    described: OnceLock<Vec<Described>>,
 }
 
 impl ResolvedEndpoint {
@@ -66,7 +68,7 @@ impl Catalogue {
         compiled.insert(actors::system::SERVICE, compile(crate::system::endpoints()));
         let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
         compiled.insert(crate::accounts::SERVICE, compile(registry));
-        Catalogue { services: compiled, described: describe(services).into() }
+        Catalogue { services: compiled, definitions: services.to_vec(), described: OnceLock::new() }
     }
 
     /// Finds an endpoint by the names under which it is declared. Extensions are not found.
@@ -112,7 +114,7 @@ impl Catalogue {
 
     /// Returns the descriptions of the services, ordered by name.
     pub fn described(&self) -> &[Described] {
-        &self.described
+        self.described.get_or_init(|| describe(&self.definitions))
     }
 }
 
