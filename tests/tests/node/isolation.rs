@@ -34,16 +34,26 @@ fn path(endpoint: &Endpoint) -> String {
     format!("/v1/{}/{}", endpoint.service, endpoint.public_name())
 }
 
+/// Clears the time of every object that names its source, because each cluster asks a provider at a time of its own.
+fn clear_provider_times(value: &mut Value) {
+    let has_source = value.get("source").is_some();
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(clear_provider_times),
+        Value::Object(fields) => fields.iter_mut().for_each(|(name, part)| match name.as_str() {
+            "updated" | "timestamp" if has_source => *part = Value::Null,
+            _ => clear_provider_times(part),
+        }),
+        _ => {}
+    }
+}
+
 async fn send(http: &Http, endpoint: &Endpoint, request: &Value, step: usize) -> Result<Heard> {
     if endpoint.kind == Kind::Stream {
         return Ok(Heard { done: http.follow(&path(endpoint), request).await.is_ok(), body: Value::Null });
     }
     let reply = http.call_once(&path(endpoint), request, &format!("{}-{step}", endpoint.service)).await?;
     let mut body = reply.json()?;
-    // Each cluster asks a provider at a time of its own.
-    if body.get("source").is_some() && body.get("updated").is_some() {
-        body["updated"] = Value::Null;
-    }
+    clear_provider_times(&mut body);
     Ok(Heard { done: reply.code == 200, body })
 }
 
@@ -55,10 +65,10 @@ async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: 
     send(http, endpoint, request, step).await
 }
 
-/// Every value as text, by its place; except countdowns and the time at which a provider answered.
+/// Every value as text, by its place; except countdowns.
 fn leaves(value: &Value, at: String) -> BTreeMap<String, String> {
     match value {
-        _ if at.ends_with("ttl") || at == "/updated" => BTreeMap::new(),
+        _ if at.ends_with("ttl") => BTreeMap::new(),
         Value::Object(fields) => fields.iter().flat_map(|(name, part)| leaves(part, format!("{at}/{name}"))).collect(),
         Value::Array(items) => {
             items.iter().enumerate().flat_map(|(n, part)| leaves(part, format!("{at}/{n}"))).collect()
