@@ -5,9 +5,10 @@
 //! request with the owner's ids, tokens, cursors and request id. The new account must get the reply that it would get
 //! if the owner had never called, and the owner's replies must be unaffected.
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 use tests::http::Http;
 use tests::{Setup, Verb};
 use wire::{Endpoint, Kind};
@@ -62,7 +63,24 @@ async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: 
     if endpoint.name == "Events" && request["after"] == "1" {
         http.follow(&path(endpoint), &json!({"after": "0"})).await?.next().await?.context("the first change")?;
     }
-    send(http, endpoint, request, step).await
+    let heard = send(http, endpoint, request, step).await?;
+    if endpoint.service == "app" {
+        wait_for_deployments(http).await?;
+    }
+    Ok(heard)
+}
+
+/// Apps are deployed in the background, and the next example would be refused while that lasts.
+async fn wait_for_deployments(http: &Http) -> Result<()> {
+    for _ in 0..600 {
+        let listed = http.call("/v1/app/List", &json!({})).await?.json()?;
+        let apps = listed["services"].as_array().context("a list of apps")?;
+        if apps.iter().all(|app| app["status"] != "Deploying" && app["status"] != "Updating") {
+            return Ok(());
+        }
+        tokio::time::sleep(Duration::from_millis(100)).await;
+    }
+    bail!("an app is still being deployed after a minute")
 }
 
 /// Every value as text, by its place; except countdowns.
