@@ -10,6 +10,7 @@ mod bus;
 mod compute;
 mod cx;
 pub mod describe;
+pub mod end_user;
 pub mod fetch;
 mod index;
 mod job;
@@ -40,6 +41,7 @@ mod tests;
 
 pub use bus::{Bus, Listener, SLOW_READER};
 pub use cx::Cx;
+pub use end_user::{Audience, EndUser};
 pub use fetch::{Fetch, Fetched};
 pub use index::Index;
 pub use job::{JOB_UNKNOWN, Job, JobState, Retry};

@@ -1,5 +1,6 @@
 //! [`Sandbox`], which runs one service in memory so that its rules can be tested without a node.
 
+mod end_users;
 mod json;
 mod later;
 mod memory;

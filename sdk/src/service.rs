@@ -38,6 +38,7 @@ pub struct Service {
     examples: Vec<Example>,
     jobs: Vec<(Endpoint, Arc<JobFn>)>,
     settings: Vec<&'static Setting>,
+    pub(crate) user_entries: Vec<crate::end_user::UserEntry>,
 }
 
 /// A request and its reply, which serve as a test and are shown in the docs.
@@ -69,6 +70,7 @@ impl Service {
             examples: vec![],
             jobs: vec![],
             settings: vec![],
+            user_entries: vec![],
         }
     }
 
@@ -312,7 +314,7 @@ impl Service {
         self.add(Endpoint::of::<R>(), run)
     }
 
-    fn add(mut self, endpoint: Endpoint, run: Run) -> Service {
+    pub(crate) fn add(mut self, endpoint: Endpoint, run: Run) -> Service {
         assert_eq!(endpoint.service, self.name, "endpoint {} belongs to another service", endpoint.name);
         assert!(self.run(endpoint.name).is_none(), "endpoint {} is there twice", endpoint.name);
         let is_one = matches!(endpoint.kind, wire::Kind::Command | wire::Kind::Query);

@@ -9,8 +9,8 @@ pub mod shell;
 
 pub use field::Field;
 
-use crate::Service;
 use crate::runtime::Run;
+use crate::{Audience, Service};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use wire::coerce::{Coercer, Origin};
@@ -147,10 +147,16 @@ fn endpoint(service: &Service, released: &Endpoint) -> DescribedEndpoint {
         Some((_, Run::NotYet(why))) => why,
         _ => "",
     };
+    let doc = text(&request).split_once('\n').map(|(_, rest)| rest.trim().to_string()).unwrap_or_default();
+    let audience = match service.user_entry(released.name).map(|entry| entry.audience) {
+        Some(Audience::SignedIn) => "Open to end users who are signed in.",
+        Some(_) => "Open to end users.",
+        None => "",
+    };
     DescribedEndpoint {
         name: released.name.to_string(),
         summary: endpoint.summary(),
-        doc: text(&request).split_once('\n').map(|(_, rest)| rest.trim().to_string()).unwrap_or_default(),
+        doc: format!("{doc}\n\n{audience}").trim().to_string(),
         reply: text(&response),
         kind: released.kind,
         key: released.key.to_string(),

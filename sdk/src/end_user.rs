@@ -1,0 +1,200 @@
+//! End users, who call a service straight from a web page or an app.
+//!
+//! An end user has a publishable token or an access token. Such a call never reaches an endpoint's ordinary function.
+//! It runs the function that the service registered with [`Service::user_handler`] or [`Service::user_stream`], which
+//! is told who the user is and decides what they may do. An endpoint without such a function is closed to end users.
+
+use crate::runtime::Run;
+use crate::{Cx, Endpoint, Format, Reason, Request, Result, Service, Sink};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::sync::Arc;
+use wire::endpoint::{decode, encode, kind};
+
+/// The endpoint is not open to end users.
+pub const CLOSED: Reason = Reason::forbidden("closed_to_end_users");
+/// The endpoint needs a user's access token, and the caller has only a publishable token.
+pub const SIGN_IN_REQUIRED: Reason = Reason::unauthorized("sign_in_required");
+/// The endpoint is open to end users, but no rule lets this user do what the request asks for.
+pub const NOT_ALLOWED: Reason = Reason::forbidden("not_allowed");
+/// The access token has expired. `user.Refresh` gives a new one while the session lasts.
+pub const ACCESS_EXPIRED: Reason = Reason::unauthorized("access_token_expired");
+
+/// The most that an [`EndUser`] adds to the size of a request.
+const USER_BYTES_MAX: usize = 4096;
+
+wire::api_types! {
+    /// The person who makes a call. The node has verified every field.
+    pub struct EndUser {
+        /// The user's id, or empty if the caller is not signed in.
+        pub id: String,
+        /// The user's email address.
+        pub email: String,
+        /// Whether the email address is verified.
+        pub verified: bool,
+        /// The handle of the user's session, as `user.ListSessions` shows it.
+        pub session: String,
+        /// The id of the publishable token that the caller has, or under which the user signed in.
+        pub token: String,
+    }
+
+    /// Asks the `user` service whose access token this is. It fails with 401 if the token is not valid now.
+    pub struct AuthenticateRequest {
+        /// The part of the access token that the service gave to [`access_token`].
+        pub credential: String,
+    }
+}
+
+impl Request for AuthenticateRequest {
+    type Response = EndUser;
+    type Kind = kind::Handler;
+    const SERVICE: &'static str = "user";
+    const ENDPOINT: &'static str = "Authenticate";
+    const INTERNAL: bool = true;
+    const SENSITIVE: bool = true;
+    const READS: bool = true;
+    const SINCE: Format = Format::V4;
+}
+
+impl EndUser {
+    /// Returns whether the caller has an access token.
+    pub fn is_signed_in(&self) -> bool {
+        !self.id.is_empty()
+    }
+}
+
+/// Returns the text of an access token. `credential` may contain only letters, digits, `.`, `-` and `_`, because
+/// browsers send the token as a WebSocket subprotocol.
+pub fn access_token(account: &str, credential: &str) -> String {
+    format!("cmn_{account}_user_{credential}")
+}
+
+/// Splits an access token into its account and its credential.
+pub fn parse_access_token(token: &str) -> Option<(&str, &str)> {
+    let (account, rest) = token.strip_prefix("cmn_")?.split_once('_')?;
+    Some((account, rest.strip_prefix("user_")?))
+}
+
+/// The callers whose calls run an end-user function.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Audience {
+    /// Callers with an access token.
+    SignedIn,
+    /// Callers with an access token or only a publishable token.
+    Anybody,
+    /// Every caller. One with an ordinary token is not signed in, and [`EndUser::token`] is that token's id.
+    AnyToken,
+}
+
+/// An endpoint that is open to end users.
+#[derive(Clone)]
+#[non_exhaustive]
+pub struct UserEntry {
+    /// The public endpoint, or the extension of it whose request the function takes.
+    pub public: Endpoint,
+    /// The internal endpoint that runs the function. Its replies are those of `public`.
+    pub internal: Endpoint,
+    pub audience: Audience,
+    /// Turns a request of `public` into one of `internal`.
+    pub wrap: fn(EndUser, &[u8]) -> Result<Vec<u8>>,
+}
+
+/// The request of an internal endpoint that runs an end-user function.
+#[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+struct UserCall<R> {
+    user: EndUser,
+    request: R,
+}
+
+impl<R: Request> Request for UserCall<R> {
+    type Response = R::Response;
+    type Kind = kind::Handler;
+    const SERVICE: &'static str = R::SERVICE;
+    const ENDPOINT: &'static str = R::ENDPOINT;
+    const INTERNAL: bool = true;
+    const SENSITIVE: bool = R::SENSITIVE;
+    const FREES: bool = R::FREES;
+    const READS: bool = R::READS;
+    const BODY_BYTES_MAX: usize = R::BODY_BYTES_MAX + USER_BYTES_MAX;
+    const SINCE: Format = Format::V4;
+}
+
+impl UserEntry {
+    /// Fails if the endpoint needs a user who is signed in and `user` is not.
+    pub fn admit(&self, user: &EndUser) -> Result<()> {
+        if self.audience == Audience::SignedIn && !user.is_signed_in() {
+            return Err(SIGN_IN_REQUIRED.refuse("this endpoint needs a user's access token: call user.SignIn first"));
+        }
+        Ok(())
+    }
+
+    fn of<R: Request>(audience: Audience) -> UserEntry {
+        let (public, mut internal) = (Endpoint::of::<R>(), Endpoint::of::<UserCall<R>>());
+        internal.name = format!("{}~User", R::ENDPOINT).leak();
+        if public.kind == crate::Kind::Stream {
+            internal.kind = crate::Kind::Stream;
+        }
+        let wrap = |user, body: &[u8]| encode(&UserCall { user, request: decode::<R>(body)? });
+        UserEntry { public, internal, audience, wrap }
+    }
+}
+
+impl Service {
+    /// Opens an endpoint of any kind except a stream to end users, whose calls run `f` in place of the endpoint's own
+    /// function. `f` acts with all rights of the account, so it must check that the user may do what they ask for.
+    ///
+    /// Register the endpoint first. If it has extensions, `R` is the request of the newest one.
+    pub fn user_handler<R, F, Fut>(self, audience: Audience, f: F) -> Service
+    where
+        R: Request,
+        F: Fn(Cx, EndUser, R) -> Fut + Copy + Send + Sync + 'static,
+        Fut: Future<Output = Result<R::Response>> + Send + 'static,
+    {
+        let entry = UserEntry::of::<R>(audience);
+        assert!(entry.public.kind != crate::Kind::Stream, "{} is a stream: use user_stream", R::ENDPOINT);
+        let run = Run::Handler(Arc::new(move |cx, body| {
+            Box::pin(async move {
+                let UserCall { user, request } = decode(&body)?;
+                encode(&f(cx, user, request).await?)
+            })
+        }));
+        self.add_user_entry(entry, run)
+    }
+
+    /// Opens a stream to end users. See [`Service::user_handler`].
+    pub fn user_stream<R, F, Fut>(self, audience: Audience, f: F) -> Service
+    where
+        R: Request<Kind = kind::Stream>,
+        F: Fn(Cx, EndUser, R, Sink<R::Response>) -> Fut + Copy + Send + Sync + 'static,
+        Fut: Future<Output = Result<()>> + Send + 'static,
+    {
+        let run = Run::Stream(Arc::new(move |cx, body, out| {
+            Box::pin(async move {
+                let UserCall { user, request } = decode(&body)?;
+                f(cx, user, request, Sink::new(out)).await
+            })
+        }));
+        self.add_user_entry(UserEntry::of::<R>(audience), run)
+    }
+
+    fn add_user_entry(mut self, entry: UserEntry, run: Run) -> Service {
+        let name = entry.public.name;
+        assert!(self.run(name).is_some_and(|(known, _)| !known.internal), "register the public endpoint {name} first");
+        let is_new = self.user_entry(entry.public.public_name()).is_none();
+        assert!(is_new, "{} is opened to end users twice", entry.public.public_name());
+        self.user_entries.push(entry.clone());
+        self.add(entry.internal, run)
+    }
+
+    /// Returns how the endpoint with this public name is open to end users, or `None` if it is closed.
+    pub fn user_entry(&self, name: &str) -> Option<&UserEntry> {
+        self.user_entries.iter().find(|entry| entry.public.public_name() == name)
+    }
+}
+
+/// Returns the error for an end user's call of an endpoint that is closed to them.
+pub fn closed(endpoint: &Endpoint) -> crate::Error {
+    let name = format!("{}.{}", endpoint.service, endpoint.public_name());
+    CLOSED.refuse(format!("{name} is closed to end users: call it from your server or a function"))
+}
