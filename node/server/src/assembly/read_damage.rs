@@ -1,5 +1,6 @@
 //! Stops the node when a read finds damaged rows, so that its next start replaces them from the other nodes (P17).
 
+use crate::recovery::damage::is_replicated;
 use cluster::meta::Meta;
 use cluster::runtime::Fatal;
 use cluster::runtime::threads::OnFatal;
@@ -26,12 +27,12 @@ pub fn without_stopping<T>(read: impl FnOnce() -> T) -> T {
     result
 }
 
-/// Damage that a read meets counts like damage at a start, if others have what this node has: it ends, and begins anew. A
-/// lone node goes on and answers with the error, since all else it holds is whole.
+/// Stops the node when a read finds damage, if other nodes hold the same data. A node with the only copy keeps running
+/// and answers with the error, because its other rows are intact.
 pub fn watch(engine: &dyn Engine, meta: watch::Receiver<Arc<Meta>>, on_fatal: OnFatal) {
     let met = AtomicBool::new(false);
     engine.on_damage(Box::new(move |error| {
-        if IS_TOLERATED.get() || meta.borrow().nodes.len() < 2 || met.swap(true, Ordering::Relaxed) {
+        if IS_TOLERATED.get() || !is_replicated(&meta.borrow()) || met.swap(true, Ordering::Relaxed) {
             return;
         }
         tracing::error!(%error, "a read met damage, so this node is stopping, and its next start copies the data from other nodes");
