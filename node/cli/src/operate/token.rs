@@ -6,7 +6,8 @@ use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use node_server::accounts::api::{
-    CreateTokenRequest, CreateTokenV2Request, ListTokensRequest, RevokeTokenRequest, Token, WhoamiRequest,
+    CreatePublishableTokenRequest, CreateTokenRequest, CreateTokenV2Request, ListTokensRequest, RevokeTokenRequest,
+    Token, WhoamiRequest,
 };
 
 #[derive(clap::Args)]
@@ -35,6 +36,9 @@ enum Verb {
         /// Refuse every request made with this token that has an unknown field
         #[arg(long)]
         strict: bool,
+        /// Make a token for a web page, which reaches only what is open to end users
+        #[arg(long, conflicts_with = "strict")]
+        publishable: bool,
     },
     /// List the active tokens
     List,
@@ -51,10 +55,13 @@ enum Verb {
 pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Result<(), Failure> {
     let (client, account) = (target.connect().await?, asked.account.unwrap_or_default());
     match asked.verb {
-        Verb::Create { scope, description, days, strict } => {
+        Verb::Create { scope, description, days, strict, publishable } => {
             let (description, ttl) = (description.unwrap_or_default(), i64::from(days) * 86_400);
             // The released request also works during a rolling upgrade.
-            let made = if strict {
+            let made = if publishable {
+                let request = CreatePublishableTokenRequest::default().account(account).description(description);
+                ask(&client, &request.scopes(scope).ttl(ttl)).await?
+            } else if strict {
                 let request = CreateTokenV2Request::default().account(account).description(description);
                 ask(&client, &request.scopes(scope).ttl(ttl).strict(true)).await?
             } else {

@@ -1,15 +1,20 @@
-//! Authenticates callers. A caller has the cluster token (P23) or a token of an account. In dev mode, a caller on
-//! loopback needs no token (P21).
+//! Authenticates callers. A caller has the cluster token (P23), a token of an account or a user's access token. In dev
+//! mode, a caller on loopback needs no token (P21).
 
-use super::caller::{Caller, Proof, unauthorized};
+use super::api::Token;
+use super::caller::{Caller, Proof, ROOT, unauthorized};
+use super::end_users::UserProof;
+use super::end_users::limits::Limits;
+use super::end_users::sessions::Sessions;
 use super::guest::Guest;
 use super::meter::Meter;
-use super::secret;
 use super::tenant::{LOOKUP_TIMEOUT, Tenant, Tenants};
+use super::{scope, secret};
 use crate::log_throttle::LogThrottle;
 use crate::status::Status;
 use actors::call::Dispatch;
 use ipnet::IpNet;
+use sdk::settings::Settings;
 use service_support_guest::gateway::GuestCall;
 use std::net::IpAddr;
 use std::sync::{Arc, Once};
@@ -31,6 +36,8 @@ pub struct Access {
     trusted_proxies: Vec<IpNet>,
     refusals_logged: LogThrottle,
     tenants: Option<Arc<Tenants>>,
+    sessions: Sessions,
+    user_limits: Arc<Limits>,
     pub(crate) meter: Arc<Meter>,
 }
 
@@ -46,6 +53,8 @@ impl Access {
             trusted_proxies: vec![],
             refusals_logged: LogThrottle::default(),
             tenants: None,
+            sessions: Sessions::default(),
+            user_limits: Arc::default(),
             meter: Arc::default(),
         }
     }
@@ -63,6 +72,11 @@ impl Access {
     /// Like [`Access::with_accounts`], and also reads which tokens are strict once `status` reports format 4.
     pub(crate) fn with_registry(self, inside: Arc<dyn Dispatch>, status: Arc<dyn Status>) -> Access {
         Access { tenants: Some(Tenants::new(inside, Some(status))), ..self }
+    }
+
+    /// Takes the rate limits of end users from the cluster's settings.
+    pub(crate) fn with_settings(self, settings: Arc<Settings>) -> Access {
+        Access { user_limits: Arc::new(Limits::new(settings)), ..self }
     }
 
     /// Lets only pages of these origins read responses. An empty list allows every origin.
@@ -122,6 +136,9 @@ impl Access {
         if self.is_root(key) {
             return root(false);
         }
+        if let Some((account, credential)) = sdk::end_user::parse_access_token(key) {
+            return Box::pin(self.signed_in(account, credential)).await;
+        }
         let tenant = self.tenant(secret::account_of(key).ok_or_else(unauthorized)?).await?;
         let (digest, mut snapshot) = (secret::digest(key), tenant.latest());
         if snapshot.token(&digest).is_none() {
@@ -129,7 +146,33 @@ impl Access {
             snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
         }
         let token = snapshot.token(&digest).ok_or_else(unauthorized)?.clone();
+        if secret::is_publishable(key) {
+            let user = UserProof { token, digest: Some(digest), session: None, limits: self.user_limits.clone() };
+            return Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user) }));
+        }
         Ok(Caller::new(Proof::Token { tenant, digest, token }))
+    }
+
+    /// Authenticates an access token. It is valid only as long as the token under which the user signed in.
+    async fn signed_in(&self, account: &str, credential: &str) -> Result<Caller, Error> {
+        if !secret::is_name(account) {
+            return Err(unauthorized());
+        }
+        let tenant = self.tenant(account).await?;
+        let session = self.sessions.find(&tenant, credential).await?;
+        let id = session.user().token;
+        let (token, digest) = if id == ROOT {
+            (Arc::new(Token { id, scopes: vec![scope::ANY.into()], ..Token::default() }), None)
+        } else {
+            let mut snapshot = tenant.latest();
+            if snapshot.digest_of(&id).is_none() {
+                snapshot = tenant.within(Duration::ZERO, Instant::now() + LOOKUP_TIMEOUT).await?;
+            }
+            let digest = snapshot.digest_of(&id).ok_or_else(unauthorized)?;
+            (snapshot.token(&digest).ok_or_else(unauthorized)?.clone(), Some(digest))
+        };
+        let user = UserProof { token, digest, session: Some(session), limits: self.user_limits.clone() };
+        Ok(Caller::new(Proof::EndUser { tenant, user: Arc::new(user) }))
     }
 
     /// Anybody, on a public route of `account`, whose quotas count. 401 when there is no such account.

@@ -14,6 +14,7 @@ endpoints! { account:
     frees Command Delete(DeleteRequest) -> Account, key account;
     sensitive Command CreateToken(CreateTokenRequest) -> CreateTokenResponse, key account;
     extends(CreateTokenRequest) sensitive Command CreateTokenV2(CreateTokenV2Request) -> CreateTokenResponse, key account;
+    since(wire::Format::V4) sensitive Command CreatePublishableToken(CreatePublishableTokenRequest) -> CreateTokenResponse, key account;
     Query   ListTokens(ListTokensRequest) -> ListTokensResponse, key account;
     extends(ListTokensRequest) Query ListTokensV2(ListTokensV2Request) -> ListTokensV2Response, key account;
     frees Command RevokeToken(RevokeTokenRequest) -> Done, key account;
@@ -380,6 +381,25 @@ wire::api_types! {
         pub strict: bool,
     }
 
+    /// Creates a token that is safe in a web page, because it reaches only what is open to end users.
+    /// It can do no more than the caller's token, and does not outlive it.
+    pub struct CreatePublishableTokenRequest {
+        /// The account. Empty means the caller's own.
+        #[schemars(transform = NAME.on())]
+        pub account: String,
+        /// A note on what the token is for.
+        #[schemars(transform = TEXT.on())]
+        pub description: String,
+        /// The services that the page and its signed-in users may call, such as `user`, `db` or `wallet:read`.
+        #[schemars(transform = SCOPES.on())]
+        pub scopes: Vec<String>,
+        /// The token's lifetime in seconds. With 0 it lives as long as the caller's token.
+        #[schemars(transform = COUNT.on())]
+        pub ttl: i64,
+        /// The caller. The node sets this field and ignores the value that is sent.
+        pub by: Option<Actor>,
+    }
+
     /// Lists the tokens of an account.
     pub struct ListTokensV2Request {
         /// The account. Empty means the caller's own.
@@ -440,5 +460,7 @@ wire::api_types! {
         pub last_used: Option<Time>,
         /// Whether calls with this token are refused if they have any unknown field.
         pub strict: bool,
+        /// Whether the token is for web pages, and reaches only what is open to end users.
+        pub publishable: bool,
     }
 }

@@ -1,17 +1,23 @@
 //! An authenticated caller. A connection or stream outlives its authentication, so every call checks the token again.
 
 use super::api::{Actor, SUSPENDED, Token};
+use super::end_users::UserProof;
+use super::end_users::sessions::Session;
 use super::guest::Guest;
 use super::quota::Share;
 use super::tenant::{LOOKUP_TIMEOUT, Snapshot, TRUSTED, TRUSTED_STALE, Tenant, unverified};
 use super::{interceptor, scope};
 use actors::call::Call;
+use sdk::EndUser;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons;
 use wire::unknown::Strictness;
 use wire::{Endpoint, Error, Kind};
+
+/// The id of the cluster token.
+pub(super) const ROOT: &str = "root";
 
 /// Cheap to clone.
 #[derive(Clone)]
@@ -38,6 +44,11 @@ pub(super) enum Proof {
         tenant: Arc<Tenant>,
         guest: Arc<Guest>,
     },
+    /// Somebody with a publishable token or a user's access token of this account.
+    EndUser {
+        tenant: Arc<Tenant>,
+        user: Arc<UserProof>,
+    },
 }
 
 pub(super) fn unauthorized() -> Error {
@@ -62,7 +73,10 @@ impl Caller {
     pub fn account(&self) -> &Arc<str> {
         match &self.0 {
             Proof::Root { account, .. } => account,
-            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } | Proof::Guest { tenant, .. } => &tenant.name,
+            Proof::Token { tenant, .. }
+            | Proof::Anonymous { tenant }
+            | Proof::Guest { tenant, .. }
+            | Proof::EndUser { tenant, .. } => &tenant.name,
         }
     }
 
@@ -73,7 +87,25 @@ impl Caller {
 
     /// Of a token of the registry.
     pub fn token_id(&self) -> Option<&str> {
-        if let Proof::Token { token, .. } = &self.0 { Some(&token.id) } else { None }
+        match &self.0 {
+            Proof::Token { token, .. } => Some(&token.id),
+            Proof::EndUser { user, .. } if user.digest.is_some() => Some(&user.token.id),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the caller has a publishable token or an access token.
+    pub(crate) fn is_end_user(&self) -> bool {
+        matches!(self.0, Proof::EndUser { .. })
+    }
+
+    /// Returns the caller as a service's end-user function sees it.
+    pub(crate) fn end_user(&self) -> EndUser {
+        match &self.0 {
+            Proof::EndUser { user, .. } => user.user(),
+            Proof::Root { .. } => EndUser::default().token(ROOT.into()),
+            _ => EndUser::default().token(self.token_id().unwrap_or_default().into()),
+        }
     }
 
     /// Returns how many functions are waiting for this caller's call.
@@ -92,10 +124,11 @@ impl Caller {
     /// As the registry and its audit log name it.
     pub fn actor(&self) -> Actor {
         let (token, scopes, expires) = match &self.0 {
-            Proof::Root { .. } => ("root", vec![scope::ADMIN.into()], None),
+            Proof::Root { .. } => (ROOT, vec![scope::ADMIN.into()], None),
             Proof::Token { token, .. } => (token.id.as_str(), token.scopes.clone(), token.expires),
             Proof::Anonymous { .. } => ("public", Vec::new(), None),
             Proof::Guest { guest, .. } => (guest.name.as_str(), guest.scopes.clone(), None),
+            Proof::EndUser { user, .. } => (user.token.id.as_str(), user.scopes(), user.token.expires),
         };
         Actor { account: self.account().to_string(), token: token.into(), scopes, expires }
     }
@@ -107,6 +140,7 @@ impl Caller {
             Proof::Token { token, .. } => scope::allow(&token.scopes, endpoint),
             Proof::Anonymous { .. } => scope::allow(&["*".into()], endpoint),
             Proof::Guest { guest, .. } => scope::allow(&guest.scopes, endpoint),
+            Proof::EndUser { user, .. } => scope::allow(&user.scopes(), endpoint),
         }
     }
 
@@ -118,7 +152,8 @@ impl Caller {
     /// It is still let in, as far as can be said without waiting.
     pub fn check_now(&self) -> Result<(), Error> {
         let Some(snapshot) = self.tenant().map(|tenant| tenant.latest()) else { return Ok(()) };
-        if snapshot.asked.elapsed() > TRUSTED { Err(unverified()) } else { self.check(&snapshot) }
+        let is_trusted = snapshot.asked.elapsed() <= TRUSTED && self.session().is_none_or(Session::is_trusted);
+        if is_trusted { self.check(&snapshot) } else { Err(unverified()) }
     }
 
     /// Lets a call in, once it is its turn. The cluster's own token has no limits but the node's.
@@ -129,6 +164,13 @@ impl Caller {
     }
 
     async fn admit_of(&self, tenant: &Arc<Tenant>, call: &Call) -> Result<Option<Share>, Error> {
+        let mut open = None;
+        if let Proof::EndUser { user, .. } = &self.0 {
+            open = Some(user.limits.admit(&tenant.name, (&user.user().id, self.1), &call.endpoint, Instant::now())?);
+        }
+        if let Some(session) = self.session() {
+            session.confirm(tenant).await?;
+        }
         let is_metrics = (call.endpoint.service, call.endpoint.name) == (actors::system::SERVICE, "Metrics");
         let stale_ok = call.stale_ok && (is_metrics || matches!(call.endpoint.kind, Kind::Query | Kind::Gather));
         let snapshot = tenant.within(if stale_ok { TRUSTED_STALE } else { TRUSTED }, call.deadline).await?;
@@ -136,10 +178,12 @@ impl Caller {
         let quotas = match self.0 {
             Proof::Token { .. } => &tenant.own,
             Proof::Guest { .. } => &tenant.guests,
+            Proof::EndUser { .. } => &tenant.end_users,
             Proof::Root { .. } | Proof::Anonymous { .. } => &tenant.visitors,
         };
         let endpoint = interceptor::charged_as(call)?;
-        let share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
+        let mut share = Share::take(tenant, quotas, &snapshot.account, &endpoint, call.deadline).await?;
+        share.of_end_user = open;
         // Its turn may have been long in coming.
         self.check(&tenant.latest()).map(|()| Some(share))
     }
@@ -148,18 +192,35 @@ impl Caller {
     pub(crate) async fn confirm(&self) -> Result<Option<Instant>, Error> {
         let Some(tenant) = self.tenant() else { return Ok(None) };
         let snapshot = tenant.within(TRUSTED, Instant::now() + LOOKUP_TIMEOUT).await?;
-        self.check(&snapshot).map(|()| Some(snapshot.asked + TRUSTED))
+        self.check(&snapshot)?;
+        let until = snapshot.asked + TRUSTED;
+        match self.session() {
+            Some(session) => Ok(Some(until.min(Box::pin(session.confirm(tenant)).await?))),
+            None => Ok(Some(until)),
+        }
+    }
+
+    fn session(&self) -> Option<&Session> {
+        if let Proof::EndUser { user, .. } = &self.0 { user.session.as_deref() } else { None }
     }
 
     fn tenant(&self) -> Option<&Arc<Tenant>> {
         match &self.0 {
             Proof::Root { .. } => None,
-            Proof::Token { tenant, .. } | Proof::Anonymous { tenant } | Proof::Guest { tenant, .. } => Some(tenant),
+            Proof::Token { tenant, .. }
+            | Proof::Anonymous { tenant }
+            | Proof::Guest { tenant, .. }
+            | Proof::EndUser { tenant, .. } => Some(tenant),
         }
     }
 
     fn check(&self, snapshot: &Snapshot) -> Result<(), Error> {
-        if matches!(&self.0, Proof::Token { digest, .. } if snapshot.token(digest).is_none()) {
+        let digest = match &self.0 {
+            Proof::Token { digest, .. } => Some(digest),
+            Proof::EndUser { user, .. } => user.digest.as_ref(),
+            _ => None,
+        };
+        if digest.is_some_and(|digest| snapshot.token(digest).is_none()) {
             return Err(unauthorized());
         }
         match snapshot.account.suspended || snapshot.account.deleted {

@@ -1,16 +1,18 @@
 //! Handles the calls whose answer depends on the caller, which are those of `account` and `_`.
 //!
-//! Services never learn who calls them. This module writes the caller into the requests of `account`, checks the scopes
-//! that depend on a request's fields, and records operator actions in the audit log.
+//! This module writes the caller into the requests of `account`, checks the scopes that depend on a request's fields,
+//! and records operator actions in the audit log. Other services learn who calls them only through `guest` and
+//! `end_users`.
 
 use super::api::Actor;
 use super::meter::Meter;
 use super::private::{AnnounceRequest, LogRequest, LogV2Request};
-use super::{Caller, SERVICE, SYSTEM, ask, audit, guest, scope, secret, storage};
+use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
 use actors::system::account_data::{ExportRequest, ImportRequest};
 use actors::system::outcome::OutcomeRequest;
+use sdk::end_user::UserEntry;
 use serde_json::json;
 use std::borrow::Cow;
 use std::net::IpAddr;
@@ -37,13 +39,22 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
 }
 
 /// Hands a call inside whose endpoint the caller may call. `address` is the client's, for the audit log.
+/// `user_entry` is the end-user function that runs in place of the endpoint's own.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
     caller: &Caller,
     address: Option<IpAddr>,
+    user_entry: Option<Arc<UserEntry>>,
     call: Call,
 ) -> Result<Answer, Error> {
+    if let Some(entry) = user_entry {
+        let mut call = end_users::separate_request_id(caller, call);
+        if guest::takes_context(&call.endpoint) {
+            call = guest::with_context(caller, call)?;
+        }
+        return Box::pin(end_users::run(&**inside, &entry, caller.end_user(), call)).await;
+    }
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.
         SERVICE if call.endpoint.shared => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,

@@ -9,6 +9,7 @@ mod access;
 pub mod api;
 mod audit;
 mod caller;
+pub(crate) mod end_users;
 mod guest;
 pub(crate) mod interceptor;
 pub(crate) mod meter;
@@ -30,7 +31,7 @@ pub use registry::service;
 pub use tenant::TRUSTED;
 
 use actors::call::{Answer, Call, Dispatch};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Request};
@@ -42,15 +43,25 @@ pub const LOCAL: &str = "local";
 /// Whose the registry's rows are.
 const SYSTEM: &str = "_";
 
-/// A call of the node's own.
+/// Makes a call of the node's own to the registry.
 pub(crate) async fn ask<R: Request>(
     inside: &dyn Dispatch,
     request: &R,
     deadline: Instant,
 ) -> Result<R::Response, Error> {
+    ask_as(inside, SYSTEM.into(), request, deadline).await
+}
+
+/// Makes a call of the node's own about the rows of `account`.
+async fn ask_as<R: Request>(
+    inside: &dyn Dispatch,
+    account: Arc<str>,
+    request: &R,
+    deadline: Instant,
+) -> Result<R::Response, Error> {
     let call = Call {
-        account: SYSTEM.into(),
-        endpoint: Endpoint::of::<R>(),
+        account,
+        endpoint: crate::request::callable(Endpoint::of::<R>()),
         request_id: RequestId::None,
         deadline,
         trace: Default::default(),

@@ -6,6 +6,7 @@
 //! fast as the cluster commits. A call of another account waits behind at most one window of them.
 
 use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
+use super::end_users::limits::Open;
 use super::private::LeaseRequest;
 use super::tenant::{Tenant, unverified};
 use super::{SERVICE, ask, lock, storage};
@@ -62,6 +63,8 @@ pub struct Share {
     budgets: Vec<Arc<Budget>>,
     window: Option<OwnedSemaphorePermit>,
     writes: bool,
+    /// The call's place among the open calls of its end user.
+    pub(super) of_end_user: Option<Open>,
 }
 
 impl Share {
@@ -73,7 +76,13 @@ impl Share {
         endpoint: &Endpoint,
         deadline: Instant,
     ) -> Result<Share, Error> {
-        let mut share = Share { tenant: tenant.clone(), budgets: Vec::new(), window: None, writes: !endpoint.reads };
+        let mut share = Share {
+            tenant: tenant.clone(),
+            budgets: Vec::new(),
+            window: None,
+            writes: !endpoint.reads,
+            of_end_user: None,
+        };
         // Whoever floods with a stolen token must not keep its owner from revoking it.
         let is_own = [SERVICE, actors::system::SERVICE].contains(&endpoint.service);
         let names = if is_own { &[endpoint.service][..] } else { &[endpoint.service, ""] };
@@ -159,7 +168,7 @@ impl Leased {
     }
 }
 
-fn too_many(rule: String, wait_ms: u32) -> Error {
+pub(super) fn too_many(rule: String, wait_ms: u32) -> Error {
     RATE_LIMITED.refuse(format!("Too Many Requests: {rule}")).retry_after_ms(wait_ms).at("v1.blocked")
 }
 

@@ -14,6 +14,8 @@ static ACCOUNT: Row<Account> = Row::new("account");
 pub(super) static TOKENS: Table<String, Hashed> = Table::new("tokens").expiring();
 /// The ids of the tokens in strict mode. Each row expires with its token. Written since format 4.
 static STRICT: Table<String, bool> = Table::new("strict_tokens").expiring();
+/// The ids of the publishable tokens, for listings. Nodes recognise such a token by its text. Written since format 4.
+static PUBLISHABLE: Table<String, bool> = Table::new("publishable_tokens").expiring();
 /// Rises when a token comes or is revoked.
 static REVISION: Row<u64> = Row::new("revision");
 
@@ -32,6 +34,7 @@ pub fn service() -> Service {
         .row(&REVISION)
         .table(&TOKENS)
         .table(&STRICT)
+        .table(&PUBLISHABLE)
         .command(create)
         .command(update)
         .query(|view, _: ReadRequest| live(view))
@@ -40,6 +43,7 @@ pub fn service() -> Service {
         .command(erased)
         .command(create_token)
         .command(create_token_v2)
+        .command(create_publishable_token)
         .query(list_tokens)
         .query(list_tokens_v2)
         .command(revoke_token)
@@ -141,10 +145,15 @@ fn erased(tx: &mut Tx, req: ErasedRequest) -> Result<Account> {
 
 fn create_token(tx: &mut Tx, req: CreateTokenRequest) -> Result<CreateTokenResponse> {
     let action = Action::of(tx, &req, &req.by)?;
-    mint(tx, req, action)
+    mint(tx, req, action, secret::mint)
 }
 
-fn mint(tx: &mut Tx, req: CreateTokenRequest, action: Action) -> Result<CreateTokenResponse> {
+fn mint(
+    tx: &mut Tx,
+    req: CreateTokenRequest,
+    action: Action,
+    text: fn(&str, &[u8; 20]) -> String,
+) -> Result<CreateTokenResponse> {
     let by = req.by.unwrap_or_default();
     within(&by, &req.scopes)?;
     live(tx)?;
@@ -162,7 +171,7 @@ fn mint(tx: &mut Tx, req: CreateTokenRequest, action: Action) -> Result<CreateTo
     };
     let mut random = [0; 20];
     tx.fill(&mut random);
-    let secret = secret::mint(&req.account, &random);
+    let secret = text(&req.account, &random);
     let hashed = Hashed { digest: secret::digest(&secret), token: token.clone() };
     tx.put_at_until(&TOKENS, &token.id, &hashed, token.expires)?;
     tx.keep_reply_until(tx.now().plus(SECRET_KEPT));
@@ -174,10 +183,22 @@ fn mint(tx: &mut Tx, req: CreateTokenRequest, action: Action) -> Result<CreateTo
 fn create_token_v2(tx: &mut Tx, req: CreateTokenV2Request) -> Result<CreateTokenResponse> {
     let action = Action::of(tx, &req, &req.by)?;
     let CreateTokenV2Request { account, description, scopes, ttl, by, strict } = req;
-    let created = mint(tx, CreateTokenRequest { account, description, scopes, ttl, by }, action)?;
+    let created = mint(tx, CreateTokenRequest { account, description, scopes, ttl, by }, action, secret::mint)?;
     if strict {
         tx.put_at_until(&STRICT, &created.token.id, &true, created.token.expires)?;
     }
+    Ok(created)
+}
+
+fn create_publishable_token(tx: &mut Tx, req: CreatePublishableTokenRequest) -> Result<CreateTokenResponse> {
+    let action = Action::of(tx, &req, &req.by)?;
+    let CreatePublishableTokenRequest { account, description, scopes, ttl, by } = req;
+    if let Some(wanted) = scopes.iter().find(|wanted| scope::is_operators(wanted)) {
+        return Err(BAD_SCOPE.because(format!("scopes: a publishable token cannot have the scope {wanted}")));
+    }
+    let request = CreateTokenRequest { account, description, scopes, ttl, by };
+    let created = mint(tx, request, action, secret::mint_publishable)?;
+    tx.put_at_until(&PUBLISHABLE, &created.token.id, &true, created.token.expires)?;
     Ok(created)
 }
 
@@ -188,8 +209,10 @@ fn revoke_token(tx: &mut Tx, req: RevokeTokenRequest) -> Result<Done> {
     let found = found.ok_or_else(|| NOT_FOUND.because(format!("id: the account {} has no such token", req.account)))?;
     within(&by, &found.token.scopes)?;
     tx.delete_at(&TOKENS, &req.id)?;
-    if tx.get_at(&STRICT, &req.id)?.is_some() {
-        tx.delete_at(&STRICT, &req.id)?;
+    for marks in [&STRICT, &PUBLISHABLE] {
+        if tx.get_at(marks, &req.id)?.is_some() {
+            tx.delete_at(marks, &req.id)?;
+        }
     }
     revise(tx)?;
     action.record(tx, &format!(" token={}", req.id))?;
@@ -221,22 +244,22 @@ fn list_tokens(view: &View, _: ListTokensRequest) -> Result<ListTokensResponse> 
 }
 
 fn list_tokens_v2(view: &View, req: ListTokensV2Request) -> Result<ListTokensV2Response> {
-    let strict_ids = strict_ids(view)?;
+    let (strict_ids, publishable_ids) = (ids(view, &STRICT)?, ids(view, &PUBLISHABLE)?);
     let extend = |Token { id, description, scopes, created, expires, last_used }| {
-        let strict = strict_ids.contains(&id);
-        TokenV2 { id, description, scopes, created, expires, last_used, strict }
+        let (strict, publishable) = (strict_ids.contains(&id), publishable_ids.contains(&id));
+        TokenV2 { id, description, scopes, created, expires, last_used, strict, publishable }
     };
     let tokens = list_tokens(view, ListTokensRequest { account: req.account })?.tokens;
     Ok(ListTokensV2Response { tokens: tokens.into_iter().map(extend).collect() })
 }
 
-fn strict_ids(view: &View) -> Result<Vec<String>> {
-    Ok(view.scan(&STRICT).take(TOKENS_MAX)?.into_iter().map(|(id, _)| id).collect())
+fn ids(view: &View, marks: &Table<String, bool>) -> Result<Vec<String>> {
+    Ok(view.scan(marks).take(TOKENS_MAX)?.into_iter().map(|(id, _)| id).collect())
 }
 
 fn snapshot_v2(view: &View, req: SnapshotV2Request) -> Result<SnapshotV2Response> {
     let snapshot = snapshot(view, SnapshotRequest { account: req.account, revision: req.revision })?;
-    let strict = snapshot.tokens.is_some().then(|| strict_ids(view)).transpose()?;
+    let strict = snapshot.tokens.is_some().then(|| ids(view, &STRICT)).transpose()?;
     Ok(SnapshotV2Response { snapshot, strict })
 }
 

@@ -13,16 +13,23 @@ pub const ADMIN: &str = "admin";
 pub const METRICS: &str = "metrics";
 pub const ANY: &str = "*";
 pub const OPERATORS: &str = actors::system::SERVICE;
+/// The endpoints of `account` that do not need `admin`.
+const SELF_SERVICE: [&str; 6] = ["Read", "CreateToken", "CreatePublishableToken", "ListTokens", "RevokeToken", "Usage"];
 
 /// Splits a scope into its service and its verb.
 pub fn parts(scope: &str) -> (&str, &str) {
     scope.split_once(':').unwrap_or((scope, ANY))
 }
 
+/// Returns whether a scope is for managing accounts or the cluster, which `*` does not include.
+pub fn is_operators(scope: &str) -> bool {
+    [SERVICE, OPERATORS, ADMIN, METRICS].contains(&parts(scope).0)
+}
+
 fn grants(held: &[String], service: &str, verb: &str) -> bool {
     held.iter().any(|scope| {
         let (of, may) = parts(scope);
-        let is_meant = of == service || (of == ANY && ![SERVICE, OPERATORS, ADMIN, METRICS].contains(&service));
+        let is_meant = of == service || (of == ANY && !is_operators(service));
         scope == ADMIN || (is_meant && (may == ANY || may == verb))
     })
 }
@@ -40,9 +47,7 @@ pub fn allow(held: &[String], endpoint: &Endpoint) -> Result<(), Error> {
         (SERVICE, "Whoami") | (OPERATORS, "Outcome") => Ok(()),
         (OPERATORS, "Metrics") => need(held, METRICS),
         (OPERATORS, _) => need(held, ADMIN),
-        (SERVICE, name) if !["Read", "CreateToken", "ListTokens", "RevokeToken", "Usage"].contains(&name) => {
-            need(held, ADMIN)
-        }
+        (SERVICE, name) if !SELF_SERVICE.contains(&name) => need(held, ADMIN),
         (service, name) if grants(held, service, verb) || grants(held, service, name) => Ok(()),
         (service, _) => Err(lacks(&format!("{service}:{verb}"))),
     }

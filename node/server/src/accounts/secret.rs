@@ -1,9 +1,12 @@
 //! The text form of a token: `cmn_ACCOUNT_`, then 40 random hex digits, then the CRC-32 of all that in 8 hex digits.
+//! A publishable token has `pub_` before the digits. The digest covers that mark, so it cannot be removed.
 //!
 //! The account name says where to look the token up. The prefix and the checksum let listeners and secret scanners
 //! recognise a token without a lookup.
 
 use sha2::{Digest, Sha256};
+
+const PUBLISHABLE: &str = "pub_";
 
 /// Returns whether `text` claims to be a token of Commons. Dev mode never treats such a text as "no token", so every
 /// kind of token must have this prefix.
@@ -11,10 +14,13 @@ pub fn is_commons_token(text: &str) -> bool {
     text.starts_with("cmn_")
 }
 
-/// Returns whether `text` has the form of an account's token or of a cluster token, which is `cmn_` and 48 hex digits.
+/// Returns whether `text` has the form of an account's token, an access token or a cluster token, which is `cmn_` and
+/// 48 hex digits.
 pub fn is_well_formed(text: &str) -> bool {
     let is_cluster_token = |rest: &str| rest.len() == 48 && rest.bytes().all(|byte| byte.is_ascii_hexdigit());
-    account_of(text).is_some() || text.strip_prefix("cmn_").is_some_and(is_cluster_token)
+    account_of(text).is_some()
+        || sdk::end_user::parse_access_token(text).is_some()
+        || text.strip_prefix("cmn_").is_some_and(is_cluster_token)
 }
 
 /// Whether an account may have this name.
@@ -24,18 +30,31 @@ pub fn is_name(name: &str) -> bool {
 }
 
 pub fn mint(account: &str, random: &[u8; 20]) -> String {
-    let body = format!("cmn_{account}_{}", sdk::hex(random));
+    with_checksum(format!("cmn_{account}_{}", sdk::hex(random)))
+}
+
+pub fn mint_publishable(account: &str, random: &[u8; 20]) -> String {
+    with_checksum(format!("cmn_{account}_{PUBLISHABLE}{}", sdk::hex(random)))
+}
+
+/// Returns whether a well-formed token is a publishable one. No account name contains an underscore.
+pub fn is_publishable(secret: &str) -> bool {
+    secret.splitn(3, '_').nth(2).is_some_and(|rest| rest.starts_with(PUBLISHABLE))
+}
+
+fn with_checksum(body: String) -> String {
     format!("{body}{}", checksum(&body))
 }
 
 /// The account that it claims to be of, if it is written as a token.
 pub fn account_of(secret: &str) -> Option<&str> {
     let (account, rest) = secret.strip_prefix("cmn_")?.split_once('_')?;
+    let rest = rest.strip_prefix(PUBLISHABLE).unwrap_or(rest);
     let (body, sum) = secret.split_at_checked(secret.len().checked_sub(8)?)?;
     (rest.len() == 48 && is_name(account) && sum == checksum(body)).then_some(account)
 }
 
-pub fn digest(secret: &str) -> [u8; 32] {
+pub fn digest(secret: &(impl AsRef<[u8]> + ?Sized)) -> [u8; 32] {
     Sha256::digest(secret).into()
 }
 

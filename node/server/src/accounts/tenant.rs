@@ -69,6 +69,11 @@ impl Snapshot {
         self.strict.as_ref().is_some_and(|strict| strict.contains(id))
     }
 
+    /// Returns the digest of the token with this id.
+    pub fn digest_of(&self, id: &str) -> Option<[u8; 32]> {
+        self.tokens.iter().find(|(_, token)| token.id == id).map(|(digest, _)| *digest)
+    }
+
     /// The token with this digest, unless it has expired by the registry's clock.
     pub fn token(&self, digest: &[u8; 32]) -> Option<&Arc<Token>> {
         self.tokens
@@ -86,6 +91,8 @@ pub struct Tenant {
     pub visitors: Quotas,
     /// They also apply separately to functions, whose calls must not wait behind the calls that are waiting for them.
     pub guests: Quotas,
+    /// And separately to end users, who must not use up what the account's own servers need.
+    pub end_users: Quotas,
     /// It may store more or less than was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
@@ -171,6 +178,7 @@ impl Tenants {
             own: Quotas::new("own"),
             visitors: Quotas::new("visitors"),
             guests: Quotas::new("guests"),
+            end_users: Quotas::new("end_users"),
             wrote: AtomicBool::new(true),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),

@@ -24,6 +24,8 @@ pub(crate) enum Credential {
     Foreign,
     /// The text starts with `cmn_`, but its length or checksum is wrong.
     Damaged,
+    /// A user's access token.
+    Access,
     WellFormed,
 }
 
@@ -33,6 +35,7 @@ impl Credential {
             None | Some("") => Credential::Missing,
             Some(token) if !secret::is_commons_token(token) => Credential::Foreign,
             Some(token) if !secret::is_well_formed(token) => Credential::Damaged,
+            Some(token) if sdk::end_user::parse_access_token(token).is_some() => Credential::Access,
             Some(_) => Credential::WellFormed,
         }
     }
@@ -54,6 +57,9 @@ impl Credential {
             }
             Credential::Damaged => {
                 "The token is damaged: its length or checksum is wrong. Copy it again in full, without quotes or spaces."
+            }
+            Credential::Access => {
+                "The user's session has ended, or the publishable token was revoked. Sign in again with user.SignIn."
             }
             // The row of a token is deleted when it expires or is revoked, so these cases look the same.
             Credential::WellFormed => {

@@ -17,6 +17,8 @@ fn each_kind_of_bad_token_has_its_own_hint() {
         (Some(&cluster[..40]), "damaged"),
         (Some(&good), "expired"),
         (Some(&cluster), "another cluster"),
+        (Some(&secret::mint_publishable("acme", &[7; 20])), "expired"),
+        (Some("cmn_acme_user_abc"), "Sign in again"),
     ] {
         assert!(hint(&error, token).unwrap().contains(words), "{token:?}");
     }

@@ -4,6 +4,7 @@ use super::Operation;
 use bytes::Bytes;
 use sdk::Service;
 use sdk::describe::{Described, describe};
+use sdk::end_user::UserEntry;
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
@@ -25,6 +26,8 @@ pub struct ResolvedEndpoint {
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
     services: BTreeMap<&'static str, BTreeMap<&'static str, Arc<Operation>>>,
+    /// The endpoints that are open to end users, by service and public name.
+    user_entries: BTreeMap<(&'static str, &'static str), Arc<UserEntry>>,
     definitions: Vec<Service>,
     /// Built on first use, because it would take a third of the time that a node needs to start.
     described: OnceLock<Vec<Described>>,
@@ -68,7 +71,17 @@ impl Catalogue {
         compiled.insert(actors::system::SERVICE, compile(crate::system::endpoints()));
         let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
         compiled.insert(crate::accounts::SERVICE, compile(registry));
-        Catalogue { services: compiled, definitions: services.to_vec(), described: OnceLock::new() }
+        let user_entries = services
+            .iter()
+            .flat_map(|service| service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)))
+            .map(|entry| ((entry.public.service, entry.public.public_name()), Arc::new(entry.clone())))
+            .collect();
+        Catalogue { services: compiled, user_entries, definitions: services.to_vec(), described: OnceLock::new() }
+    }
+
+    /// Returns how an endpoint is open to end users, or `None` if it is closed.
+    pub(crate) fn user_entry(&self, endpoint: &Endpoint) -> Option<&Arc<UserEntry>> {
+        self.user_entries.get(&(endpoint.service, endpoint.public_name()))
     }
 
     /// Finds an endpoint by the names under which it is declared. Extensions are not found.

@@ -17,13 +17,14 @@ pub use catalogue::{Catalogue, ResolvedEndpoint};
 use operation::Operation;
 
 use crate::accounts::quota::Share;
-use crate::accounts::{Access, Caller, interceptor};
+use crate::accounts::{Access, Caller, end_users, interceptor};
 use crate::limiter::{AdmissionLimiter, Counted, Permit};
 use crate::request::IngressRequest;
 use crate::status::Status;
 use actors::call::{Answer, Call, Dispatch};
 use bytes::Bytes;
 use futures::FutureExt;
+use sdk::end_user::{self, Audience, UserEntry};
 use sdk::runtime::{RawItems, Taker};
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -79,12 +80,18 @@ pub enum IngressResponse {
 pub struct Items {
     items: RawItems,
     caller: Caller,
+    endpoint: Endpoint,
     _held: (Permit, Option<Share>),
 }
 
 impl Items {
     /// The next item, or how the stream ended: also by its token's end. Cancel-safe.
     pub async fn recv(&mut self) -> Option<Result<Bytes, Error>> {
+        let item = self.recv_while_trusted().await?;
+        Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
+    }
+
+    async fn recv_while_trusted(&mut self) -> Option<Result<Bytes, Error>> {
         loop {
             let trusted_until = match self.caller.confirm().await {
                 Ok(Some(until)) => until,
@@ -99,7 +106,8 @@ impl Items {
 
     /// One that is there already.
     pub fn ready(&mut self) -> Option<Result<Bytes, Error>> {
-        self.caller.check_now().ok().and_then(|()| self.items.ready())
+        let item = self.caller.check_now().ok().and_then(|()| self.items.ready())?;
+        Some(item.map_err(|error| end_users::with_public_id(error, &self.endpoint)))
     }
 
     /// For saying what the reader has taken.
@@ -126,7 +134,10 @@ impl IngressState {
     ) -> impl Future<Output = Result<IngressResponse, Error>> + Send + use<> {
         let counted = if resolved.endpoint.kind == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
-        let permit = self.check(&caller, &resolved.endpoint, &body).and_then(|()| self.gate.enter(counted, body.len()));
+        let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
+            self.check(&resolved.endpoint, &body)?;
+            Ok((user_entry.cloned(), self.gate.enter(counted, body.len())?))
+        });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, inside, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
@@ -135,9 +146,9 @@ impl IngressState {
         let address = caller.address().filter(|_| is_audited && self.status.active_format() >= wire::Format::V4);
         async move {
             let named = |error: Error| error.at(&resolved.id);
-            let mut permit = permit.map_err(named)?;
+            let (user_entry, mut permit) = admitted.map_err(named)?;
             let mut share = caller.admit(&call).await?;
-            let pending = AssertUnwindSafe(interceptor::dispatch(&inside, &meter, &caller, address, call));
+            let pending = AssertUnwindSafe(interceptor::dispatch(&inside, &meter, &caller, address, user_entry, call));
             let answer = pending.catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
             Ok(match answer.map_err(named)? {
@@ -146,15 +157,31 @@ impl IngressState {
                 Answer::Items(items) => {
                     permit.shrink();
                     share.iter_mut().for_each(Share::leave_window);
-                    IngressResponse::Items(Items { items, caller, _held: (permit, share) })
+                    IngressResponse::Items(Items {
+                        items,
+                        caller,
+                        endpoint: resolved.endpoint.clone(),
+                        _held: (permit, share),
+                    })
                 }
             })
         }
     }
 
-    /// Scopes and limits of fields are enforced here: every call from outside passes, in binary by now.
-    fn check(&self, caller: &Caller, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+    /// Checks that the caller may call the endpoint, and returns the end-user function that must run in its place.
+    pub(crate) fn authorize(&self, caller: &Caller, endpoint: &Endpoint) -> Result<Option<&Arc<UserEntry>>, Error> {
+        let entry = self.catalogue.user_entry(endpoint);
+        if !caller.is_end_user() {
+            return caller.may(endpoint).map(|()| entry.filter(|entry| entry.audience == Audience::AnyToken));
+        }
+        let entry = entry.ok_or_else(|| end_user::closed(endpoint).at("v1.blocked"))?;
         caller.may(endpoint)?;
+        entry.admit(&caller.end_user()).map_err(|error| error.at("v1"))?;
+        Ok(Some(entry))
+    }
+
+    /// Enforces the limits of a request in its binary encoding. Every call from outside passes here.
+    fn check(&self, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
         endpoint.check_format(self.status.active_format())?;
         check_size(endpoint, body.len())?;
         endpoint.check(body)?;

@@ -44,11 +44,8 @@ pub async fn run(
 }
 
 async fn check(router: &dyn Dispatch, endpoint: &Endpoint, call: &Call) -> Result<String, Error> {
-    // The router refuses a client's call to an internal endpoint, but the node makes this one for an administrator.
-    let mut endpoint = endpoint.clone();
-    endpoint.internal = false;
     let check = Call {
-        endpoint,
+        endpoint: crate::request::callable(endpoint.clone()),
         body: encode(&CheckRequest::default())?.into(),
         request_id: RequestId::None,
         deadline: call.deadline.checked_sub(REPLY_TIME).unwrap_or(call.deadline),

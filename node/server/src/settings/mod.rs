@@ -13,6 +13,7 @@ mod tests;
 pub(crate) use replica::Replica;
 
 use crate::accounts::ask;
+use crate::accounts::end_users::limits;
 use crate::ingress::catalogue::did_you_mean;
 use actors::call::{Call, Dispatch};
 use api::{
@@ -33,6 +34,7 @@ fn node_settings() -> Vec<&'static Setting> {
         // Scheduled backups.
         crate::backups::SETTINGS.into(),
         vec![&crate::recovery::replacement::REPLACE_AFTER],
+        vec![&limits::CALLS_PER_SECOND, &limits::SIGN_INS_PER_MINUTE],
         // The provider layer.
         vec![&sdk::provider::RATE_LIMITS],
         // Outbound connections.

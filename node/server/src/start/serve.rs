@@ -63,7 +63,7 @@ pub fn ingress_state(
         Mode::Dev if !options.require_token => Access::dev(token, accounts::LOCAL),
         Mode::Dev | Mode::Token => Access::with_token(token, accounts::LOCAL),
     };
-    let access = access.with_trusted_proxies(options.trusted_proxies);
+    let access = access.with_trusted_proxies(options.trusted_proxies).with_settings(node.resources.get_or_default());
     let (gate, calls) = (observer.gate.clone(), observer.calls.clone());
     let dispatch = Arc::new(SystemDispatch {
         member: node.member.clone(),

@@ -163,7 +163,7 @@ impl Admitted {
         let caller = origin::enter(ingress, parts, found.as_ref().ok().map(|resolved| resolved.endpoint.kind)).await?;
         let resolved = found?;
         // Scopes are checked before the body is read.
-        caller.may(&resolved.endpoint)?;
+        ingress.authorize(&caller, &resolved.endpoint)?;
         let admit = || {
             Ok(Admitted {
                 operation: ingress.catalogue.operation(&resolved).clone(),

@@ -251,7 +251,7 @@ impl Connection {
             }
             Body::Json(text) => {
                 // As over HTTP, a missing scope is reported before anything about the fields.
-                self.caller.may(&resolved.endpoint)?;
+                self.ingress.authorize(&self.caller, &resolved.endpoint)?;
                 let (mut request, active) = (json::body(&text.0).map_err(named)?, self.ingress.status.active_format());
                 operation.restrict_integers(&mut request, active);
                 // A reply frame has no place for the names of ignored fields.

@@ -14,6 +14,9 @@ pub const NAME: &str = actors::system::SERVICE;
 pub fn answer(ingress: &IngressState, caller: &Caller, service: &str, endpoint: &str) -> Option<Result<Value, Error>> {
     match (service, endpoint) {
         (NAME, "Status") => Some(caller.need_admin().map(|()| ingress.status.status())),
+        (NAME, "Topology") if caller.is_end_user() => {
+            Some(Err(sdk::end_user::CLOSED.refuse("_.Topology is closed to end users").at("v1.blocked")))
+        }
         (NAME, "Topology") => Some(
             caller.check_now().map(|()| topology(&ingress.status.status(), ingress.identity.node.0, caller.account())),
         ),

@@ -32,7 +32,7 @@ fn offered(ingress: &IngressState) -> impl Iterator<Item = (&Arc<ResolvedEndpoin
 
 /// Those of them that this caller may use.
 pub fn list(ingress: &IngressState, caller: &Caller) -> Vec<Value> {
-    let allowed = offered(ingress).filter(|(resolved, _)| caller.may(&resolved.endpoint).is_ok());
+    let allowed = offered(ingress).filter(|(resolved, _)| ingress.authorize(caller, &resolved.endpoint).is_ok());
     allowed.map(|(resolved, described)| tool(resolved, described)).collect()
 }
 

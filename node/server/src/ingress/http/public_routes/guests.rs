@@ -71,10 +71,8 @@ pub(super) fn routes(services: &[Service]) -> Vec<Arc<GuestRoute>> {
     let route = |&(name, prefix): &(&str, &'static str)| {
         let service = services.iter().find(|service| service.name() == name)?;
         let endpoint = |name: &str| {
-            let mut found = service.endpoints().find(|endpoint| endpoint.name == name && endpoint.internal)?.clone();
-            // The router refuses internal endpoints from the ingress. This copy is in no catalogue, so no client can name it.
-            found.internal = false;
-            Some(Arc::new(ResolvedEndpoint::of(found)))
+            let found = service.endpoints().find(|endpoint| endpoint.name == name && endpoint.internal)?;
+            Some(Arc::new(ResolvedEndpoint::of(crate::request::callable(found.clone()))))
         };
         let resolve = endpoint("Resolve").or_else(|| endpoint("Locate"))?;
         Some(Arc::new(GuestRoute { prefix, resolve, serve: endpoint("Serve")?, content: endpoint("ReadContent") }))

@@ -1,0 +1,187 @@
+//! The rate limits of end users. Each node counts by itself: by user, or by address for callers who are not signed in.
+
+use crate::accounts::lock;
+use crate::accounts::quota::too_many;
+use sdk::settings::{Setting, Settings};
+use std::collections::HashMap;
+use std::net::{IpAddr, Ipv6Addr};
+use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
+use wire::{Endpoint, Error};
+
+pub static CALLS_PER_SECOND: Setting = Setting::number(
+    "end_users.calls_per_second",
+    "The most calls per second that a node accepts from one end user, or from one address before sign-in. 0 means no \
+     limit.",
+)
+.default("100");
+
+pub static SIGN_INS_PER_MINUTE: Setting = Setting::number(
+    "end_users.sign_ins_per_minute",
+    "The most sign-ups, sign-ins, mails and other changes to users per minute that a node accepts from the end users \
+     at one address. 0 means no limit.",
+)
+.default("30");
+
+/// The most calls and streams that one user or address can have open on a node.
+const OPEN_MAX: u32 = 128;
+/// The most users and addresses that a node keeps counts for. Beyond it, new ones are refused.
+const COUNTED_MAX: usize = 200_000;
+const PRUNE_EVERY: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+enum Counted {
+    User(String),
+    Address(Option<IpAddr>),
+    SignIns(Option<IpAddr>),
+}
+
+/// The account, and what is counted.
+type Key = (Arc<str>, Counted);
+
+struct Count {
+    /// When the allowance is full again. Each call moves this time forward (the generic cell rate algorithm).
+    refilled: Instant,
+    open: u32,
+}
+
+#[derive(Default)]
+struct Counts {
+    by_key: HashMap<Key, Count>,
+    pruned: Option<Instant>,
+}
+
+#[derive(Default)]
+pub(in crate::accounts) struct Limits {
+    settings: Arc<Settings>,
+    counts: Mutex<Counts>,
+}
+
+/// A call or stream of an end user, which counts as open until this is dropped.
+pub(in crate::accounts) struct Open(Arc<Limits>, Key);
+
+impl Limits {
+    pub fn new(settings: Arc<Settings>) -> Limits {
+        Limits { settings, counts: Mutex::default() }
+    }
+
+    /// Counts a call, or refuses it with 429. `user` is empty for a caller who is not signed in.
+    pub fn admit(
+        self: &Arc<Limits>,
+        account: &Arc<str>,
+        (user, address): (&str, Option<IpAddr>),
+        endpoint: &Endpoint,
+        now: Instant,
+    ) -> Result<Open, Error> {
+        let (calls, sign_ins) = (self.settings.number(&CALLS_PER_SECOND)?, self.settings.number(&SIGN_INS_PER_MINUTE)?);
+        let address = address.map(network);
+        let caller = if user.is_empty() { Counted::Address(address) } else { Counted::User(user.into()) };
+        let (key, mut counts) = ((account.clone(), caller), lock(&self.counts));
+        if counts.get(&key, now)?.open >= OPEN_MAX {
+            return Err(too_many(format!("an end user may have {OPEN_MAX} calls and streams open"), 1000));
+        }
+        counts.get(&key, now)?.spend(calls, Duration::from_secs(1), "calls a second", now)?;
+        // Signing out only deletes, and must always be possible.
+        if endpoint.service == "user" && !endpoint.reads && !endpoint.frees {
+            let count = counts.get(&(account.clone(), Counted::SignIns(address)), now)?;
+            count.spend(sign_ins, Duration::from_secs(60), "sign-ins and changes to users a minute", now)?;
+        }
+        counts.get(&key, now)?.open += 1;
+        Ok(Open(self.clone(), key))
+    }
+}
+
+impl Counts {
+    fn get(&mut self, key: &Key, now: Instant) -> Result<&mut Count, Error> {
+        if self.pruned.is_none_or(|pruned| now >= pruned + PRUNE_EVERY) {
+            self.by_key.retain(|_, count| count.open > 0 || count.refilled > now);
+            self.pruned = Some(now);
+        }
+        if self.by_key.len() >= COUNTED_MAX && !self.by_key.contains_key(key) {
+            return Err(too_many("this node is serving too many end users".into(), 1000));
+        }
+        Ok(self.by_key.entry(key.clone()).or_insert(Count { refilled: now, open: 0 }))
+    }
+}
+
+impl Count {
+    /// Spends one of `most` calls per `period`. All of them may come at once.
+    fn spend(&mut self, most: u64, period: Duration, what: &str, now: Instant) -> Result<(), Error> {
+        let Some(cost) = period.checked_div(u32::try_from(most).unwrap_or(u32::MAX)) else { return Ok(()) };
+        let refilled = self.refilled.max(now) + cost;
+        let wait = refilled.saturating_duration_since(now + period);
+        if !wait.is_zero() {
+            return Err(too_many(format!("an end user may make {most} {what}"), wait.as_millis() as u32 + 1));
+        }
+        self.refilled = refilled;
+        Ok(())
+    }
+}
+
+impl Drop for Open {
+    fn drop(&mut self) {
+        if let Some(count) = lock(&self.0.counts).by_key.get_mut(&self.1) {
+            count.open -= 1;
+        }
+    }
+}
+
+/// Returns the /64 network of an IPv6 address, because one subscriber has all addresses in it.
+fn network(address: IpAddr) -> IpAddr {
+    match address.to_canonical() {
+        IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() & (u128::MAX << 64)).into(),
+        address => address,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use services::{cache, user};
+
+    /// Returns how many of 1,000 calls at one moment are admitted.
+    fn admitted(limits: &Arc<Limits>, user: &str, address: &str, endpoint: &Endpoint, now: Instant) -> usize {
+        let caller = (user, address.parse().ok());
+        (0..1000).filter(|_| limits.admit(&"shop".into(), caller, endpoint, now).is_ok()).count()
+    }
+
+    #[test]
+    fn each_user_and_each_address_has_its_own_rate() {
+        let (limits, get, now) = (Arc::default(), Endpoint::of::<cache::GetRequest>(), Instant::now());
+        for (user, address, expected) in [
+            ("", "192.0.2.1", 100),
+            ("", "::ffff:192.0.2.1", 0),
+            ("", "192.0.2.2", 100),
+            ("ann", "192.0.2.1", 100),
+            ("ann", "192.0.2.3", 0),
+            ("", "2001:db8::1", 100),
+            ("", "2001:db8::2", 0),
+            ("", "2001:db8:0:1::1", 100),
+        ] {
+            assert_eq!(admitted(&limits, user, address, &get, now), expected, "{user:?} at {address}");
+        }
+        assert_eq!(admitted(&limits, "ann", "", &get, now + Duration::from_millis(250)), 25);
+        assert_eq!(admitted(&limits, "ann", "", &get, now + Duration::from_secs(60)), 100);
+        assert_eq!(lock(&limits.counts).by_key.len(), 1);
+    }
+
+    #[test]
+    fn sign_ins_are_counted_by_address_and_signing_out_is_not() {
+        let (limits, login, now) = (Arc::default(), Endpoint::of::<user::LoginRequest>(), Instant::now());
+        assert_eq!(admitted(&limits, "", "192.0.2.1", &login, now), 30);
+        assert_eq!(admitted(&limits, "ann", "192.0.2.1", &login, now), 0);
+        assert_eq!(admitted(&limits, "bob", "192.0.2.1", &Endpoint::of::<user::LogoutRequest>(), now), 100);
+        assert_eq!(admitted(&limits, "", "192.0.2.1", &login, now + Duration::from_secs(4)), 2);
+    }
+
+    #[test]
+    fn open_calls_are_limited_without_a_rate() {
+        let (limits, get) = (Arc::<Limits>::default(), Endpoint::of::<cache::GetRequest>());
+        limits.settings.replace([(CALLS_PER_SECOND.key.into(), "0".into())].into());
+        let open = || limits.admit(&"shop".into(), ("ann", None), &get, Instant::now()).ok();
+        let mut held: Vec<Open> = std::iter::from_fn(open).collect();
+        assert_eq!(held.len(), OPEN_MAX as usize);
+        held.pop();
+        assert!(open().is_some());
+    }
+}

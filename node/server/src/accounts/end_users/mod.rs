@@ -1,0 +1,87 @@
+//! The callers who have a publishable token or a user's access token.
+//!
+//! Their calls never reach an endpoint's ordinary function. [`run`] passes them to the function that the service has
+//! opened to end users ([`sdk::end_user`]). `sessions` checks access tokens, and `limits` has the rate limits.
+
+pub(crate) mod limits;
+pub(super) mod sessions;
+
+use super::api::Token;
+use super::{Caller, scope, secret};
+use actors::call::{Answer, Call, Dispatch};
+use limits::Limits;
+use sdk::EndUser;
+use sdk::end_user::UserEntry;
+use sessions::Session;
+use std::sync::Arc;
+use wire::error::reasons;
+use wire::rpc::RequestId;
+use wire::{Endpoint, Error, Kind};
+
+/// The credentials of one end user.
+pub(super) struct UserProof {
+    /// The publishable token, or the token under which the user signed in.
+    pub token: Arc<Token>,
+    /// The digest of that token, or `None` for the cluster token.
+    pub digest: Option<[u8; 32]>,
+    /// The user's session, if they are signed in.
+    pub session: Option<Arc<Session>>,
+    pub limits: Arc<Limits>,
+}
+
+impl UserProof {
+    pub fn user(&self) -> EndUser {
+        self.session.as_ref().map_or_else(|| EndUser::default().token(self.token.id.clone()), |session| session.user())
+    }
+
+    /// Returns the token's scopes without the operator's rights. A user may have signed in under an operator's token.
+    pub fn scopes(&self) -> Vec<String> {
+        let lowered = self.token.scopes.iter().map(|held| if held == scope::ADMIN { scope::ANY } else { held });
+        lowered.filter(|held| !scope::is_operators(held)).map(String::from).collect()
+    }
+}
+
+/// Gives each end user a name space of request ids, so that nobody can read or block the reply of another.
+pub(super) fn separate_request_id(caller: &Caller, call: Call) -> Call {
+    let id = match &call.request_id {
+        _ if !caller.is_end_user() => return call,
+        RequestId::None => return call,
+        RequestId::Caller(id) => format!("caller {id}"),
+        RequestId::Session { client, n, .. } => format!("session {client} {n}"),
+    };
+    // Callers who are not signed in cannot be told apart, so only the same request counts as a retry.
+    let user = caller.end_user();
+    let owner = if user.is_signed_in() { ("user", user.id.as_bytes()) } else { ("request", &call.body[..]) };
+    let request_id = format!(" {} {} {}", owner.0, short_digest(owner.1), short_digest(id.as_bytes()));
+    Call { request_id: RequestId::Caller(request_id), ..call }
+}
+
+fn short_digest(bytes: &[u8]) -> String {
+    sdk::hex(&secret::digest(bytes)[..20])
+}
+
+/// Runs a call with the endpoint's end-user function.
+pub(super) async fn run(inside: &dyn Dispatch, entry: &UserEntry, user: EndUser, call: Call) -> Result<Answer, Error> {
+    // The function takes the newest version of the request, which has every field of the older ones.
+    let (called, newest) = (call.endpoint.clone(), &entry.public);
+    let is_older = called.name != newest.name;
+    if is_older && called.kind == Kind::Stream {
+        return Err(reasons::BAD_BODY.refuse(format!("end users must open this stream as {}", newest.name)));
+    }
+    let body = match is_older {
+        true => (entry.wrap)(user, &(newest.request_from_json)((called.request_to_json)(&call.body)?)?)?,
+        false => (entry.wrap)(user, &call.body)?,
+    };
+    let call = Call { endpoint: crate::request::callable(entry.internal.clone()), body: body.into(), ..call };
+    match inside.call(call).await.map_err(|error| with_public_id(error, &called))? {
+        Answer::Reply(reply) if is_older => {
+            Ok(Answer::Reply((called.response_from_json)((newest.response_to_json)(&reply)?)?.into()))
+        }
+        answer => Ok(answer),
+    }
+}
+
+/// Replaces the id of an end-user function's internal endpoint by that of the endpoint that was called.
+pub(crate) fn with_public_id(error: Error, called: &Endpoint) -> Error {
+    if error.id.ends_with("~user") { Error { id: called.id(), ..error } } else { error }
+}
