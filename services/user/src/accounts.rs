@@ -13,6 +13,8 @@ use service_support_common::inner;
 use service_support_text::fold;
 use std::collections::BTreeMap;
 
+const OWN_PROFILE_BYTES_MAX: usize = 8 << 10;
+
 pub static ACCOUNT: Row<Account> = Row::new("account").large().index(&BY_ID);
 static BY_ID: Index<Account, String> = Index::new("by_id", |account: &Account| Some(account.id.clone()));
 pub static PENDING: Row<Pending> = Row::new("pending").large();
@@ -102,6 +104,15 @@ pub fn save(tx: &mut Tx, account: Account) -> Result<()> {
 
 fn names_of(account: &Account) -> [String; 2] {
     [email::key(&account.email), keys::of_username(&account.username)]
+}
+
+/// Limits the storage that anybody can take by signing up.
+pub fn check_own_profile(profile: &BTreeMap<String, String>) -> Result<()> {
+    let bytes: usize = profile.iter().map(|(name, value)| name.len() + value.len()).sum();
+    if bytes > OWN_PROFILE_BYTES_MAX {
+        return Err(PROFILE_TOO_LARGE.because(format!("profile: has {bytes} bytes, at most {OWN_PROFILE_BYTES_MAX}")));
+    }
+    Ok(())
 }
 
 pub async fn create(cx: Cx, req: CreateRequest) -> Result<AccountResponse> {

@@ -1,10 +1,12 @@
 //! The public API of the `user` service: its endpoints, error reasons, requests and responses.
 
+mod access;
 mod accounts;
 pub(super) mod internal;
 mod mails;
 mod sessions;
 
+pub use access::*;
 pub use accounts::*;
 pub use mails::*;
 pub use service_otp::{EnrollResponse, VerifyResponse};
@@ -14,6 +16,7 @@ pub use sessions::*;
 use super::keys::{of_id, of_token};
 use internal::*;
 use sdk::public::Served;
+use sdk::{EndUser, Format};
 use wire::limits::Bound;
 use wire::{Reason, endpoints};
 
@@ -46,6 +49,10 @@ endpoints! { user:
     // This is a command because the mails hold reset codes, which a read-only token must not get.
     sensitive Command Outbox(OutboxRequest) -> OutboxResponse, key(|_| OUTBOX.into(), "the outbox");
 
+    since(Format::V4) sensitive Handler SignUp(SignUpRequest) -> SignInResponse;
+    since(Format::V4) sensitive Handler SignIn(SignInRequest) -> SignInResponse;
+    since(Format::V4) sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
+
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
     internal           Query   Find(FindRequest)           -> Found,           key name;
@@ -60,7 +67,9 @@ endpoints! { user:
     internal sensitive Command Posted(PostedRequest)       -> Done,            key key;
     internal sensitive Command Keep(KeepRequest)           -> Done,            key(|_| OUTBOX.into(), "the outbox");
     internal sensitive Command Click(ClickRequest)         -> Served,          key(|r: &ClickRequest| of_token(&r.token), "the token's user");
-    internal since(sdk::Format::V4) Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
+    internal since(Format::V4) Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
+    internal since(Format::V4) sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
+    internal since(Format::V4) sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
 }
 
 const OUTBOX: &str = "outbox";
@@ -99,6 +108,16 @@ pub const MAIL_NOT_CONFIGURED: Reason = Reason::unavailable("mail_not_configured
 /// The provider did not accept the mail, and its token is cancelled. If the outcome is `unknown`, the provider may have
 /// accepted it, and the token stays valid.
 pub const MAIL_NOT_SENT: Reason = Reason { code: 502, word: "mail_not_sent" };
+/// The session has expired or was ended, or its user is suspended or deleted.
+pub const SESSION_ENDED: Reason = Reason::unauthorized("session_ended");
+/// The access token is damaged, or was issued by another account or cluster.
+pub const BAD_ACCESS_TOKEN: Reason = Reason::unauthorized("bad_access_token");
+/// A profile that an end user sets may have 8 KiB.
+pub const PROFILE_TOO_LARGE: Reason = Reason::bad_request("profile_too_large");
+/// The call needs a verified email address.
+pub const EMAIL_NOT_VERIFIED: Reason = Reason::forbidden("email_not_verified");
+/// An end user can change their second factor only within 10 minutes of signing in.
+pub const SIGN_IN_AGAIN: Reason = Reason::forbidden("sign_in_again");
 
 const fn given(bytes: usize, detail: &'static str) -> Bound {
     Bound::bytes(1, bytes).missing(MISSING_FIELD, detail)

@@ -1,6 +1,8 @@
 //! The examples for the API documentation, which follow one user. The tokens and codes are those that the sandbox
 //! generates.
 
+mod access;
+
 use super::api::*;
 use super::keys;
 use sdk::{Service, Time};
@@ -23,7 +25,7 @@ const TOTP_CODE: &str = "387690";
 const RECOVERY_CODES: &str = "PB7Q6-N4BV7 9W3ZD-6MNBF NB4HN-VCKEZ WG2WV-HZ471 YSGVG-VZB4Y MK7AM-006SC PG069-7WGY4 TH05E-4T7DG V81YH-9XCHT ZXYD0-MRYNS";
 
 pub fn add(service: Service) -> Service {
-    changes(second_factor(links(passwords(sessions(sign_up(service))))))
+    access::add(changes(second_factor(links(passwords(sessions(sign_up(service)))))))
 }
 
 fn joe() -> Account {

@@ -63,6 +63,12 @@ pub fn username(given: &str) -> Result<String> {
     Ok(username)
 }
 
+/// Returns the username of a user who chose none. It is taken from the random id, so it reveals nothing about the
+/// user's address and nobody can reserve it in advance.
+pub fn generated_username(id: &str) -> String {
+    format!("user-{}", id.rsplit('-').next().unwrap_or_default())
+}
+
 fn not_blank(given: &str, detail: &str) -> Result<String> {
     Some(normalize(given)).filter(|name| !name.is_empty()).ok_or_else(|| MISSING_FIELD.because(detail))
 }

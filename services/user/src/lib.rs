@@ -7,15 +7,19 @@
 //! Passkeys and the time of a session's last use are not implemented.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
-#![recursion_limit = "512"]
+#![recursion_limit = "1024"]
 // The API needs only a part of `keys` and of the internal requests.
 #![cfg_attr(not(feature = "implementation"), allow(dead_code))]
 
+#[cfg(feature = "implementation")]
+mod access;
 #[cfg(feature = "implementation")]
 mod accounts;
 mod api;
 #[cfg(feature = "implementation")]
 mod email;
+#[cfg(feature = "implementation")]
+mod end_users;
 #[cfg(feature = "implementation")]
 mod examples;
 #[cfg(feature = "implementation")]
@@ -35,6 +39,8 @@ mod second_factor;
 mod service;
 #[cfg(feature = "implementation")]
 mod sessions;
+#[cfg(feature = "implementation")]
+mod signatures;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
 #[cfg(feature = "implementation")]

@@ -47,8 +47,20 @@ pub async fn login(cx: Cx, req: LoginRequest) -> Result<LoginResponse> {
         matched.map(|_| (stamp, rehash))
     };
     let (stamp, rehash) = cx.compute(check).await?.unwrap_or_default();
-    match inner::call(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await? {
-        Admitted { session: Some(session), .. } => Ok(LoginResponse { session }),
+    let session = open_session(&cx, AdmitRequest { key, stamp, rehash, code, device, ip }).await?;
+    Ok(LoginResponse { session })
+}
+
+/// Logs in a user who has just signed up with this password hash, without hashing the password again.
+pub async fn first_session(cx: &Cx, key: String, hash: &str) -> Result<Session> {
+    let current = inner::call(cx, ChallengeRequest { key: key.clone(), ..ChallengeRequest::default() }).await?;
+    let stamp = if current.hash == hash { current.stamp } else { String::new() };
+    open_session(cx, AdmitRequest { key, stamp, ..AdmitRequest::default() }).await
+}
+
+async fn open_session(cx: &Cx, req: AdmitRequest) -> Result<Session> {
+    match inner::call(cx, req).await? {
+        Admitted { session: Some(session), .. } => Ok(session),
         Admitted { password_fits: true, .. } => Err(SECOND_FACTOR.because(second_factor::NEEDED)),
         Admitted { .. } => Err(wrong_credentials()),
     }

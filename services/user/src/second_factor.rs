@@ -2,15 +2,16 @@
 //! codes, on the user's own entity. A code is therefore used up in the commit that opens the session, and the app is
 //! deleted with its user.
 
-use super::accounts;
 use super::api::*;
+use super::{accounts, keys};
 use sdk::prelude::*;
 use service_otp::{self as otp, apps};
 
 pub const NEEDED: &str = "code: must be the current one of the user's authenticator app, or a recovery code";
 
 pub fn enroll(tx: &mut Tx, req: EnrollTotpRequest) -> Result<EnrollResponse> {
-    let account = accounts::need(tx)?.username;
+    let Account { id, username, email, .. } = accounts::need(tx)?;
+    let account = if username == keys::generated_username(&id) { email } else { username };
     apps::enroll(tx, otp::EnrollRequest { id: req.user_id, issuer: req.issuer, account })
 }
 

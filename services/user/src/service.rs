@@ -3,8 +3,8 @@
 use super::api::internal::ClickRequest;
 use super::api::*;
 use super::provider::MailProvider;
-use super::{accounts, examples, mails, passwords, provider, second_factor, sessions, tokens};
-use sdk::{Reason, Service};
+use super::{access, accounts, end_users, examples, mails, passwords, provider, second_factor, sessions, tokens};
+use sdk::{EndUser, Reason, Service};
 use service_otp::apps;
 use service_support_common::changes;
 
@@ -47,8 +47,12 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(passwords::reset_password)
         .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
         .command(tokens::verify_token)
-        .command(provider::outbox);
-    examples::add(refusals(internal(service)))
+        .command(provider::outbox)
+        // These run only for other services, which have no token. Calls from outside run the functions of `end_users`.
+        .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default(), req))
+        .handler(|cx, req: SignInRequest| access::sign_in(cx, EndUser::default(), req))
+        .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req));
+    examples::add(refusals(end_users::open(internal(service))))
 }
 
 fn rows(service: Service) -> Service {
@@ -87,6 +91,9 @@ fn internal(service: Service) -> Service {
         .command(provider::keep)
         .command(tokens::click)
         .command(mails::refund)
+        .query(access::grant)
+        .query(access::identify)
+        .handler(access::authenticate)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
 }
 
@@ -141,4 +148,23 @@ fn refusals(service: Service) -> Service {
         .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, BAD_TOKEN])
         .refuses::<SendMagicLinkRequest>(NO_MAIL)
         .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
+        .refuses::<SignUpRequest>(&[
+            MISSING_FIELD,
+            BAD_USERNAME,
+            BAD_EMAIL,
+            SHORT_PASSWORD,
+            PROFILE_TOO_LARGE,
+            EMAIL_TAKEN,
+            USERNAME_TAKEN,
+            SESSION_ENDED,
+        ])
+        .refuses::<SignInRequest>(&[
+            MISSING_FIELD,
+            TOO_MANY_LOGINS,
+            WRONG_CREDENTIALS,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SESSION_ENDED,
+        ])
+        .refuses::<RefreshRequest>(&[MISSING_FIELD, SESSION_ENDED])
 }

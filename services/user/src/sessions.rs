@@ -32,6 +32,11 @@ pub fn end_all(tx: &mut Tx) {
     tx.delete_table(&SESSIONS);
 }
 
+/// Returns the end of a session in Unix seconds, or `None` if it is over.
+pub fn end_of(view: &View, handle: &str) -> Result<Option<i64>> {
+    Ok(view.get_at(&SESSIONS, &handle.to_owned())?.map(|login| login.expires))
+}
+
 pub fn read(view: &View, req: ReadSessionRequest) -> Result<ReadSessionResponse> {
     let login = view.get_at(&SESSIONS, &keys::digest(&req.session_id))?;
     let Login { created, expires, .. } = login.ok_or_else(|| NOT_FOUND.because("session not found"))?;

@@ -1,3 +1,4 @@
+mod access;
 mod accounts;
 mod logins;
 mod mails;
@@ -6,7 +7,7 @@ mod races;
 mod spellings;
 
 use super::*;
-use sdk::{Read, Result, Sandbox, Service};
+use sdk::{EndUser, Read, Result, Sandbox, Service};
 use service_support_common::records::testing::refused;
 use std::time::Duration;
 
@@ -83,4 +84,30 @@ fn redeem(on: &Sandbox, token: &str, code: &str) -> Option<Session> {
     let answer = on.call(VerifyTokenRequest { token: token.into(), code: code.into() }).unwrap();
     assert_eq!((answer.is_valid, answer.is_valid), (answer.session.is_some(), answer.message.is_empty()));
     answer.session
+}
+
+/// Somebody who has only a publishable token.
+fn visitor() -> EndUser {
+    EndUser::default().token("page".into())
+}
+
+fn joe_signs_in(password: &str) -> SignInRequest {
+    SignInRequest::default().email(JOE.into()).password(password.into())
+}
+
+fn sign_in(on: &Sandbox, password: &str) -> Result<SignInResponse> {
+    on.call_as_user(&visitor(), joe_signs_in(password))
+}
+
+fn refresh(on: &Sandbox, session_id: &str) -> Result<SignInResponse> {
+    on.call_as_user(&visitor(), RefreshRequest::default().session_id(session_id.into()))
+}
+
+fn authenticate(on: &Sandbox, access_token: &str) -> Result<EndUser> {
+    let (_, credential) = sdk::end_user::parse_access_token(access_token).unwrap();
+    on.call(sdk::end_user::AuthenticateRequest::default().credential(credential.into()))
+}
+
+fn signed_in_joe(on: &Sandbox) -> EndUser {
+    authenticate(on, &sign_in(on, PASSWORD).unwrap().access_token).unwrap()
 }

@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use wire::limits::Bound;
 
 const TEXT: Bound = Bound::bytes(0, 512);
+pub const CREDENTIAL_BYTES_MAX: usize = 1024;
 
 /// Generate the random values that a handler needs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -285,6 +286,23 @@ wire::api_types! {
         /// The key of the address's entity.
         #[schemars(transform = TEXT.on())]
         pub name: String,
+    }
+
+    /// Make an access token for a session.
+    pub struct GrantRequest {
+        /// The session's id.
+        #[schemars(transform = TEXT.on())]
+        pub session_id: String,
+        /// The id of the token whose scopes the access token gets.
+        #[schemars(transform = TEXT.on())]
+        pub token: String,
+    }
+
+    /// Find the user of an access token.
+    pub struct IdentifyRequest {
+        /// The access token without its prefix.
+        #[schemars(transform = Bound::bytes(0, CREDENTIAL_BYTES_MAX).on())]
+        pub credential: String,
     }
 }
 

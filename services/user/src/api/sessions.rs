@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use service_support_common::hidden;
 use wire::limits::Bound;
 
-const SESSION: Bound = given(512, "missing session_id");
+pub(super) const SESSION: Bound = given(512, "missing session_id");
 const OLD_PASSWORD: Bound = given(256, "missing old_password");
 const HANDLE: Bound = given(64, "missing handle");
 const APP_CODE: Bound = given(64, "missing code");

@@ -128,7 +128,7 @@ fn a_suspended_user_has_no_way_in() {
 }
 
 /// What an authenticator app shows in the `step`th half minute.
-fn app_code(secret: &str, step: u64) -> String {
+pub(super) fn app_code(secret: &str, step: u64) -> String {
     let value = |sign: u8| u64::from(if sign.is_ascii_digit() { sign - b'2' + 26 } else { sign - b'A' });
     let five =
         |signs: &[u8]| signs.iter().fold(0_u64, |bits, sign| bits << 5 | value(*sign)).to_be_bytes()[3..].to_vec();

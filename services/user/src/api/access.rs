@@ -1,0 +1,60 @@
+//! The API types for signing in from a web page or an app, which gives the user an access token.
+
+use super::sessions::SESSION;
+use super::{Account, CODE, EMAIL, PROFILE, SHORT};
+use std::collections::BTreeMap;
+
+wire::api_types! {
+    /// Create a user with a new id, and sign them in.
+    pub struct SignUpRequest {
+        /// The email address. It must be unused, and starts unverified.
+        #[schemars(transform = EMAIL.on())]
+        pub email: String,
+        /// The password, with at least 8 characters.
+        #[schemars(transform = SHORT.on())]
+        pub password: String,
+        /// An unused username. If it is empty, a random one such as `user-3f9a61c07b2e` is generated.
+        #[schemars(transform = SHORT.on())]
+        pub username: String,
+        /// Data about the user, which the user can read and change. Names and values may have 8 KiB in total.
+        #[schemars(transform = PROFILE.on())]
+        pub profile: BTreeMap<String, String>,
+    }
+
+    /// Check a password, and return an access token that acts as the user.
+    ///
+    /// After five failures within a minute, all attempts are refused for the rest of that minute.
+    pub struct SignInRequest {
+        /// The email address.
+        #[schemars(transform = EMAIL.on())]
+        pub email: String,
+        /// The password.
+        #[schemars(transform = SHORT.on())]
+        pub password: String,
+        /// The code from the user's authenticator app, or a recovery code. It is needed only if the user has an app.
+        #[schemars(transform = CODE.on())]
+        pub code: String,
+        /// The user's device, which ListSessions shows.
+        #[schemars(transform = SHORT.on())]
+        pub device: String,
+    }
+
+    /// Get a new access token for a session. This does not extend the session.
+    pub struct RefreshRequest {
+        /// The session's id.
+        #[schemars(transform = SESSION.on())]
+        pub session_id: String,
+    }
+
+    /// The user is signed in.
+    pub struct SignInResponse {
+        /// The user.
+        pub user: Account,
+        /// A bearer token that acts as the user, within the scopes of the token that made this call.
+        pub access_token: String,
+        /// The end of the access token, in Unix seconds. It is at most 15 minutes away.
+        pub expires: i64,
+        /// The secret that Refresh and Logout take. The session lasts seven days.
+        pub session_id: String,
+    }
+}
