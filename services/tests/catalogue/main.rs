@@ -34,8 +34,9 @@ fn all_lists_every_service_by_name() {
 fn every_line_of_a_table_has_its_function() {
     for (service, table) in catalogue() {
         let of = |endpoint: &Endpoint| (endpoint.id(), endpoint.kind, endpoint.key, endpoint.internal, endpoint.limit);
-        // Those of the runtime's own, for a service with jobs, stand in no table.
-        let built: Vec<_> = service.endpoints().filter(|endpoint| !endpoint.name.starts_with('~')).map(of).collect();
+        // The SDK declares the endpoints for jobs and end users, so they are in no service's table.
+        let is_sdks = |endpoint: &Endpoint| endpoint.name.contains('~') || endpoint.id() == "user.authenticate";
+        let built: Vec<_> = service.endpoints().filter(|endpoint| !is_sdks(endpoint)).map(of).collect();
         let told: Vec<_> = table.iter().map(of).collect();
         assert_eq!(built, told, "service.rs of {} against the table in its api.rs, in order", service.name());
     }
