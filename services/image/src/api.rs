@@ -1,15 +1,17 @@
 //! The endpoints, errors, requests and responses of the `image` service.
 
 mod internal;
+mod rules;
 
 use schemars::JsonSchema;
 use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use service_support_picture::BYTES_MAX;
 use wire::limits::Bound;
-use wire::{Bytes, Reason, Rfc3339, api_types, endpoints};
+use wire::{Bytes, Format, Reason, Rfc3339, api_types, endpoints};
 
 pub use internal::*;
+pub use rules::*;
 pub use service_support_picture::{BAD_DATA_URL, BAD_FORMAT, TOO_LARGE, UNRECOGNISED};
 
 endpoints! { image:
@@ -20,7 +22,10 @@ endpoints! { image:
     frees Command Delete(DeleteRequest) -> DeleteResponse, key(|r: &DeleteRequest| name_in(&r.url), "the name in url");
     reads body(BODY_BYTES_MAX) Handler Detect(DetectRequest)   -> DetectResponse;
     reads Handler List(ListRequest) -> ListResponse;
+    extends(ListRequest) reads Handler ListV2(ListV2Request) -> ListResponse;
     Handler Link(LinkRequest) -> LinkResponse;
+    since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
     internal reads Handler Serve(ServeRequest) -> Served;
     internal reads Handler ServeSigned(ServeSignedRequest) -> Served;
     internal reads Handler ServeLink(ServeLinkRequest) -> Served;
@@ -28,12 +33,13 @@ endpoints! { image:
     internal Command Put(PutRequest)     -> Drawn,  key name;
     internal Query   Piece(PieceRequest) -> Piece,  key name;
     internal Gather  All(AllRequest)     -> ListResponse, page(images: Image, 100..1000);
+    internal since(Format::V4) Gather Below(BelowRequest) -> BelowResponse, page(images: Image, 100..1000);
     internal frees Command Sweep(SweepRequest) -> DeleteResponse, key name;
 }
 
 /// No picture was given.
 pub const MISSING_SOURCE: Reason = Reason::bad_request("missing_source");
-/// The name contains a slash, a backslash or a control character, or is `.` or `..`.
+/// The name contains a backslash, a control character, or a slash that no rule allows, or has a `.` or `..` segment.
 pub const BAD_NAME: Reason = Reason::bad_request("bad_name");
 /// The requested edit is invalid. The detail names the field.
 pub const BAD_EDIT: Reason = Reason::bad_request("bad_edit");
@@ -74,8 +80,8 @@ const PART: Bound = Bound::bytes(0, sdk::blob::PIECE_BYTES);
 const CURSOR: Bound = Bound::bytes(0, wire::limits::CURSOR_BYTES_MAX);
 const LIMIT: Bound = Bound::up_to(1000);
 
-/// Returns the last segment of a URL's path, decoded.
-fn name_in(url: &str) -> String {
+/// Returns the last segment of a URL's path, decoded. The slashes of a name are escaped in its URL.
+pub(crate) fn name_in(url: &str) -> String {
     let last = url.split(['?', '#']).next().and_then(|path| path.rsplit('/').next()).unwrap_or_default();
     percent_encoding::percent_decode_str(last).decode_utf8_lossy().into()
 }
@@ -119,8 +125,8 @@ api_types! {
         /// The URL to fetch the picture from, if `file` and `base64` are empty. The default scheme is https.
         #[schemars(transform = URL.on())]
         pub url: String,
-        /// A file name without slashes, backslashes or control characters. A picture with the same name is replaced. If
-        /// it is empty, a name is generated.
+        /// A file name without backslashes or control characters. It can contain slashes if a rule covers it (see
+        /// `SetRules`). A picture with the same name is replaced. If it is empty, a name is generated.
         #[schemars(transform = NEW_NAME.on())]
         pub name: String,
         /// If true, only a signed link from `Link` shows the picture.
@@ -328,6 +334,21 @@ pub struct ListRequest {
     /// The cursor from the previous page. Leave it empty for the first page.
     #[schemars(transform = CURSOR.on())]
     pub cursor: String,
+}
+
+api_types! {
+    /// List the stored pictures.
+    pub struct ListV2Request {
+        /// The most pictures to return. 0 means 100.
+        #[schemars(transform = LIMIT.on())]
+        pub limit: i64,
+        /// The cursor from the previous page. Leave it empty for the first page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+        /// Only names that start with this prefix are listed.
+        #[schemars(transform = NEW_NAME.on())]
+        pub prefix: String,
+    }
 }
 
 /// A page of pictures.

@@ -10,6 +10,7 @@ use sdk::prelude::*;
 use sdk::public::Route;
 use service_support_common::inner;
 use service_support_picture::{self as picture, BYTES_MAX, Footprint, Format, WorkMemory};
+use service_support_rules::{Writable, cover};
 
 /// A result that is returned inline must fit in a frame as base64.
 const INLINE_BYTES_MAX: usize = 6 << 20;
@@ -72,14 +73,19 @@ pub async fn upload(cx: Cx, req: UploadRequest) -> Result<UploadResponse> {
 }
 
 pub async fn upload_v2(cx: Cx, req: UploadV2Request) -> Result<UploadResponse> {
-    check_name(&req.name)?;
-    let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
+    upload_as(&cx, req, None).await
+}
+
+/// `terms` are what the rules allow an end user, and `None` for every other caller.
+pub async fn upload_as(cx: &Cx, req: UploadV2Request, terms: Option<Writable>) -> Result<UploadResponse> {
+    check_name(cx, &req.name, terms).await?;
+    let source = Source::of(cx, req.file, req.base64, &req.url).await?;
     let check = move |file: Vec<u8>, memory: &WorkMemory| {
         Encoded::checked(if req.strip_metadata { strip_metadata(&file, memory)? } else { file }, memory)
     };
-    let mut encoded = source.process(&cx, check).await?;
+    let mut encoded = source.process(cx, check).await?;
     (encoded.details.private, encoded.details.variants) = (req.private, req.variants);
-    Ok(UploadResponse { url: keep(&cx, req.name, encoded, req.ttl).await? })
+    Ok(UploadResponse { url: keep(cx, req.name, encoded, req.ttl, terms).await? })
 }
 
 fn strip_metadata(file: &[u8], memory: &WorkMemory) -> Result<Vec<u8>> {
@@ -90,26 +96,36 @@ fn strip_metadata(file: &[u8], memory: &WorkMemory) -> Result<Vec<u8>> {
 }
 
 pub async fn resize(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
+    resize_as(&cx, req, None).await
+}
+
+pub async fn resize_as(cx: &Cx, req: ResizeRequest, terms: Option<Writable>) -> Result<ResizeResponse> {
     if Edit::of(&req)?.is_empty() {
         return Err(BAD_EDIT.because("width: give it, a height, cropOptions or another change"));
     }
-    change(cx, req).await
+    change(cx, req, terms).await
 }
 
 pub async fn convert(cx: Cx, req: ConvertRequest) -> Result<ConvertResponse> {
-    let ConvertRequest { file, base64, url, name, output_url, quality } = req;
-    let unchanged = ResizeRequest { file, base64, url, name, output_url, quality, ..Default::default() };
-    change(cx, unchanged).await.map(|ResizeResponse { base64, url }| ConvertResponse { base64, url })
+    convert_as(&cx, req, None).await
 }
 
-async fn change(cx: Cx, req: ResizeRequest) -> Result<ResizeResponse> {
-    check_name(&req.name)?;
-    let format = req.name.rsplit_once('.').map(|(_, extension)| Format::parse("name", extension)).transpose()?;
+pub async fn convert_as(cx: &Cx, req: ConvertRequest, terms: Option<Writable>) -> Result<ConvertResponse> {
+    let ConvertRequest { file, base64, url, name, output_url, quality } = req;
+    let unchanged = ResizeRequest { file, base64, url, name, output_url, quality, ..Default::default() };
+    change(cx, unchanged, terms).await.map(|ResizeResponse { base64, url }| ConvertResponse { base64, url })
+}
+
+async fn change(cx: &Cx, req: ResizeRequest, terms: Option<Writable>) -> Result<ResizeResponse> {
+    check_name(cx, &req.name, terms).await?;
+    // A dot in the name of a folder does not start an extension.
+    let extension = req.name.rsplit_once('.').filter(|(_, extension)| !extension.contains('/'));
+    let format = extension.map(|(_, extension)| Format::parse("name", extension)).transpose()?;
     let edit = Edit::of(&req)?;
-    let source = Source::of(&cx, req.file, req.base64, &req.url).await?;
-    let encoded = source.process(&cx, move |file, memory| edit.apply(&file, format, memory)).await?;
+    let source = Source::of(cx, req.file, req.base64, &req.url).await?;
+    let encoded = source.process(cx, move |file, memory| edit.apply(&file, format, memory)).await?;
     if req.output_url {
-        return Ok(ResizeResponse { url: keep(&cx, req.name, encoded, 0).await?, base64: String::new() });
+        return Ok(ResizeResponse { url: keep(cx, req.name, encoded, 0, terms).await?, base64: String::new() });
     }
     check_inline(&encoded)?;
     // M3O's clients remove exactly this prefix, with `jpg` and the space.
@@ -130,8 +146,13 @@ pub async fn detect(cx: Cx, req: DetectRequest) -> Result<DetectResponse> {
 }
 
 /// Stores a picture and returns its URL. Ids come from commands, so that a retried call makes the same calls (P12).
-async fn keep(cx: &Cx, mut name: String, Encoded { file, details }: Encoded, ttl: i64) -> Result<String> {
+async fn keep(cx: &Cx, mut name: String, encoded: Encoded, ttl: i64, terms: Option<Writable>) -> Result<String> {
+    let Encoded { file, mut details } = encoded;
     picture::check_bytes(&file)?;
+    if let Some(terms) = terms {
+        terms.check_size(file.len() as i64, TOO_LARGE)?;
+        details.private |= !terms.may_be_public;
+    }
     if name.is_empty() {
         let id = cx.call(DrawRequest {}).await.map_err(inner::as_own)?.id;
         name = format!("{id}.{}", details.content_type.trim_start_matches("image/"));
@@ -145,9 +166,18 @@ async fn keep(cx: &Cx, mut name: String, Encoded { file, details }: Encoded, ttl
     Ok(public::address(cx, &name, &details))
 }
 
-fn check_name(name: &str) -> Result<()> {
-    if name.contains(['/', '\\']) || !Route::carries(name) {
-        return Err(BAD_NAME.because("name: must not contain /, \\ or control characters, or be . or .."));
+/// Only a name that a rule covers may contain slashes, because programs without rules may rely on their refusal.
+async fn check_name(cx: &Cx, name: &str, terms: Option<Writable>) -> Result<()> {
+    let has_slash = name.contains('/');
+    if name.contains('\\') || !Route::carries(name) || (has_slash && name.split('/').any(str::is_empty)) {
+        return Err(BAD_NAME.because("name: must not contain \\, control characters, or an empty, . or .. segment"));
+    }
+    if has_slash && terms.is_none() && !is_covered(cx, name).await? {
+        return Err(BAD_NAME.because("name: must not contain / unless a rule of image.SetRules covers it"));
     }
     Ok(())
+}
+
+async fn is_covered(cx: &Cx, name: &str) -> Result<bool> {
+    Ok(cx.is_active(sdk::Format::V4) && cover(&inner::call(cx, ReadRulesRequest {}).await?.rules, name))
 }

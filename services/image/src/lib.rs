@@ -15,6 +15,8 @@ mod detect;
 #[cfg(feature = "implementation")]
 mod edit;
 #[cfg(feature = "implementation")]
+mod end_users;
+#[cfg(feature = "implementation")]
 mod handlers;
 #[cfg(feature = "implementation")]
 mod public;

@@ -21,9 +21,21 @@ pub fn not_found() -> Error {
 
 pub fn address(cx: &Cx, name: &str, details: &Details) -> String {
     match details.private {
-        true => cx.links().signed(&SIGNED, name, cx.node_context().now().plus(LINK_LIFETIME)),
-        false => cx.links().to(&IMAGES, name),
+        true => signed(cx, name, LINK_LIFETIME),
+        false => escape_slashes(&cx.links().to(&IMAGES, name), name),
     }
+}
+
+fn signed(cx: &Cx, name: &str, lifetime: Duration) -> String {
+    escape_slashes(&cx.links().signed(&SIGNED, name, cx.node_context().now().plus(lifetime)), name)
+}
+
+/// Makes the name one segment of its URL, which is where `Delete` looks for it. The slashes of the name are the last
+/// ones in the URL, and the signature covers the decoded name.
+fn escape_slashes(url: &str, name: &str) -> String {
+    let mut parts: Vec<&str> = url.rsplitn(name.matches('/').count() + 1, '/').collect();
+    parts.reverse();
+    parts.join("%2F")
 }
 
 /// Returns whether a URL belongs to the caller. Only the account in its path is compared, because each node has its own
@@ -36,15 +48,23 @@ pub fn is_own(links: &Links, url: &str) -> bool {
 }
 
 pub async fn list(cx: Cx, ListRequest { limit, cursor }: ListRequest) -> Result<ListResponse> {
-    let mut page = cx.call(AllRequest { limit, cursor }).await.map_err(inner::as_own)?;
-    page.images.iter_mut().for_each(|image| image.url = address(&cx, &image.name, &image.details));
-    Ok(page)
+    Ok(with_urls(&cx, inner::call(&cx, AllRequest { limit, cursor }).await?))
+}
+
+pub async fn list_v2(cx: Cx, ListV2Request { limit, cursor, prefix }: ListV2Request) -> Result<ListResponse> {
+    let BelowResponse { images, cursor } = inner::call(&cx, BelowRequest { limit, cursor, prefix }).await?;
+    Ok(with_urls(&cx, ListResponse { images, cursor }))
+}
+
+fn with_urls(cx: &Cx, mut page: ListResponse) -> ListResponse {
+    page.images.iter_mut().for_each(|image| image.url = address(cx, &image.name, &image.details));
+    page
 }
 
 pub async fn link(cx: Cx, req: LinkRequest) -> Result<LinkResponse> {
     piece(&cx, &req.name, i64::MAX).await?;
     let lifetime = if req.ttl > 0 { Duration::from_secs(req.ttl.unsigned_abs()) } else { LINK_LIFETIME };
-    Ok(LinkResponse { url: cx.links().signed(&SIGNED, &req.name, cx.node_context().now().plus(lifetime)) })
+    Ok(LinkResponse { url: signed(&cx, &req.name, lifetime) })
 }
 
 pub fn request(visit: &PublicRequest) -> Result<ServeRequest> {

@@ -2,8 +2,10 @@
 
 use super::api::*;
 use super::public::{IMAGES, SIGNED};
-use super::{commands, handlers, public};
+use super::{commands, end_users, handlers, public};
+use sdk::end_user::Audience::Anybody;
 use sdk::{Listing, Reason, Service, Time};
+use service_support_rules::RULES;
 
 pub const DOT: &str = "data:image/gif;base64,R0lGODlhAQABAIAAAP8AAAAAACwAAAAAAQABAAACAkQBADs=";
 const UPLOAD_ERRORS: &[Reason] = &[BAD_NAME, MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED];
@@ -18,10 +20,12 @@ pub fn service() -> Service {
     let kept = Image { name: name(), url: url("dot.gif"), size: 35, created: Time(0), details };
     let signed = "http://localhost:8080/private-images/GGpayLvhl1es7BfOLfmMIVNh6hPO/dot.gif\
                   ?expires=60&signature=fkfA9p_QQ3jVXpoYj9V7CZVYRAbsu6ExD57VyIUCHyg";
+    let rules = || vec![Rule::default().prefix("private/$user/".into()).read("owner".into()).write("owner".into())];
     Service::new("image", "Upload, resize, crop and convert pictures")
         .category("media")
         .row(&commands::KEPT)
         .row(&commands::BLOB)
+        .row(&RULES)
         .blobs(&commands::CONTENT)
         .handler(handlers::upload)
         .handler(handlers::upload_v2)
@@ -30,15 +34,25 @@ pub fn service() -> Service {
         .command(commands::delete)
         .handler(handlers::detect)
         .handler(public::list)
+        .handler(public::list_v2)
         .handler(public::link)
+        .command(end_users::set_rules)
+        .query(end_users::read_rules)
         .handler(public::serve)
         .handler(public::serve_signed)
         .handler(public::serve_link)
         .command(commands::draw)
         .command(commands::put)
         .query(commands::piece)
-        .gather(Listing::of(&commands::KEPT, commands::list_entry))
+        .gather(Listing::of(&commands::KEPT, commands::list_entry::<AllRequest>))
+        .gather(Listing::of(&commands::KEPT, commands::list_entry::<BelowRequest>).prefix(|req| &req.prefix))
         .command(commands::sweep)
+        .user_handler(Anybody, end_users::upload)
+        .user_handler(Anybody, end_users::resize)
+        .user_handler(Anybody, end_users::convert)
+        .user_handler(Anybody, end_users::delete)
+        .user_handler(Anybody, end_users::list)
+        .user_handler(Anybody, end_users::link)
         .route(&IMAGES, public::request)
         .route(&SIGNED, |visit| Ok(ServeLinkRequest { visit: public::request(visit)? }))
         .refuses::<UploadRequest>(UPLOAD_ERRORS)
@@ -48,6 +62,7 @@ pub fn service() -> Service {
         .refuses::<DeleteRequest>(&[MISSING_URL, FOREIGN_URL])
         .refuses::<DetectRequest>(&[MISSING_SOURCE, BAD_DATA_URL, FETCH_FAILED, TOO_LARGE, UNRECOGNISED])
         .refuses::<LinkRequest>(&[NOT_FOUND])
+        .refuses::<SetRulesRequest>(&[BAD_RULE])
         .example(
             "Store a picture",
             UploadRequest { base64: DOT.into(), name: name(), ..Default::default() },
@@ -56,6 +71,11 @@ pub fn service() -> Service {
         .example(
             "List the stored pictures",
             ListRequest::default(),
+            ListResponse { images: vec![kept.clone()], cursor: String::new() },
+        )
+        .example(
+            "List the pictures whose names start with a prefix",
+            ListV2Request::default().prefix("dot".into()),
             ListResponse { images: vec![kept], cursor: String::new() },
         )
         .example(
@@ -96,4 +116,6 @@ pub fn service() -> Service {
             UploadResponse { url: url("dot.gif") },
         )
         .example("Delete a picture", DeleteRequest { url: url("dot.gif") }, DeleteResponse {})
+        .example("Give each end user a private folder", SetRulesRequest::default().rules(rules()), SetRulesResponse {})
+        .example("Show the rules", ReadRulesRequest {}, ReadRulesResponse::default().rules(rules()))
 }

@@ -1,3 +1,5 @@
+mod end_users;
+
 use super::service::DOT;
 use super::*;
 use rand::{Rng, SeedableRng, rngs::SmallRng};

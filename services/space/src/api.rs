@@ -2,16 +2,18 @@
 
 mod internal;
 mod objects;
+mod rules;
 
 pub use internal::*;
 pub use objects::*;
+pub use rules::*;
 
 use schemars::JsonSchema;
 use sdk::public::Served;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::limits::Bound;
-use wire::{Bytes, Reason, Rfc3339, endpoints};
+use wire::{Bytes, Format, Reason, Rfc3339, endpoints};
 
 endpoints! { space:
     body(11 << 20) Handler Create(CreateRequest) -> CreateResponse;
@@ -25,6 +27,8 @@ endpoints! { space:
     Handler Copy(CopyRequest) -> CreateResponse;
     Handler Move(MoveRequest) -> CreateResponse;
     frees Handler DeleteMany(DeleteManyRequest) -> DeleteResponse;
+    since(Format::V4) Command SetRules(SetRulesRequest) -> SetRulesResponse, key(rules_entity, "the rules");
+    since(Format::V4) Query ReadRules(ReadRulesRequest) -> ReadRulesResponse, key(rules_entity, "the rules");
 
     internal Command Begin(BeginRequest) -> CreateResponse, key name;
     internal Command Part(PartRequest)   -> Served, key name;

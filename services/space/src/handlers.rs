@@ -84,13 +84,22 @@ pub async fn list(cx: Cx, req: ListRequest) -> Result<ListResponse> {
 }
 
 pub async fn copy(cx: Cx, req: CopyRequest) -> Result<CreateResponse> {
-    let source = cx.call(PinRequest { name: req.name }).await.map_err(as_own)?.object;
+    let source = pin(&cx, req.name).await?;
     duplicate(&cx, &source, req.to, req.visibility).await
 }
 
 pub async fn rename(cx: Cx, req: MoveRequest) -> Result<CreateResponse> {
-    let source = cx.call(PinRequest { name: req.name }).await.map_err(as_own)?.object;
-    let made = duplicate(&cx, &source, req.to, req.visibility).await?;
+    let source = pin(&cx, req.name).await?;
+    relocate(&cx, source, req.to, req.visibility).await
+}
+
+/// Describes the source of a copy. A retried call gets the same description.
+pub async fn pin(cx: &Cx, name: String) -> Result<HeadObject> {
+    Ok(cx.call(PinRequest { name }).await.map_err(as_own)?.object)
+}
+
+pub async fn relocate(cx: &Cx, source: HeadObject, name: String, visibility: String) -> Result<CreateResponse> {
+    let made = duplicate(cx, &source, name, visibility).await?;
     match cx.call(DeleteRequest { name: source.name, if_match: source.etag }).await {
         Err(error) if !error.is(&CHANGED) => Err(as_own(error).with_outcome(wire::Outcome::Unknown)),
         // An object that was written to the source name meanwhile is not deleted.
@@ -98,7 +107,7 @@ pub async fn rename(cx: Cx, req: MoveRequest) -> Result<CreateResponse> {
     }
 }
 
-async fn duplicate(cx: &Cx, source: &HeadObject, name: String, visibility: String) -> Result<CreateResponse> {
+pub async fn duplicate(cx: &Cx, source: &HeadObject, name: String, visibility: String) -> Result<CreateResponse> {
     let HeadObject { content_type, metadata, ttl, size, .. } = source.clone();
     let terms = Terms { visibility, content_type, metadata, ttl, ..Terms::default() };
     let begin = BeginRequest { name: name.clone(), terms, last: size == 0, ..Default::default() };

@@ -7,6 +7,8 @@ mod api;
 #[cfg(feature = "implementation")]
 mod commands;
 #[cfg(feature = "implementation")]
+mod end_users;
+#[cfg(feature = "implementation")]
 mod handlers;
 #[cfg(feature = "implementation")]
 mod links;

@@ -2,8 +2,10 @@
 
 use super::api::*;
 use super::rows::{CONTENT, OBJECT, PENDING, RETIRED};
-use super::{commands, handlers, links, queries};
+use super::{commands, end_users, handlers, links, queries};
+use sdk::end_user::Audience::Anybody;
 use sdk::{Bytes, Listing, Service};
+use service_support_rules::RULES;
 
 /// Returns the definition of the `space` service.
 pub fn service() -> Service {
@@ -12,6 +14,7 @@ pub fn service() -> Service {
         .row(&OBJECT)
         .table(&PENDING)
         .table(&RETIRED)
+        .row(&RULES)
         .blobs(&CONTENT)
         .handler(handlers::create)
         .handler(handlers::update)
@@ -24,12 +27,25 @@ pub fn service() -> Service {
         .handler(handlers::copy)
         .handler(handlers::rename)
         .handler(handlers::delete_many)
+        .command(end_users::set_rules)
+        .query(end_users::read_rules)
         .command(commands::begin)
         .command(commands::part)
         .command(queries::pin)
         .command(commands::discard)
         .query(queries::piece)
         .gather(Listing::of(&OBJECT, queries::list_entry).prefix(|req| &req.prefix))
+        .user_handler(Anybody, end_users::create)
+        .user_handler(Anybody, end_users::update)
+        .user_handler(Anybody, end_users::delete)
+        .user_handler(Anybody, end_users::list)
+        .user_handler(Anybody, end_users::head)
+        .user_handler(Anybody, end_users::read)
+        .user_handler(Anybody, end_users::download)
+        .user_handler(Anybody, end_users::upload)
+        .user_handler(Anybody, end_users::copy)
+        .user_handler(Anybody, end_users::rename)
+        .user_handler(Anybody, end_users::delete_many)
         .route(&links::SPACE, links::public)
         .route(&links::DOWNLOAD, links::download)
         .route(&links::UPLOAD, links::upload)
@@ -42,7 +58,8 @@ pub fn service() -> Service {
         .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_VISIBILITY, ALREADY_EXISTS])
         .refuses::<CopyRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, BAD_VISIBILITY, ALREADY_EXISTS, UPLOAD_ENDED])
         .refuses::<MoveRequest>(&[MISSING_NAME, BAD_NAME, NOT_FOUND, BAD_VISIBILITY, ALREADY_EXISTS, UPLOAD_ENDED])
-        .refuses::<DeleteManyRequest>(&[MISSING_NAME, BAD_NAME]);
+        .refuses::<DeleteManyRequest>(&[MISSING_NAME, BAD_NAME])
+        .refuses::<SetRulesRequest>(&[BAD_RULE]);
     examples(service)
 }
 
@@ -61,6 +78,7 @@ fn examples(service: Service) -> Service {
     let HeadObject { visibility, size, content_type, .. } = head.clone();
     let whole =
         SpaceObject { name: name(), visibility, size, content_type, etag: etag(), data: hello(), ..Default::default() };
+    let rules = || vec![Rule::default().prefix("private/$user/".into()).read("owner".into()).write("owner".into())];
     service
         .example(
             "Store a public object",
@@ -108,6 +126,8 @@ fn examples(service: Service) -> Service {
             DeleteManyRequest { names: vec!["b.txt".into(), "film.mp4".into()] },
             DeleteResponse {},
         )
+        .example("Give each end user a private folder", SetRulesRequest::default().rules(rules()), SetRulesResponse {})
+        .example("Show the rules", ReadRulesRequest {}, ReadRulesResponse::default().rules(rules()))
 }
 
 const DOWNLOAD_LINK: &str = "http://localhost:8080/download/dV79W6uS_eB-J1v6RBzqjFR-g406/e765f52d65cf67cec7b4f10ab4df8915/\

@@ -1,5 +1,6 @@
 //! Tests of the errors, links, listing and copying. `model` checks the invariant.
 
+mod end_users;
 mod model;
 
 use super::*;

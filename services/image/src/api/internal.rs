@@ -113,6 +113,29 @@ pub struct AllRequest {
     pub cursor: String,
 }
 
+api_types! {
+    /// List the pictures whose names start with a prefix, without their URLs.
+    pub struct BelowRequest {
+        /// The most pictures to return. 0 means 100.
+        #[schemars(transform = LIMIT.on())]
+        pub limit: i64,
+        /// The cursor from the previous page. Leave it empty for the first page.
+        #[schemars(transform = CURSOR.on())]
+        pub cursor: String,
+        /// The start of the names.
+        #[schemars(transform = NEW_NAME.on())]
+        pub prefix: String,
+    }
+
+    /// A page of pictures without their URLs.
+    pub struct BelowResponse {
+        /// The pictures, sorted by name.
+        pub images: Vec<Image>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+}
+
 /// Delete expired content and abandoned uploads.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]

@@ -1,0 +1,33 @@
+//! The requests and responses that open objects to end users.
+
+pub use service_support_rules::{BAD_RULE, Rule};
+
+use service_support_rules::{ENTITY, RULE_LIST};
+use wire::api_types;
+
+pub(super) fn rules_entity<R>(_: &R) -> String {
+    ENTITY.into()
+}
+
+api_types! {
+    /// Set which objects end users may read and write. This replaces all rules.
+    ///
+    /// A name that no rule covers is closed to end users. No two rules may cover the same name.
+    pub struct SetRulesRequest {
+        /// The rules. An empty list closes every name.
+        #[schemars(transform = RULE_LIST.on())]
+        pub rules: Vec<Rule>,
+    }
+
+    /// The rules apply to every later call.
+    pub struct SetRulesResponse {}
+
+    /// Show which objects end users may read and write.
+    pub struct ReadRulesRequest {}
+
+    /// The current rules.
+    pub struct ReadRulesResponse {
+        /// The rules, in the order in which they were set.
+        pub rules: Vec<Rule>,
+    }
+}

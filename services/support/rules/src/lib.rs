@@ -1,0 +1,196 @@
+//! Prefix rules, which say what end users may do with the named files of `space` and `image`.
+//!
+//! A rule covers the names that start with its prefix. The prefix consists of whole segments, of which one may be
+//! `$user`. No two rules of a service cover the same name, so their order does not matter, and whoever may read a prefix
+//! may read every name below it. Names are compared byte by byte, because the services never normalise them.
+
+#[cfg(test)]
+mod tests;
+
+use sdk::end_user::{EndUser, NOT_ALLOWED};
+use sdk::public::Route;
+use sdk::{Error, Read, Reason, Result, Row, Tx};
+use wire::limits::Bound;
+
+/// A rule is invalid, or two rules cover the same name. The detail says which.
+pub const BAD_RULE: Reason = Reason::bad_request("bad_rule");
+
+/// The limit of a request's list of rules.
+pub const RULE_LIST: Bound = Bound::items(0, 50);
+/// The entity that holds the rules. No file can have this name, because it has an empty segment.
+pub const ENTITY: &str = "/rules";
+pub static RULES: Row<Vec<Rule>> = Row::new("rules");
+
+/// The longest time for which an end user's signed link is valid. A link outlives the user's session and the rule.
+pub const LINK_SECS_MAX: i64 = 3600;
+const DEFAULT_MAX_BYTES: i64 = 10 << 20;
+
+const USER: &str = "$user";
+const OWNER: &str = "owner";
+const USERS: &str = "users";
+const ANYBODY: &str = "anybody";
+
+const PREFIX: Bound = Bound::bytes(0, 255);
+const WHO: Bound = Bound::bytes(0, 16);
+const SIZE: Bound = Bound::range(0, 5 << 30);
+
+wire::api_types! {
+    /// What end users may do with the names that start with a prefix.
+    pub struct Rule {
+        /// The start of the names, such as `private/$user/`. It ends in a slash, or is empty to cover all names.
+        /// `$user` stands for any one segment.
+        #[schemars(transform = PREFIX.on())]
+        pub prefix: String,
+        /// Who may read and list: `owner` (the user whose id is in the place of `$user`), `users` (all who are signed
+        /// in), `anybody`, or nobody if it is empty.
+        #[schemars(transform = WHO.on())]
+        pub read: String,
+        /// Who may create, replace and delete: `owner`, `users`, `anybody`, or nobody if it is empty.
+        #[schemars(transform = WHO.on())]
+        pub write: String,
+        /// The largest file that an end user may store, in bytes. 0 means 10 MiB.
+        #[schemars(transform = SIZE.on())]
+        pub max_bytes: i64,
+    }
+}
+
+impl Rule {
+    fn segments(&self) -> impl Iterator<Item = &str> {
+        self.prefix.split_terminator('/')
+    }
+
+    /// Returns `None` if the rule does not cover `name`, and otherwise the segment in the place of `$user`, if any.
+    fn owner_of<'n>(&self, name: &'n str) -> Option<Option<&'n str>> {
+        let (mut rest, mut owner) = (name, None);
+        for wanted in self.segments() {
+            let (segment, after) = rest.split_once('/')?;
+            if wanted == USER && !segment.is_empty() {
+                owner = Some(segment);
+            } else if wanted != segment {
+                return None;
+            }
+            rest = after;
+        }
+        Some(owner)
+    }
+
+    fn overlaps(&self, other: &Rule) -> bool {
+        self.segments().zip(other.segments()).all(|(a, b)| a == b || a == USER || b == USER)
+    }
+
+    /// Returns what is wrong with the rule, starting with the field's name.
+    fn problem(&self) -> Option<String> {
+        let prefix = &self.prefix;
+        if !prefix.is_empty() && !prefix.ends_with('/') {
+            return Some("prefix: must be empty or end in a slash".into());
+        }
+        if !Route::carries(prefix) || prefix.contains('\\') || self.segments().any(str::is_empty) {
+            return Some("prefix: must have no empty, \".\" or \"..\" segment, backslash or control character".into());
+        }
+        let has_user = self.segments().any(|segment| segment == USER);
+        if prefix.matches('$').count() != usize::from(has_user) {
+            return Some("prefix: $ is allowed only in one whole segment $user".into());
+        }
+        [("read", &self.read), ("write", &self.write)].into_iter().find_map(|(field, who)| match who.as_str() {
+            OWNER if !has_user => Some(format!("{field}: owner needs a prefix with $user")),
+            OWNER | USERS | ANYBODY | "" => None,
+            _ => Some(format!("{field}: must be owner, users, anybody or empty")),
+        })
+    }
+}
+
+/// Fails unless every rule is valid and no two cover the same name.
+fn check(rules: &[Rule]) -> Result<()> {
+    for (at, rule) in rules.iter().enumerate() {
+        if let Some(problem) = rule.problem() {
+            return Err(BAD_RULE.because(format!("rules[{at}].{problem}")));
+        }
+        if let Some(other) = rules[..at].iter().find(|other| other.overlaps(rule)) {
+            let (a, b) = (&rule.prefix, &other.prefix);
+            return Err(BAD_RULE.because(format!("rules[{at}].prefix: {a:?} and {b:?} cover some of the same names")));
+        }
+    }
+    Ok(())
+}
+
+/// Checks the rules and stores them in place of the old ones.
+pub fn store(tx: &mut Tx, rules: Vec<Rule>) -> Result<()> {
+    check(&rules)?;
+    if rules.is_empty() { tx.delete(&RULES) } else { tx.put(&RULES, &rules) }
+}
+
+pub fn load(rows: &impl Read) -> Result<Vec<Rule>> {
+    rows.get_or_default(&RULES)
+}
+
+/// Returns whether any rule covers `name`.
+pub fn cover(rules: &[Rule], name: &str) -> bool {
+    rules.iter().any(|rule| rule.owner_of(name).is_some())
+}
+
+/// Fails if an end user asks in `field` for a link that is valid for too long.
+pub fn check_link_secs(field: &str, secs: i64) -> Result<()> {
+    if secs > LINK_SECS_MAX {
+        return Err(NOT_ALLOWED.because(format!("{field}: an end user's link lasts at most {LINK_SECS_MAX} seconds")));
+    }
+    Ok(())
+}
+
+/// What the rules allow one end user.
+pub struct Rights {
+    rules: Vec<Rule>,
+    user: EndUser,
+}
+
+/// The conditions under which an end user may write a name.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Writable {
+    pub max_bytes: i64,
+    /// Whether anybody may read the name. Only then may the file have a public URL.
+    pub may_be_public: bool,
+}
+
+impl Rights {
+    pub fn new(rules: Vec<Rule>, user: EndUser) -> Rights {
+        Rights { rules, user }
+    }
+
+    /// Fails unless the user may read `name`. Given the prefix of a listing, it checks every name with that prefix.
+    pub fn read(&self, name: &str) -> Result<()> {
+        self.allowing(name, |rule| &rule.read).map(drop).ok_or_else(|| self.refusal("read", name))
+    }
+
+    /// Fails unless the user may create, replace and delete `name`.
+    pub fn write(&self, name: &str) -> Result<Writable> {
+        let rule = self.allowing(name, |rule| &rule.write).ok_or_else(|| self.refusal("write", name))?;
+        let max_bytes = if rule.max_bytes == 0 { DEFAULT_MAX_BYTES } else { rule.max_bytes };
+        Ok(Writable { max_bytes, may_be_public: rule.read == ANYBODY })
+    }
+
+    fn allowing(&self, name: &str, who: fn(&Rule) -> &str) -> Option<&Rule> {
+        let (rule, owner) = self.rules.iter().find_map(|rule| Some((rule, rule.owner_of(name)?)))?;
+        let is_allowed = match who(rule) {
+            // A segment is never empty and has no slash, so it is not the id of a caller who is not signed in, and a
+            // user whose id contains a slash owns nothing.
+            OWNER => owner == Some(&self.user.id),
+            USERS => self.user.is_signed_in(),
+            who => who == ANYBODY,
+        };
+        is_allowed.then_some(rule)
+    }
+
+    fn refusal(&self, verb: &str, name: &str) -> Error {
+        let caller = if self.user.is_signed_in() { "this user" } else { "a caller who is not signed in" };
+        NOT_ALLOWED.because(format!("no rule lets {caller} {verb} {name:?}"))
+    }
+}
+
+impl Writable {
+    /// Fails with `too_large` if a file of this size may not be stored.
+    pub fn check_size(&self, bytes: i64, too_large: Reason) -> Result<()> {
+        if bytes > self.max_bytes {
+            return Err(too_large.because(format!("the file is over the rule's limit of {} bytes", self.max_bytes)));
+        }
+        Ok(())
+    }
+}
