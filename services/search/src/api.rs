@@ -25,6 +25,8 @@ endpoints! { search:
 
     since(Format::V4) Command ConfigureIndex(ConfigureIndexRequest) -> ConfigureIndexResponse, key index;
     since(Format::V4) Query DescribeIndex(DescribeIndexRequest)     -> DescribeIndexResponse, key index;
+    since(Format::V4) Command SetRules(SetRulesRequest)             -> SetRulesResponse, key index;
+    since(Format::V4) Query ReadRules(ReadRulesRequest)             -> ReadRulesResponse, key index;
 
     extends(SearchRequest) reads Handler SearchV2(SearchV2Request)          -> SearchResponse;
     extends(CreateIndexRequest) Command CreateIndexV2(CreateIndexV2Request) -> CreateIndexResponse, key index;

@@ -83,7 +83,7 @@ pub fn head(rows: &impl Read) -> Result<Head> {
     rows.need(&HEAD, NOT_FOUND, "Index not found")
 }
 
-fn check_name(name: &str) -> Result<()> {
+pub fn check_name(name: &str) -> Result<()> {
     if name.trim_matches('-') == name && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-') {
         return Ok(());
     }

@@ -30,6 +30,8 @@ pub type Scores = BTreeMap<String, f64>;
 pub struct Matcher<'a> {
     view: &'a View<'a>,
     reads: usize,
+    /// The only records that the search sees, if an end user makes it.
+    visible: Option<Scores>,
     /// The terms to highlight. A pair of unspaced characters is listed as if it were one word.
     pub sought: BTreeSet<SortKey>,
 }
@@ -43,7 +45,13 @@ struct Occurrence {
 
 impl<'a> Matcher<'a> {
     pub fn new(view: &'a View<'a>) -> Matcher<'a> {
-        Matcher { view, reads: 0, sought: BTreeSet::new() }
+        Matcher { view, reads: 0, visible: None, sought: BTreeSet::new() }
+    }
+
+    /// Hides the records that do not match `rule`. They then have no effect on matches, scores or counts.
+    pub fn restrict(&mut self, rule: &Query) -> Result<()> {
+        self.visible = Some(self.matches(rule)?);
+        Ok(())
     }
 
     pub fn matches(&mut self, query: &Query) -> Result<Scores> {
@@ -102,10 +110,19 @@ impl<'a> Matcher<'a> {
         if found.is_empty() {
             return Ok(vec![]);
         }
-        let (records, words) = self.view.get_at(&LENGTHS, &field.0)?.unwrap_or_default();
-        let (records, with_word) = (records as f64, found.len() as f64);
-        let (rarity, usual_length) =
-            (((records - with_word + 0.5) / (with_word + 0.5)).ln_1p(), words as f64 / records);
+        let with_word = found.len() as f64;
+        let (records, usual_length) = match &self.visible {
+            // The totals of the index include hidden records, so the records found stand in for the usual length.
+            Some(visible) => {
+                let words: f64 = found.iter().map(|(_, posting)| f64::from(posting.length)).sum();
+                (visible.len() as f64, words / with_word)
+            }
+            None => {
+                let (records, words) = self.view.get_at(&LENGTHS, &field.0)?.unwrap_or_default();
+                (records as f64, words as f64 / records as f64)
+            }
+        };
+        let rarity = ((records - with_word + 0.5) / (with_word + 0.5)).ln_1p();
         let occurrence = |(id, Posting { length, positions, .. })| {
             let times = positions.len() as f64;
             let exact = rarity * times * (K1 + 1.0) / (times + K1 * (1.0 - B + B * f64::from(length) / usual_length));
@@ -186,25 +203,30 @@ impl<'a> Matcher<'a> {
             term.0.truncate(posting.term_bytes);
             from = term.end();
             let Some(fit) = likeness.fit(&FieldId::word_in(&term.0)) else { continue };
-            words += 1;
+            let mut is_visible = false;
+            self.postings(Span::under(term.clone()), &mut |_, id, _| {
+                is_visible = true;
+                scores.entry(id.into()).and_modify(|best| *best = fit.max(*best)).or_insert(fit);
+            })?;
+            words += usize::from(is_visible);
             if words > EXPANSION_MAX {
                 return Err(TOO_BROAD.because(format!("query: a pattern stands for more than {EXPANSION_MAX} words")));
             }
-            self.postings(Span::under(term.clone()), &mut |_, id, _| {
-                scores.entry(id.into()).and_modify(|best| *best = fit.max(*best)).or_insert(fit);
-            })?;
             self.sought.insert(term);
         }
         Ok(scores)
     }
 
-    /// Calls `visit` with the term, the record id and the posting of each row in `span`.
+    /// Calls `visit` with the term, the record id and the posting of each row in `span` whose record is visible.
     pub fn postings(&mut self, span: Span, visit: &mut Visit) -> Result<()> {
         self.spend(SEEK_READS)?;
         let walked = span.walk(self.view, &POSTINGS, Direction::Ascending, POSTINGS_AT_ONCE, &mut |key, posting| {
             self.spend(1 + posting.positions.len() / POSITIONS_A_READ)?;
             let (term, id) = key.0.split_at(posting.term_bytes);
-            visit(term, &String::from_utf8_lossy(id), posting);
+            let id = String::from_utf8_lossy(id);
+            if self.visible.as_ref().is_none_or(|visible| visible.contains_key(&*id)) {
+                visit(term, &id, posting);
+            }
             Ok(ControlFlow::Continue(()))
         });
         walked.map(drop)

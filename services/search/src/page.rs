@@ -5,7 +5,8 @@ use super::commands::{LENGTHS, RECORDS, head, size_bytes};
 use super::highlight::highlights;
 use super::matcher::{Matcher, Scores};
 use super::terms::{FieldId, flatten};
-use super::{query, reindex};
+use super::{query, reindex, rules};
+use sdk::end_user::EndUser;
 use sdk::prelude::*;
 use service_support_common::inner::call;
 use service_support_query::sort_key::{Direction, SortKey, Span};
@@ -23,14 +24,23 @@ const TEXT_FIELDS_MAX: usize = 1000;
 
 pub fn search(view: &View, req: SearchRequest) -> Result<SearchResponse> {
     let SearchRequest { index, query, limit, cursor, sort, order, facets, highlight } = req;
-    run(view, SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() })
+    let req = SearchV2Request { index, query, limit, cursor, sort, order, facets, highlight, ..Default::default() };
+    run(view, req, Matcher::new(view))
 }
 
 /// This is a handler so that a search can start the re-indexing of an index that nobody writes to. A JSON
 /// call that accepts a stale read goes to [`search`] instead, unless it needs the new fields.
 pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
-    let index = req.index.clone();
-    let found = call(&cx, FindRequest { search: req }).await?;
+    find_and_reindex(&cx, FindRequest { search: req, user: None }).await
+}
+
+pub async fn search_as_user(cx: Cx, user: EndUser, req: SearchV2Request) -> Result<SearchResponse> {
+    find_and_reindex(&cx, FindRequest { search: req, user: Some(user.id) }).await
+}
+
+async fn find_and_reindex(cx: &Cx, req: FindRequest) -> Result<SearchResponse> {
+    let index = req.search.index.clone();
+    let found = call(cx, req).await?;
     if found.needs_reindexing {
         // The answer is right without it, and the next search tries again.
         let _ = cx.call(ReindexRequest { index }).await;
@@ -39,10 +49,16 @@ pub async fn search_v2(cx: Cx, req: SearchV2Request) -> Result<SearchResponse> {
 }
 
 pub fn find(view: &View, req: FindRequest) -> Result<FindResponse> {
-    Ok(FindResponse { page: run(view, req.search)?, needs_reindexing: reindex::needs_start(view)? })
+    let mut matcher = Matcher::new(view);
+    if let Some(user) = &req.user
+        && let Some(rule) = rules::for_user(view, user)?
+    {
+        matcher.restrict(&rule)?;
+    }
+    Ok(FindResponse { page: run(view, req.search, matcher)?, needs_reindexing: reindex::needs_start(view)? })
 }
 
-fn run(view: &View, req: SearchV2Request) -> Result<SearchResponse> {
+fn run(view: &View, req: SearchV2Request, mut matcher: Matcher) -> Result<SearchResponse> {
     if req.query.is_empty() && req.text.is_empty() {
         return Err(MISSING.because("Missing query param"));
     }
@@ -57,7 +73,6 @@ fn run(view: &View, req: SearchV2Request) -> Result<SearchResponse> {
     }
     conditions.extend(written.map(|written| query::compile(&written, &analyzers)));
     let query = Expr::All(conditions);
-    let mut matcher = Matcher::new(view);
     let scores = matcher.matches(&query)?;
     let mut reply = SearchResponse { total: scores.len() as i32, ..Default::default() };
     for field in &req.facets {

@@ -95,6 +95,28 @@ pub fn parse(query: &str, params: &Params) -> sdk::Result<Written> {
     syntax::parse(query, params, Mixing::Refused, comparison)
 }
 
+/// Parses a rule for the caller with the id `user`, which is empty if they are not signed in.
+pub fn parse_rule(rule: &str, user: &str) -> sdk::Result<Written> {
+    syntax::parse(rule, &Params::from_iter([("user".into(), user.into())]), Mixing::Refused, rule_comparison)
+}
+
+/// In a rule, `$user` can also stand in the place of a field, as in `$user != ""`.
+fn rule_comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
+    let Some(user) = syntax::parameter(input, params, Value::is_string, "a string")? else {
+        return comparison(input, params);
+    };
+    let (operator, value, _) = syntax::compared(input, params, string)?;
+    if matches!(operator, Operator::Beside(_)) || !value.is_string() {
+        return stop("$user can only be compared with a string, by == or !=");
+    }
+    Ok(match (user == "", (*user == value) == (operator == Operator::Equal)) {
+        // `compile_rule` treats this like any other comparison with the id of a caller who is not signed in.
+        (true, _) => Expr::Is(Comparison { field: FieldId::ROOT, side: None, value, is_bound: true }),
+        (false, true) => Expr::All(vec![]),
+        (false, false) => Expr::Any(vec![]),
+    })
+}
+
 fn comparison(input: &mut &str, params: &Params) -> Parsed<Written> {
     let quoted = if input.starts_with('`') { syntax::quoted_name(input)? } else { None };
     let field = match quoted {
@@ -140,6 +162,31 @@ pub fn compile(written: &Written, analyzers: &[Analyzer]) -> Query {
     }
 }
 
+/// Compiles a rule, whose only parameter is `$user`. Here `==` compares whole values, because a match by words would
+/// let the user `ann` read the records of `ann-marie`.
+///
+/// For a caller who is not signed in, a comparison with `$user` is neither true nor false, like SQL's `NULL`: negating
+/// it opens no record.
+pub fn compile_rule(written: &Written, is_signed_in: bool) -> Query {
+    fn compile_part(written: &Written, is_signed_in: bool, is_negated: bool) -> Query {
+        let each = |parts: &[Written]| parts.iter().map(|part| compile_part(part, is_signed_in, is_negated)).collect();
+        match written {
+            Expr::All(parts) => Expr::All(each(parts)),
+            Expr::Any(parts) => Expr::Any(each(parts)),
+            Expr::Not(inner) => Expr::Not(Box::new(compile_part(inner, is_signed_in, !is_negated))),
+            Expr::Is(Comparison { is_bound: true, .. }) if !is_signed_in => match is_negated {
+                true => Expr::All(vec![]),
+                false => Expr::Any(vec![]),
+            },
+            Expr::Is(Comparison { field, side: None, value, .. }) if !value.is_null() => {
+                Expr::Is((*field, whole(value)))
+            }
+            Expr::Is(_) => compile(written, &[]),
+        }
+    }
+    compile_part(written, is_signed_in, false)
+}
+
 /// Compiles what a person typed into a search box: every word and quoted phrase must occur in one of `fields`.
 pub fn compile_text(text: &str, fields: &[FieldId], analyzers: &[Analyzer]) -> Query {
     let text = text.replace(['“', '”', '„'], "\"");
@@ -155,11 +202,12 @@ fn any_of(fields: &[FieldId], tests: &[Test]) -> Query {
     Expr::Any(fields.iter().flat_map(|field| tests.iter().map(|test| Expr::Is((*field, test.clone())))).collect())
 }
 
+fn whole(value: &Value) -> Test {
+    Test::Within([vec![Span::under(SortKey::of(Some(value)))], Span::also_equal_to(value)].concat())
+}
+
 /// The tests of which any makes a field equal to `value`.
 fn equal_to(value: &Value, is_bound: bool, analyzers: &[Analyzer]) -> Vec<Test> {
-    let whole = |value: &Value| {
-        Test::Within([vec![Span::under(SortKey::of(Some(value)))], Span::also_equal_to(value)].concat())
-    };
     let Some(text) = value.as_str() else { return vec![whole(value)] };
     if text == "*" && !is_bound {
         return vec![Test::Exists];

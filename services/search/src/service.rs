@@ -2,7 +2,8 @@
 
 use super::api::*;
 use super::commands::{HEAD, LENGTHS, POSTINGS, RECEIPTS, RECORDS};
-use super::{commands, page, reindex};
+use super::{commands, page, reindex, rules};
+use sdk::end_user::Audience::Anybody;
 use sdk::{Json, Service};
 
 /// What `commons services` lists as `search`.
@@ -13,6 +14,7 @@ pub fn service() -> Service {
     let found = Match { score: 0.980829253, highlights: [("name".into(), "<em>John</em> Doe".into())].into() };
     let unmarked = Match { score: found.score, ..Default::default() };
     let articles = || "articles".to_string();
+    let rule = || "author == $user OR published == true".to_string();
     const INDEXING: &[sdk::Reason] = &[MISSING, BAD_NAME, BAD_DATA, BAD_TYPE, TOO_MANY_TERMS, ALREADY_EXISTS, FULL];
     Service::new("search", "Full-text indexes of JSON records")
         .category("storage")
@@ -22,6 +24,7 @@ pub fn service() -> Service {
         .table(&POSTINGS)
         .table(&LENGTHS)
         .row(&reindex::ANALYSIS)
+        .row(&rules::READ_RULE)
         .command(commands::index)
         .command(commands::delete)
         .query(page::search)
@@ -31,10 +34,13 @@ pub fn service() -> Service {
         .gather(commands::listing())
         .command(reindex::configure_index)
         .query(reindex::describe_index)
+        .command(rules::set_rules)
+        .query(rules::read_rules)
         .handler(page::search_v2)
         .command(commands::create_index_v2)
         .query(page::find)
         .command(reindex::reindex)
+        .user_handler(Anybody, page::search_as_user)
         .refuses::<IndexRequest>(INDEXING)
         .refuses::<DeleteRequest>(&[MISSING, NOT_FOUND])
         .refuses::<SearchRequest>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
@@ -43,6 +49,8 @@ pub fn service() -> Service {
         .refuses::<IndexManyRequest>(INDEXING)
         .refuses::<ConfigureIndexRequest>(&[MISSING, BAD_LANGUAGE, NOT_FOUND])
         .refuses::<DescribeIndexRequest>(&[MISSING, NOT_FOUND])
+        .refuses::<SetRulesRequest>(&[MISSING, BAD_NAME, BAD_QUERY])
+        .refuses::<ReadRulesRequest>(&[MISSING, NOT_FOUND])
         .refuses::<SearchV2Request>(&[MISSING, BAD_QUERY, BAD_ORDER, BAD_CURSOR, NOT_FOUND, TOO_BROAD])
         .refuses::<CreateIndexV2Request>(&[MISSING, BAD_NAME, BAD_TYPE, BAD_LANGUAGE, ALREADY_EXISTS])
         .example("Create an index", CreateIndexRequest { index: index(), fields: vec![] }, CreateIndexResponse {})
@@ -100,4 +108,10 @@ pub fn service() -> Service {
             DescribeIndexRequest { index: articles() },
             DescribeIndexResponse { count: 0, language: "german".into(), ready: true },
         )
+        .example(
+            "Let end users find published articles and their own",
+            SetRulesRequest::default().index(articles()).read(rule()),
+            SetRulesResponse {},
+        )
+        .example("Show the rule", ReadRulesRequest { index: articles() }, ReadRulesResponse { read: rule() })
 }

@@ -1,3 +1,4 @@
+mod end_users;
 mod model;
 mod text;
 

@@ -1,4 +1,4 @@
-//! The requests and responses that format 4 adds: plain text queries, parameters and languages.
+//! The requests and responses that format 4 adds: plain text queries, parameters, languages and rules.
 
 use super::*;
 
@@ -98,5 +98,33 @@ api_types! {
         pub language: String,
         /// Whether re-indexing has finished. Until then, some records are found only as they were before.
         pub ready: bool,
+    }
+
+    /// Set which records of an index end users find. The index is created if it does not exist.
+    pub struct SetRulesRequest {
+        /// The name of the index.
+        #[schemars(transform = NAME.on())]
+        pub index: String,
+        /// A query such as `owner == $user OR public == true`, where `$user` is the caller's id. Here `==` compares
+        /// whole values exactly, and not words. `true` opens every record to everybody, and an empty rule closes the
+        /// index.
+        #[schemars(transform = ANY_QUERY.on())]
+        pub read: String,
+    }
+
+    /// The rule applies to every later search.
+    pub struct SetRulesResponse {}
+
+    /// Show which records of an index end users find.
+    pub struct ReadRulesRequest {
+        /// The name of the index.
+        #[schemars(transform = NAME.on())]
+        pub index: String,
+    }
+
+    /// The rule of an index.
+    pub struct ReadRulesResponse {
+        /// The rule as it was set. It is empty if the index is closed to end users.
+        pub read: String,
     }
 }

@@ -7,6 +7,10 @@ api_types! {
     pub struct FindRequest {
         /// The search to run.
         pub search: SearchV2Request,
+        /// The id of the end user who searches, to whom the index's rule applies. It is empty if they are not signed
+        /// in, and absent for every other caller.
+        #[schemars(transform = NEW_ID.on())]
+        pub user: Option<String>,
     }
 
     /// The result of a search.
