@@ -13,6 +13,8 @@ mod calendar;
 #[cfg(feature = "implementation")]
 mod commands;
 #[cfg(feature = "implementation")]
+mod end_users;
+#[cfg(feature = "implementation")]
 mod history;
 #[cfg(feature = "implementation")]
 mod holds;

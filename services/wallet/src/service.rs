@@ -2,11 +2,13 @@
 
 use super::api::*;
 use super::commands::{balance, create, credit, debit, delete, list, read};
+use super::end_users;
 use super::history::{statement, transactions};
 use super::holds::{authorize, capture, holds, void};
 use super::rows::{HIDDEN, HOLDS, KEYS, SENT, SHOWN, WALLET};
 use super::transfer::{accept, finish, refund, transfer};
 use sdk::Service;
+use sdk::end_user::Audience::SignedIn;
 use wire::Rfc3339;
 
 /// Ids that the Sandbox draws in the examples.
@@ -57,6 +59,10 @@ pub fn service() -> Service {
         .command(accept)
         .command(finish)
         .command(refund)
+        .user_handler(SignedIn, end_users::read)
+        .user_handler(SignedIn, end_users::balance)
+        .user_handler(SignedIn, end_users::transactions)
+        .user_handler(SignedIn, end_users::statement)
         .refuses::<CreateRequest>(&[ALREADY_EXISTS])
         .refuses::<ReadRequest>(&[INVALID_ACCOUNT])
         .refuses::<CreditRequest>(&[MISSING_REFERENCE, INVALID_AMOUNT, RESERVED_METADATA, KEY_REUSED, INVALID_ACCOUNT])
