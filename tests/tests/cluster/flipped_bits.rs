@@ -19,12 +19,17 @@ const ROWS: usize = 300;
 async fn three() -> Result<Cluster> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(SOON).await?;
+    fill(&cluster).await?;
+    Ok(cluster)
+}
+
+async fn fill(cluster: &Cluster) -> Result<()> {
     for n in 0..ROWS {
         let value = format!("{n} {}", Alphanumeric.sample_string(&mut rand::rng(), 4 << 10));
         let body = json!({"key": format!("k{n}"), "value": value});
-        cluster.http(n % 3).call("/v1/cache/Set", &body).await?.done()?;
+        cluster.http(n % cluster.nodes.len()).call("/v1/cache/Set", &body).await?.done()?;
     }
-    Ok(cluster)
+    Ok(())
 }
 
 /// Every row, by way of node `number`.
@@ -159,6 +164,24 @@ async fn a_bit_in_rows_that_a_running_node_reads() -> Result<()> {
     ensure!(is_set_aside(&data)?, "its replicas are replaced: {}", cluster.nodes[VICTIM].said());
     cluster.settled(SOON).await?;
     all_there(&cluster, VICTIM).await?;
+    cluster.check_no_panic()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_with_the_only_copy_keeps_its_files() -> Result<()> {
+    let size = Size { nodes: 2, groups: 2 };
+    let mut cluster = Cluster::start_with(size, None, |_, setup| Ok(setup.arg("--replication=1"))).await?;
+    fill(&cluster).await?;
+    let node = &mut cluster.nodes[0];
+    node.stop().await?;
+    let current = node.data().join("state/CURRENT");
+    flip(&current, 9)?;
+    node.spawn()?;
+    let exit = node.ended(SOON).await?;
+    ensure!(exit.code() != Some(0) && !is_set_aside(&node.data())?, "{}", exit.said);
+    flip(&current, 9)?;
+    node.restart().await?;
+    all_there(&cluster, 0).await?;
     cluster.check_no_panic()
 }
 
