@@ -1,20 +1,24 @@
-// node generate.js OPENAPI.json FOLDER: writes the npm package for the services in that document. `cargo xtask clients` runs it.
+// node generate.js OPENAPI.json FOLDER [MORE.json…]: writes the npm package for the services in those documents. `cargo xtask clients` runs it.
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { methodName } from "./client.js";
+import { aliases, bytesFields, pagedItem, refine } from "./refine.js";
 
 const BANNER = "// Generated from the OpenAPI document by `cargo xtask clients`. Do not edit.";
-const COPIED = ["transport.js", "transport.d.ts", "README.md", "../../LICENSE"];
+const SOURCES = ["auth.js", "client.js", "positions.js", "socket.js", "streams.js", "transport.js"];
+const COPIED = [...SOURCES, "transport.d.ts", "types.d.ts", "README.md", "../../LICENSE"];
 /** The method of `Transport` for each kind of endpoint. */
 const METHODS = { command: "write", handler: "write", query: "read", gather: "read", local: "read", stream: "stream" };
+
+/** The type parameter for the application's own JSON objects. */
+const GENERIC = "<T extends object = { [key: string]: unknown }>";
 
 const indent = (lines) => lines.flat(Infinity).join("\n").replace(/^(?=.)/gm, "  ");
 const block = (lines) => `{\n${indent(lines)}\n}`;
 const property = (name) => (/^[a-z_]\w*$/i.test(name) && name !== "new" ? name : JSON.stringify(name));
 /** `wallet.CreditRequest` → `WalletCreditRequest`. No namespaces: a service may be called `function`, and a type `Record`. */
 const typeName = (name) => name.replace(/(?:^|\W+)(\w)/g, (_, letter) => letter.toUpperCase());
-/** `ListKeys` → `listKeys`, `URLInfo` → `urlInfo` */
-const methodName = (name) => name.replace(/^[A-Z]+(?![a-z])|^[A-Z]/, (start) => start.toLowerCase());
 
 function comment(...paragraphs) {
   const text = paragraphs.filter(Boolean).join("\n\n").replaceAll("*/", "*\\/");
@@ -23,7 +27,8 @@ function comment(...paragraphs) {
 }
 
 function type(schema) {
-  if (schema.$ref) return typeName(basename(schema.$ref));
+  if (schema.typescript) return schema.typescript;
+  if (schema.$ref) return typeName(basename(schema.$ref)) + (schema.generic ? "<T>" : "");
   if (schema.const !== undefined) return JSON.stringify(schema.const);
   if (schema.enum) return schema.enum.map((word) => JSON.stringify(word)).join(" | ");
   // Beside a type, `anyOf` only bounds its values.
@@ -56,37 +61,54 @@ function signature(endpoint, schemas) {
   const result = !reply ? "never" : endpoint.method === "stream" ? `AsyncGenerator<${type(reply["x-commons-item-schema"])}, void>` : type(reply.schema);
   const optional = schemas[basename(request.$ref)].required?.length ? "" : "?";
   const reasons = endpoint["x-commons-reasons"]?.map(({ reason }) => `\`${reason}\``).join(", ");
-  return [
-    comment(endpoint.summary, endpoint.description, reasons && `@throws {CommonsError} ${reasons}`),
-    `${endpoint.name}(request${optional}: ${type(request)}, options?: CallOptions): Promise<${result}>;`,
-  ];
+  const about = comment(endpoint.summary, endpoint.description, reasons && `@throws {CommonsError} ${reasons}`);
+  const bytes = bytesFields(request, schemas).map((name) => JSON.stringify(name)).join(" | ");
+  const given = bytes ? `WithBlobs<${type(request)}, ${bytes}>` : type(request);
+  const options = endpoint.method === "stream" ? "StreamOptions" : "CallOptions";
+  const call = `${/<T>/.test(given + result) ? GENERIC : ""}(request${optional}: ${given}, options?: ${options})`;
+  const item = endpoint.method !== "stream" && reply && pagedItem(request, reply.schema, schemas);
+  if (!item) return [about, `${endpoint.name}${call}: Promise<${result}>;`];
+  const pages = [comment("Yields every page."), `pages${call}: AsyncGenerator<${result}, void>;`];
+  const items = item.items ? [comment("Yields the items of every page."), `items${call}: AsyncGenerator<${type(item.items)}, void>;`] : [];
+  return [about, `${endpoint.name}: ${block([about, `${call}: Promise<${result}>;`, pages, items])};`];
 }
 
 function declarations(document) {
   const { schemas } = document.components;
   const service = ([name, summary, endpoints]) => [comment(summary), `readonly ${name}: ${block(endpoints.map((one) => signature(one, schemas)))};`];
-  const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)} = ${type(schema)};`];
+  const named = ([name, schema]) => ["", comment(schema.description), `export type ${typeName(name)}${schema.generic ? GENERIC : ""} = ${type(schema)};`];
+  const members = [
+    comment("The address of the node that the next call tries first."),
+    "readonly node: string;",
+    document.tags.some(({ name }) => name === "auth") ? [] : [comment("The end user's session."), "readonly auth: Auth;"],
+  ];
+  const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
   return [
     'import type { CallOptions, Options } from "./transport.js";',
-    'export * from "./transport.js";\n',
+    'import type { Auth, StreamOptions, WithBlobs } from "./types.js";',
+    'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
+    'export type * from "./types.js";\n',
     comment("A client of one cluster."),
-    `export class Commons ${block(["constructor(options?: Options);", services(document).map(service)])}`,
+    `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),
+    aliases(schemas).map(alias),
   ];
 }
 
+/** A node writes the same table into its `/client.js`. */
 function code(document) {
-  const endpoint = ({ name, method, path }) => `${name}: (request, options) => transport.${method}("${path}", request, options),`;
-  const body = services(document).map(([name, , endpoints]) => `this.${name} = ${block(endpoints.map(endpoint))};`);
+  const methods = (endpoints) => Object.fromEntries(endpoints.map(({ path, method }) => [basename(path), method]));
+  const table = Object.fromEntries(services(document).map(([name, , endpoints]) => [name, methods(endpoints)]));
   return [
-    'import { Transport } from "./transport.js";',
+    'import { Client } from "./client.js";',
     'export { CommonsError } from "./transport.js";\n',
-    `export class Commons ${block([`constructor(options) ${block(["const transport = new Transport(options);", body])}`])}`,
+    `const ENDPOINTS = ${JSON.stringify(table, null, 2)};\n`,
+    `export class Commons extends Client ${block([`constructor(options) ${block(["super(ENDPOINTS, options);"])}`])}`,
   ];
 }
 
-const [source, folder] = process.argv.slice(2);
-const document = JSON.parse(readFileSync(source));
+const [source, folder, ...more] = process.argv.slice(2);
+const document = refine([source, ...more].map((file) => JSON.parse(readFileSync(file))));
 const own = (name) => new URL(name, import.meta.url);
 const write = (name, ...lines) => writeFileSync(join(folder, name), `${lines.flat(Infinity).join("\n")}\n`);
 

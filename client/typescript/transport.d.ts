@@ -1,12 +1,16 @@
 export interface Options {
-  /** A node's HTTP address, or those of several. Default: `http://localhost:8080`. */
+  /** A node's HTTP address, or those of several. Default: the node that served this module, or else `http://localhost:8080`. */
   url?: string | string[];
   /** Not needed on the machine of a node in dev mode. */
   token?: string | undefined;
   /** How long a call may take, all of its tries together; for a stream, until it is live. Default: 30,000. */
   timeoutMs?: number;
-  /** Used instead of the global `fetch`. */
+  /** Used instead of the global `fetch`, for streams too unless `WebSocket` is given. */
   fetch?: typeof fetch;
+  /** Used instead of the global `WebSocket`, which Node has from version 22. */
+  WebSocket?: new (url: string) => unknown;
+  /** Where the user's session is kept. Default: `localStorage` in a page. With `null` it is kept only in memory. */
+  storage?: { getItem(key: string): string | null; setItem(key: string, value: string): void; removeItem(key: string): void } | null;
 }
 
 export interface CallOptions {
@@ -36,3 +40,40 @@ export class CommonsError extends Error {
   /** The key that the call was sent with. */
   readonly idempotencyKey: string | undefined;
 }
+
+// The rest is used only inside the package.
+
+/** The session as whose user a call is made. */
+export interface Credentials {
+  readonly accessToken: string;
+  /** Tries to replace the access token. It never rejects. */
+  renew(): Promise<void>;
+}
+
+export type TransportOptions = CallOptions & { session?: Credentials | undefined };
+
+/** One try of a call. `signal` aborts when its time is over. */
+export interface Attempt {
+  url: string;
+  token: string | undefined;
+  signal: AbortSignal;
+  withinMs: number;
+}
+
+export class Transport {
+  constructor(options?: Options);
+  /** The node that the next call tries first. */
+  readonly url: string;
+  read(path: string, request: unknown, options?: TransportOptions): Promise<any>;
+  write(path: string, request: unknown, options?: TransportOptions): Promise<any>;
+  /** Makes one try to open a stream over HTTP. */
+  stream(path: string, body: string, attempt: Attempt, signal?: AbortSignal): Promise<AsyncGenerator<any, void>>;
+  retry<T>(options: TransportOptions, run: (attempt: Attempt) => Promise<T>): Promise<T>;
+}
+
+export function asCommonsError(cause: unknown): CommonsError;
+export function nodeError(object: object): CommonsError;
+export function mayPass(error: CommonsError): boolean;
+export function encode(request: unknown): string;
+export function randomKey(): string;
+export function wait(ms: number, signal?: AbortSignal, until?: Promise<void>): Promise<void>;

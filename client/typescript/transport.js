@@ -13,16 +13,21 @@ export class CommonsError extends Error {
 }
 
 const isErrorObject = (value) => ["code", "detail", "reason", "outcome", "source"].every((field) => value?.[field] !== undefined);
-const mayPass = ({ source, code }) => source === "client" || (source === "cluster" && [429, 503, 504].includes(code));
+export const mayPass = ({ source, code }) => source === "client" || (source === "cluster" && [429, 503, 504].includes(code));
 
-function asCommonsError(cause) {
+export function asCommonsError(cause) {
   if (cause instanceof CommonsError) return cause;
   return new CommonsError({ detail: `no answer: ${cause.message}`, code: 0, reason: "no_answer", outcome: "unknown", source: "client" }, { cause });
 }
 
+/** Returns the error that a node sent as JSON. */
+export const nodeError = (object) => new CommonsError(object);
+
+export const encode = (request) => JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
+
 export class Transport {
   #urls;
-  #headers;
+  #token;
   #timeoutMs;
   #fetch;
   #current = 0;
@@ -32,42 +37,57 @@ export class Transport {
     if (!this.#urls.length || !this.#urls.every((one) => /^https?:\/\/./.test(one))) {
       throw new TypeError("url: must be one or more addresses that begin with http:// or https://");
     }
-    this.#headers = { "Content-Type": "application/json", ...(token && { Authorization: `Bearer ${token}` }) };
+    // This throws if the token cannot be sent in a header.
+    new Headers({ Authorization: `Bearer ${token}` });
+    this.#token = token;
     this.#timeoutMs = timeoutMs;
     this.#fetch = fetch.bind(globalThis);
   }
 
-  read(path, request, options = {}) {
-    return this.#retry(path, request, options, (response) => response.json());
+  get url() {
+    return this.#urls[this.#current];
+  }
+
+  async read(path, request, options = {}) {
+    const body = encode(request);
+    return this.retry(options, async (attempt) => (await this.#post(path, body, attempt)).json());
   }
 
   write(path, request, options = {}) {
     return this.read(path, request, { ...options, idempotencyKey: options.idempotencyKey ?? randomKey() });
   }
 
-  stream(path, request, options = {}) {
-    return this.#retry(path, request, options, (response) => items(response.body.getReader(), options.signal));
+  async stream(path, body, attempt, signal) {
+    return items((await this.#post(path, body, attempt)).body.getReader(), signal);
   }
 
-  async #retry(path, request, { idempotencyKey, signal, timeoutMs = this.#timeoutMs }, take) {
-    const body = JSON.stringify(request ?? {}, (_, value) => (typeof value === "bigint" ? String(value) : value));
-    const headers = new Headers(this.#headers);
+  async retry({ idempotencyKey, signal, session, timeoutMs = this.#timeoutMs }, run) {
+    const headers = new Headers({ "Content-Type": "application/json" });
     if (idempotencyKey !== undefined) headers.set("Idempotency-Key", idempotencyKey);
     const deadline = performance.now() + timeoutMs;
     // A node that hangs must leave time for another.
     const tryMs = this.#urls.length > 1 ? timeoutMs / 2 : timeoutMs;
     let known = "not_run";
+    let renewed = false;
     for (let pause = FIRST_PAUSE_MS; ; pause = Math.min(2 * pause, LONGEST_PAUSE_MS)) {
       const node = this.#current;
       const withinMs = Math.max(1, Math.ceil(Math.min(tryMs, deadline - performance.now())));
+      const token = session?.accessToken ?? this.#token;
       try {
-        return await this.#once(this.#urls[node] + path, { body, headers, signal }, withinMs, take);
+        return await this.#once({ url: this.#urls[node], token, headers, signal, withinMs }, run);
       } catch (cause) {
         signal?.throwIfAborted();
         const error = asCommonsError(cause);
         // "Not run" speaks of this try only: an earlier one may have.
         if (known !== "ran" && error.outcome !== "not_run") known = error.outcome;
         Object.assign(error, { outcome: known, idempotencyKey });
+        if (session && error.code === 401 && !renewed) {
+          renewed = true;
+          // The renewal also finds out whether the session has ended.
+          if (token === session.accessToken) await wait(deadline - performance.now(), signal, session.renew());
+          signal?.throwIfAborted();
+          if (error.reason === "access_token_expired" && token !== session.accessToken) continue;
+        }
         if (!mayPass(error)) throw error;
         this.#current = (node + 1) % this.#urls.length;
         const waitMs = Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2));
@@ -77,19 +97,24 @@ export class Transport {
     }
   }
 
-  async #once(url, { body, headers, signal }, withinMs, take) {
+  async #once(attempt, run) {
+    const { url, signal, withinMs } = attempt;
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(new Error(`${url} took more than ${withinMs} ms`)), withinMs);
-    headers.set("Commons-Timeout-Ms", withinMs);
     try {
-      const either = signal ? AbortSignal.any([signal, late.signal]) : late.signal;
-      const response = await this.#fetch(url, { method: "POST", body, headers, signal: either });
-      if (response.ok) return await take(response);
-      const error = await response.json().catch(() => null);
-      throw isErrorObject(error) ? new CommonsError(error) : new Error(`HTTP ${response.status} from ${url}, but not from a node`);
+      return await run({ ...attempt, signal: signal ? AbortSignal.any([signal, late.signal]) : late.signal });
     } finally {
       clearTimeout(timer);
     }
+  }
+
+  async #post(path, body, { url, token, headers, signal, withinMs }) {
+    if (token) headers.set("Authorization", `Bearer ${token}`);
+    headers.set("Commons-Timeout-Ms", withinMs);
+    const response = await this.#fetch(url + path, { method: "POST", body, headers, signal });
+    if (response.ok) return response;
+    const error = await response.json().catch(() => null);
+    throw isErrorObject(error) ? new CommonsError(error) : new Error(`HTTP ${response.status} from ${url + path}, but not from a node`);
   }
 }
 
@@ -118,12 +143,12 @@ async function* items(reader, signal) {
 }
 
 /** Not `randomUUID`: pages on plain HTTP lack it. */
-function randomKey() {
+export function randomKey() {
   return Array.from(crypto.getRandomValues(new Uint8Array(16)), (byte) => byte.toString(16).padStart(2, "0")).join("");
 }
 
-/** Ends early when `signal` aborts. */
-function wait(ms, signal) {
+/** Ends early when `signal` aborts or the promise `until` resolves. */
+export function wait(ms, signal, until) {
   return new Promise((resolve) => {
     const end = () => {
       clearTimeout(timer);
@@ -132,5 +157,6 @@ function wait(ms, signal) {
     };
     const timer = setTimeout(end, ms);
     signal?.addEventListener("abort", end);
+    until?.then(end);
   });
 }

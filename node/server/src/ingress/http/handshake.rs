@@ -12,7 +12,7 @@ use axum::body::Body;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, Version, header, request::Parts};
 use axum::response::Response;
 use hyper::ext::Protocol;
-use hyper::upgrade::OnUpgrade;
+use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper_util::rt::TokioIo;
 use std::sync::Arc;
 use tokio_tungstenite::WebSocketStream;
@@ -21,11 +21,14 @@ use tokio_tungstenite::tungstenite::protocol::{Role, WebSocketConfig};
 use wire::{Error, Reason};
 
 /// It asks for a WebSocket, but not as the protocol wants it.
-const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
+pub const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
 /// Who has not shown a key is not listened to at length.
-const STRANGER_BYTES_MAX: usize = 64 << 10;
+pub const STRANGER_BYTES_MAX: usize = 64 << 10;
 /// A buffer of each socket, idle ones too.
 const BUFFER_BYTES: usize = 4 << 10;
+
+/// An open WebSocket.
+pub type Socket = WebSocketStream<TokioIo<Upgraded>>;
 
 /// Is this a request for a WebSocket?
 pub fn is_asked(parts: &Parts) -> bool {
@@ -47,7 +50,25 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 }
 
 /// Opens the socket; the conversation goes on without its request.
-pub fn accept(ingress: Arc<IngressState>, mut parts: Parts, admitted: Result<Admitted, Error>) -> Response {
+pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
+    // Only the query is known so far. If it is refused, the socket reports that.
+    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
+    let bytes_max =
+        admitted.as_ref().map_or(STRANGER_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
+    let mut response = upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
+        let guard = parts.extensions.remove::<ConnectionGuard>();
+        socket::serve(&ingress, socket, admitted, origin::credential(&parts), guard).await;
+    });
+    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
+    response
+}
+
+/// Answers the handshake, and runs `serve` in a task of its own with a socket that takes messages of up to `bytes_max`.
+pub fn upgrade<F: Future<Output = ()> + Send>(
+    mut parts: Parts,
+    bytes_max: usize,
+    serve: impl FnOnce(Socket, Parts) -> F + Send + 'static,
+) -> Response {
     let (mut response, upgrade) = match open(&mut parts) {
         Ok(opened) => opened,
         Err(wrong) => {
@@ -60,24 +81,16 @@ pub fn accept(ingress: Arc<IngressState>, mut parts: Parts, admitted: Result<Adm
     if let Some(key) = key(&parts.headers).and_then(|key| HeaderValue::from_str(key).ok()) {
         response.headers_mut().insert(header::SEC_WEBSOCKET_PROTOCOL, key);
     }
-    // Only the query is known so far. If it is refused, the socket reports that.
-    let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
-    headers::set_ignored_fields(response.headers_mut(), &ignored.unwrap_or_default());
-    let bytes_max =
-        admitted.as_ref().map_or(STRANGER_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
     let config = WebSocketConfig::default()
         .read_buffer_size(BUFFER_BYTES)
         .write_buffer_size(BUFFER_BYTES)
         .max_message_size(Some(bytes_max))
         .max_frame_size(Some(bytes_max));
-    let credential = origin::credential(&parts);
-    let guard = parts.extensions.remove::<ConnectionGuard>();
     tokio::spawn(async move {
         match upgrade.await {
             Ok(connection) => {
                 let connection = TokioIo::new(connection);
-                let socket = WebSocketStream::from_raw_socket(connection, Role::Server, Some(config)).await;
-                socket::serve(&ingress, socket, admitted, credential, guard).await;
+                serve(WebSocketStream::from_raw_socket(connection, Role::Server, Some(config)).await, parts).await;
             }
             Err(error) => tracing::debug!(%error, "a connection ended during its upgrade to a WebSocket"),
         }

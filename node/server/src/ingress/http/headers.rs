@@ -8,8 +8,8 @@ use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::{Error, error::reasons};
 
-const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
-const TIMEOUT: HeaderName = HeaderName::from_static("commons-timeout-ms");
+pub const IDEMPOTENCY_KEY: HeaderName = HeaderName::from_static("idempotency-key");
+pub const TIMEOUT: HeaderName = HeaderName::from_static("commons-timeout-ms");
 /// How long the reply to an `Idempotency-Key` is kept, from its first arrival on (P5).
 const KEPT: HeaderName = HeaderName::from_static("commons-idempotency-kept-seconds");
 /// The caller takes what this node's own rows say, though they may be behind (P22) …

@@ -5,6 +5,7 @@
 //! |---|---|---|
 //! | `/v1/{service}/{Endpoint}`, `/v1/{service}/{Service}/{Endpoint}` | yes | the reply or the error; for a stream, one line for each item |
 //! | the same as a WebSocket (GET with `Upgrade`, CONNECT on HTTP/2) | yes | one text frame for each item; the client's first text frame is the request |
+//! | `/v1/_/streams` as a WebSocket | for each stream | many streams on one connection: see `multiplex` |
 //! | `PUT`, `GET`, `HEAD`, `DELETE /v1/file/PROJECT/PATH` | yes | a file's bytes, of any size: see `files` |
 //! | `GET /v1/_/outcome/{request id}` | yes | what became of the calls with this id (P6); `?fence=1` makes that final |
 //! | `GET /healthz` | no | 200 while the process runs |
@@ -15,6 +16,8 @@
 //! | `GET /` | no | `{"version": "…"}`, or the console for a browser |
 //! | `/console/…` | no | the console's files, and the service descriptions that it shows |
 //! | `GET /openapi.json` | no | OpenAPI 3.1 of all services |
+//! | `GET /account.openapi.json` | no | OpenAPI 3.1 of the `account` endpoints |
+//! | `GET /client.js` | no | the JavaScript client, as one module |
 //! | `/publicapi/explore/{Index,Search,API,ListCategories,Pricing}` | no | the catalogue as M3O's clients browse it |
 //! | `/u/…`, `/files/…`, `/space/…` and others | no | the services' public routes: see [`public_routes`] |
 //! | `/fn/ID/…` | no | the response of a function |
@@ -38,6 +41,7 @@
 mod body;
 mod call;
 mod client_address;
+mod client_module;
 mod compress;
 mod connection;
 mod connection_guard;
@@ -53,6 +57,7 @@ pub mod mcp;
 mod metrics;
 mod middleware;
 mod multipart;
+mod multiplex;
 mod openapi;
 mod origin;
 mod outcome;

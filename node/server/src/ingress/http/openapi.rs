@@ -1,23 +1,43 @@
-//! Serves `GET /openapi.json`, which is the document in `services/openapi.json` with the requested host as its server.
+//! Serves `GET /openapi.json`, which is the document in `services/openapi.json` with the requested host as its server,
+//! and `GET /account.openapi.json`, which is `client/account.openapi.json` in the same way.
 
 use super::{public, reply};
 use crate::VERSION;
+use crate::accounts::{self, api};
 use crate::ingress::IngressState;
 use axum::extract::{Request, State};
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use sdk::describe::openapi::{Key, Options, document};
-use std::sync::Arc;
+use sdk::describe::{Described, describe};
+use std::sync::{Arc, LazyLock};
 
 /// Stands for the address until somebody asks.
 const SERVER: &str = "http://the-address-asked.invalid";
 
+/// Describes the public endpoints of `account`, which is part of the node and so is not among the services.
+pub fn account() -> &'static [Described] {
+    static DESCRIBED: LazyLock<Vec<Described>> = LazyLock::new(|| {
+        // The interceptor answers `Whoami`, so the registry lacks it. This function is only described and never runs.
+        let registry = accounts::service().local(|_, _: api::WhoamiRequest| Ok(api::Actor::default()));
+        let (mut described, public) = (describe(&[registry]), api::endpoints());
+        let endpoints = &mut described[0].endpoints;
+        endpoints.retain(|endpoint| public.iter().any(|known| known.name == endpoint.name));
+        // The node fills in the caller, whatever a client sends.
+        for fields in endpoints.iter_mut().filter_map(|one| one.request.get_mut("properties")?.as_object_mut()) {
+            fields.retain(|name, _| name != "by");
+        }
+        described
+    });
+    &DESCRIBED
+}
+
 /// The document is serialised once, because it has megabytes and is served without a token.
-pub fn route(ingress: &IngressState) -> MethodRouter<Arc<IngressState>> {
+pub fn route(ingress: &IngressState, services: &[Described]) -> MethodRouter<Arc<IngressState>> {
     let key = if public::is_keyless(ingress) { Key::Optional } else { Key::Needed };
     let options = Options { server: SERVER.into(), key, ..Options::default() };
-    let text: Arc<str> = document(ingress.catalogue.described(), VERSION, &options).to_string().into();
+    let text: Arc<str> = document(services, VERSION, &options).to_string().into();
     get(move |State(ingress): State<Arc<IngressState>>, request: Request| {
         let text = text.clone();
         async move { answer(&ingress, &text, request) }

@@ -1,6 +1,9 @@
 //! Maps the node's own paths to their handlers.
 
-use super::{call, console, explore, files, handshake, keys, mcp, metrics, openapi, origin, outcome, reply};
+use super::{
+    call, client_module, console, explore, files, handshake, keys, mcp, metrics, multiplex, openapi, origin, outcome,
+    reply,
+};
 use crate::ingress::{IngressState, METHOD, NO_SUCH_PATH, ResolvedEndpoint};
 use axum::Router;
 use axum::extract::{Request, State};
@@ -18,7 +21,9 @@ pub struct Peer(pub SocketAddr);
 pub fn router(ingress: Arc<IngressState>) -> Router {
     Router::new()
         .merge(console::routes(&ingress))
-        .route("/openapi.json", openapi::route(&ingress))
+        .route("/openapi.json", openapi::route(&ingress, ingress.catalogue.described()))
+        .route("/account.openapi.json", openapi::route(&ingress, openapi::account()))
+        .route("/client.js", client_module::route(&ingress))
         .route("/publicapi/explore/{what}", any(explore::answer))
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
@@ -26,6 +31,7 @@ pub fn router(ingress: Arc<IngressState>) -> Router {
         .route("/metrics", get(metrics::answer))
         .route("/mcp", any(mcp::answer))
         .route("/v1/_/outcome/{id}", any(outcome::answer))
+        .route("/v1/_/streams", any(multiplex::answer))
         .route("/v1/api/{*rest}", any(keys::answer))
         .route("/v1/file/{*rest}", any(files::answer))
         .route("/v1/{service}/{endpoint}", any(call::short))

@@ -32,7 +32,7 @@ const LINGER: Duration = Duration::from_secs(2);
 
 /// Why a conversation is over.
 #[derive(Debug)]
-enum End {
+pub enum End {
     /// Everything was said.
     Done,
     /// The error is sent as the last text frame.
@@ -59,8 +59,7 @@ pub async fn serve<S: AsyncRead + AsyncWrite + Unpin>(
     credential: Credential,
     mut guard: Option<ConnectionGuard>,
 ) {
-    let now = Instant::now();
-    let mut session = Session { socket, next_ping: now + PING_EVERY, last_pong: now };
+    let mut session = Session::new(socket);
     let end = match converse(ingress, &mut session, admitted, &mut guard).await {
         Ok(()) => End::Done,
         Err(end) => end,
@@ -124,13 +123,19 @@ async fn converse<S: AsyncRead + AsyncWrite + Unpin>(
     }
 }
 
-struct Session<S> {
+/// A WebSocket that is kept alive with pings.
+pub struct Session<S> {
     socket: WebSocketStream<S>,
     next_ping: Instant,
     last_pong: Instant,
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
+    pub fn new(socket: WebSocketStream<S>) -> Session<S> {
+        let now = Instant::now();
+        Session { socket, next_ping: now + PING_EVERY, last_pong: now }
+    }
+
     /// The request.
     async fn first(&mut self) -> Result<Utf8Bytes, End> {
         loop {
@@ -159,7 +164,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     /// What the client says next, but for pongs; it is pinged meanwhile. Cancel-safe.
-    async fn hear(&mut self) -> Result<Message, End> {
+    pub async fn hear(&mut self) -> Result<Message, End> {
         loop {
             let given_up = self.last_pong + GIVES_UP_AFTER;
             tokio::select! {
@@ -186,7 +191,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     /// Waits until the client takes it, not for ever.
-    async fn send(&mut self, message: Message) -> Result<(), End> {
+    pub async fn send(&mut self, message: Message) -> Result<(), End> {
         match timeout(TAKES_WITHIN, self.socket.send(message)).await {
             Ok(Ok(())) => Ok(()),
             Ok(Err(_)) | Err(_) => Err(End::Lost),
@@ -194,7 +199,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Session<S> {
     }
 
     /// The last words, and then the connection.
-    async fn close(mut self, end: End, credential: Credential) {
+    pub async fn close(mut self, end: End, credential: Credential) {
         let code = match &end {
             End::Lost => return,
             End::Left | End::Done => CloseCode::Normal,

@@ -16,10 +16,12 @@ use wire::{Reason, error::reasons};
 
 mod bad_input;
 mod bodies;
+mod client_files;
 mod dev_mode;
 mod fields;
 mod hints;
 mod http2;
+mod multiplex;
 mod public;
 mod sockets;
 mod untrusted_input;

@@ -19,11 +19,11 @@ use tokio_tungstenite::tungstenite::protocol::frame::coding::CloseCode;
 use tokio_tungstenite::tungstenite::{self, Message};
 use tokio_tungstenite::{WebSocketStream, client_async};
 
-type Socket = WebSocketStream<DuplexStream>;
+pub type Socket = WebSocketStream<DuplexStream>;
 
 /// What holds a connection's node up. Dropped, it stops.
 pub struct Held {
-    stopper: shutdown::Stopper,
+    pub stopper: shutdown::Stopper,
     _graceful: GracefulShutdown,
 }
 
@@ -47,7 +47,7 @@ pub fn pipe(ingress: &Arc<IngressState>, bytes: usize) -> (DuplexStream, Held) {
     (ours, Held { stopper, _graceful: graceful })
 }
 
-async fn open(ingress: &Arc<IngressState>, path: &str, headers: &[(&str, &str)]) -> (Socket, Response, Held) {
+pub async fn open(ingress: &Arc<IngressState>, path: &str, headers: &[(&str, &str)]) -> (Socket, Response, Held) {
     let (pipe, held) = pipe(ingress, 64 << 10);
     let mut request = format!("ws://localhost:8080{path}").into_client_request().unwrap();
     for (name, value) in headers {
@@ -62,7 +62,7 @@ fn http_name(name: &str) -> axum::http::HeaderName {
 }
 
 /// All text frames up to the close, and its code.
-async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
+pub async fn hear(socket: &mut Socket) -> (Vec<String>, Option<CloseCode>) {
     let mut texts = vec![];
     loop {
         match socket.next().await {
@@ -82,7 +82,7 @@ async fn talk(ingress: &Arc<IngressState>, path: &str, request: &str) -> (Vec<St
     hear(&mut socket).await
 }
 
-fn counting(items: i64) -> Arc<Fake> {
+pub fn counting(items: i64) -> Arc<Fake> {
     Fake::new(move |_| Reaction::Items((1..=items).map(|n| json!({"n": n})).collect(), Some(Ok(()))))
 }
 

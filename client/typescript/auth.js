@@ -1,0 +1,237 @@
+// Keeps the end user's session: signs in and out, stores the session, and renews its access token.
+// `types.d.ts` documents the public methods.
+
+import { asCommonsError, nodeError, randomKey } from "./transport.js";
+
+/**
+ * @import { CallOptions, Options, Transport } from "./transport.js"
+ * @import { User } from "./types.js"
+ * @typedef {{ user: User, access_token: string, expires: string | number, session_id: string }} SignedIn
+ * @typedef {SignedIn & { renewAt: number }} Stored `renewAt` is in milliseconds on this device's clock.
+ */
+
+/** The share of an access token's lifetime after which it is renewed. */
+const RENEW_AFTER = 0.8;
+/** The shortest time between two planned renewals. It matters on a device whose clock is ahead. */
+const RENEWAL_PAUSE_MS = 30_000;
+const TIMER_MS_MAX = 2 ** 31 - 1;
+const VERIFIER_KEY = "commons.verifier";
+const PROVIDER_PARAMETERS = ["state", "code", "error", "error_description", "iss", "session_state"];
+
+/** One sign-in. A call or stream stays with the session under which it began, so it never runs as somebody else. */
+export class Session {
+  #ended = new AbortController();
+  /** @type {Promise<void> | undefined} */
+  #renewal;
+  #refresh;
+
+  /**
+   * @param {Stored} stored
+   * @param {(session: Session) => Promise<void>} refresh
+   */
+  constructor(stored, refresh) {
+    this.stored = stored;
+    this.#refresh = refresh;
+  }
+
+  get accessToken() {
+    return this.stored.access_token;
+  }
+
+  /** Aborts when the session ends. */
+  get signal() {
+    return this.#ended.signal;
+  }
+
+  /** Concurrent callers share one renewal. */
+  renew() {
+    return (this.#renewal ??= this.#refresh(this).finally(() => (this.#renewal = undefined)));
+  }
+
+  end() {
+    const detail = "the user is signed out";
+    this.#ended.abort(nodeError({ detail, code: 401, reason: "signed_out", outcome: "not_run", source: "client" }));
+  }
+}
+
+export class Auth {
+  #transport;
+  #storage;
+  #key;
+  /** @type {Session | undefined} */
+  #session;
+  /** @type {ReturnType<typeof setTimeout> | undefined} */
+  #timer;
+  /** @type {Set<(user: User | null) => void>} */
+  #listeners = new Set();
+
+  /**
+   * @param {Transport} transport
+   * @param {Options} options
+   */
+  constructor(transport, { token = "", storage = pageStorage() }) {
+    this.#transport = transport;
+    this.#storage = storage;
+    // Two applications on one origin have different tokens, and must not share a session.
+    this.#key = `commons.session.${token.slice(-8)}`;
+    this.#load();
+    if (storage) globalThis.window?.addEventListener?.("storage", ({ key }) => (key ?? this.#key) === this.#key && this.#load());
+  }
+
+  get session() {
+    return this.#session;
+  }
+
+  get user() {
+    return this.#session?.stored.user ?? null;
+  }
+
+  /**
+   * @param {object} request
+   * @param {CallOptions} [options]
+   */
+  signUp(request, options) {
+    return this.#begin("SignUp", request, options);
+  }
+
+  /**
+   * @param {object} request
+   * @param {CallOptions} [options]
+   */
+  signIn(request, options) {
+    return this.#begin("SignIn", request, options);
+  }
+
+  /**
+   * @param {string} provider
+   * @param {{ redirectUrl?: string }} [options]
+   */
+  async signInWith(provider, { redirectUrl = location.origin + location.pathname } = {}) {
+    if (!crypto.subtle) throw new Error("signInWith needs a page that is served over HTTPS or from localhost");
+    const verifier = randomKey() + randomKey();
+    const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(verifier)));
+    const challenge = btoa(String.fromCharCode(...digest)).replaceAll("+", "-").replaceAll("/", "_").replace("=", "");
+    const request = { provider, redirect_url: redirectUrl, code_challenge: challenge };
+    const { url } = await this.#transport.write("/v1/user/StartOidc", request);
+    sessionStorage.setItem(VERIFIER_KEY, verifier);
+    location.assign(url);
+  }
+
+  /** @param {CallOptions & { totpCode?: string }} [options] */
+  async finishSignIn({ totpCode, ...options } = {}) {
+    const url = new URL(location.href);
+    const { state, code, error, error_description: description } = Object.fromEntries(url.searchParams);
+    // Only the tab that began the sign-in has the verifier, so a link from somebody else signs nobody in.
+    const verifier = state && (code || error) && sessionStorage.getItem(VERIFIER_KEY);
+    if (!verifier) return null;
+    let needsSecondFactor = false;
+    try {
+      const detail = `the provider refused the sign-in: ${description ?? error}`;
+      if (error) throw nodeError({ detail, code: 401, reason: "provider_refused", outcome: "not_run", source: "client" });
+      return await this.#begin("FinishOidc", { state, code, code_verifier: verifier, totp_code: totpCode }, options);
+    } catch (failure) {
+      needsSecondFactor = asCommonsError(failure).reason === "second_factor";
+      throw failure;
+    } finally {
+      if (!needsSecondFactor) {
+        sessionStorage.removeItem(VERIFIER_KEY);
+        for (const name of PROVIDER_PARAMETERS) url.searchParams.delete(name);
+        history.replaceState(history.state, "", url);
+      }
+    }
+  }
+
+  /** @param {CallOptions} [options] */
+  async signOut(options) {
+    const id = this.#session?.stored.session_id;
+    this.#save(undefined);
+    if (id) await this.#transport.write("/v1/user/Logout", { session_id: id }, options);
+  }
+
+  /** @param {(user: User | null) => void} listener */
+  onChange(listener) {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /**
+   * @param {string} endpoint
+   * @param {object} request
+   * @param {CallOptions} [options]
+   */
+  async #begin(endpoint, request, options) {
+    /** @type {SignedIn} */
+    const reply = await this.#transport.write(`/v1/user/${endpoint}`, request, options);
+    // The reply has no session if the account lets users sign in only after they have verified their address.
+    if (reply.access_token) this.#save(reply);
+    return reply.user;
+  }
+
+  /** @param {Session} session */
+  async #refresh(session) {
+    if (session !== this.#session) return;
+    try {
+      const reply = await this.#transport.write("/v1/user/Refresh", { session_id: session.stored.session_id });
+      if (session === this.#session) this.#save(reply);
+    } catch (error) {
+      if (session !== this.#session) return;
+      // Only a refusal ends the session. It survives a lost connection, an outage and a rate limit.
+      if ([400, 401, 403, 404].includes(asCommonsError(error).code)) this.#save(undefined);
+      else this.#planRenewal(RENEWAL_PAUSE_MS);
+    }
+  }
+
+  #load() {
+    try {
+      const stored = JSON.parse(this.#storage?.getItem(this.#key) ?? "null");
+      this.#use(stored?.access_token && stored.user ? stored : undefined);
+    } catch {
+      this.#use(undefined);
+    }
+  }
+
+  /** @param {SignedIn | undefined} reply */
+  #save(reply) {
+    const lifetimeMs = Number(reply?.expires) * 1000 - Date.now();
+    const stored = reply && { ...reply, renewAt: Date.now() + Math.max(RENEWAL_PAUSE_MS, lifetimeMs * RENEW_AFTER) };
+    try {
+      if (stored) this.#storage?.setItem(this.#key, JSON.stringify(stored));
+      else this.#storage?.removeItem(this.#key);
+    } catch {
+      // The storage is full or blocked, so the session lasts only as long as the page.
+    }
+    this.#use(stored);
+  }
+
+  /** @param {Stored | undefined} stored */
+  #use(stored) {
+    clearTimeout(this.#timer);
+    if (stored) this.#planRenewal(stored.renewAt - Date.now());
+    if (stored?.session_id === this.#session?.stored.session_id) {
+      if (stored && this.#session) this.#session.stored = stored;
+      return;
+    }
+    this.#session?.end();
+    this.#session = stored && new Session(stored, (session) => this.#refresh(session));
+    // A listener that throws must not fail the sign-in or stop the other listeners.
+    for (const listener of this.#listeners) queueMicrotask(() => listener(this.user));
+  }
+
+  /** @param {number} ms */
+  #planRenewal(ms) {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#session?.renew(), Math.min(Math.max(ms, 0), TIMER_MS_MAX));
+    // In Node, the timer must not keep the process alive.
+    this.#timer.unref?.();
+  }
+}
+
+/** Returns `localStorage` only in a page. On a server it would share one session between all users. */
+function pageStorage() {
+  try {
+    return globalThis.document ? localStorage : null;
+  } catch {
+    // A sandboxed page may not use it.
+    return null;
+  }
+}

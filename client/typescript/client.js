@@ -1,0 +1,99 @@
+// Builds a client's methods from a table of endpoints. The npm package and a node's `/client.js` each supply the table.
+
+import { Auth } from "./auth.js";
+import { Streams } from "./streams.js";
+import { Transport } from "./transport.js";
+
+/**
+ * @import { CallOptions, Options } from "./transport.js"
+ * @import { Fields } from "./positions.js"
+ * @typedef {(request?: Fields, options?: CallOptions) => Promise<Fields>} Call
+ */
+
+/**
+ * Turns `ListKeys` into `listKeys`, and `URLInfo` into `urlInfo`.
+ * @param {string} endpoint
+ */
+export const methodName = (endpoint) => endpoint.replace(/^[A-Z]+(?![a-z])|^[A-Z]/, (start) => start.toLowerCase());
+
+export class Client {
+  #transport;
+
+  /**
+   * @param {Record<string, Record<string, "read" | "write" | "stream">>} services
+   * @param {Options} [options]
+   */
+  constructor(services, options = {}) {
+    const transport = (this.#transport = new Transport(options));
+    const auth = (this.auth = new Auth(transport, options));
+    const streams = new Streams(transport, options);
+    for (const [service, endpoints] of Object.entries(services)) {
+      const methods = Object.entries(endpoints).map(([name, kind]) => {
+        /** @type {Call} */
+        const call = async (request, given) => {
+          const options = { ...given, session: auth.session };
+          if (kind === "stream") return streams.open(`${service}/${name}`, request ?? {}, options);
+          const hasBlobs = Object.values(request ?? {}).some((value) => value instanceof Blob);
+          return transport[kind](`/v1/${service}/${name}`, hasBlobs ? await encodeBlobs(request ?? {}) : request, options);
+        };
+        return [methodName(name), kind === "stream" ? call : withPaging(call)];
+      });
+      Object.assign(this, { [service]: Object.fromEntries(methods) });
+    }
+  }
+
+  /** The address of the node that the next call tries first. */
+  get node() {
+    return this.#transport.url;
+  }
+}
+
+/**
+ * Adds `pages` and `items` to a method. They follow the `cursor` of its replies.
+ * @param {Call} call
+ */
+function withPaging(call) {
+  /**
+   * @param {Fields} [request]
+   * @param {CallOptions} [options]
+   */
+  async function* pages(request, options) {
+    for (;;) {
+      // Each page is a call of its own, so the pages cannot share a key.
+      const page = await call(request, { ...options, idempotencyKey: undefined });
+      const { cursor } = page;
+      yield page;
+      if (!cursor) return;
+      request = { ...request, offset: undefined, cursor };
+    }
+  }
+
+  /**
+   * @param {Fields} [request]
+   * @param {CallOptions} [options]
+   */
+  async function* items(request, options) {
+    for await (const page of pages(request, options)) yield* Object.values(page).find(Array.isArray) ?? [];
+  }
+
+  return Object.assign(call, { pages, items });
+}
+
+/**
+ * Returns the request with base64 in place of each field that is a `Blob`.
+ * @param {Fields} request
+ */
+async function encodeBlobs(request) {
+  const fields = Object.entries(request).map(async ([name, value]) => [name, value instanceof Blob ? await base64(value) : value]);
+  return Object.fromEntries(await Promise.all(fields));
+}
+
+/** @param {Blob} blob */
+async function base64(blob) {
+  const bytes = new Uint8Array(await blob.arrayBuffer());
+  // A function takes a limited number of arguments. Pieces whose size divides by three need no padding.
+  const step = 3 * 4096;
+  let text = "";
+  for (let at = 0; at < bytes.length; at += step) text += btoa(String.fromCharCode(...bytes.subarray(at, at + step)));
+  return text;
+}

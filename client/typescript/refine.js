@@ -1,0 +1,106 @@
+// Prepares OpenAPI documents for `generate.js`. It adds two keywords to their schemas: `typescript` is the type to
+// write for a schema, and `generic` marks a named schema or a reference that takes the type parameter `T`.
+
+/**
+ * @typedef {object} Schema
+ * @property {string} [$ref]
+ * @property {string | string[]} [type]
+ * @property {string} [format]
+ * @property {Record<string, Schema>} [properties]
+ * @property {Schema} [items]
+ * @property {string} [typescript]
+ * @property {boolean} [generic]
+ * @typedef {Record<string, Schema>} Schemas
+ * @typedef {{ tags: { name: string }[], paths: object, components: { schemas: Schemas } }} Description
+ */
+
+/**
+ * The fields that hold the application's own objects: the schemas, the field, and its type. The first match counts.
+ * @type {[RegExp, string, string][]}
+ */
+const OWN_OBJECTS = [
+  [/^db\.Create.*Request$/, "record", 'T | Omit<T, "id">'],
+  [/^db\.(.*Request|Write)$/, "record", "Partial<T>"],
+  [/^db\./, "record", "T"],
+  [/^db\./, "records", "T"],
+  [/^(event|mq)\./, "message", "T"],
+];
+
+/** @param {Schema} reference */
+const nameOf = (reference) => reference.$ref?.split("/").pop() ?? "";
+
+/**
+ * Merges the documents into the first one, and marks its schemas.
+ * @param {Description[]} documents
+ */
+export function refine([document, ...more]) {
+  const { schemas } = document.components;
+  for (const { tags, paths, components } of more) {
+    document.tags.push(...tags);
+    Object.assign(document.paths, paths);
+    Object.assign(schemas, components.schemas);
+  }
+  for (const [name, schema] of Object.entries(schemas)) {
+    for (const [pattern, field, typescript] of OWN_OBJECTS) {
+      const property = pattern.test(name) ? schema.properties?.[field] : undefined;
+      const object = property?.items ?? property;
+      const types = [object?.type].flat();
+      if (!object || object.typescript || object.properties || !types.includes("object")) continue;
+      object.typescript = types.includes("null") ? `${typescript} | null` : typescript;
+      schema.generic = true;
+    }
+  }
+  // A schema that refers to a generic one is generic too.
+  for (let changed = true; changed; ) {
+    const users = Object.values(schemas).filter((schema) => markReferences(schema, schemas) && !schema.generic);
+    for (const schema of users) schema.generic = true;
+    changed = users.length > 0;
+  }
+  markReferences(document.paths, schemas);
+  return document;
+}
+
+/**
+ * Marks the references to generic schemas within `value`, and returns whether there are any.
+ * @param {unknown} value
+ * @param {Schemas} schemas
+ * @returns {boolean}
+ */
+function markReferences(value, schemas) {
+  if (typeof value !== "object" || value === null) return false;
+  const schema = /** @type {Schema} */ (value);
+  if (typeof schema.$ref === "string") return (schema.generic = schemas[nameOf(schema)]?.generic ?? false);
+  return Object.values(value).filter((part) => markReferences(part, schemas)).length > 0;
+}
+
+/**
+ * Returns the names of a request's fields of bytes.
+ * @param {Schema} request
+ * @param {Schemas} schemas
+ */
+export function bytesFields(request, schemas) {
+  const fields = Object.entries(schemas[nameOf(request)].properties ?? {});
+  return fields.filter(([, field]) => field.format === "byte").map(([name]) => name);
+}
+
+/**
+ * If an endpoint pages with a cursor, returns the schema of its reply's first list, or `{}` if it has no list.
+ * @param {Schema} request
+ * @param {Schema} reply
+ * @param {Schemas} schemas
+ * @returns {Schema | undefined}
+ */
+export function pagedItem(request, reply, schemas) {
+  const [given, returned] = [request, reply].map((reference) => schemas[nameOf(reference)]?.properties);
+  if (!given?.cursor || !returned?.cursor) return undefined;
+  return Object.values(returned).find((field) => field.type === "array") ?? {};
+}
+
+/**
+ * Pairs the name that an extended type had, such as `db.ReadRequest`, with its name now, such as `db.ReadV2Request`.
+ * @param {Schemas} schemas
+ */
+export function aliases(schemas) {
+  const pairs = Object.keys(schemas).map((name) => [name.replace(/V\d+(?=[A-Z]|$)/, ""), name]);
+  return Object.entries(Object.fromEntries(pairs.filter(([plain]) => !(plain in schemas))));
+}

@@ -1,0 +1,137 @@
+// Opens streams, over the shared WebSocket where possible, and reopens those that break.
+
+import { positionOf } from "./positions.js";
+import { SharedSocket } from "./socket.js";
+import { CommonsError, encode, mayPass, wait } from "./transport.js";
+
+/**
+ * @import { Attempt, Options, Transport } from "./transport.js"
+ * @import { Session } from "./auth.js"
+ * @import { Fields } from "./positions.js"
+ * @import { StreamOptions } from "./types.js"
+ * @typedef {StreamOptions & { session: Session | undefined }} OpenOptions
+ * @typedef {{ items: AsyncGenerator<Fields, void>, time?: string | undefined, release?: () => void }} Opened
+ */
+
+/** A frame holds 64 KiB, and a character takes up to three bytes. A longer request goes over HTTP. */
+const SHARED_REQUEST_LENGTH_MAX = 20_000;
+const REOPEN_PAUSE_MS_MIN = 100;
+const REOPEN_PAUSE_MS_MAX = 5000;
+
+/** @param {CommonsError} error */
+const isTemporary = (error) => mayPass(error) || ["access_token_expired", "request_too_slow"].includes(error.reason);
+
+export class Streams {
+  #transport;
+  #Socket;
+  #hasOtherNodes;
+  /** @type {SharedSocket | undefined} */
+  #shared;
+
+  /**
+   * @param {Transport} transport
+   * @param {Options} options
+   */
+  constructor(transport, { url, fetch, WebSocket = fetch ? undefined : globalThis.WebSocket }) {
+    this.#transport = transport;
+    this.#Socket = WebSocket;
+    this.#hasOtherNodes = Array.isArray(url) && url.length > 1;
+  }
+
+  /**
+   * Returns the items of a stream once it is live.
+   * @param {string} endpoint For example `db/Watch`.
+   * @param {Fields} request
+   * @param {OpenOptions} given
+   */
+  async open(endpoint, request, given) {
+    const signals = [given.signal, given.session?.signal].filter((signal) => signal !== undefined);
+    const options = { ...given, signal: signals.length > 1 ? AbortSignal.any(signals) : signals[0] };
+    const items = this.#follow(endpoint, { ...request }, options);
+    // A generator that has started runs its `finally` block even if the caller closes it without reading.
+    await items.next();
+    return items;
+  }
+
+  /**
+   * Yields nothing once the stream is live, and then its items.
+   * @param {string} endpoint
+   * @param {Fields} request
+   * @param {OpenOptions} options
+   */
+  async *#follow(endpoint, request, options) {
+    const position = options.resume === false ? undefined : positionOf(endpoint, request);
+    /** @type {Opened | undefined} */
+    let stream = await this.#connect(endpoint, request, options);
+    position?.opened?.(stream.time);
+    try {
+      yield;
+      for (let pause = REOPEN_PAUSE_MS_MIN; ; pause = Math.min(2 * pause, REOPEN_PAUSE_MS_MAX)) {
+        const began = performance.now();
+        let wasLive = false;
+        try {
+          if (!stream && position) {
+            const next = position.next();
+            if (!next) return;
+            stream = await this.#connect(endpoint, next.request, options);
+            position.opened?.(stream.time);
+            if (next.hasGap) options.onGap?.();
+          }
+          wasLive = true;
+          for await (const item of stream?.items ?? []) {
+            position?.record(item);
+            yield item;
+          }
+          return;
+        } catch (error) {
+          options.signal?.throwIfAborted();
+          if (!position || !(error instanceof CommonsError) || !isTemporary(error)) throw error;
+          stream?.release?.();
+          stream = undefined;
+          if (wasLive && performance.now() - began > REOPEN_PAUSE_MS_MAX) pause = REOPEN_PAUSE_MS_MIN;
+          await wait(Math.max(error.retryAfterMs, pause * (0.5 + Math.random() / 2)), options.signal);
+        }
+      }
+    } catch (error) {
+      // The stream may be the first to notice that the session has ended.
+      if (error instanceof CommonsError && error.code === 401) void options.session?.renew();
+      throw error;
+    } finally {
+      stream?.release?.();
+    }
+  }
+
+  /**
+   * @param {string} endpoint
+   * @param {Fields} request
+   * @param {OpenOptions} options
+   * @returns {Promise<Opened>}
+   */
+  #connect(endpoint, request, options) {
+    const { signal } = options;
+    const body = encode(request);
+    const isRedelivered = endpoint === "event/Consume" && Boolean(request.group);
+    return this.#transport.retry(options, async (attempt) => {
+      attempt.signal.throwIfAborted();
+      const shared = body.length <= SHARED_REQUEST_LENGTH_MAX ? this.#socketFor(attempt) : undefined;
+      try {
+        if (shared) return await shared.open(endpoint, body, attempt, { signal, isRedelivered });
+      } catch (error) {
+        if (shared?.hasAnswered || attempt.signal.aborted) {
+          // The node hangs or is cut off from its cluster, so the next try must not be tied to it.
+          const isFailing = error instanceof CommonsError ? error.code >= 503 : !signal?.aborted;
+          if (isFailing && shared === this.#shared && this.#hasOtherNodes) this.#shared = undefined;
+          throw error;
+        }
+      }
+      // There is no socket, or it never worked.
+      return { items: await this.#transport.stream(`/v1/${endpoint}`, body, attempt, signal) };
+    });
+  }
+
+  /** @param {Attempt} attempt */
+  #socketFor({ url }) {
+    if (this.#Socket && (!this.#shared || this.#shared.isClosed)) this.#shared = new SharedSocket(this.#Socket, url);
+    return this.#shared;
+  }
+}

@@ -1,0 +1,41 @@
+import type { CallOptions } from "./transport.js";
+
+export interface StreamOptions extends CallOptions {
+  /** With `false`, a broken stream throws instead of being reopened. */
+  resume?: boolean;
+  /** Called when the stream was reopened without a position, so that items may have been missed. */
+  onGap?: () => void;
+}
+
+/** A request whose fields of bytes also take a `Blob` or a `File`. */
+export type WithBlobs<Request, Bytes> = { [Field in keyof Request]: Field extends Bytes ? Request[Field] | Blob : Request[Field] };
+
+/** An end user, as of the last sign-in or renewal. */
+export interface User {
+  id: string;
+  email: string;
+  username: string;
+  verified: boolean;
+  profile: { [key: string]: string };
+}
+
+/** The end user's session. While there is one, every call is made as that user. It needs a publishable token. */
+export interface Auth {
+  /** The user who is signed in. */
+  readonly user: User | null;
+  /** Creates a user and signs them in. */
+  signUp(request: { email: string; password: string; username?: string; profile?: User["profile"] }, options?: CallOptions): Promise<User>;
+  /** `code` is the second factor, if the user has one. */
+  signIn(request: { email: string; password: string; code?: string }, options?: CallOptions): Promise<User>;
+  /** Sends the browser to an OpenID Connect provider, which sends it back to `redirectUrl`. Default: this page. */
+  signInWith(provider: string, options?: { redirectUrl?: string }): Promise<void>;
+  /**
+   * Completes `signInWith` on the page that the provider has opened. On any other page it returns `null`. After the
+   * error `second_factor`, call it again with `totpCode`.
+   */
+  finishSignIn(options?: CallOptions & { totpCode?: string }): Promise<User | null>;
+  /** Forgets the session at once, and then ends it on the node. */
+  signOut(options?: CallOptions): Promise<void>;
+  /** Calls `listener` whenever somebody signs in or out, also in another tab. It returns a function that stops this. */
+  onChange(listener: (user: User | null) => void): () => void;
+}

@@ -1,0 +1,70 @@
+//! Serves `GET /client.js`: the source files of `client/typescript` joined into one module, with this node's endpoints.
+//!
+//! Every origin may load it, even in dev mode, because that is how pages reach a node. It holds only names.
+
+use super::openapi;
+use crate::ingress::IngressState;
+use axum::http::{HeaderMap, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::{MethodRouter, get};
+use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
+use bytes::Bytes;
+use sdk::describe::Described;
+use serde_json::{Map, Value, json};
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+use wire::Kind;
+
+/// Each file follows those that it imports. An import takes one line, and no two files declare the same name.
+const SOURCES: [&str; 6] = [
+    include_str!("../../../../../client/typescript/transport.js"),
+    include_str!("../../../../../client/typescript/auth.js"),
+    include_str!("../../../../../client/typescript/socket.js"),
+    include_str!("../../../../../client/typescript/positions.js"),
+    include_str!("../../../../../client/typescript/streams.js"),
+    include_str!("../../../../../client/typescript/client.js"),
+];
+
+/// The exports. The default URL is the directory from which the module was loaded.
+const ENTRY: &str = r#"
+export { CommonsError };
+
+export class Commons extends Client {
+  constructor(options = {}) {
+    const origin = import.meta.url.startsWith("http") ? new URL(".", import.meta.url).href : undefined;
+    super(ENDPOINTS, { ...options, url: options.url ?? origin });
+  }
+}
+"#;
+
+pub fn route(ingress: &IngressState) -> MethodRouter<Arc<IngressState>> {
+    let module = Bytes::from(module(ingress.catalogue.described().iter().chain(openapi::account())));
+    let tag = format!("\"{}\"", URL_SAFE_NO_PAD.encode(&Sha256::digest(&module)[..12]));
+    get(move |headers: HeaderMap| std::future::ready(answer(&module, &tag, &headers)))
+}
+
+fn answer(module: &Bytes, tag: &str, headers: &HeaderMap) -> Response {
+    let caching = [(header::ETAG, format!("W/{tag}")), (header::CACHE_CONTROL, "no-cache".into())];
+    let cached = headers.get(header::IF_NONE_MATCH).and_then(|tags| tags.to_str().ok());
+    if cached.is_some_and(|tags| tags.contains(tag)) {
+        return (StatusCode::NOT_MODIFIED, caching).into_response();
+    }
+    (caching, [(header::CONTENT_TYPE, "text/javascript; charset=utf-8")], module.clone()).into_response()
+}
+
+fn module<'a>(services: impl Iterator<Item = &'a Described>) -> String {
+    let lines = SOURCES.iter().flat_map(|source| source.lines()).filter(|line| !line.starts_with("import "));
+    let code: Vec<&str> = lines.map(|line| line.strip_prefix("export ").unwrap_or(line)).collect();
+    let table: Map<String, Value> = services.map(|service| (service.name.clone(), endpoints(service))).collect();
+    format!("{}\n\nconst ENDPOINTS = {};\n{ENTRY}", code.join("\n"), Value::Object(table))
+}
+
+/// Returns how the client calls each endpoint of a service. `generate.js` writes the same table for the npm package.
+fn endpoints(service: &Described) -> Value {
+    let method = |kind| match kind {
+        Kind::Stream => "stream",
+        Kind::Query | Kind::Gather | Kind::Local => "read",
+        _ => "write",
+    };
+    service.endpoints.iter().map(|endpoint| (endpoint.name.clone(), json!(method(endpoint.kind)))).collect()
+}

@@ -1,0 +1,123 @@
+//! Runs one stream of a shared WebSocket: it admits the call, and passes its items on as fast as the client takes them.
+
+use crate::ingress::http::body::Given;
+use crate::ingress::http::call::{self, Admitted};
+use crate::ingress::http::connection_guard::TAKES_WITHIN;
+use crate::ingress::http::{headers, origin, reply};
+use crate::ingress::{IngressResponse, IngressState, TOO_SLOW, json};
+use axum::http::{HeaderValue, header, request::Parts};
+use sdk::runtime::Taker;
+use serde_json::Value;
+use std::sync::Arc;
+use std::time::{Instant, SystemTime, UNIX_EPOCH};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::timeout;
+use wire::{Error, Kind, Rfc3339, error::reasons};
+
+/// The window is the most bytes of items that are sent and not yet taken. A single larger item is allowed.
+const WINDOW_BYTES: usize = 1 << 20;
+/// The most items in the window.
+const WINDOW_ITEMS: usize = 256;
+
+/// What the client asks for.
+pub struct Opening {
+    /// The service and the endpoint, such as `db/Watch`.
+    pub path: String,
+    pub request: Option<Value>,
+    pub token: Option<String>,
+    pub timeout_ms: Option<u64>,
+}
+
+/// What a stream reports to its connection.
+pub enum Event {
+    Live {
+        taker: Taker,
+        time: Rfc3339,
+    },
+    /// Dropping `share` returns the item's part of the window.
+    Item {
+        json: String,
+        share: OwnedSemaphorePermit,
+    },
+    Ended,
+    /// The error object.
+    Failed(Value),
+}
+
+/// Runs the stream to its end. The connection aborts this task when the client closes the stream or leaves.
+pub async fn run(
+    ingress: Arc<IngressState>,
+    mut parts: Parts,
+    opening: Opening,
+    id: u64,
+    events: mpsc::Sender<(u64, Event)>,
+) {
+    let ended = match set_headers(&mut parts, &opening) {
+        Ok(()) => forward(&ingress, &parts, opening, id, &events).await,
+        Err(error) => Err(error),
+    };
+    let last = match ended {
+        Ok(()) => Event::Ended,
+        Err(error) => Event::Failed(reply::object_for(&error, origin::credential(&parts))),
+    };
+    let _ = events.send((id, last)).await;
+}
+
+/// Turns the handshake into the request that the stream would be on a socket of its own.
+fn set_headers(parts: &mut Parts, opening: &Opening) -> Result<(), Error> {
+    if let Some(token) = &opening.token {
+        let value = HeaderValue::try_from(format!("Bearer {token}"));
+        let value = value.map_err(|_| reasons::UNAUTHORIZED.refuse("Unauthorized").at("v1"))?;
+        parts.headers.insert(header::AUTHORIZATION, value);
+    }
+    if let Some(ms) = opening.timeout_ms {
+        parts.headers.insert(headers::TIMEOUT, ms.into());
+    }
+    // A request id in the handshake would be shared by all streams.
+    parts.headers.remove(headers::IDEMPOTENCY_KEY);
+    Ok(())
+}
+
+async fn forward(
+    ingress: &IngressState,
+    parts: &Parts,
+    Opening { path, request, .. }: Opening,
+    id: u64,
+    events: &mpsc::Sender<(u64, Event)>,
+) -> Result<(), Error> {
+    let (arrived, since_epoch) = (Instant::now(), SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default());
+    let (service, endpoint) = path.split_once('/').unwrap_or((&path, ""));
+    let admitted = Admitted::check(ingress, parts, ingress.catalogue.find(service, endpoint).cloned()).await?;
+    let released = admitted.operation.released().clone();
+    let named = |error: Error| error.at(&released.id);
+    let no_stream = || named(reasons::BAD_BODY.refuse(format!("open: {path} is not a stream, so call it with POST")));
+    if released.endpoint.kind != Kind::Stream {
+        return Err(no_stream());
+    }
+    let mut given = request.map_or(Given::Nothing, Given::Json);
+    admitted.check_fields(&mut given)?;
+    let (resolved, request) = admitted.prepare(given, arrived)?;
+    let IngressResponse::Items(mut items) = call::run(ingress, &resolved, request).await? else {
+        return Err(no_stream());
+    };
+    let time = Rfc3339(i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX));
+    let mut event = Event::Live { taker: items.taker(), time };
+    let window = Arc::new(Semaphore::new(WINDOW_BYTES));
+    while events.send((id, event)).await.is_ok() {
+        // The smallest share is reserved first, so that the token is checked after the usual wait for the client.
+        let mut share = reserve(&window, WINDOW_BYTES / WINDOW_ITEMS).await.map_err(named)?;
+        let Some(item) = items.recv().await else { break };
+        let json = json::print(&resolved.shown(&item.map_err(named)?)?);
+        let rest = json.len().min(WINDOW_BYTES).saturating_sub(share.num_permits());
+        share.merge(reserve(&window, rest).await.map_err(named)?);
+        event = Event::Item { json, share };
+    }
+    Ok(())
+}
+
+/// Waits until the window has `bytes` free.
+async fn reserve(window: &Arc<Semaphore>, bytes: usize) -> Result<OwnedSemaphorePermit, Error> {
+    let reserved = timeout(TAKES_WITHIN, window.clone().acquire_many_owned(bytes as u32)).await;
+    let too_slow = || TOO_SLOW.refuse(format!("the reader took no item for {} s", TAKES_WITHIN.as_secs()));
+    reserved.ok().and_then(Result::ok).ok_or_else(too_slow)
+}
