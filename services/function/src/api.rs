@@ -139,6 +139,8 @@ api_types! {
         pub timeout: i32,
         /// The memory limit of a call, in MiB.
         pub memory: i32,
+        /// Whether end users who are signed in may use `Call`.
+        pub end_users: bool,
     }
 
     /// Creates a function.
@@ -193,6 +195,9 @@ api_types! {
         /// The memory limit of a call in MiB. The default is 128.
         #[schemars(transform = MEMORY.on())]
         pub memory: i32,
+        /// Whether end users who are signed in may use `Call`. The function gets the user in the header `commons-user`,
+        /// and acts with its own scopes.
+        pub end_users: bool,
         /// Set by the server.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
@@ -244,6 +249,8 @@ api_types! {
         /// The new memory limit in MiB.
         #[schemars(transform = MEMORY.on())]
         pub memory: i32,
+        /// Whether end users who are signed in may use `Call`.
+        pub end_users: Option<bool>,
         /// Set by the server.
         #[serde(skip_serializing_if = "Context::is_empty")]
         #[schemars(skip)]
@@ -416,7 +423,7 @@ api_types! {
         pub name: String,
     }
 
-    /// A version of a function: its code, environment, scopes and limits.
+    /// A version of a function: its code, environment, scopes, limits and whether end users may call it.
     pub struct Version {
         /// The number, which starts at 1.
         pub version: i32,

@@ -44,7 +44,8 @@ async fn create(cx: &Cx, name: &str, req: DeployRequest) -> Result<()> {
         .env(req.env_vars)
         .scopes(scopes_for(&req.scopes, &req.context))
         .timeout(req.timeout.unsigned_abs())
-        .memory(req.memory.unsigned_abs());
+        .memory(req.memory.unsigned_abs())
+        .end_users(req.end_users);
     let change = StoreRequest {
         name: name.into(),
         upload: req.upload,
@@ -64,6 +65,7 @@ pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
     let (function, mut settings) = (old.function.clone(), old.settings.clone());
     settings.runtime = or(normal(&req.runtime), &settings.runtime);
     settings.entrypoint = or(req.entrypoint, &settings.entrypoint);
+    settings.end_users = req.end_users.unwrap_or(settings.end_users);
     for (name, value) in req.env_vars {
         let _ = if value.is_empty() { settings.env.remove(&name) } else { settings.env.insert(name, value) };
     }

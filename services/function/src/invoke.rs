@@ -15,7 +15,12 @@ const QUOTED_CHARS_MAX: usize = 1000;
 
 pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
     let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
-    let response = succeeded(run(&cx, &req.context, &loaded, post(&cx, req.request)).await?)?;
+    reply(run(&cx, &req.context, &loaded, post(&cx, req.request)).await?)
+}
+
+/// Turns the function's response into the reply of `Call`.
+pub fn reply(response: HttpResponse) -> Result<CallResponse> {
+    let response = succeeded(response)?;
     let is_json = response.headers.iter().any(|header| header.name == "content-type" && header.value.contains("json"));
     let value = match serde_json::from_slice(&response.body.0) {
         Ok(Value::Object(object)) => return Ok(CallResponse { response: JsonObject(object) }),
@@ -35,11 +40,13 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    // An exception or the key of a secret is only for the owner to read.
-    run(&cx, &req.context, &loaded, req.request).await.map_err(|error| {
-        let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
-        if is_private { FAILED.because("function failed: its log has the details") } else { error }
-    })
+    run(&cx, &req.context, &loaded, req.request).await.map_err(without_details)
+}
+
+/// Hides what only the function's owner may read, such as an exception or the key of a secret.
+pub fn without_details(error: Error) -> Error {
+    let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
+    if is_private { FAILED.because("function failed: its log has the details") } else { error }
 }
 
 /// Runs the version in use, and stores what it logged.

@@ -11,6 +11,8 @@ mod api;
 #[cfg(feature = "implementation")]
 mod deploy;
 #[cfg(feature = "implementation")]
+mod end_users;
+#[cfg(feature = "implementation")]
 mod ids;
 #[cfg(feature = "implementation")]
 mod invoke;

@@ -2,8 +2,9 @@
 
 use super::api::*;
 use super::rows::{BUILD_LOG, CODE, FUNCTION, ID, LOG, VERSIONS};
-use super::{deploy, ids, invoke, queries, triggers, versions};
+use super::{deploy, end_users, ids, invoke, queries, triggers, versions};
 use sdk::blob::WRONG_PLACE;
+use sdk::end_user::Audience;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::directory::REGIONS;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
@@ -87,6 +88,7 @@ pub fn service() -> Service {
             .job(deploy::build)
             .job(triggers::fire)
             .job(triggers::consume)
+            .user_handler(Audience::SignedIn, end_users::call)
             .refuses::<DeployRequest>(CHANGE_ERRORS)
             .refuses::<UpdateRequest>(CHANGE_ERRORS)
             .refuses::<CallRequest>(CALL_ERRORS)

@@ -1,5 +1,6 @@
 //! Tests of the service's rules, with a fake engine. `tests/tests/node/functions` tests the real one.
 
+mod end_users;
 mod triggers;
 
 use super::*;

@@ -153,6 +153,7 @@ fn show(tx: &Tx, shown: &mut Func, version: &StoredVersion) -> Result<()> {
     let (settings, Origin { repo, branch, subfolder, region }) = (version.open_settings(tx)?, version.origin.clone());
     let limits = settings.limits();
     (shown.timeout, shown.memory) = (limits.wall.as_secs() as i32, (limits.memory_bytes >> 20) as i32);
+    shown.end_users = settings.end_users;
     (shown.runtime, shown.entrypoint, shown.scopes) = (settings.runtime, settings.entrypoint, settings.scopes);
     (shown.repo, shown.branch, shown.subfolder, shown.region) = (repo, branch, subfolder, region);
     Ok(())

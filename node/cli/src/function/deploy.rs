@@ -49,6 +49,12 @@ pub struct Deploy {
     /// Turn its public URL on again
     #[arg(long)]
     public: bool,
+    /// Let end users who are signed in call it through the API
+    #[arg(long, conflicts_with = "no_end_users")]
+    end_users: bool,
+    /// Close it to end users again
+    #[arg(long)]
+    no_end_users: bool,
     /// The time limit of a call, up to 30 [default: 30]
     #[arg(long, value_name = "SECONDS")]
     timeout: Option<u32>,
@@ -105,6 +111,7 @@ impl Deploy {
             ("schedule", json!(self.schedule)),
             ("topic", json!(self.topic)),
             ("private", json!((self.private || self.public).then_some(self.private))),
+            ("end_users", json!((self.end_users || self.no_end_users).then_some(self.end_users))),
             ("timeout", json!(self.timeout)),
             ("memory", json!(self.memory)),
         ];
@@ -148,6 +155,8 @@ fn summary(function: &Value) -> String {
     let scopes: Vec<_> = function["scopes"].as_array().into_iter().flatten().filter_map(Value::as_str).collect();
     let details = ["url", "schedule", "topic"].map(|field| (field, text(function, field))).into_iter();
     let details = details.chain([("scopes", if scopes.is_empty() { "none".into() } else { scopes.join(", ") })]);
+    let callers = if function["end_users"] == true { "end users who are signed in" } else { "" };
+    let details = details.chain([("open to", callers.into())]);
     let lines = details.filter(|(_, value)| !value.is_empty()).map(|(field, value)| format!("\n  {field:8}  {value}"));
     let head = format!("deployed {}, version {}", text(function, "name"), text(function, "version"));
     printable(&(head + &lines.collect::<String>()))

@@ -56,6 +56,8 @@ api_types! {
         /// The memory of a call in MiB, or 0 for the default.
         #[schemars(transform = MEMORY.on())]
         pub memory: u32,
+        /// Whether end users who are signed in may call the guest through the API.
+        pub end_users: bool,
     }
 }
 
