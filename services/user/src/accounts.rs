@@ -4,7 +4,8 @@
 //! applied in one commit. The email address is always reserved before the username, so that two calls that want the
 //! same pair cannot each hold one half and both fail.
 
-use super::api::{internal::*, *};
+use super::api::{internal::*, internal_oidc::InsertVerifiedRequest, *};
+use super::oidc::identities;
 use super::{email, keys, passwords, sessions, tokens};
 use sdk::names::{self, Claimed, Names};
 use sdk::prelude::*;
@@ -45,7 +46,7 @@ impl Pending {
     }
 }
 
-/// The unique names of this service: email addresses and usernames.
+/// The unique names of this service: email addresses, usernames and identities at providers.
 #[derive(Clone, Default)]
 pub struct UserNames;
 
@@ -54,9 +55,10 @@ impl Names for UserNames {
     const TAKEN: Reason = USERNAME_TAKEN;
 
     fn taken(name: &str) -> Error {
-        match name.starts_with(email::KEY_PREFIX) {
-            true => EMAIL_TAKEN.because("email already exists"),
-            false => USERNAME_TAKEN.because("username already exists"),
+        match name {
+            _ if name.starts_with(email::KEY_PREFIX) => EMAIL_TAKEN.because("email already exists"),
+            _ if name.starts_with(identities::KEY_PREFIX) => identities::in_flight(),
+            _ => USERNAME_TAKEN.because("username already exists"),
         }
     }
 
@@ -64,8 +66,8 @@ impl Names for UserNames {
         tx.get(&PENDING)?.map_or(Ok(()), |pending| advance(tx, pending))
     }
 
-    fn denied(tx: &mut Tx, _: &str) -> Result<()> {
-        abandon(tx)
+    fn denied(tx: &mut Tx, name: &str) -> Result<()> {
+        if name.starts_with(identities::KEY_PREFIX) { identities::forget(tx, name) } else { abandon(tx) }
     }
 }
 
@@ -136,6 +138,16 @@ pub fn insert(tx: &mut Tx, req: InsertRequest) -> Result<AccountResponse> {
     let account = Account { id, username, email, created, updated: created, profile, ..Account::default() };
     begin(tx, Pending::SignUp { account: account.clone(), hash })?;
     Ok(AccountResponse { account })
+}
+
+/// No password matches the empty hash, but the user can set one with a reset code.
+pub fn insert_verified(tx: &mut Tx, req: InsertVerifiedRequest) -> Result<Done> {
+    let (InsertVerifiedRequest { id, email }, now) = (req, now_secs(tx));
+    let (username, verified, verification_date) = (keys::generated_username(&id), true, now);
+    let account =
+        Account { id, username, email, created: now, updated: now, verified, verification_date, ..Account::default() };
+    begin(tx, Pending::SignUp { account, hash: String::new() })?;
+    Ok(Done {})
 }
 
 pub fn update(tx: &mut Tx, req: UpdateRequest) -> Result<Done> {
@@ -214,6 +226,7 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<Done> {
     for name in names_of(&account) {
         names::give_up::<UserNames>(tx, &name)?;
     }
+    identities::unlink_all(tx)?;
     tx.delete_all()?;
     changes::publish(tx, Event::Delete, &account)?;
     Ok(Done {})

@@ -3,18 +3,24 @@
 mod access;
 mod accounts;
 pub(super) mod internal;
+pub(super) mod internal_oidc;
 mod mails;
+mod oidc;
 mod sessions;
+mod templates;
 
 pub use access::*;
 pub use accounts::*;
 pub use mails::*;
+pub use oidc::*;
 pub use service_otp::{EnrollResponse, VerifyResponse};
 pub use service_support_common::changes::{BAD_POSITION, POSITION_EXPIRED};
 pub use sessions::*;
+pub use templates::*;
 
 use super::keys::{of_id, of_token};
 use internal::*;
+use internal_oidc::*;
 use sdk::public::Served;
 use sdk::{EndUser, Format};
 use wire::limits::Bound;
@@ -53,6 +59,17 @@ endpoints! { user:
     since(Format::V4) sensitive Handler SignIn(SignInRequest) -> SignInResponse;
     since(Format::V4) sensitive reads Handler Refresh(RefreshRequest) -> SignInResponse;
 
+    since(Format::V4) Command SetMailTemplate(SetMailTemplateRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    since(Format::V4) Query ListMailTemplates(ListMailTemplatesRequest) -> ListMailTemplatesResponse, key(|_| SETTINGS.into(), "the settings");
+    extends(SendVerificationEmailRequest) Handler SendVerificationEmailV2(SendVerificationEmailV2Request) -> Done;
+    extends(SendPasswordResetEmailRequest) Handler SendPasswordResetEmailV2(SendPasswordResetEmailV2Request) -> Done;
+
+    since(Format::V4) sensitive Handler SetOidcProvider(SetOidcProviderRequest) -> Done;
+    since(Format::V4) Query ListOidcProviders(ListOidcProvidersRequest) -> ListOidcProvidersResponse, key(|_| SETTINGS.into(), "the settings");
+    since(Format::V4) frees Command DeleteOidcProvider(DeleteOidcProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    since(Format::V4) Query StartOidc(StartOidcRequest) -> StartOidcResponse, key(|_| SETTINGS.into(), "the settings");
+    since(Format::V4) sensitive Handler FinishOidc(FinishOidcRequest) -> SignInResponse;
+
     internal sensitive Command Draw(DrawRequest)           -> Drawn,           key new;
     internal settles   Command Insert(InsertRequest)       -> AccountResponse, key(|r: &InsertRequest| of_id(&r.id), "id");
     internal           Query   Find(FindRequest)           -> Found,           key name;
@@ -70,9 +87,18 @@ endpoints! { user:
     internal since(Format::V4) Command RefundMail(RefundMailRequest) -> Done, key(|r: &RefundMailRequest| r.name.clone(), "name");
     internal since(Format::V4) sensitive Query Grant(GrantRequest) -> SignInResponse, key(|r: &GrantRequest| of_token(&r.session_id), "the session's user");
     internal since(Format::V4) sensitive Query Identify(IdentifyRequest) -> EndUser, key(|r: &IdentifyRequest| of_token(&r.credential), "the token's user");
+    internal since(Format::V4) sensitive Command SaveProvider(SaveProviderRequest) -> Done, key(|_| SETTINGS.into(), "the settings");
+    internal since(Format::V4) sensitive Query CheckState(CheckStateRequest) -> Started, key(|_| SETTINGS.into(), "the settings");
+    internal since(Format::V4) Query Recall(RecallRequest) -> Identity, key attempt;
+    internal since(Format::V4) Command Remember(RememberRequest) -> Drawn, key attempt;
+    internal since(Format::V4) Command Resolve(ResolveRequest) -> Found, key name;
+    internal since(Format::V4) settles Command InsertVerified(InsertVerifiedRequest) -> Done, key(|r: &InsertVerifiedRequest| of_id(&r.id), "id");
+    internal since(Format::V4) settles Command Link(LinkRequest) -> Done, key key;
+    internal since(Format::V4) sensitive Command AdmitIdentity(AdmitIdentityRequest) -> Admitted, key key;
 }
 
 const OUTBOX: &str = "outbox";
+const SETTINGS: &str = "settings";
 
 /// A required field is empty. The detail names it.
 pub const MISSING_FIELD: Reason = Reason::bad_request("missing_field");
@@ -118,6 +144,20 @@ pub const PROFILE_TOO_LARGE: Reason = Reason::bad_request("profile_too_large");
 pub const EMAIL_NOT_VERIFIED: Reason = Reason::forbidden("email_not_verified");
 /// An end user can change their second factor only within 10 minutes of signing in.
 pub const SIGN_IN_AGAIN: Reason = Reason::forbidden("sign_in_again");
+/// A provider's settings or its discovery document cannot be used. The detail says why.
+pub const BAD_PROVIDER: Reason = Reason::bad_request("bad_provider");
+/// The account has no OpenID Connect provider of this name.
+pub const UNKNOWN_PROVIDER: Reason = Reason::not_found("unknown_provider");
+/// `redirect_url` is not one of the provider's `redirect_urls`.
+pub const BAD_REDIRECT_URL: Reason = Reason::bad_request("bad_redirect_url");
+/// `code_challenge` or `code_verifier` is malformed.
+pub const BAD_PKCE: Reason = Reason::bad_request("bad_pkce");
+/// `state` has expired or belongs to another `code_verifier`, or its provider has been changed.
+pub const BAD_STATE: Reason = Reason::bad_request("bad_state");
+/// The provider's authorization code is wrong, used or expired.
+pub const BAD_AUTHORIZATION_CODE: Reason = Reason::bad_request("bad_authorization_code");
+/// The OpenID Connect provider could not be reached, refused the client's credentials or sent an invalid ID token.
+pub const PROVIDER_FAILED: Reason = Reason { code: 502, word: "oidc_provider_failed" };
 
 const fn given(bytes: usize, detail: &'static str) -> Bound {
     Bound::bytes(1, bytes).missing(MISSING_FIELD, detail)

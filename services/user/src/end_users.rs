@@ -1,7 +1,7 @@
 //! What an end user may do with their own account. Every endpoint that is not listed here is closed to them.
 
 use super::api::{internal::ShowRequest, *};
-use super::{access, accounts, email, keys, passwords};
+use super::{access, accounts, email, keys, oidc, passwords};
 use sdk::Audience::{AnyToken, Anybody, SignedIn};
 use sdk::end_user::NOT_ALLOWED;
 use sdk::prelude::*;
@@ -16,6 +16,10 @@ pub fn open(service: Service) -> Service {
         .user_handler(AnyToken, access::sign_up)
         .user_handler(AnyToken, access::sign_in)
         .user_handler(AnyToken, access::refresh)
+        .user_handler(AnyToken, oidc::finish)
+        .user_handler(Anybody, forward::<StartOidcRequest>)
+        .user_handler(Anybody, list_oidc_providers)
+        .user_handler(Anybody, send_password_reset_email)
         // The secret in each of these requests proves whose account it is.
         .user_handler(Anybody, forward::<LogoutRequest>)
         .user_handler(Anybody, forward::<VerifyEmailRequest>)
@@ -23,6 +27,7 @@ pub fn open(service: Service) -> Service {
         .user_handler(SignedIn, read)
         .user_handler(SignedIn, update)
         .user_handler(SignedIn, update_password)
+        .user_handler(SignedIn, send_verification_email)
         .user_handler(SignedIn, |cx, user, req: LogoutAllRequest| for_self(cx, user, req.user_id.clone(), req))
         .user_handler(SignedIn, |cx, user, req: ListSessionsRequest| for_self(cx, user, req.user_id.clone(), req))
         .user_handler(SignedIn, |cx, user, req: RevokeSessionRequest| for_self(cx, user, req.user_id.clone(), req))
@@ -75,6 +80,31 @@ async fn update(cx: Cx, user: EndUser, req: UpdateRequest) -> Result<Done> {
 async fn update_password(cx: Cx, user: EndUser, req: UpdatePasswordRequest) -> Result<Done> {
     check_self(&user, &req.user_id)?;
     passwords::update_password(cx, req).await
+}
+
+async fn send_verification_email(cx: Cx, user: EndUser, req: SendVerificationEmailV2Request) -> Result<Done> {
+    if !is_own_email(&user, &req.email) {
+        return Err(not_own());
+    }
+    inner::call(&cx, SendVerificationEmailV2Request::default().email(user.email)).await
+}
+
+/// Hides the errors that depend on whether the address has a user.
+async fn send_password_reset_email(cx: Cx, _: EndUser, req: SendPasswordResetEmailV2Request) -> Result<Done> {
+    match inner::call(&cx, SendPasswordResetEmailV2Request::default().email(req.email)).await {
+        Err(error) if error.is(&MAIL_NOT_SENT) => {
+            tracing::warn!(error = error.detail, "an end user's password reset mail failed, and they were not told");
+            Ok(Done {})
+        }
+        Err(error) if error.is(&UNKNOWN_EMAIL) || error.is(&TOO_MANY_MAILS) => Ok(Done {}),
+        reply => reply,
+    }
+}
+
+async fn list_oidc_providers(cx: Cx, _: EndUser, req: ListOidcProvidersRequest) -> Result<ListOidcProvidersResponse> {
+    let all = inner::call(&cx, req).await?.providers;
+    let providers = all.into_iter().map(|provider| OidcProvider::default().name(provider.name)).collect();
+    Ok(ListOidcProvidersResponse { providers })
 }
 
 /// The address must be verified. Otherwise somebody could sign up with another person's address and add a second

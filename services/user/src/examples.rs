@@ -2,6 +2,8 @@
 //! generates.
 
 mod access;
+pub mod oidc;
+mod templates;
 
 use super::api::*;
 use super::keys;
@@ -25,7 +27,8 @@ const TOTP_CODE: &str = "387690";
 const RECOVERY_CODES: &str = "PB7Q6-N4BV7 9W3ZD-6MNBF NB4HN-VCKEZ WG2WV-HZ471 YSGVG-VZB4Y MK7AM-006SC PG069-7WGY4 TH05E-4T7DG V81YH-9XCHT ZXYD0-MRYNS";
 
 pub fn add(service: Service) -> Service {
-    access::add(changes(second_factor(links(passwords(sessions(sign_up(service)))))))
+    let service = changes(second_factor(links(passwords(sessions(sign_up(service))))));
+    oidc::add(templates::add(access::add(service)))
 }
 
 fn joe() -> Account {

@@ -1,8 +1,10 @@
 //! The `user` service: accounts for an application's users, with sign-up, login, sessions, a second factor, and
-//! verification and password reset by mail.
+//! verification and password reset by mail. A web page can call it directly, to sign in with a password or through
+//! an OpenID Connect provider.
 //!
-//! A user is one entity, which holds the password, the sessions and the tokens. Each email address and each username is
-//! another entity, which records the user that has it.
+//! A user is one entity, which holds the password, the sessions and the tokens. Each email address, username and
+//! identity at a provider is another entity, which records the user that has it. The account's mail templates and
+//! providers are in the entity `settings`.
 //!
 //! Passkeys and the time of a session's last use are not implemented.
 
@@ -30,6 +32,8 @@ mod limits;
 #[cfg(feature = "implementation")]
 mod mails;
 #[cfg(feature = "implementation")]
+mod oidc;
+#[cfg(feature = "implementation")]
 mod passwords;
 #[cfg(feature = "implementation")]
 mod provider;
@@ -41,6 +45,8 @@ mod service;
 mod sessions;
 #[cfg(feature = "implementation")]
 mod signatures;
+#[cfg(feature = "implementation")]
+mod templates;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
 #[cfg(feature = "implementation")]

@@ -16,7 +16,8 @@ use service_support_common::inner;
 use std::time::Duration;
 use wire::Outcome;
 
-const LINK: &str = "$micro_verification_link";
+pub const LINK: &str = "$micro_verification_link";
+pub const CODE: &str = "$code";
 /// A link may be 7 KiB long.
 const LINKS_MAX: usize = 5;
 /// Results are kept for as long as request ids are.
@@ -54,7 +55,7 @@ pub async fn verification(cx: Cx, provider: &MailProvider, req: SendVerification
 pub async fn password_reset(cx: Cx, provider: &MailProvider, req: SendPasswordResetEmailRequest) -> Result<Done> {
     let mail = draft(&req.email, req.from_name, req.subject, req.text_content)?;
     let lifetime_secs = u32::try_from(req.expiration).ok().filter(|secs| *secs > 0).unwrap_or(1800);
-    send(&cx, provider, mail, token_for(Purpose::Reset, lifetime_secs), &|text, code| text.replace("$code", code)).await
+    send(&cx, provider, mail, token_for(Purpose::Reset, lifetime_secs), &|text, code| text.replace(CODE, code)).await
 }
 
 pub async fn magic_link(cx: Cx, provider: &MailProvider, req: SendMagicLinkRequest) -> Result<Done> {
@@ -72,7 +73,12 @@ fn token_for(purpose: Purpose, lifetime_secs: u32) -> IssueRequest {
 
 fn draft(email: &str, from_name: String, subject: String, text: String) -> Result<Mail> {
     let to = email::parse_existing(email)?;
-    for (field, header) in [("from_name", &from_name), ("subject", &subject)] {
+    check_text(&from_name, &subject, &text)?;
+    Ok(Mail { to, from_name, subject, text, ..Mail::default() })
+}
+
+pub fn check_text(from_name: &str, subject: &str, text: &str) -> Result<()> {
+    for (field, header) in [("from_name", from_name), ("subject", subject)] {
         if header.contains(char::is_control) {
             return Err(BAD_MAIL.because(format!("{field}: must be one line without control characters")));
         }
@@ -80,10 +86,10 @@ fn draft(email: &str, from_name: String, subject: String, text: String) -> Resul
     if text.matches(LINK).count() > LINKS_MAX {
         return Err(BAD_MAIL.because(format!("text_content: at most {LINKS_MAX} times {LINK}")));
     }
-    Ok(Mail { to, from_name, subject, text, ..Mail::default() })
+    Ok(())
 }
 
-fn check_url(field: &str, url: &str) -> Result<()> {
+pub fn check_url(field: &str, url: &str) -> Result<()> {
     let is_fine = url.is_empty() || (url.bytes().all(|sign| sign.is_ascii_graphic()) && Url::parse(url).is_ok());
     if is_fine { Ok(()) } else { Err(BAD_MAIL.because(format!("{field}: must be an http or https URL, in ASCII"))) }
 }

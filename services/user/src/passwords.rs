@@ -6,6 +6,7 @@
 
 use super::api::{internal::*, *};
 use super::limits::Rate;
+use super::oidc::identities;
 use super::{accounts, email, hashes, keys, second_factor, sessions, tokens};
 use sdk::prelude::*;
 use service_otp::draw;
@@ -172,7 +173,14 @@ pub fn rekey(tx: &mut Tx, req: RekeyRequest) -> Result<Verdict> {
 }
 
 pub fn reset(tx: &mut Tx, req: ResetRequest) -> Result<Verdict> {
-    if tokens::try_code(tx, req.code.trim())? { replace(tx, req.hash) } else { Ok(Verdict { accepted: false }) }
+    if !tokens::try_code(tx, req.code.trim())? {
+        return Ok(Verdict { accepted: false });
+    }
+    // An unverified address may belong to somebody else, who now takes the account and must not share it.
+    if !accounts::need(tx)?.verified {
+        identities::unlink_all(tx)?;
+    }
+    replace(tx, req.hash)
 }
 
 /// Sets a new password, ends all sessions and cancels every token that allows a login.

@@ -3,7 +3,9 @@
 use super::api::internal::ClickRequest;
 use super::api::*;
 use super::provider::MailProvider;
-use super::{access, accounts, end_users, examples, mails, passwords, provider, second_factor, sessions, tokens};
+use super::{
+    access, accounts, end_users, examples, mails, oidc, passwords, provider, second_factor, sessions, templates, tokens,
+};
 use sdk::{EndUser, Reason, Service};
 use service_otp::apps;
 use service_support_common::changes;
@@ -48,11 +50,20 @@ pub fn with_provider(provider: &'static MailProvider) -> Service {
         .handler(move |cx, req: SendMagicLinkRequest| mails::magic_link(cx, provider, req))
         .command(tokens::verify_token)
         .command(provider::outbox)
-        // These run only for other services, which have no token. Calls from outside run the functions of `end_users`.
+        // `EndUser::default()` stands for another service. Calls with a token run the functions of `end_users`.
         .handler(|cx, req: SignUpRequest| access::sign_up(cx, EndUser::default(), req))
         .handler(|cx, req: SignInRequest| access::sign_in(cx, EndUser::default(), req))
-        .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req));
-    examples::add(refusals(end_users::open(internal(service))))
+        .handler(|cx, req: RefreshRequest| access::refresh(cx, EndUser::default(), req))
+        .command(templates::set)
+        .query(templates::list)
+        .handler(move |cx, req: SendVerificationEmailV2Request| templates::verification(cx, provider, req))
+        .handler(move |cx, req: SendPasswordResetEmailV2Request| templates::password_reset(cx, provider, req))
+        .handler(oidc::providers::set)
+        .query(oidc::providers::list)
+        .command(oidc::providers::delete)
+        .query(oidc::state::start)
+        .handler(|cx, req: FinishOidcRequest| oidc::finish(cx, EndUser::default(), req));
+    examples::add(sign_in_refusals(refusals(end_users::open(internal(service)))))
 }
 
 fn rows(service: Service) -> Service {
@@ -71,6 +82,11 @@ fn rows(service: Service) -> Service {
         .row(&mails::MAILS.row)
         .table(&mails::DELIVERIES)
         .table(&provider::OUTBOX)
+        .table(&templates::TEMPLATES)
+        .table(&oidc::providers::PROVIDERS)
+        .row(&oidc::EXCHANGED)
+        .table(&oidc::identities::IDENTITIES)
+        .table(&oidc::identities::FINISHED)
 }
 
 fn internal(service: Service) -> Service {
@@ -94,6 +110,14 @@ fn internal(service: Service) -> Service {
         .query(access::grant)
         .query(access::identify)
         .handler(access::authenticate)
+        .command(oidc::providers::save)
+        .query(oidc::state::check)
+        .query(oidc::recall)
+        .command(oidc::remember)
+        .command(oidc::resolve)
+        .command(accounts::insert_verified)
+        .command(oidc::identities::link)
+        .command(oidc::identities::admit)
         .route(&mails::VERIFY, |visit| Ok(ClickRequest { token: visit.param("token").into(), is_head: visit.is_head }))
 }
 
@@ -148,6 +172,14 @@ fn refusals(service: Service) -> Service {
         .refuses::<ResetPasswordRequest>(&[MISSING_FIELD, PASSWORDS_DIFFER, SHORT_PASSWORD, BAD_TOKEN])
         .refuses::<SendMagicLinkRequest>(NO_MAIL)
         .refuses::<VerifyTokenRequest>(&[MISSING_FIELD])
+        .refuses::<SendVerificationEmailV2Request>(NO_MAIL)
+        .refuses::<SendPasswordResetEmailV2Request>(NO_MAIL)
+        .refuses::<SetMailTemplateRequest>(&[MISSING_FIELD, BAD_MAIL])
+        .refuses::<ListMailTemplatesRequest>(&[])
+}
+
+fn sign_in_refusals(service: Service) -> Service {
+    service
         .refuses::<SignUpRequest>(&[
             MISSING_FIELD,
             BAD_USERNAME,
@@ -167,4 +199,21 @@ fn refusals(service: Service) -> Service {
             SESSION_ENDED,
         ])
         .refuses::<RefreshRequest>(&[MISSING_FIELD, SESSION_ENDED])
+        .refuses::<SetOidcProviderRequest>(&[MISSING_FIELD, BAD_PROVIDER])
+        .refuses::<ListOidcProvidersRequest>(&[])
+        .refuses::<DeleteOidcProviderRequest>(&[MISSING_FIELD])
+        .refuses::<StartOidcRequest>(&[MISSING_FIELD, UNKNOWN_PROVIDER, BAD_REDIRECT_URL, BAD_PKCE])
+        .refuses::<FinishOidcRequest>(&[
+            MISSING_FIELD,
+            BAD_PKCE,
+            BAD_STATE,
+            BAD_AUTHORIZATION_CODE,
+            PROVIDER_FAILED,
+            EMAIL_NOT_VERIFIED,
+            EMAIL_TAKEN,
+            IN_FLIGHT,
+            SUSPENDED,
+            SECOND_FACTOR,
+            SESSION_ENDED,
+        ])
 }

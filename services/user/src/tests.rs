@@ -2,9 +2,12 @@ mod access;
 mod accounts;
 mod logins;
 mod mails;
+mod oidc;
+mod oidc_provider;
 mod provider;
 mod races;
 mod spellings;
+mod templates;
 
 use super::*;
 use sdk::{EndUser, Read, Result, Sandbox, Service};
@@ -110,4 +113,9 @@ fn authenticate(on: &Sandbox, access_token: &str) -> Result<EndUser> {
 
 fn signed_in_joe(on: &Sandbox) -> EndUser {
     authenticate(on, &sign_in(on, PASSWORD).unwrap().access_token).unwrap()
+}
+
+#[test]
+fn examples_are_true() {
+    oidc::for_examples().run_examples();
 }

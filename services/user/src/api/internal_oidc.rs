@@ -1,0 +1,139 @@
+//! The internal requests of a sign-in through an OpenID Connect provider. The rules of [`super::internal`] apply.
+
+use super::URL;
+use super::oidc::{STATE, VERIFIER};
+use wire::limits::Bound;
+
+const TEXT: Bound = Bound::bytes(0, 512);
+const LONG: Bound = Bound::bytes(0, 2048);
+const URLS: Bound = Bound::items(0, 16).each(&URL);
+
+wire::api_types! {
+    /// A provider, with what its discovery document says and our credentials there.
+    pub struct OidcClient {
+        /// The provider's issuer URL.
+        #[schemars(transform = TEXT.on())]
+        pub issuer: String,
+        /// The id that the provider gave the application.
+        #[schemars(transform = TEXT.on())]
+        pub client_id: String,
+        /// The application's secret, or empty.
+        #[schemars(transform = LONG.on())]
+        pub client_secret: String,
+        /// The pages to which the provider may send users back.
+        #[schemars(transform = URLS.on())]
+        pub redirect_urls: Vec<String>,
+        /// Where users sign in.
+        #[schemars(transform = LONG.on())]
+        pub authorization_endpoint: String,
+        /// Where a code is exchanged for tokens.
+        #[schemars(transform = LONG.on())]
+        pub token_endpoint: String,
+        /// Where the signing keys are published.
+        #[schemars(transform = LONG.on())]
+        pub jwks_uri: String,
+        /// Where an access token is exchanged for the user's claims, or empty.
+        #[schemars(transform = LONG.on())]
+        pub userinfo_endpoint: String,
+        /// Whether the secret goes into the request's body, because the provider does not take Basic authentication.
+        pub posts_secret: bool,
+    }
+
+    /// Store a provider.
+    pub struct SaveProviderRequest {
+        /// The provider's name.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// What is stored.
+        pub client: OidcClient,
+    }
+
+    /// Check that a sign-in was started here by the holder of this verifier.
+    pub struct CheckStateRequest {
+        /// The value that the caller gave.
+        #[schemars(transform = STATE.on())]
+        pub state: String,
+        /// The value that the caller gave.
+        #[schemars(transform = VERIFIER.on())]
+        pub code_verifier: String,
+    }
+
+    /// A sign-in that is in progress.
+    pub struct Started {
+        /// The provider.
+        pub client: OidcClient,
+        /// The page that was given to StartOidc.
+        pub redirect_url: String,
+    }
+
+    /// The person whom a provider has signed in.
+    pub struct Identity {
+        /// The key of the entity that records which user has this issuer and subject.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The email address in its stored form, if the provider has verified it. Otherwise it is empty.
+        #[schemars(transform = TEXT.on())]
+        pub email: String,
+    }
+
+    /// Read the identity for which an authorization code was exchanged. Its name is empty if there is none.
+    pub struct RecallRequest {
+        /// The key of the sign-in's entity.
+        #[schemars(transform = TEXT.on())]
+        pub attempt: String,
+    }
+
+    /// Store the identity for which an authorization code was exchanged, and generate an id in case the user is new.
+    pub struct RememberRequest {
+        /// The key of the sign-in's entity.
+        #[schemars(transform = TEXT.on())]
+        pub attempt: String,
+        /// What the provider said.
+        pub identity: Identity,
+    }
+
+    /// Find the user that has a name. The key is empty if there is none.
+    pub struct ResolveRequest {
+        /// The key of the name's entity.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+    }
+
+    /// Create a user who has a verified address and no password.
+    pub struct InsertVerifiedRequest {
+        /// The user's id.
+        #[schemars(transform = TEXT.on())]
+        pub id: String,
+        /// The address in its stored form.
+        #[schemars(transform = TEXT.on())]
+        pub email: String,
+    }
+
+    /// Give an identity to the user who has verified its address.
+    pub struct LinkRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// What the provider said.
+        pub identity: Identity,
+    }
+
+    /// Open a session for the user who has an identity.
+    pub struct AdmitIdentityRequest {
+        /// The key of the user's entity.
+        #[schemars(transform = TEXT.on())]
+        pub key: String,
+        /// The identity's name.
+        #[schemars(transform = TEXT.on())]
+        pub name: String,
+        /// The key of the sign-in's entity. Each opens one session.
+        #[schemars(transform = TEXT.on())]
+        pub attempt: String,
+        /// The code of the second factor.
+        #[schemars(transform = TEXT.on())]
+        pub code: String,
+        /// The value that the caller gave.
+        #[schemars(transform = TEXT.on())]
+        pub device: String,
+    }
+}

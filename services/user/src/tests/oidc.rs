@@ -1,0 +1,272 @@
+//! Sign-in through an OpenID Connect provider.
+
+use super::oidc_provider::{ISSUER, Provider, parameter};
+use super::*;
+use base64::Engine;
+use base64::prelude::{BASE64_STANDARD, BASE64_URL_SAFE_NO_PAD};
+use sdk::end_user::CLOSED;
+use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
+use std::sync::Arc;
+
+const PAGE: &str = "https://photos.example.com/";
+const DISCOVERY: &str = "/.well-known/openid-configuration";
+const GRACE: &str = "grace@example.com";
+
+fn settings() -> SetOidcProviderRequest {
+    let [name, issuer, client_id, client_secret] = ["id", ISSUER, "photos", "s3cret:+"].map(String::from);
+    let redirect_urls = vec!["http://localhost:3000/".into(), PAGE.into()];
+    SetOidcProviderRequest { name, issuer, client_id, client_secret, redirect_urls }
+}
+
+fn with_provider() -> (Sandbox, Arc<Provider>) {
+    let on = Sandbox::new(service());
+    let provider = Provider::serve(&on);
+    on.call(settings()).unwrap();
+    (on, provider)
+}
+
+fn header() -> Value {
+    json!({"alg": "ES256", "kid": "k"})
+}
+
+/// Returns Grace's claims for a sign-in, with `changes`.
+fn claims(nonce: &str, changes: Value) -> Value {
+    let mut claims = json!({"iss": ISSUER, "aud": "photos", "exp": 3600, "nonce": nonce, "sub": "g"});
+    (claims["email"], claims["email_verified"]) = (GRACE.into(), true.into());
+    claims.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
+    claims
+}
+
+fn start_request(verifier: &str) -> StartOidcRequest {
+    let code_challenge = BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(verifier));
+    StartOidcRequest { provider: "id".into(), redirect_url: PAGE.into(), code_challenge }
+}
+
+/// Starts a sign-in, for whose nonce the provider issues `id_token`. Returns what the page sends when it is back.
+fn visit_with(on: &Sandbox, provider: &Provider, id_token: impl Fn(&str) -> String) -> FinishOidcRequest {
+    let verifier = sdk::hex(&on.cx().node_context().random::<32>());
+    let url = on.call_as_user(&visitor(), start_request(&verifier)).unwrap().url;
+    let code = keys::digest(&verifier);
+    provider.codes.lock().unwrap().insert(code.clone(), id_token(parameter(&url, "nonce")));
+    FinishOidcRequest::default().state(parameter(&url, "state").into()).code(code).code_verifier(verifier)
+}
+
+fn visit(on: &Sandbox, provider: &Provider, changes: Value) -> FinishOidcRequest {
+    visit_with(on, provider, |nonce| provider.sign(&header(), &claims(nonce, changes.clone())))
+}
+
+fn finish(on: &Sandbox, request: FinishOidcRequest) -> Result<SignInResponse> {
+    on.call_as_user(&visitor(), request)
+}
+
+fn sign_in_with(on: &Sandbox, provider: &Provider, changes: Value) -> Result<Account> {
+    Ok(finish(on, visit(on, provider, changes))?.user)
+}
+
+fn reset_password(on: &Sandbox, email: &str) {
+    on.call(SendPasswordResetEmailV2Request::default().email(email.into())).unwrap();
+    let mail = last_mail(on);
+    let code = mail.lines().nth(2).unwrap();
+    let [email, code, new_password, confirm_password] = [email, code, PASSWORD, PASSWORD].map(String::from);
+    on.call(ResetPasswordRequest { email, code, new_password, confirm_password }).unwrap();
+}
+
+#[test]
+fn the_first_sign_in_creates_a_verified_user_whom_the_subject_identifies_afterwards() {
+    let (on, provider) = with_provider();
+    let request = visit(&on, &provider, json!({}));
+    let first = finish(&on, request.clone()).unwrap();
+    let seen = authenticate(&on, &first.access_token).unwrap();
+    assert_eq!((seen.email.as_str(), seen.verified, seen.token), (GRACE, true, visitor().token));
+    refused(finish(&on, request), BAD_AUTHORIZATION_CODE);
+    refused(on.call(SignInRequest::default().email(GRACE.into())), WRONG_CREDENTIALS);
+
+    let moved = json!({"email": "new@example.com", "email_verified": false});
+    assert_eq!(sign_in_with(&on, &provider, moved).unwrap(), first.user);
+    let other = sign_in_with(&on, &provider, json!({"sub": "h", "email": JOE, "email_verified": "true"})).unwrap();
+    assert_ne!(other.id, first.user.id);
+
+    on.call(SuspendRequest { user_id: first.user.id.clone(), lift: false }).unwrap();
+    refused(sign_in_with(&on, &provider, json!({})), SUSPENDED);
+    on.call(DeleteRequest { id: first.user.id.clone() }).unwrap();
+    assert_ne!(sign_in_with(&on, &provider, json!({})).unwrap().id, first.user.id);
+}
+
+#[test]
+fn an_existing_user_is_linked_only_if_both_sides_have_verified_the_address() {
+    let (on, provider) = with_provider();
+    refused(sign_in_with(&on, &provider, json!({"email_verified": false})), EMAIL_NOT_VERIFIED);
+    refused(read(&on, "", "", GRACE), NOT_FOUND);
+    on.call(imported("1", "grace", GRACE)).unwrap();
+    refused(sign_in_with(&on, &provider, json!({})), EMAIL_TAKEN);
+
+    on.call(SendVerificationEmailV2Request::default().email(GRACE.into())).unwrap();
+    on.public_get(last_mail(&on).lines().nth(2).unwrap()).unwrap();
+    for unverified in [json!(false), json!("false"), Value::Null] {
+        refused(sign_in_with(&on, &provider, json!({"email_verified": unverified})), EMAIL_NOT_VERIFIED);
+    }
+    assert_eq!(sign_in_with(&on, &provider, json!({"email": "Grace@example.com"})).unwrap().id, "1");
+}
+
+#[test]
+fn the_owner_of_an_address_who_takes_an_account_by_a_reset_does_not_share_it() {
+    let (on, provider) = with_provider();
+    let id = sign_in_with(&on, &provider, json!({})).unwrap().id;
+    reset_password(&on, GRACE);
+    assert_eq!(sign_in_with(&on, &provider, json!({"email_verified": false})).unwrap().id, id);
+    update(&on, &id, "", JOE).unwrap();
+    reset_password(&on, JOE);
+    assert_eq!(sign_in(&on, PASSWORD).unwrap().user.id, id);
+    assert_ne!(sign_in_with(&on, &provider, json!({})).unwrap().id, id);
+}
+
+#[test]
+fn the_second_factor_applies_and_needs_no_second_visit_to_the_provider() {
+    let (on, provider) = with_provider();
+    let user_id = sign_in_with(&on, &provider, json!({})).unwrap().id;
+    let app = on.call(EnrollTotpRequest { user_id: user_id.clone(), issuer: "Us".into() }).unwrap();
+    assert!(app.uri.contains("grace"), "{}", app.uri);
+    on.call(VerifyTotpRequest { user_id, code: logins::app_code(&app.secret, 1) }).unwrap();
+    let request = visit(&on, &provider, json!({}));
+    assert!(refused(finish(&on, request.clone()), SECOND_FACTOR).starts_with("totp_code: "));
+    refused(finish(&on, request.clone().totp_code("000000".into())), SECOND_FACTOR);
+    finish(&on, request.totp_code(app.recovery_codes[0].clone())).unwrap();
+}
+
+#[test]
+fn every_claim_and_the_signature_of_an_id_token_are_checked() {
+    let (on, provider) = with_provider();
+    on.advance(secs(1000));
+    let rows = on.row_count();
+    let why = |request| refused(finish(&on, request), PROVIDER_FAILED).replace("the provider's ID token ", "");
+    for (changes, want) in [
+        (json!({"iss": "https://other.example.com"}), "has another issuer"),
+        (json!({"aud": "other"}), "is for another client"),
+        (json!({"aud": ["photos", "other"]}), "was issued to another party"),
+        (json!({"azp": "other"}), "was issued to another party"),
+        (json!({"exp": 940}), "has expired"),
+        (json!({"exp": null}), "has expired"),
+        (json!({"nbf": 1061}), "is not valid yet"),
+        (json!({"nonce": "other"}), "belongs to another sign-in"),
+        (json!({"nonce": null}), "belongs to another sign-in"),
+        (json!({"sub": ""}), "has no subject"),
+    ] {
+        assert_eq!(why(visit(&on, &provider, changes)), want);
+    }
+    for (signer, header, want) in [
+        (&Provider::new(), header(), "is not signed by a published key"),
+        (&provider, json!({"alg": "ES256", "kid": "other"}), "is not signed by a published key"),
+        (&provider, json!({"alg": "RS256", "kid": "k"}), "is not signed by a published key"),
+        (&provider, json!({"alg": "HS256", "kid": "k"}), "is signed with neither RS256 nor ES256"),
+        (&provider, json!({"alg": "none"}), "is signed with neither RS256 nor ES256"),
+        (&provider, json!({"alg": "ES256", "crit": ["b64"]}), "needs an extension that is not supported"),
+    ] {
+        assert_eq!(why(visit_with(&on, &provider, |nonce| signer.sign(&header, &claims(nonce, json!({}))))), want);
+    }
+    assert_eq!(why(visit_with(&on, &provider, |_| "a.b".into())), "is missing or malformed");
+    assert_eq!(on.row_count(), rows, "a sign-in that is only started or that fails stores nothing");
+    sign_in_with(&on, &provider, json!({"aud": ["other", "photos"], "azp": "photos", "exp": 941})).unwrap();
+}
+
+#[test]
+fn only_the_browser_that_started_a_sign_in_can_finish_it_and_only_for_ten_minutes() {
+    let (on, provider) = with_provider();
+    let [mine, theirs, late] = [(); 3].map(|()| visit(&on, &provider, json!({})));
+    on.account("other").call(settings()).unwrap();
+    let fetches = on.fetches().len();
+    refused(finish(&on, theirs.clone().code_verifier(mine.code_verifier.clone())), BAD_STATE);
+    refused(finish(&on, mine.clone().state(mine.state.replace(".600.", ".900."))), BAD_STATE);
+    refused(finish(&on, mine.clone().code_verifier("short".into())), BAD_PKCE);
+    refused(finish(&on.account("other"), mine.clone()), BAD_STATE);
+    on.call(settings().client_id("other".into())).unwrap();
+    refused(finish(&on, mine.clone()), BAD_STATE);
+    assert_eq!(on.fetches().len(), fetches + 1, "only the discovery document was read");
+
+    on.call(settings()).unwrap();
+    assert!(refused(finish(&on, mine.clone().code(theirs.code)), PROVIDER_FAILED).ends_with("another sign-in"));
+    refused(finish(&on, mine.clone().code("unknown".into())), BAD_AUTHORIZATION_CODE);
+    on.advance(secs(599));
+    finish(&on, mine).unwrap();
+    on.advance(secs(1));
+    refused(finish(&on, late), BAD_STATE);
+}
+
+#[test]
+fn a_sign_in_starts_only_towards_a_listed_page() {
+    let (on, _) = with_provider();
+    let start = |request| on.call_as_user(&visitor(), request);
+    for url in ["https://photos.example.com", "https://photos.example.com/x", "https://photos.example.com/?a"] {
+        refused(start(start_request("v").redirect_url(url.into())), BAD_REDIRECT_URL);
+    }
+    refused(start(start_request("v").provider("other".into())), UNKNOWN_PROVIDER);
+    refused(start(start_request("v").code_challenge("plain&prompt=none".into())), BAD_PKCE);
+}
+
+#[test]
+fn an_address_that_the_id_token_lacks_comes_from_userinfo_of_the_same_subject() {
+    let (on, provider) = with_provider();
+    let with_userinfo = |subject: &str| {
+        provider.pages.lock().unwrap().insert("/me", json!({"sub": subject, "email": JOE, "email_verified": true}));
+        sign_in_with(&on, &provider, json!({"email": null}))
+    };
+    refused(with_userinfo("other"), PROVIDER_FAILED);
+    assert_eq!(with_userinfo("g").unwrap().email, JOE);
+}
+
+#[test]
+fn the_client_authenticates_in_the_way_that_the_provider_supports() {
+    let (on, provider) = with_provider();
+    let token_request = || {
+        sign_in_with(&on, &provider, json!({})).unwrap();
+        let fetch = on.fetches().into_iter().rfind(|fetch| fetch.url.ends_with("/token")).unwrap();
+        let basic = fetch.headers.into_iter().find(|(name, _)| name == "authorization").map(|(_, value)| value);
+        (basic, String::from_utf8(fetch.body).unwrap())
+    };
+    let (basic, body) = token_request();
+    assert_eq!(basic.unwrap(), format!("Basic {}", BASE64_STANDARD.encode("photos:s3cret%3A%2B")));
+    assert!(!body.contains("s3cret") && parameter(&body, "redirect_uri") == "https%3A%2F%2Fphotos.example.com%2F");
+
+    provider.pages.lock().unwrap().get_mut(DISCOVERY).unwrap()["token_endpoint_auth_methods_supported"] =
+        json!(["client_secret_post"]);
+    for (secret, end) in [("s3cret:+", "&client_id=photos&client_secret=s3cret%3A%2B"), ("", "&client_id=photos")] {
+        on.call(settings().client_secret(secret.into())).unwrap();
+        let (basic, body) = token_request();
+        assert!(basic.is_none() && body.ends_with(end), "{body}");
+    }
+}
+
+#[test]
+fn a_provider_is_checked_when_it_is_set_and_its_secret_is_never_shown() {
+    let (on, provider) = with_provider();
+    for (request, want) in [
+        (settings().name("My.Id".into()), "name: "),
+        (settings().issuer("http://id.example.com".into()), "must be an https URL"),
+        (settings().issuer(format!("{ISSUER}/")), "names the issuer \"https://id.example.com\""),
+        (settings().issuer(format!("{ISSUER}/other")), "answered 404"),
+        (settings().redirect_urls(vec![format!("{PAGE}#top")]), "redirect_urls: "),
+    ] {
+        assert!(refused(on.call(request), BAD_PROVIDER).contains(want), "{want}");
+    }
+    refused(on.call_as_user(&visitor(), settings()), CLOSED);
+    let names = on.call_as_user(&visitor(), ListOidcProvidersRequest {}).unwrap().providers;
+    assert_eq!(names, [OidcProvider::default().name("id".into())]);
+    assert!(!on.dump().concat().contains(&sdk::hex(b"s3cret")));
+
+    for n in 1..20 {
+        on.call(settings().name(n.to_string())).unwrap();
+    }
+    assert!(refused(on.call(settings().name("more".into())), BAD_PROVIDER).contains("at most 20"));
+    on.call(settings()).unwrap();
+    provider.pages.lock().unwrap().get_mut(DISCOVERY).unwrap()["token_endpoint"] = json!("http://id.example.com/token");
+    assert!(refused(on.call(settings()), BAD_PROVIDER).ends_with("has no https URL as token_endpoint"));
+}
+
+/// Returns a sandbox whose provider knows the code of the examples.
+pub fn for_examples() -> Sandbox {
+    let on = Sandbox::new(service());
+    let provider = Provider::serve(&on);
+    let id_token = provider.sign(&header(), &claims(&keys::digest(examples::oidc::STATE), json!({})));
+    provider.codes.lock().unwrap().insert("the-code".into(), id_token);
+    on
+}
