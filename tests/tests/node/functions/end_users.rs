@@ -3,7 +3,7 @@
 use super::{assert_error, node};
 use anyhow::{Context, Result};
 use serde_json::json;
-use tests::Http;
+use tests::http::Http;
 
 const SOURCE: &str = "exports.who = (req) => {
     if (req.body.fail) throw new Error('a private detail');
