@@ -18,6 +18,9 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const VERIFIER_KEY = "commons.verifier";
 const PROVIDER_PARAMETERS = ["state", "code", "error", "error_description", "iss", "session_state"];
 
+/** @type {(reason: string, detail: string) => Error} */
+const unauthorized = (reason, detail) => nodeError({ detail, code: 401, reason, outcome: "not_run", source: "client" });
+
 /** One sign-in. A call or stream stays with the session under which it began, so it never runs as somebody else. */
 export class Session {
   #ended = new AbortController();
@@ -49,8 +52,7 @@ export class Session {
   }
 
   end() {
-    const detail = "the user is signed out";
-    this.#ended.abort(nodeError({ detail, code: 401, reason: "signed_out", outcome: "not_run", source: "client" }));
+    this.#ended.abort(unauthorized("signed_out", "the user is signed out"));
   }
 }
 
@@ -69,13 +71,15 @@ export class Auth {
    * @param {Transport} transport
    * @param {Options} options
    */
-  constructor(transport, { token = "", storage = pageStorage() }) {
+  constructor(transport, { token, storage = pageStorage() }) {
     this.#transport = transport;
     this.#storage = storage;
     // Two applications on one origin have different tokens, and must not share a session.
-    this.#key = `commons.session.${token.slice(-8)}`;
+    this.#key = `commons.session.${token?.slice(-8) ?? ""}`;
     this.#load();
-    if (storage) globalThis.window?.addEventListener?.("storage", ({ key }) => (key ?? this.#key) === this.#key && this.#load());
+    if (!storage || !globalThis.document) return;
+    // Another tab has changed the session. The key is null if it has cleared the storage.
+    addEventListener("storage", ({ key }) => (key === null || key === this.#key) && this.#load());
   }
 
   get session() {
@@ -126,8 +130,7 @@ export class Auth {
     if (!verifier) return null;
     let needsSecondFactor = false;
     try {
-      const detail = `the provider refused the sign-in: ${description ?? error}`;
-      if (error) throw nodeError({ detail, code: 401, reason: "provider_refused", outcome: "not_run", source: "client" });
+      if (error) throw unauthorized("provider_refused", `the provider refused the sign-in: ${description ?? error}`);
       return await this.#begin("FinishOidc", { state, code, code_verifier: verifier, totp_code: totpCode }, options);
     } catch (failure) {
       needsSecondFactor = asCommonsError(failure).reason === "second_factor";
@@ -162,8 +165,7 @@ export class Auth {
   async #begin(endpoint, request, options) {
     /** @type {SignedIn} */
     const reply = await this.#transport.write(`/v1/user/${endpoint}`, request, options);
-    // The reply has no session if the account lets users sign in only after they have verified their address.
-    if (reply.access_token) this.#save(reply);
+    this.#save(reply);
     return reply.user;
   }
 

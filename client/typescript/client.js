@@ -34,7 +34,8 @@ export class Client {
           const options = { ...given, session: auth.session };
           if (kind === "stream") return streams.open(`${service}/${name}`, request ?? {}, options);
           const hasBlobs = Object.values(request ?? {}).some((value) => value instanceof Blob);
-          return transport[kind](`/v1/${service}/${name}`, hasBlobs ? await encodeBlobs(request ?? {}) : request, options);
+          if (request && hasBlobs) request = await encodeBlobs(request);
+          return transport[kind](`/v1/${service}/${name}`, request, options);
         };
         return [methodName(name), kind === "stream" ? call : withPaging(call)];
       });
@@ -84,8 +85,11 @@ function withPaging(call) {
  * @param {Fields} request
  */
 async function encodeBlobs(request) {
-  const fields = Object.entries(request).map(async ([name, value]) => [name, value instanceof Blob ? await base64(value) : value]);
-  return Object.fromEntries(await Promise.all(fields));
+  const encoded = { ...request };
+  for (const [name, value] of Object.entries(request)) {
+    if (value instanceof Blob) encoded[name] = await base64(value);
+  }
+  return encoded;
 }
 
 /** @param {Blob} blob */

@@ -63,7 +63,8 @@ function signature(endpoint, schemas) {
   const reasons = endpoint["x-commons-reasons"]?.map(({ reason }) => `\`${reason}\``).join(", ");
   const about = comment(endpoint.summary, endpoint.description, reasons && `@throws {CommonsError} ${reasons}`);
   const bytes = bytesFields(request, schemas).map((name) => JSON.stringify(name)).join(" | ");
-  const given = bytes ? `WithBlobs<${type(request)}, ${bytes}>` : type(request);
+  const plain = type(request).replace("<T>", "<Declared<T>>");
+  const given = bytes ? `WithBlobs<${plain}, ${bytes}>` : plain;
   const options = endpoint.method === "stream" ? "StreamOptions" : "CallOptions";
   const call = `${/<T>/.test(given + result) ? GENERIC : ""}(request${optional}: ${given}, options?: ${options})`;
   const item = endpoint.method !== "stream" && reply && pagedItem(request, reply.schema, schemas);
@@ -85,9 +86,9 @@ function declarations(document) {
   const alias = ([name, newest]) => named([name, { $ref: newest, generic: schemas[newest].generic }]);
   return [
     'import type { CallOptions, Options } from "./transport.js";',
-    'import type { Auth, StreamOptions, WithBlobs } from "./types.js";',
+    'import type { Auth, Declared, StreamOptions, WithBlobs } from "./types.js";',
     'export { CommonsError, type CallOptions, type Options } from "./transport.js";',
-    'export type * from "./types.js";\n',
+    'export type { Auth, StreamOptions, User } from "./types.js";\n',
     comment("A client of one cluster."),
     `export class Commons ${block(["constructor(options?: Options);", members, services(document).map(service)])}`,
     Object.entries(schemas).filter(([name]) => name !== "Error").map(named),

@@ -8,7 +8,12 @@ export interface StreamOptions extends CallOptions {
 }
 
 /** A request whose fields of bytes also take a `Blob` or a `File`. */
-export type WithBlobs<Request, Bytes> = { [Field in keyof Request]: Field extends Bytes ? Request[Field] | Blob : Request[Field] };
+export type WithBlobs<Request, Bytes> = {
+  [Field in keyof Request]: Field extends Bytes ? Request[Field] | Blob : Request[Field];
+};
+
+/** `T`, but never inferred from an argument. It is `NoInfer` for TypeScript before 5.4. */
+export type Declared<T> = [T][T extends unknown ? 0 : never];
 
 /** An end user, as of the last sign-in or renewal. */
 export interface User {
@@ -24,7 +29,10 @@ export interface Auth {
   /** The user who is signed in. */
   readonly user: User | null;
   /** Creates a user and signs them in. */
-  signUp(request: { email: string; password: string; username?: string; profile?: User["profile"] }, options?: CallOptions): Promise<User>;
+  signUp(
+    request: { email: string; password: string; username?: string; profile?: User["profile"] },
+    options?: CallOptions,
+  ): Promise<User>;
   /** `code` is the second factor, if the user has one. */
   signIn(request: { email: string; password: string; code?: string }, options?: CallOptions): Promise<User>;
   /** Sends the browser to an OpenID Connect provider, which sends it back to `redirectUrl`. Default: this page. */
