@@ -1,12 +1,18 @@
 //! The public interface of `db`: its endpoints, limits, error reasons, and request and response types.
 
 pub(super) mod inner;
+mod live;
 mod queries;
 mod records;
+mod rules;
+mod search;
 mod tables;
 
+pub use live::*;
 pub use queries::*;
 pub use records::*;
+pub use rules::*;
+pub use search::*;
 pub use service_support_common::versions::OTHER_VERSION;
 pub use service_support_query::BAD_QUERY;
 pub use service_support_query::{BAD_CURSOR, BAD_ORDER};
@@ -16,7 +22,7 @@ use inner::*;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{JsonObject, Reason, api_types, endpoints};
+use wire::{Format, JsonObject, Reason, api_types, endpoints};
 
 endpoints! { db:
     Handler Create(CreateRequest)                     -> CreateResponse;
@@ -37,10 +43,16 @@ endpoints! { db:
     reads Handler DescribeTable(DescribeTableRequest) -> DescribeTableResponse;
     reads Stream Watch(WatchRequest)                  -> Change;
 
+    since(Format::V4) frees Handler SetRules(SetRulesRequest)         -> SetRulesResponse;
+    since(Format::V4) reads Handler ReadRules(ReadRulesRequest)       -> Rules;
+    since(Format::V4) Handler ConfigureSearch(ConfigureSearchRequest) -> ConfigureSearchResponse;
+    since(Format::V4) reads Handler Search(SearchRequest)             -> SearchResponse;
+
     extends(ReadRequest) reads Handler ReadV2(ReadV2Request)                -> ReadResponse;
     extends(CountRequest) reads Handler CountV2(CountV2Request)             -> CountResponse;
     extends(AggregateRequest) reads Handler AggregateV2(AggregateV2Request) -> AggregateResponse;
     extends(ExplainRequest) reads Handler ExplainV2(ExplainV2Request)       -> ExplainResponse;
+    extends(WatchRequest) reads Stream WatchV2(WatchV2Request)              -> ChangeV2;
 
     internal Command Open(OpenRequest)     -> Found, key(directory, "the caller's tables");
     internal frees Command Pin(PinRequest) -> Found, key(directory, "the caller's tables");
@@ -60,7 +72,26 @@ endpoints! { db:
     internal Command Build(BuildRequest)         -> Done, key part;
     internal Query Look(LookRequest)             -> Looked, key part;
     internal Query Step(StepRequest)             -> Stepped, key part;
-    internal since(wire::Format::V4) Query BoundStep(BoundStepRequest) -> Stepped, key(part_of_step, "the step's part");
+
+    internal since(Format::V4) Query Await(AwaitRequest)           -> Found, key(directory, "the caller's tables");
+    internal since(Format::V4) Query Inspect(InspectRequest)       -> Inspected, key table;
+    internal since(Format::V4) Query Feed(FeedRequest)             -> Feed, key table;
+    internal since(Format::V4) Command Retain(RetainRequest)       -> Done, key table;
+    internal since(Format::V4) Query BoundStep(BoundStepRequest)   -> Stepped, key(part_of_step, "the step's part");
+    internal since(Format::V4) Query Effects(EffectsRequest)       -> Effects, key part;
+    internal since(Format::V4) frees Command Judge(JudgeRequest)   -> Judged, key part;
+    internal since(Format::V4) frees Command Keep(KeepRequest)     -> Done, key part;
+    internal since(Format::V4) Command IndexWords(IndexWordsRequest) -> Done, key part;
+
+    internal since(Format::V4) frees Command StoreRules(StoreRulesRequest)   -> Done, key table;
+    internal since(Format::V4) settles Command SetSearch(SetSearchRequest)   -> Done, key table;
+    internal since(Format::V4) settles Command UserCommit(UserCommitRequest) -> UserCommitted, key table;
+    internal since(Format::V4) frees settles Command UserErase(UserEraseRequest)
+        -> UserCommitted, key(table_of_erase, "the commit's table");
+}
+
+fn table_of_erase(request: &UserEraseRequest) -> String {
+    request.commit.table.clone()
 }
 
 fn part_of_step(request: &BoundStepRequest) -> String {
@@ -84,6 +115,8 @@ pub const INDEXES_MAX: usize = 8;
 pub const ROWS_MAX: i64 = 10_000_000;
 /// The maximum number of rows that one query reads.
 pub const SCAN_ROWS_MAX: i64 = 1_000_000;
+/// The maximum length of the text of a search.
+pub const TEXT_BYTES_MAX: usize = 256;
 
 /// A table's name is 1 to 64 letters, digits, `_` and `-`.
 pub const BAD_TABLE: Reason = Reason::bad_request("bad_table");
@@ -93,6 +126,10 @@ pub const BAD_RECORD: Reason = Reason::bad_request("bad_record");
 pub const BAD_ID: Reason = Reason::bad_request("bad_id");
 /// A field must be names joined by dots. A name that is not a plain word goes in backticks.
 pub const BAD_PATH: Reason = Reason::bad_request("bad_path");
+/// A rule is not a valid query, or has a parameter other than `$user`.
+pub const BAD_RULE: Reason = Reason::bad_request("bad_rule");
+/// The table has no search index.
+pub const NO_SEARCH: Reason = Reason::bad_request("no_search");
 /// `limit` is over 1,000, or `offset` and `limit` together are over 100,000.
 pub const BAD_PAGE: Reason = Reason::bad_request("bad_page");
 /// The query would look at more rows than the table allows.
@@ -111,6 +148,10 @@ pub const NOT_UNIQUE: Reason = Reason::conflict("not_unique");
 pub const SPREAD: Reason = Reason::conflict("spread");
 /// The index that a long query was reading has been dropped. Send the query again.
 pub const INDEX_DROPPED: Reason = Reason::conflict("index_dropped");
+/// The table's read rule changed while an end user's query ran. Send the query again.
+pub const RULES_CHANGED: Reason = Reason::conflict("rules_changed");
+/// An end user's write to a table of several parts kept meeting other writes to its record. Send it again.
+pub const CONTENDED: Reason = Reason::conflict("contended");
 /// The changes after this version are no longer kept. Read the table, and watch from its current version.
 pub const CHANGES_GONE: Reason = Reason::conflict("changes_gone");
 /// The records that a batch writes would be more than 1 MiB together.
@@ -120,6 +161,7 @@ pub const FULL: Reason = Reason::too_many("full");
 
 const TABLE: Bound = Bound::bytes(0, 64).refused(BAD_TABLE, "table name is invalid: over 64 characters");
 const NAMED: Bound = Bound::bytes(1, 64).missing(BAD_TABLE, "must provide table names");
+const TABLE_ID: Bound = Bound::bytes(0, 64);
 const ID: Bound = Bound::bytes(0, ID_BYTES_MAX);
 const GIVEN_ID: Bound = Bound::bytes(1, ID_BYTES_MAX).missing(BAD_ID, "missing id");
 const RECORD: Bound = Bound::bytes(0, RECORD_BYTES_MAX);

@@ -1,9 +1,26 @@
 //! Helpers that the reading and the writing handlers share.
 
 use super::api::NO_TABLE;
+use super::api::inner::{FindRequest, OpenRequest, PinRequest};
 use super::field;
 use sdk::{Cx, Format, Result};
+use service_support_common::inner::call;
 use wire::error::reasons::UPGRADE_PENDING;
+
+/// Returns the id of a table for a read.
+pub async fn find(cx: &Cx, table: String) -> Result<String> {
+    Ok(call(cx, FindRequest { table }).await?.table)
+}
+
+/// Returns the id of a table for a write.
+pub async fn pin(cx: &Cx, table: String) -> Result<String> {
+    Ok(call(cx, PinRequest { table }).await?.table)
+}
+
+/// Returns the id of a table, which is created if it does not exist.
+pub async fn open(cx: &Cx, table: String) -> Result<String> {
+    Ok(call(cx, OpenRequest { table }).await?.table)
+}
 
 /// Turns the error for a table that does not exist into `None`.
 pub fn if_there<T>(answer: Result<T>) -> Result<Option<T>> {

@@ -4,7 +4,9 @@
 //! batch is atomic.
 
 use super::api::{inner::*, *};
+use super::checked::Guard;
 use super::head::{STUBS, Stub, TableState};
+use super::history::Recorder;
 use super::part::{self, Record};
 use sdk::prelude::*;
 use serde_json::Value;
@@ -26,8 +28,14 @@ enum Location {
 }
 
 /// Writes that are being decided on.
-struct Commit {
+struct Commit<'a> {
     state: TableState,
+    /// The rules, if the writes are an end user's.
+    guard: Option<&'a Guard>,
+    /// It is present if the table keeps a history.
+    recorder: Option<Recorder>,
+    /// The changes whose old records the other parts must add to their histories.
+    replaced: BTreeMap<u8, Vec<Logged>>,
     bytes: usize,
     patches: BTreeMap<u8, Vec<Patch>>,
     removals: BTreeMap<u8, Vec<String>>,
@@ -36,16 +44,29 @@ struct Commit {
 }
 
 pub fn commit(tx: &mut Tx, req: CommitRequest) -> Result<BatchResponse> {
-    let (state, spill_to) = (TableState::load(tx)?, (1 + tx.random() % PARTS) as u8);
-    let mut commit = Commit { state, bytes: 0, patches: BTreeMap::new(), removals: BTreeMap::new(), spill_to };
-    let (mut reply, count) = (BatchResponse::default(), req.writes.len());
-    for (at, mut write) in req.writes.into_iter().enumerate() {
+    let state = TableState::load(tx)?;
+    apply(tx, state, req.writes, None)
+}
+
+/// Makes all writes, or fails. If there is a `guard`, it must allow each of them.
+pub fn apply(tx: &mut Tx, state: TableState, writes: Vec<Write>, guard: Option<&Guard>) -> Result<BatchResponse> {
+    let spill_to = (1 + tx.random() % PARTS) as u8;
+    let recorder = if writes.iter().all(|write| write.op == Op::Create) { None } else { Recorder::if_wanted(tx)? };
+    let (replaced, patches, removals) = Default::default();
+    let mut commit = Commit { state, guard, recorder, replaced, bytes: 0, patches, removals, spill_to };
+    let (mut reply, count) = (BatchResponse::default(), writes.len());
+    for (at, mut write) in writes.into_iter().enumerate() {
         if write.id.is_empty() {
             write.id = tx.new_id();
             write.record.0.insert("id".into(), write.id.as_str().into());
         }
         reply.ids.push(write.id.clone());
         reply.versions.push(commit.write(tx, write).map_err(|error| of_write(error, at, count))?);
+    }
+    commit.recorder.map_or(Ok(()), |recorder| recorder.finish(tx))?;
+    // Messages to a part arrive in order, so it copies the records before it changes them.
+    for (part, changes) in commit.replaced {
+        tx.send(KeepRequest { part: commit.state.other(part).part, changes })?.or_parked();
     }
     for (part, patches) in commit.patches {
         commit.state.send_store(tx, part, patches)?;
@@ -71,7 +92,7 @@ pub fn not_found() -> Error {
     NOT_FOUND.because("update failed: not found")
 }
 
-impl Commit {
+impl Commit<'_> {
     /// Returns the write's version.
     fn write(&mut self, tx: &mut Tx, write: Write) -> Result<i64> {
         let held = match part::record(tx, &write.id)? {
@@ -82,9 +103,19 @@ impl Commit {
         let version = held
             .as_ref()
             .map(|(Location::Local(Record { version, .. }) | Location::Remote(Stub { version, .. }))| *version);
+        match (self.guard, &held) {
+            (None, _) => {}
+            (Some(guard), None) => guard.check_local(None, &write)?,
+            (Some(guard), Some(Location::Local(old))) => guard.check_local(Some(old), &write)?,
+            (Some(guard), Some(Location::Remote(stub))) => guard.check_remote(stub.version, &write)?,
+        }
         match (write.op, version) {
             (Op::Create, Some(_)) => return Err(ALREADY_EXISTS.because("record already exists")),
             (Op::Update, None) => return Err(not_found()),
+            // An end user may be allowed to write a record and not to read it.
+            (_, Some(version)) if self.guard.is_some() && ![0, version].contains(&write.if_version) => {
+                return Err(OTHER_VERSION.because(format!("the version is not {}", write.if_version)));
+            }
             _ => versions::check(version, false, write.if_version)?,
         }
         match (write.op, held) {
@@ -94,7 +125,21 @@ impl Commit {
         }
     }
 
+    /// Adds a change to the log, and the record that it replaces to the history. Returns the change's version.
+    fn log(&mut self, tx: &mut Tx, op: &str, id: &str, held: Option<&Location>) -> Result<i64> {
+        let version = self.state.log_change(tx, op, id)?;
+        match (&mut self.recorder, held) {
+            (Some(recorder), Some(Location::Local(old))) => recorder.add(tx, version, old)?,
+            (Some(_), Some(Location::Remote(stub))) => {
+                self.replaced.entry(stub.part).or_default().push(Logged { version, op: op.into(), id: id.into() });
+            }
+            _ => {}
+        }
+        Ok(version)
+    }
+
     fn delete(&mut self, tx: &mut Tx, held: Location, id: &str) -> Result<i64> {
+        let version = self.log(tx, "delete", id, Some(&held))?;
         match held {
             Location::Local(record) => self.state.own.remove(tx, &record)?,
             Location::Remote(stub) => {
@@ -103,7 +148,7 @@ impl Commit {
             }
         }
         self.state.head.count -= 1;
-        self.state.log_change(tx, "delete", id)
+        Ok(version)
     }
 
     fn store(&mut self, tx: &mut Tx, held: Option<Location>, write: Write) -> Result<i64> {
@@ -114,7 +159,7 @@ impl Commit {
             }
             head.count += 1;
         }
-        let version = self.state.log_change(tx, if held.is_some() { "update" } else { "create" }, &write.id)?;
+        let version = self.log(tx, if held.is_some() { "update" } else { "create" }, &write.id, held.as_ref())?;
         let patch = Patch { id: write.id, version, set: write.record, unset: write.unset };
         let bytes = match held {
             Some(Location::Local(old)) => self.state.own.store(tx, Some(old), patch)?,
@@ -122,6 +167,9 @@ impl Commit {
             None if self.has_room() => self.state.own.store(tx, None, patch)?,
             None => self.store_remote(tx, Stub { part: self.spill_to, version, sizes: BTreeMap::new() }, patch)?,
         };
+        if bytes > RECORD_BYTES_MAX && self.guard.is_some() {
+            return Err(BAD_RECORD.because(format!("record: would have over {RECORD_BYTES_MAX} bytes")));
+        }
         if bytes > RECORD_BYTES_MAX {
             return Err(BAD_RECORD.because(format!("record: would have {bytes} bytes, of at most {RECORD_BYTES_MAX}")));
         }

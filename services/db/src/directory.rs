@@ -42,6 +42,10 @@ pub fn find(view: &View, req: FindRequest) -> Result<Found> {
     Ok(Found { table: id(view, &name(&req.table)?)? })
 }
 
+pub fn await_table(view: &View, req: AwaitRequest) -> Result<Found> {
+    Ok(Found { table: view.get_at(&NAMES, &name(&req.table)?)?.unwrap_or_default() })
+}
+
 pub fn rename_table(tx: &mut Tx, req: RenameTableRequest) -> Result<RenameTableResponse> {
     let (from, to) = (name(&req.from)?, name(&req.to)?);
     let table = id(tx, &from)?;

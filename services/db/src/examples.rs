@@ -17,6 +17,7 @@ fn params(name: &str, value: impl Into<serde_json::Value>) -> JsonObject {
 
 pub fn of_records(service: Service) -> Service {
     let new = |record| Write { record, ..Default::default() };
+    let item = |op: &str| ChangeV2::default().op(op.into()).table_id("0000000000000000".into());
     service
         .example(
             "Store a record",
@@ -79,6 +80,15 @@ pub fn of_records(service: Service) -> Service {
             WatchRequest { table: table(), after: 4 },
             vec![Change { version: 5, op: "delete".into(), id: "2".into() }],
         )
+        .stream_example(
+            "Get the records that match a query, and then their changes",
+            WatchV2Request::default().table(table()).query("age > 40".into()).existing(true),
+            vec![
+                item("truncate"),
+                item("create").id("1".into()).record(user("1", "Jane", 43)).record_version(2),
+                item("sync").version(5),
+            ],
+        )
 }
 
 pub fn of_tables(service: Service) -> Service {
@@ -118,6 +128,26 @@ pub fn of_tables(service: Service) -> Service {
             },
         )
         .example("Drop the index", DropIndexRequest { table: table(), field: "age".into() }, DropIndexResponse {})
+        .example(
+            "Choose the fields to search",
+            ConfigureSearchRequest::default().table(table()).fields(vec!["name".into()]),
+            ConfigureSearchResponse {},
+        )
+        .example(
+            "Find records by the start of a word",
+            SearchRequest::default().table(table()).text("jan*".into()),
+            SearchResponse::default().records(vec![user("1", "Jane", 43)]).versions(vec![2]).total(1),
+        )
+        .example(
+            "Let users read every record, and change the one that has their id",
+            SetRulesRequest::default().table(table()).read("$user != ''".into()).update("id == $user".into()),
+            SetRulesResponse {},
+        )
+        .example(
+            "Show the rules",
+            ReadRulesRequest::default().table(table()),
+            Rules::default().read("$user != ''".into()).update("id == $user".into()),
+        )
         .example("Empty the table", TruncateRequest { table: table() }, TruncateResponse {})
         .example("Rename the table", RenameTableRequest { from: table(), to: "people".into() }, RenameTableResponse {})
         .example("List your tables", ListTablesRequest {}, ListTablesResponse { tables: vec!["people".into()] })

@@ -114,7 +114,7 @@ pub fn instant_path(field: &str) -> Option<&str> {
 
 /// Whether a canonical field has several names. Only such a field can pass through an array.
 pub fn is_nested(field: &str) -> bool {
-    split_first(instant_path(field).unwrap_or(field)).1.is_some()
+    !super::postings::is_search(field) && split_first(instant_path(field).unwrap_or(field)).1.is_some()
 }
 
 /// Whether a node that only knows format 3 would read a canonical field differently.
@@ -129,6 +129,11 @@ pub fn instant(value: &Value) -> Option<Value> {
     let text: Cow<str> = if text.len() == 10 { format!("{text}T00:00:00Z").into() } else { text.into() };
     let ns = OffsetDateTime::parse(&text, &Rfc3339).ok()?.unix_timestamp_nanos();
     Some(format!("t{:021}", ns + INSTANT_BIAS_NS).into())
+}
+
+/// Returns the canonical paths of a request's list of `fields`, as [`outermost`] leaves them.
+pub fn outermost_paths(fields: &[String]) -> Result<Vec<String>> {
+    Ok(outermost(fields.iter().map(|field| canonical_path(field)).collect::<Result<_>>()?))
 }
 
 /// Removes duplicates and paths within other paths of the list, which would be copied twice from every record.

@@ -3,6 +3,7 @@
 use super::api::{inner::*, *};
 use super::index::{FieldIndex, State};
 use super::part::{DROPPED, PART, Part};
+use super::rules::{RULE_CHANGE, RULES};
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::collections::BTreeMap;
@@ -16,7 +17,6 @@ pub static CHANGES: Table<i64, (String, String)> = Table::new("changes");
 
 /// Tests keep few changes, so that the ring buffer wraps around.
 pub const CHANGES_KEPT: i64 = if cfg!(test) { 300 } else { 10_000 };
-const CHANGES_AT_ONCE: usize = 256;
 const SPLIT_ROWS: i64 = 1_000_000;
 /// Longer than a handler can be retried with a table id that it looked up: a job's calls are kept for seven days.
 pub const DROPPED_FOR: Duration = Duration::from_secs(8 * 86_400);
@@ -169,6 +169,17 @@ pub fn limit(tx: &mut Tx, req: LimitRequest) -> Result<Done> {
     state.save(tx)
 }
 
+pub fn set_search(tx: &mut Tx, SetSearchRequest { table, index }: SetSearchRequest) -> Result<Done> {
+    let old = TableState::load(tx)?.own.search_index().map(|old| old.field.clone()).unwrap_or_default();
+    if old != index && !old.is_empty() {
+        end_index(tx, EndIndexRequest { table: table.clone(), field: old.clone() })?;
+    }
+    if old != index && !index.is_empty() {
+        add_index(tx, AddIndexRequest { table, field: index, unique: false })?;
+    }
+    Ok(Done {})
+}
+
 /// Deletes a part of a dropped table. A head passes the request on to its other parts.
 pub fn end(tx: &mut Tx, _: EndRequest) -> Result<Done> {
     let state = TableState::load(tx)?;
@@ -188,16 +199,35 @@ pub fn look(view: &View, _: LookRequest) -> Result<Looked> {
     Ok(Looked { table, others })
 }
 
+pub fn inspect(view: &View, _: InspectRequest) -> Result<Inspected> {
+    let state = TableState::load(view)?;
+    let search = state.own.search_index().map(|index| index.field.clone()).unwrap_or_default();
+    Ok(Inspected { version: state.head.version, rules: view.get_or_default(&RULES)?.rules, search })
+}
+
 pub fn changes(view: &View, req: ChangesRequest) -> Result<Changes> {
-    let last = TableState::load(view)?.head.version;
+    let (last, mut after) = (TableState::load(view)?.head.version, req.after);
+    loop {
+        let logged = logged(view, last, after)?;
+        after += logged.len() as i64;
+        let of_records = logged.into_iter().filter(|change| change.op != RULE_CHANGE);
+        let changes: Vec<_> = of_records.map(|Logged { version, op, id }| Change { version, op, id }).collect();
+        if !changes.is_empty() || after == last {
+            return Ok(Changes { changes });
+        }
+    }
+}
+
+/// Returns the first entries of the change log after a version. `last` is the table's version.
+pub fn logged(view: &View, last: i64, after: i64) -> Result<Vec<Logged>> {
     let gone =
         || CHANGES_GONE.because(format!("after: the table is at version {last} and keeps {CHANGES_KEPT} changes"));
-    if !(last - CHANGES_KEPT..=last).contains(&req.after) {
+    if !(last - CHANGES_KEPT..=last).contains(&after) {
         return Err(gone());
     }
     let change = |version: i64| {
         let (op, id) = view.get_at(&CHANGES, &(version % CHANGES_KEPT))?.ok_or_else(gone)?;
-        Ok(Change { version, op, id })
+        Ok(Logged { version, op, id })
     };
-    Ok(Changes { changes: (req.after + 1..=last).take(CHANGES_AT_ONCE).map(change).collect::<Result<_>>()? })
+    (after + 1..=last).take(CHANGES_AT_ONCE).map(change).collect()
 }

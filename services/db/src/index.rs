@@ -6,10 +6,13 @@
 //! | index, `0`, value, id | ranges of values, and pages in the order of the field |
 //! | index, `1`, value, place | pages of one value in the order of creation; a unique index needs none |
 //! | index, `2`, place | the records in which the path passes through an [array](super::arrays) |
+//!
+//! A table's [search index](super::postings) is managed like the others, but has other keys.
 
 use super::api::{inner::*, *};
 use super::arrays;
 use super::part::{PART, Part, RECORDS, Record, place};
+use super::postings;
 use sdk::prelude::*;
 use service_support_query::sort_key::SortKey;
 use std::time::Duration;
@@ -86,6 +89,9 @@ impl FieldIndex {
 
     pub fn erase(&self, tx: &mut Tx) -> Result<()> {
         tx.delete_range(&ENTRIES, &self.by_value(), &self.through_arrays().end());
+        if postings::is_search(&self.field) {
+            tx.delete_table(&postings::INDEXED);
+        }
         if tx.get_at(&arrays::SCANNED, &self.number)?.is_some() {
             tx.delete_at(&arrays::SCANNED, &self.number)?;
         }
@@ -100,12 +106,16 @@ impl FieldIndex {
         }
         let tracks_arrays = arrays::is_tracked(tx, self)?;
         for (_, record) in tx.scan(&RECORDS).after(&place(last)).within(BUILD_BYTES).take(BUILD_ROWS)? {
+            last = record.created;
+            if postings::is_search(&self.field) {
+                postings::mark(tx, self, record.created)?;
+                continue;
+            }
             let document = record.document()?;
             self.insert(tx, &document.key(&self.field), &record.id, record.created)?;
             if tracks_arrays {
                 arrays::add(tx, self, &document, record.created)?;
             }
-            last = record.created;
         }
         if tx.scan(&RECORDS).after(&place(last)).first()?.is_none() {
             self.state = State::Ready;
@@ -132,6 +142,10 @@ pub fn update(
     let Some(Record { id, .. }) = old.or(new).filter(|_| !indexes.is_empty()) else { return Ok(()) };
     let documents = [old.map(Record::document).transpose()?, new.map(Record::document).transpose()?];
     for index in indexes.iter().filter(|index| !index.has_failed()) {
+        if postings::is_search(&index.field) {
+            postings::mark(tx, index, created)?;
+            continue;
+        }
         if arrays::is_tracked(tx, index)? {
             documents[0].iter().try_for_each(|old| arrays::remove(tx, index, old, created))?;
             documents[1].iter().try_for_each(|new| arrays::add(tx, index, new, created))?;

@@ -9,17 +9,23 @@
 //! read, or one with an `offset`, may see some of the writes made while it runs. It may then miss a record, or count it
 //! twice, if those writes move the record within the index that the read follows.
 //!
+//! End users reach a table through its `rules`, which filter their reads and decide their writes (`checked`). A live
+//! query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text `search` scores
+//! the `text` of the records that the `postings` lead to.
+//!
 //! Not supported: indexes of several fields or of the items of an array, a unique index on a table that has several
-//! parts, and records in `Watch`.
+//! parts, and rules that look at other records.
 
 // `endpoints!` recurses once for each word of its table, and this table is long.
-#![recursion_limit = "512"]
+#![recursion_limit = "1024"]
 
 mod api;
 #[cfg(feature = "implementation")]
 mod arrays;
 #[cfg(feature = "implementation")]
 mod calls;
+#[cfg(feature = "implementation")]
+mod checked;
 #[cfg(feature = "implementation")]
 mod commit;
 #[cfg(feature = "implementation")]
@@ -29,9 +35,13 @@ mod document;
 #[cfg(feature = "implementation")]
 mod examples;
 #[cfg(feature = "implementation")]
+mod feed;
+#[cfg(feature = "implementation")]
 mod field;
 #[cfg(feature = "implementation")]
 mod head;
+#[cfg(feature = "implementation")]
+mod history;
 #[cfg(feature = "implementation")]
 mod index;
 #[cfg(feature = "implementation")]
@@ -41,15 +51,25 @@ mod part;
 #[cfg(feature = "implementation")]
 mod plan;
 #[cfg(feature = "implementation")]
+mod postings;
+#[cfg(feature = "implementation")]
 mod query;
 #[cfg(feature = "implementation")]
 mod reads;
+#[cfg(feature = "implementation")]
+mod rules;
+#[cfg(feature = "implementation")]
+mod search;
 #[cfg(feature = "implementation")]
 mod service;
 #[cfg(feature = "implementation")]
 mod step;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
+#[cfg(feature = "implementation")]
+mod text;
+#[cfg(feature = "implementation")]
+mod watch;
 #[cfg(feature = "implementation")]
 mod writes;
 

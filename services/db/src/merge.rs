@@ -26,10 +26,10 @@ pub struct Merged {
 }
 
 /// The first `limit` matches of what `first` asks a table's head; with a limit of 0, their totals.
-pub async fn run(cx: &Cx, first: StepRequest, params: &JsonObject, limit: i32) -> Result<Merged> {
+pub async fn run(cx: &Cx, first: StepRequest, bindings: &Bindings, limit: i32) -> Result<Merged> {
     // One more tells whether there is another page.
     let first = StepRequest { want: if limit == 0 { 0 } else { limit + 1 }, ..first };
-    let head = steps(cx, std::slice::from_ref(&first), params).await?.remove(0);
+    let head = steps(cx, std::slice::from_ref(&first), bindings).await?.remove(0);
     let other = |other: &Other| StepRequest { part: other.part.clone(), mark: other.mark, ..first.clone() };
     let mut waiting: Vec<StepRequest> = head.others.iter().map(other).collect();
     let plan = ExplainResponse { parts: 1 + waiting.len() as i32, examined: 0, ..head.plan.clone() };
@@ -44,7 +44,7 @@ pub async fn run(cx: &Cx, first: StepRequest, params: &JsonObject, limit: i32) -
             // tidy: sleep because a lone node answers steps on the spot: other calls, and this one's deadline, get their turn
             cx.sleep(Duration::from_micros(1)).await;
         }
-        for (answer, request) in steps(cx, &asked, params).await?.into_iter().zip(asked) {
+        for (answer, request) in steps(cx, &asked, bindings).await?.into_iter().zip(asked) {
             waiting.extend(merged.take(request, answer, limit));
         }
     }
@@ -53,10 +53,11 @@ pub async fn run(cx: &Cx, first: StepRequest, params: &JsonObject, limit: i32) -
 }
 
 /// Takes one step in each of several parts, and waits for those that lag behind their head.
-async fn steps(cx: &Cx, requests: &[StepRequest], params: &JsonObject) -> Result<Vec<Stepped>> {
-    let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), params: params.clone() };
-    // Nodes of the previous release only know the step without parameters.
-    let answers = match params.0.is_empty() {
+async fn steps(cx: &Cx, requests: &[StepRequest], bindings: &Bindings) -> Result<Vec<Stepped>> {
+    let bound = |step: &StepRequest| BoundStepRequest { step: step.clone(), bindings: bindings.clone() };
+    // Nodes of the previous release only know the step without bindings.
+    let is_unbound = *bindings == Bindings::default();
+    let answers = match is_unbound {
         true => cx.call_all(requests).await,
         false => cx.call_all(&requests.iter().map(bound).collect::<Vec<_>>()).await,
     };
@@ -64,7 +65,7 @@ async fn steps(cx: &Cx, requests: &[StepRequest], params: &JsonObject) -> Result
     for (answer, request) in answers.into_iter().zip(requests) {
         let mut answer = answer.map_err(as_own)?;
         while answer.behind {
-            let next = match params.0.is_empty() {
+            let next = match is_unbound {
                 true => cx.follow(request.clone(), &answer).await,
                 false => cx.follow(bound(request), &answer).await,
             };

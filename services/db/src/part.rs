@@ -3,6 +3,7 @@
 use super::api::{inner::*, *};
 use super::document::Document;
 use super::index::{self, ENTRIES, FieldIndex};
+use super::{history, postings};
 use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_query::sort_key::SortKey;
@@ -34,6 +35,16 @@ pub struct Record {
 }
 
 impl Record {
+    /// Returns the record that `patch` makes of `old`.
+    pub fn patched(old: Option<&Record>, patch: Patch) -> Result<Record> {
+        let mut data = old.map(|old| object(&old.json)).transpose()?.unwrap_or_default();
+        data.retain(|name, _| !patch.unset.contains(name));
+        data.extend(patch.set.0);
+        let created = old.map_or(patch.version, |old| old.created);
+        let json = exact::print(Value::Object(data).to_string());
+        Ok(Record { id: patch.id, created, version: patch.version, json })
+    }
+
     pub fn document(&self) -> Result<Document> {
         Ok(Document { id: self.id.as_str().into(), data: object(&self.json)? })
     }
@@ -70,12 +81,8 @@ impl Part {
 
     /// Returns the size that the record has now.
     pub fn store(&mut self, tx: &mut Tx, old: Option<Record>, patch: Patch) -> Result<usize> {
-        let mut data = old.as_ref().map(|old| object(&old.json)).transpose()?.unwrap_or_default();
-        data.retain(|name, _| !patch.unset.contains(name));
-        data.extend(patch.set.0);
-        let created = old.as_ref().map_or(patch.version, |old| old.created);
-        let json = exact::print(Value::Object(data).to_string());
-        let new = Record { id: patch.id, created, version: patch.version, json };
+        let new = Record::patched(old.as_ref(), patch)?;
+        let created = new.created;
         index::update(tx, &self.indexes, created, old.as_ref(), Some(&new))?;
         tx.put_at(&RECORDS, &place(created), &new)?;
         match old {
@@ -100,7 +107,13 @@ impl Part {
     pub fn clear(&mut self, tx: &mut Tx) {
         tx.delete_table(&RECORDS);
         tx.delete_table(&ENTRIES);
+        tx.delete_table(&postings::INDEXED);
+        history::clear(tx);
         (self.count, self.bytes) = (0, 0);
+    }
+
+    pub fn search_index(&self) -> Option<&FieldIndex> {
+        self.indexes.iter().find(|index| postings::is_search(&index.field))
     }
 
     pub fn drop_index(&mut self, tx: &mut Tx, number: i64) -> Result<()> {

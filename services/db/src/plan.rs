@@ -6,7 +6,9 @@ use super::api::INDEX_DROPPED;
 use super::arrays::{self, Extra};
 use super::index::{ENTRIES, FieldIndex, State};
 use super::part::{Part, place};
+use super::postings;
 use super::query::{Query, Test};
+use super::text::{Term, Wanted};
 use sdk::{Read, Result, View};
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
@@ -18,6 +20,11 @@ const PROBE_ROWS: usize = 256;
 
 /// A plan that reads an index's extra records has the id of the index's own plan, with the [`Extra`] from this bit up.
 const EXTRA_SHIFT: u32 = 48;
+
+/// The plans for the words of a search have the id of their index's plan, with the word's rank from this bit up.
+const TERM_SHIFT: u32 = 40;
+/// The planner compares the postings of this many of a search's words.
+const TERMS_MAX: usize = 8;
 
 /// The rows to read in order to find all matches.
 pub struct Plan {
@@ -31,6 +38,8 @@ pub struct Plan {
     pub ordered: Option<SortKey>,
     /// The records that a second plan must read. It is set only in the first step of a query.
     pub extra: Extra,
+    /// The search index and the word, if the spans are of a word's postings.
+    pub term: Option<(FieldIndex, Term)>,
     reach: Reach,
 }
 
@@ -49,18 +58,40 @@ pub enum Values {
 }
 
 /// The cheapest plan; or, once a query has begun on one, the plan with the id `resumed`.
-pub fn choose(view: &View, part: &Part, query: &Query, order_by: &str, resumed: i64) -> Result<Plan> {
+pub fn choose(
+    view: &View,
+    part: &Part,
+    query: &Query,
+    wanted: Option<&Wanted>,
+    order_by: &str,
+    resumed: i64,
+) -> Result<Plan> {
     let ids = FieldIndex::of_ids();
     let ready = [&ids].into_iter().chain(&part.indexes).filter(|index| index.state == State::Ready);
     let mut plans = vec![];
     for index in ready {
+        if postings::is_search(&index.field) {
+            // A search is ordered by the name of the index whose fields it scores.
+            plans.extend(
+                wanted.filter(|_| index.field == order_by).into_iter().flat_map(|wanted| by_words(index, wanted)),
+            );
+            continue;
+        }
         let values = values(query, &index.field);
         let extra = if values.is_some() && resumed == 0 { arrays::extra(view, index)? } else { Extra::Nothing };
         plans.extend(by_index(index, values, extra, order_by));
         plans.extend(for_extra(index, split_id(resumed).1, order_by));
     }
     let (all, ordered) = (Span { from: place(0), to: place(i64::MAX) }, order_by.is_empty().then(SortKey::default));
-    plans.push(Plan { id: 1, index: None, spans: vec![all], ordered, extra: Extra::Nothing, reach: Reach::All });
+    plans.push(Plan {
+        id: 1,
+        index: None,
+        spans: vec![all],
+        ordered,
+        extra: Extra::Nothing,
+        term: None,
+        reach: Reach::All,
+    });
     if resumed != 0 {
         let begun = plans.into_iter().find(|plan| plan.id == resumed);
         return begun.ok_or_else(|| INDEX_DROPPED.because("the query's index was dropped while it ran: ask again"));
@@ -96,7 +127,31 @@ fn for_extra(index: &FieldIndex, extra: Extra, order_by: &str) -> Option<Plan> {
         Extra::Missing => (index.by_value().then(&SortKey::of(None)), None),
     };
     let (id, spans) = (join_id(index.number + 2, extra), vec![Span::under(prefix)]);
-    Some(Plan { id, index: Some(index.field.clone()), spans, ordered, extra: Extra::Nothing, reach: Reach::Ranges })
+    Some(Plan {
+        id,
+        index: Some(index.field.clone()),
+        spans,
+        ordered,
+        extra: Extra::Nothing,
+        term: None,
+        reach: Reach::Ranges,
+    })
+}
+
+/// One plan for each of the longest words of a search, which are likely to be its rarest.
+fn by_words(index: &FieldIndex, wanted: &Wanted) -> Vec<Plan> {
+    let mut terms: Vec<_> = wanted.terms().collect();
+    terms.sort_by_key(|term| (term.is_prefix, std::cmp::Reverse(term.token.len())));
+    let plan = |(term, rank): (&Term, i64)| Plan {
+        id: index.number + 2 + (rank << TERM_SHIFT),
+        index: Some(index.field.clone()),
+        spans: postings::spans(index, term),
+        ordered: None,
+        extra: Extra::Nothing,
+        term: Some((index.clone(), term.clone())),
+        reach: Reach::Points,
+    };
+    terms.into_iter().take(TERMS_MAX).zip(0..).map(plan).collect()
 }
 
 fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
@@ -109,7 +164,8 @@ fn probe(view: &View, plan: &Plan, most: usize) -> Result<usize> {
 /// `None`: the index helps neither to find nor to sort.
 fn by_index(index: &FieldIndex, values: Option<Values>, extra: Extra, order_by: &str) -> Option<Plan> {
     let id = index.number + 2;
-    let plan = |spans, ordered, reach| Plan { id, index: Some(index.field.clone()), spans, ordered, extra, reach };
+    let plan =
+        |spans, ordered, reach| Plan { id, index: Some(index.field.clone()), spans, ordered, extra, term: None, reach };
     let ordered = (order_by == index.field).then(|| index.by_value());
     let keeps_creation_order = order_by.is_empty() && !index.unique;
     let (spans, reach) = match values {

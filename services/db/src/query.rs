@@ -19,7 +19,15 @@ use wire::exact;
 /// The most values in a list that a parameter gives.
 const LIST_MAX: usize = 2000;
 
+/// The value of `$user` for a caller who is not signed in. [`simplify`] removes every comparison with it.
+const NOBODY: &str = "\0nobody";
+
 pub type Query = Expr<Comparison>;
+
+/// The query that matches every record.
+pub const ALWAYS: Query = Expr::All(Vec::new());
+/// The query that matches no record.
+pub const NEVER: Query = Expr::Any(Vec::new());
 
 #[derive(Clone, Debug, PartialEq)]
 pub struct Comparison {
@@ -41,9 +49,73 @@ pub enum Test {
 /// Parses the condition of a request. An `id` takes precedence over the `query`.
 pub fn parse(id: &str, query: &str, params: &Params) -> Result<Query> {
     match (id, query.trim()) {
-        ("", "") => Ok(Expr::All(vec![])),
+        ("", "") => Ok(ALWAYS),
         ("", _) => syntax::parse(query, params, Mixing::AndFirst, comparison),
         _ => Ok(is("id", Test::In(vec![id.into()]))),
+    }
+}
+
+/// Parses a rule, or the query of an end user. `$user` is the id `user`, whatever `params` has under that name, and it
+/// may stand in place of a field. `true` and `false` are conditions.
+pub fn parse_as(user: &str, query: &str, params: &Params) -> Result<Query> {
+    let mut params = params.clone();
+    params.insert("user".into(), if user.is_empty() { NOBODY } else { user }.into());
+    syntax::parse(query, &params, Mixing::AndFirst, user_comparison).map(simplify)
+}
+
+fn user_comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
+    for (name, constant) in [("true", ALWAYS), ("false", NEVER)] {
+        if word(input, name)? {
+            return Ok(constant);
+        }
+    }
+    if !word(input, "$user")? {
+        return comparison(input, params);
+    }
+    let (test, user) = (tested("id", input, params)?, params["user"].clone());
+    if user == NOBODY {
+        return Ok(is("id", Test::In(vec![user])));
+    }
+    // The test is of the field `id`, so a record with the user's id decides it.
+    match holds(&test, &Document { id: user, data: Params::new() }) {
+        Some(true) => Ok(ALWAYS),
+        Some(false) => Ok(NEVER),
+        None => Ok(is("id", Test::In(vec![NOBODY.into()]))),
+    }
+}
+
+/// Returns a query that matches the same records, and that is [`ALWAYS`] or [`NEVER`] or contains neither.
+pub fn simplify(query: Query) -> Query {
+    simplified(query, false)
+}
+
+/// A comparison with [`NOBODY`] is unknown, so it is replaced by the constant that does not help the query to match.
+fn simplified(query: Query, is_negated: bool) -> Query {
+    let joined = |parts: Vec<Query>, join: fn(Vec<Query>) -> Query, decisive: Query| {
+        let parts = parts.into_iter().map(|part| simplified(part, is_negated));
+        let parts: Vec<_> = parts.filter(|part| *part != join(vec![])).collect();
+        if parts.contains(&decisive) { decisive } else { join(parts) }
+    };
+    match query {
+        Expr::All(parts) => joined(parts, Expr::All, NEVER),
+        Expr::Any(parts) => joined(parts, Expr::Any, ALWAYS),
+        Expr::Not(inner) => match simplified(*inner, !is_negated) {
+            inner if inner == ALWAYS => NEVER,
+            inner if inner == NEVER => ALWAYS,
+            inner => Expr::Not(Box::new(inner)),
+        },
+        Expr::Is(comparison) if !names_nobody(&comparison.test) => Expr::Is(comparison),
+        Expr::Is(_) if is_negated => ALWAYS,
+        Expr::Is(_) => NEVER,
+    }
+}
+
+fn names_nobody(test: &Test) -> bool {
+    match test {
+        Test::In(values) => values.iter().any(|value| value == NOBODY),
+        Test::Beside(_, value) | Test::Contains(value) => value == NOBODY,
+        Test::StartsWith(start) => start == NOBODY,
+        Test::Exists => false,
     }
 }
 
@@ -57,27 +129,32 @@ fn comparison(input: &mut &str, params: &Params) -> Parsed<Query> {
         let exists = is(&field::parse(input)?, Test::Exists);
         return if sign(input, ')')? { Ok(exists) } else { stop("expected ')'") };
     }
+    tested(&name, input, params)
+}
+
+/// Parses what follows the field `name` in a comparison.
+fn tested(name: &str, input: &mut &str, params: &Params) -> Parsed<Query> {
     if word(input, "in")? {
-        return among(&name, list(input, params)?);
+        return among(name, list(input, params)?);
     }
     // Instants have no substrings, so only an operator may follow them.
-    if field::instant_path(&name).is_none() {
+    if field::instant_path(name).is_none() {
         if word(input, "contains")? {
-            return Ok(is(&name, Test::Contains(syntax::value(input, params, string)?)));
+            return Ok(is(name, Test::Contains(syntax::value(input, params, string)?)));
         }
         if word(input, "startswith")? {
             let start = match syntax::parameter(input, params, Value::is_string, "a string")? {
                 Some(bound) => bound.as_str().map(String::from),
                 None => string(input)?,
             };
-            return start.map_or_else(|| stop("expected a string"), |start| Ok(is(&name, Test::StartsWith(start))));
+            return start.map_or_else(|| stop("expected a string"), |start| Ok(is(name, Test::StartsWith(start))));
         }
     }
     Ok(match syntax::compared(input, params, string)? {
-        (Operator::Equal, value, _) => among(&name, vec![value])?,
-        (Operator::Unequal, Value::Null, _) => is(&name, Test::Exists),
-        (Operator::Unequal, value, _) => Expr::Not(Box::new(among(&name, vec![value])?)),
-        (Operator::Beside(side), value, _) => is(&name, Test::Beside(side, operand(&name, value)?)),
+        (Operator::Equal, value, _) => among(name, vec![value])?,
+        (Operator::Unequal, Value::Null, _) => is(name, Test::Exists),
+        (Operator::Unequal, value, _) => Expr::Not(Box::new(among(name, vec![value])?)),
+        (Operator::Beside(side), value, _) => is(name, Test::Beside(side, operand(name, value)?)),
     })
 }
 
@@ -152,6 +229,10 @@ pub fn cost(query: &Query, document: &Document, record_bytes: usize) -> usize {
         }
     });
     cost.max(record_bytes)
+}
+
+pub fn matches(query: &Query, document: &Document) -> bool {
+    holds(query, document) == Some(true)
 }
 
 /// Evaluates a query. `None` is "unknown", which does not match, and stays unknown under `not`.

@@ -7,10 +7,11 @@ use super::head::{STUBS, TableState};
 use super::index::ENTRIES;
 use super::part::{RECORDS, Record, place, record_at};
 use super::plan::{self, Plan, Values};
-use super::query::{self, Query};
+use super::query::{self, NEVER, Query};
+use super::text::{Text, Wanted};
+use super::{postings, rules};
 use sdk::prelude::*;
 use service_support_query::sort_key::{Direction, SortKey, Span};
-use service_support_query::syntax::Params;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 use wire::exact;
@@ -18,12 +19,16 @@ use wire::exact;
 /// Few in tests, so that small tables take many steps.
 const STEP_ROWS: i32 = if cfg!(test) { 7 } else { 10_000 };
 const STEP_BYTES: usize = 4 << 20;
+/// Splitting and scoring a word is about as much work as reading this many bytes.
+const TOKEN_BYTES: usize = 32;
 const RECORDS_AT_ONCE: usize = 32;
 const ENTRIES_AT_ONCE: usize = 128;
 
 struct Step<'a> {
     req: &'a StepRequest,
     query: &'a Query,
+    /// The words and the fields of a search.
+    search: Option<(Wanted, Vec<String>)>,
     plan: &'a Plan,
     direction: Direction,
     first: BTreeMap<SortKey, (Record, Document)>,
@@ -32,24 +37,31 @@ struct Step<'a> {
 }
 
 pub fn step(view: &View, req: StepRequest) -> Result<Stepped> {
-    run(view, req, &Params::new())
+    run(view, req, &Bindings::default())
 }
 
 pub fn bound_step(view: &View, req: BoundStepRequest) -> Result<Stepped> {
-    run(view, req.step, &req.params.0)
+    run(view, req.step, &req.bindings)
 }
 
-fn run(view: &View, req: StepRequest, params: &Params) -> Result<Stepped> {
+fn run(view: &View, req: StepRequest, bindings: &Bindings) -> Result<Stepped> {
     let state = TableState::load(view)?;
     if state.own.mark < req.mark {
         return Ok(Stepped { behind: true, ..Default::default() });
     }
-    let (query, direction) = (query::parse(&req.id, &req.query, params)?, Direction::named(&req.order)?);
-    let plan = plan::choose(view, &state.own, &query, &req.order_by, req.way)?;
+    let (query, direction) = (rules::condition(&req.id, &req.query, bindings)?, Direction::named(&req.order)?);
+    rules::check_current(view, bindings.reader.as_ref())?;
+    if query == NEVER {
+        return Ok(Stepped::default());
+    }
+    let search = (!bindings.text.is_empty()).then(|| (Wanted::parse(&bindings.text), postings::fields(&req.order_by)));
+    let wanted = search.as_ref().map(|(wanted, _)| wanted);
+    let plan = plan::choose(view, &state.own, &query, wanted, &req.order_by, req.way)?;
     let others = if req.way == 0 && state.is_spread() { others(view, &state, &query)? } else { vec![] };
     let way = plan::join_id(plan.id, plan.extra);
     let out = Stepped { way, others, scan_rows: state.head.scan_rows, ..Default::default() };
-    let mut step = Step { req: &req, query: &query, plan: &plan, direction, first: BTreeMap::new(), bytes: 0, out };
+    let mut step =
+        Step { req: &req, query: &query, search, plan: &plan, direction, first: BTreeMap::new(), bytes: 0, out };
     for span in step.spans() {
         if step.walk(view, span)?.is_break() {
             break;
@@ -91,6 +103,10 @@ impl Step<'_> {
             });
         }
         span.walk(view, &ENTRIES, self.direction, ENTRIES_AT_ONCE, &mut |row, created| {
+            if let Some((index, term)) = &self.plan.term {
+                postings::record(view, index, term, &row, created)?.map_or(Ok(()), |record| self.examine(record))?;
+                return Ok(self.passed(row));
+            }
             // In the order of creation the entry alone tells that a record is not on the page.
             if !self.req.order_by.is_empty() || self.has_room_for(&place(created).directed(self.direction)) {
                 self.examine(record_at(view, created)?)?;
@@ -111,16 +127,23 @@ impl Step<'_> {
         let document = record.document()?;
         // A long query is as much work as a long record.
         self.bytes += query::cost(self.query, &document, record.json.len()).max(self.req.query.len());
-        if query::holds(self.query, &document) != Some(true) {
+        if !query::matches(self.query, &document) {
             return Ok(());
         }
         if self.req.want == 0 {
             self.total(&document);
             return Ok(());
         }
-        let key = match self.req.order_by.as_str() {
-            "" => place(record.created),
-            field => document.key(field).then(&SortKey::text(&record.id)),
+        let key = match (&self.search, self.req.order_by.as_str()) {
+            (Some((wanted, fields)), _) => {
+                let text = Text::of(&document, fields);
+                self.bytes += text.tokens().count() * (TOKEN_BYTES + wanted.terms().count());
+                let Some(score) = wanted.score(&text) else { return Ok(()) };
+                self.out.totals.count += 1;
+                SortKey::of(Some(&score.into())).then(&place(record.created))
+            }
+            (None, "") => place(record.created),
+            (None, field) => document.key(field).then(&SortKey::text(&record.id)),
         };
         let key = key.directed(self.direction);
         if self.has_room_for(&key) {

@@ -1,11 +1,15 @@
+mod access;
+mod access_model;
 mod fields;
 mod indexes;
 mod language;
+mod live;
 mod model;
 mod rules;
+mod search;
 
 use super::*;
-use sdk::Sandbox;
+use sdk::{EndUser, Sandbox};
 use serde_json::{Value, json};
 use service_support_query::by_json::{ByJson, nested};
 
@@ -43,4 +47,22 @@ fn described(sandbox: &Sandbox) -> DescribeTableResponse {
 
 fn finish_builds(sandbox: &Sandbox) {
     (0..100).for_each(|_| sandbox.advance(index::BUILD_PAUSE));
+}
+
+/// An empty id is a caller who is not signed in.
+fn end_user(id: &str) -> EndUser {
+    EndUser::default().id(id.into())
+}
+
+fn as_user<R: sdk::Request>(sandbox: &Sandbox, user: &str, request: Value) -> sdk::Result<R::Response> {
+    sandbox.call_as_user(&end_user(user), serde_json::from_value::<R>(request).unwrap())
+}
+
+/// Sets all four rules of the default table.
+fn set_rules(sandbox: &Sandbox, rule: &str) {
+    sandbox.ask::<SetRulesRequest>(json!({"read": rule, "create": rule, "update": rule, "delete": rule})).unwrap();
+}
+
+fn upsert(sandbox: &Sandbox, record: Value) {
+    sandbox.ask::<UpdateRequest>(json!({"record": record, "upsert": true})).unwrap();
 }

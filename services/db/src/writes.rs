@@ -5,7 +5,7 @@
 //! (P12), even if the table has been renamed, or dropped and created again, in the meantime.
 
 use super::api::{inner::*, *};
-use super::calls::{check_supported, if_there, need_format_4};
+use super::calls::{check_supported, if_there, need_format_4, open, pin};
 use super::commit::{not_found, of_write};
 use super::field;
 use sdk::prelude::*;
@@ -17,24 +17,22 @@ use wire::exact;
 
 const DEPTH_MAX: usize = 32;
 
-async fn open(cx: &Cx, table: String) -> Result<String> {
-    Ok(call(cx, OpenRequest { table }).await?.table)
+pub fn of_create(CreateRequest { table, record, id }: CreateRequest) -> BatchRequest {
+    BatchRequest { table, writes: vec![Write { op: Op::Create, id, record, ..Default::default() }] }
 }
 
-async fn pin(cx: &Cx, table: String) -> Result<String> {
-    Ok(call(cx, PinRequest { table }).await?.table)
+pub fn of_update(UpdateRequest { table, id, record, unset, upsert, if_version }: UpdateRequest) -> BatchRequest {
+    let op = if upsert { Op::Upsert } else { Op::Update };
+    BatchRequest { table, writes: vec![Write { op, id, record, unset, if_version }] }
 }
 
-pub async fn create(cx: Cx, CreateRequest { table, record, id }: CreateRequest) -> Result<CreateResponse> {
-    let writes = vec![Write { op: Op::Create, id, record, ..Default::default() }];
-    let mut done = batch(cx, BatchRequest { table, writes }).await?;
+pub async fn create(cx: Cx, req: CreateRequest) -> Result<CreateResponse> {
+    let mut done = batch(cx, of_create(req)).await?;
     Ok(CreateResponse { id: done.ids.remove(0), version: done.versions[0] })
 }
 
 pub async fn update(cx: Cx, req: UpdateRequest) -> Result<UpdateResponse> {
-    let UpdateRequest { table, id, record, unset, upsert, if_version } = req;
-    let writes = vec![Write { op: if upsert { Op::Upsert } else { Op::Update }, id, record, unset, if_version }];
-    Ok(UpdateResponse { version: batch(cx, BatchRequest { table, writes }).await?.versions[0] })
+    Ok(UpdateResponse { version: batch(cx, of_update(req)).await?.versions[0] })
 }
 
 pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteRequest) -> Result<DeleteResponse> {
@@ -45,18 +43,24 @@ pub async fn delete(cx: Cx, DeleteRequest { table, id, if_version }: DeleteReque
     Ok(DeleteResponse {})
 }
 
-pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
+/// Validates the writes of a batch, and completes their ids.
+pub fn check_all(cx: &Cx, writes: &mut [Write]) -> Result<()> {
     let (mut ids, count) = (BTreeSet::new(), writes.len());
     for (at, write) in writes.iter_mut().enumerate() {
         check(write).map_err(|error| of_write(error, at, count))?;
         // An older node would index a big integer as an object.
         if write.record.0.values().any(has_big_integer) {
-            need_format_4(&cx, "an integer beyond 64 bits")?;
+            need_format_4(cx, "an integer beyond 64 bits")?;
         }
         if !write.id.is_empty() && !ids.insert(write.id.clone()) {
             return Err(of_write(BAD_ID.because(format!("id {} is there twice", write.id)), at, count));
         }
     }
+    Ok(())
+}
+
+pub async fn batch(cx: Cx, BatchRequest { table, mut writes }: BatchRequest) -> Result<BatchResponse> {
+    check_all(&cx, &mut writes)?;
     // A second round only if the table is dropped between the two calls.
     loop {
         let table = match without_table(&writes) {

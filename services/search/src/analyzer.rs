@@ -1,14 +1,14 @@
 //! Analyzers: they turn a string into the terms that find it.
 //!
 //! Format 3 has one analyzer, which only splits and lower-cases. Format 4 adds the standard analyzer, which
-//! [folds words](super::words) and can stem them. Their terms are of different kinds, so an index can hold both while
+//! [folds words](words) and can stem them. Their terms are of different kinds, so an index can hold both while
 //! it is [re-indexed](super::reindex). Indexes store the output, so an analyzer never changes; a new one is added.
 
 use super::api::BAD_LANGUAGE;
-use super::words::{self, Token, WORD_BYTES_MAX};
 use rust_stemmers::{Algorithm, Stemmer};
 use sdk::Result;
 use service_support_text::fold;
+use service_support_text::words::{self, Token, WORD_BYTES_MAX};
 use std::ops::Range;
 use unicode_normalization::UnicodeNormalization;
 

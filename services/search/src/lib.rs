@@ -1,7 +1,7 @@
 //! Full-text search over JSON records in named indexes.
 //!
 //! The inverted index consists of ordinary rows, which are written in the same commit as their record. A search
-//! therefore sees every write that was acknowledged before it, on any replica. `words` and `analyzer` turn text into
+//! therefore sees every write that was acknowledged before it, on any replica. The `analyzer` turns text into
 //! `terms`; `query` compiles a query to tests on terms, `matcher` runs them, and `page` builds the response. `reindex`
 //! brings existing records up to a new analyzer in the background. `rules` decides which records an end user
 //! finds.
@@ -31,8 +31,6 @@ mod service;
 mod terms;
 #[cfg(all(test, feature = "implementation"))]
 mod tests;
-#[cfg(feature = "implementation")]
-mod words;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

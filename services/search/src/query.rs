@@ -5,10 +5,10 @@
 
 use super::analyzer::{Analyzer, Kind};
 use super::terms::{FieldId, moment};
-use super::words::{self, Token, Word};
 use serde_json::Value;
 use service_support_query::sort_key::{SortKey, Span};
 use service_support_query::syntax::{self, Expr, Mixing, Operator, Params, Parsed, Side, spelled, stop};
+use service_support_text::words::{self, Token, Word};
 use winnow::combinator::opt;
 use winnow::prelude::*;
 use winnow::token::{one_of, take_till};

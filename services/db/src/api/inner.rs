@@ -2,6 +2,10 @@
 //!
 //! Nodes of different releases exchange these types, so their names and fields do not change.
 
+mod format4;
+
+pub use format4::*;
+
 use super::*;
 use wire::Bytes;
 
@@ -303,17 +307,6 @@ pub struct StepRequest {
     /// The `resume` of the previous step.
     #[schemars(transform = CURSOR.on())]
     pub resume: Bytes,
-}
-
-api_types! {
-    /// Takes one step of a query that has parameters.
-    pub struct BoundStepRequest {
-        /// The step to take.
-        pub step: StepRequest,
-        /// The values of the query's parameters.
-        #[schemars(transform = PARAMS.on())]
-        pub params: JsonObject,
-    }
 }
 
 /// What a step found.

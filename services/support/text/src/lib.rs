@@ -1,10 +1,12 @@
 //! Text folding: one form for all the spellings that a person who searches regards as the same.
 //!
 //! A service folds both the stored text and the query, and compares the results. Folded text is only for comparing;
-//! it is never shown. The `search` service stores folded words in its indexes, so a change to the result of [`fold`]
-//! needs a new version of its analyzer.
+//! it is never shown. The `search` and `db` services store folded [`words`] in their indexes, so a change to the result
+//! of [`fold`] or to the splitting of words needs a new version of those indexes.
 
 #![cfg(feature = "implementation")]
+
+pub mod words;
 
 use unicode_normalization::UnicodeNormalization;
 

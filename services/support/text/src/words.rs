@@ -5,7 +5,7 @@
 //! between words, such as Chinese, Japanese and Thai, each character is a token. A query matches these by adjacent
 //! positions. That finds what an index of bigrams would find, and single characters too, with far fewer terms.
 
-use service_support_text::fold;
+use crate::fold;
 use std::ops::Range;
 use unicode_segmentation::UnicodeSegmentation;
 

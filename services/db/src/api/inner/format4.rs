@@ -1,0 +1,265 @@
+//! The internal requests that format 4 added: for parameters, rules, live queries and search.
+
+use super::*;
+
+const USER: Bound = Bound::bytes(0, 4096);
+const TEXT: Bound = Bound::bytes(0, TEXT_BYTES_MAX);
+const CHANGES: Bound = Bound::items(0, CHANGES_AT_ONCE);
+const OP: Bound = Bound::bytes(0, 16);
+
+/// The most changes that one query of the change log returns.
+pub const CHANGES_AT_ONCE: usize = 256;
+
+api_types! {
+    /// Takes one step of a query that has parameters, a rule or words to find.
+    pub struct BoundStepRequest {
+        /// The step to take.
+        pub step: StepRequest,
+        /// What the query needs besides its text.
+        pub bindings: Bindings,
+    }
+
+    /// What a query needs besides its text.
+    pub struct Bindings {
+        /// The values of the query's parameters.
+        #[schemars(transform = PARAMS.on())]
+        pub params: JsonObject,
+        /// The end user who reads. It is absent for an ordinary token.
+        pub reader: Option<Reader>,
+        /// The words of a search. If there are any, the step's `order_by` names the search index.
+        #[schemars(transform = TEXT.on())]
+        pub text: String,
+    }
+
+    /// An end user who reads a table.
+    pub struct Reader {
+        /// The user's id, or empty if the caller is not signed in.
+        #[schemars(transform = USER.on())]
+        pub user: String,
+        /// The table's read rule.
+        #[schemars(transform = QUERY.on())]
+        pub rule: String,
+    }
+
+    /// Looks up a table for a watcher. The id is empty while the table does not exist.
+    pub struct AwaitRequest {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+    }
+
+    /// Reads the rules and the state of a table.
+    pub struct InspectRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+    }
+
+    /// The rules and the state of a table.
+    pub struct Inspected {
+        /// The version of the last change.
+        pub version: i64,
+        /// The rules for end users.
+        pub rules: Rules,
+        /// The name of the search index, or empty if there is none.
+        pub search: String,
+    }
+
+    /// Replaces the rules of a table.
+    pub struct StoreRulesRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The validated rules.
+        pub rules: Rules,
+    }
+
+    /// Checks an end user's writes against the rules and applies them.
+    pub struct UserCommitRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The user's id, or empty if the caller is not signed in.
+        #[schemars(transform = USER.on())]
+        pub user: String,
+        /// The validated writes. A write without an id gets a new one.
+        #[schemars(transform = WRITES.on())]
+        pub writes: Vec<Write>,
+        /// The verdicts on the writes to records in other parts.
+        #[schemars(transform = SOME.on())]
+        pub verdicts: Vec<Verdict>,
+        /// The rules by which the verdicts were reached.
+        pub judged_by: Rules,
+    }
+
+    /// Deletes a record for an end user. It is an endpoint of its own, so that it runs when the disk is full.
+    pub struct UserEraseRequest {
+        /// The deletion.
+        pub commit: UserCommitRequest,
+    }
+
+    /// The result of an end user's writes.
+    pub struct UserCommitted {
+        /// The writes that were made. It is empty if `remote` is not.
+        pub done: BatchResponse,
+        /// The records in other parts for which the head needs verdicts before it can write anything.
+        pub remote: Vec<RemoteRecords>,
+        /// The rules by which to reach those verdicts.
+        pub rules: Rules,
+    }
+
+    /// Some records in a part other than the head.
+    pub struct RemoteRecords {
+        /// The key of the part.
+        pub part: String,
+        /// The ids of the records.
+        pub ids: Vec<String>,
+    }
+
+    /// Checks writes to a part's records against the rules. It is a command, so that a retried handler gets the same
+    /// answer.
+    pub struct JudgeRequest {
+        /// The key of the part.
+        #[schemars(transform = KEY.on())]
+        pub part: String,
+        /// The user's id, or empty if the caller is not signed in.
+        #[schemars(transform = USER.on())]
+        pub user: String,
+        /// The rules of the table.
+        pub rules: Rules,
+        /// The writes to check.
+        #[schemars(transform = SOME.on())]
+        pub writes: Vec<Write>,
+    }
+
+    /// The verdicts of a part.
+    pub struct Judged {
+        /// One verdict for each write whose record the part has.
+        pub verdicts: Vec<Verdict>,
+    }
+
+    /// Whether the rules allow the write to one version of a record.
+    pub struct Verdict {
+        /// The version of the record. No other record of the table has it.
+        #[schemars(transform = VERSION.on())]
+        pub version: i64,
+        /// Whether the write is allowed.
+        pub allowed: bool,
+    }
+
+    /// Makes a table keep the records that its writes replace, because it has a watcher.
+    pub struct RetainRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+    }
+
+    /// Copies records to a part's history, just before the head's next message changes them.
+    pub struct KeepRequest {
+        /// The key of the part.
+        #[schemars(transform = KEY.on())]
+        pub part: String,
+        /// The changes that will replace the records.
+        #[schemars(transform = SOME.on())]
+        pub changes: Vec<Logged>,
+    }
+
+    /// An entry of the change log.
+    pub struct Logged {
+        /// The number of the change.
+        #[schemars(transform = VERSION.on())]
+        pub version: i64,
+        /// The kind of change.
+        #[schemars(transform = OP.on())]
+        pub op: String,
+        /// The id of the record.
+        #[schemars(transform = ID.on())]
+        pub id: String,
+    }
+
+    /// What a watcher wants to see.
+    pub struct Filter {
+        /// This has the same meaning as in `Watch`.
+        #[schemars(transform = QUERY.on())]
+        pub query: String,
+        /// What the query needs besides its text.
+        pub bindings: Bindings,
+        /// Whether to return the content of records.
+        pub records: bool,
+        /// The version that the table had when the stream was opened.
+        #[schemars(transform = VERSION.on())]
+        pub opened: i64,
+    }
+
+    /// Reads the changes after a version, and tests the head's records against a filter.
+    pub struct FeedRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The last version that the caller knows.
+        #[schemars(transform = VERSION.on())]
+        pub after: i64,
+        /// What the watcher wants to see.
+        pub filter: Filter,
+    }
+
+    /// A batch of changes, and what the head knows about them.
+    pub struct Feed {
+        /// The changes, oldest first.
+        pub changes: Vec<Logged>,
+        /// The effect of each change. It is empty if the filter needs no records.
+        pub effects: Vec<Effect>,
+        /// The other parts that may know more.
+        pub others: Vec<Other>,
+    }
+
+    /// Tests a part's records against a filter, as they were before and after some changes.
+    pub struct EffectsRequest {
+        /// The key of the part.
+        #[schemars(transform = KEY.on())]
+        pub part: String,
+        /// The part must have applied the message with this sequence number.
+        #[schemars(transform = VERSION.on())]
+        pub mark: i64,
+        /// What the watcher wants to see.
+        pub filter: Filter,
+        /// The changes, oldest first.
+        #[schemars(transform = CHANGES.on())]
+        pub changes: Vec<Logged>,
+    }
+
+    /// What a part knows about some changes.
+    pub struct Effects {
+        /// The effects of the first changes. It is empty if the part has yet to apply a message from the head.
+        pub effects: Vec<Effect>,
+    }
+
+    /// What a change means for a filter.
+    pub struct Effect {
+        /// Whether the record matched before the change, if that is known.
+        pub before: Option<bool>,
+        /// Whether it matched after the change, if that is known.
+        pub after: Option<bool>,
+        /// The record as the watcher will see it, if it matches and was asked for.
+        pub json: String,
+        /// The version of that record.
+        pub record_version: i64,
+    }
+
+    /// Replaces the search index of a table.
+    pub struct SetSearchRequest {
+        /// The id of the table.
+        #[schemars(transform = KEY.on())]
+        pub table: String,
+        /// The name of the new index, or empty for none.
+        #[schemars(transform = ANY_FIELD.on())]
+        pub index: String,
+    }
+
+    /// Indexes the words of a batch of the records that have changed.
+    pub struct IndexWordsRequest {
+        /// The key of the part.
+        #[schemars(transform = KEY.on())]
+        pub part: String,
+    }
+}

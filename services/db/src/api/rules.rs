@@ -1,0 +1,55 @@
+//! The requests and responses that open a table to end users.
+
+use super::*;
+
+api_types! {
+    /// Set what end users may do with the records of a table. The table is created if it does not exist.
+    ///
+    /// A rule is a query, written as in `Read`, in which `$user` is the id of the end user, as in `owner == $user`.
+    /// `true` allows everybody, `$user != ''` every user who is signed in, and an empty rule nobody. For a caller who is
+    /// not signed in, a comparison with `$user` does not match, and neither does its negation. The call replaces all
+    /// four rules. They do not apply to ordinary tokens.
+    pub struct SetRulesRequest {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+        /// The records that an end user may read, count, aggregate, search and watch.
+        #[schemars(transform = QUERY.on())]
+        pub read: String,
+        /// The records that an end user may create.
+        #[schemars(transform = QUERY.on())]
+        pub create: String,
+        /// The records that an end user may change. It must match the record both before and after the change.
+        #[schemars(transform = QUERY.on())]
+        pub update: String,
+        /// The records that an end user may delete.
+        #[schemars(transform = QUERY.on())]
+        pub delete: String,
+    }
+
+    /// The rules apply from now on.
+    pub struct SetRulesResponse {}
+
+    /// Show what end users may do with the records of a table.
+    pub struct ReadRulesRequest {
+        /// The name of the table. The default is `default`.
+        #[schemars(transform = TABLE.on())]
+        pub table: String,
+    }
+
+    /// The rules of a table. An empty rule allows nobody.
+    pub struct Rules {
+        /// The records that an end user may read, count, aggregate, search and watch.
+        #[schemars(transform = QUERY.on())]
+        pub read: String,
+        /// The records that an end user may create.
+        #[schemars(transform = QUERY.on())]
+        pub create: String,
+        /// The records that an end user may change.
+        #[schemars(transform = QUERY.on())]
+        pub update: String,
+        /// The records that an end user may delete.
+        #[schemars(transform = QUERY.on())]
+        pub delete: String,
+    }
+}

@@ -1,0 +1,158 @@
+//! Tests of live queries.
+
+use super::*;
+use sdk::Read;
+use sdk::end_user::NOT_ALLOWED;
+
+fn watch(sandbox: &Sandbox, user: Option<&str>, request: Value) -> sdk::Result<Vec<ChangeV2>> {
+    let request: WatchV2Request = serde_json::from_value(request).unwrap();
+    match user {
+        Some(user) => sandbox.items_as_user(&end_user(user), request),
+        None => sandbox.items(request),
+    }
+}
+
+/// Each item as its version, operation, id and field `n`.
+fn heard(sandbox: &Sandbox, user: Option<&str>, request: Value) -> Vec<String> {
+    let shown = |item: ChangeV2| {
+        let n = item.record.0.get("n").map(Value::to_string).unwrap_or_default();
+        format!("{} {} {}{n}", item.version, item.op, item.id).trim_end().to_string()
+    };
+    watch(sandbox, user, request).unwrap().into_iter().map(shown).collect()
+}
+
+fn later(sandbox: &Sandbox, record: Value) {
+    sandbox.meanwhile(move |sandbox| upsert(sandbox, record));
+}
+
+fn delete(sandbox: &Sandbox, id: &str) {
+    sandbox.ask::<DeleteRequest>(json!({"id": id})).unwrap();
+}
+
+#[test]
+fn records_enter_and_leave_a_query_live_and_after_a_break() {
+    for split_rows in [0, 1] {
+        let s = holding(split_rows, json!([{"id": "a", "n": 5}, {"id": "b", "n": 0}]));
+        for (id, n) in [("b", 1), ("b", 6), ("b", 7), ("b", 2), ("c", 8)] {
+            later(&s, json!({"id": id, "n": n}));
+        }
+        s.meanwhile(|s| ["b", "c"].into_iter().for_each(|id| delete(s, id)));
+        let mut request = json!({"query": "n >= $min", "params": {"min": 5}, "existing": true});
+        let changes = ["4 create b6", "5 update b7", "6 delete b", "7 create c8", "9 delete c"];
+        assert_eq!(heard(&s, None, request.clone()), [&["0 truncate", "0 create a5", "2 sync"], &changes[..]].concat());
+        request["after"] = 2.into();
+        assert_eq!(heard(&s, None, request), changes);
+    }
+}
+
+#[test]
+fn a_watcher_waits_for_its_table_and_a_plain_one_gets_only_changes() {
+    let s = Sandbox::new(service());
+    assert!(s.items(WatchRequest::default()).unwrap_err().is(&NO_TABLE));
+    assert!(watch(&s, None, json!({"after": 1})).unwrap_err().is(&CHANGES_GONE));
+    assert!(watch(&s, None, json!({"query": "n =="})).unwrap_err().is(&BAD_QUERY));
+    assert_eq!((heard(&s, None, json!({})), s.row_count()), (vec![], 0));
+    later(&s, json!({"id": "a", "n": 1}));
+    s.meanwhile(|s| set_rules(s, "true"));
+    later(&s, json!({"id": "a", "n": 2}));
+    let items = s.call_json("Watch", json!({})).unwrap();
+    assert_eq!(
+        Value::from_iter(items.as_array().unwrap().iter().map(|it| it["op"].clone())),
+        json!(["create", "update"])
+    );
+    let released = s.items(WatchRequest { after: 1, ..Default::default() }).unwrap();
+    assert_eq!(released, [Change { version: 3, op: "update".into(), id: "a".into() }]);
+}
+
+#[test]
+fn a_dropped_table_empties_the_result_and_its_versions_are_not_those_of_its_successor() {
+    let s = Sandbox::new(service());
+    later(&s, json!({"id": "a", "n": 1}));
+    s.meanwhile(|s| drop(s.call(DropTableRequest::default()).unwrap()));
+    let items = watch(&s, None, json!({"existing": true})).unwrap();
+    assert_eq!(Vec::from_iter(items.iter().map(|item| &*item.op)), ["truncate", "sync", "create", "truncate"]);
+    upsert(&s, json!({"id": "b", "n": 2}));
+    let mut request = json!({"after": items[2].version, "table_id": items[2].table_id});
+    assert!(watch(&s, None, request.clone()).unwrap_err().is(&CHANGES_GONE));
+    request["existing"] = true.into();
+    assert_eq!(heard(&s, None, request), ["0 truncate", "0 create b2", "1 sync"]);
+}
+
+#[test]
+fn changes_while_the_existing_records_are_read_are_not_lost() {
+    // The head's records are read at once. The other parts lag, so the events happen in the middle of the reading.
+    let s = holding(1, json!([{"id": "a", "n": 1}, {"id": "b", "n": 1}]));
+    s.hold_messages();
+    s.ask::<UpdateRequest>(json!({"id": "b", "record": {"n": 2}})).unwrap_err();
+    s.meanwhile(|s| {
+        s.release_messages().unwrap();
+        upsert(s, json!({"id": "a", "n": 0}));
+        upsert(s, json!({"id": "b", "n": 3}));
+    });
+    let items = heard(&s, None, json!({"query": "n > 0", "existing": true}));
+    assert_eq!(items, ["0 truncate", "0 create a1", "0 create b3", "3 sync", "4 delete a", "5 update b3"]);
+}
+
+#[test]
+fn a_new_read_rule_takes_effect_on_open_streams_and_on_those_that_resume() {
+    let s = holding(0, json!([{"id": "a", "owner": "ann"}, {"id": "b", "owner": "bob"}]));
+    set_rules(&s, "true");
+    s.meanwhile(|s| set_rules(s, "owner == $user"));
+    let items = heard(&s, Some("ann"), json!({"existing": true}));
+    assert_eq!(items, ["0 truncate", "0 create a", "0 create b", "3 sync", "0 truncate", "0 create a", "4 sync"]);
+    assert_eq!(heard(&s, Some("ann"), json!({"existing": true, "after": 3})), items[4..]);
+    assert!(watch(&s, Some("ann"), json!({"after": 3})).unwrap_err().is(&CHANGES_GONE));
+    s.meanwhile(|s| set_rules(s, ""));
+    assert!(watch(&s, Some("ann"), json!({"after": 4})).unwrap_err().is(&NOT_ALLOWED));
+}
+
+#[test]
+fn a_replay_shows_an_end_user_no_content_that_is_gone() {
+    let s = holding(0, json!([{"id": "first"}]));
+    set_rules(&s, "public == true");
+    for (id, n, public) in [("a", 1, true), ("a", 2, true), ("b", 3, true), ("b", 4, false), ("c", 5, false)] {
+        upsert(&s, json!({"id": id, "n": n, "public": public}));
+    }
+    delete(&s, "c");
+    assert_eq!(heard(&s, Some(""), json!({"after": 2, "records": true})), ["3 create a2", "4 update a2", "6 delete b"]);
+}
+
+#[test]
+fn a_watcher_of_a_busy_table_can_resume() {
+    let s = holding(0, json!([{"id": "a", "owner": "ann", "n": 1}]));
+    set_rules(&s, "owner == $user");
+    (0..2 * head::CHANGES_KEPT).for_each(|n| later(&s, json!({"id": "b", "owner": "bob", "n": n})));
+    let items = watch(&s, Some("ann"), json!({"records": true})).unwrap();
+    assert!(items.iter().all(|item| item.op == "sync") && items.len() == 7, "{items:?}");
+    upsert(&s, json!({"id": "a", "n": 2}));
+    assert_eq!(heard(&s, Some("ann"), json!({"records": true, "after": items[6].version})), ["603 update a2"]);
+    let too_old = heard(&s, Some("ann"), json!({"existing": true, "after": items[0].version}));
+    assert_eq!(too_old, ["0 truncate", "0 create a2", "603 sync"]);
+}
+
+#[test]
+fn without_the_old_record_only_a_watcher_that_may_read_everything_gets_the_id() {
+    let s = holding(0, json!([{"id": "a", "owner": "ann"}, {"id": "b", "owner": "bob"}]));
+    set_rules(&s, "owner == $user");
+    delete(&s, "b");
+    s.advance(history::KEPT_FOR);
+    assert_eq!(heard(&s, None, json!({"after": 3, "query": "owner == 'ann'"})), ["4 delete b"]);
+    assert!(watch(&s, Some("ann"), json!({"after": 3})).unwrap_err().is(&CHANGES_GONE));
+    assert_eq!(heard(&s, Some("ann"), json!({"after": 3, "existing": true})), ["0 truncate", "0 create a", "4 sync"]);
+}
+
+#[test]
+fn a_history_is_kept_only_for_watchers_and_is_bounded() {
+    let s = holding(0, json!([{"id": "a", "text": "x".repeat(100_000)}]));
+    let table = s.call(inner::PinRequest::default()).unwrap().table;
+    let kept_after_writes = || {
+        (0..15).for_each(|n| upsert(&s, json!({"id": "a", "n": n})));
+        s.view(&table, |view| view.scan(&history::PAST).take(100).unwrap().len() as u64)
+    };
+    watch(&s, None, json!({})).unwrap();
+    assert_eq!(kept_after_writes(), 0);
+    watch(&s, None, json!({"records": true})).unwrap();
+    assert_eq!(kept_after_writes(), history::HISTORY_BYTES / 100_000);
+    s.advance(history::KEPT_FOR);
+    assert_eq!(kept_after_writes(), 0);
+}

@@ -1,0 +1,102 @@
+//! Tests of full-text search.
+
+use super::*;
+use sdk::Read;
+
+fn configure(sandbox: &Sandbox, fields: Value) {
+    sandbox.ask::<ConfigureSearchRequest>(json!({"fields": fields})).unwrap();
+}
+
+fn finish_indexing(sandbox: &Sandbox) {
+    sandbox.advance(postings::INDEX_DELAY);
+    finish_builds(sandbox);
+    finish_builds(sandbox);
+}
+
+/// The ids on all pages, run together.
+fn found(sandbox: &Sandbox, text: &str) -> String {
+    let (mut request, mut ids) = (SearchRequest::default().text(text.into()).limit(2), vec![]);
+    loop {
+        let page = sandbox.call(request.clone()).unwrap();
+        ids.extend(page.records.iter().map(|record| record.0["id"].as_str().unwrap().to_string()));
+        if page.cursor.is_empty() {
+            assert_eq!(page.total as usize, ids.len());
+            return ids.concat();
+        }
+        request.cursor = page.cursor;
+    }
+}
+
+#[test]
+fn the_results_are_the_same_before_and_after_the_words_are_indexed() {
+    let long = "w".repeat(40);
+    let records = json!([
+        {"id": "a", "title": "Sunset over the Crème sea", "about": {"tags": ["beach", "sunny"]}},
+        {"id": "b", "title": "Sunset"},
+        {"id": "c", "title": "Harbour", "about": {"tags": ["sunset"]}, "other": "beach"},
+        {"id": "d", "title": "東京タワー"},
+        {"id": "e", "title": "京東"},
+        {"id": "f", "title": 7, "about": [{"tags": format!("{long}a")}]},
+        {"id": "g", "title": format!("{long}b")},
+    ]);
+    for split_rows in [0, 2] {
+        let s = holding(split_rows, records.clone());
+        configure(&s, json!(["title", "about.tags"]));
+        for _ in 0..2 {
+            for (text, ids) in [
+                ("sunset", "bac"),
+                ("SUNSET creme", "a"),
+                ("beach sunset", "a"),
+                ("sun", ""),
+                ("sun*", "abc"),
+                ("東京", "d"),
+                (&format!("{long}a"), "f"),
+                (&format!("{long}*"), "gf"),
+                ("7", ""),
+                ("* ?", ""),
+            ] {
+                assert_eq!(found(&s, text), ids, "{text}");
+            }
+            finish_indexing(&s);
+        }
+    }
+}
+
+#[test]
+fn a_search_sees_every_write_and_reads_only_the_postings_of_its_rarest_word() {
+    let s = holding(0, (0..30).map(|n| json!({"id": n.to_string(), "title": format!("common w{n}")})).collect());
+    configure(&s, json!(["title"]));
+    s.ask::<ConfigureTableRequest>(json!({"scan_rows": 5})).unwrap();
+    s.refuses::<SearchRequest>(json!({"text": "w7"}), NEEDS_INDEX, "5 rows");
+    finish_indexing(&s);
+    assert!(described(&s).indexes[0].ready);
+    assert_eq!(found(&s, "common w7"), "7");
+    upsert(&s, json!({"id": "7", "title": "changed"}));
+    upsert(&s, json!({"id": "8", "n": 1}));
+    s.ask::<DeleteRequest>(json!({"id": "9"})).unwrap();
+    for _ in 0..2 {
+        assert_eq!(["w7", "changed", "w8", "w9"].map(|text| found(&s, text)), ["", "7", "8", ""]);
+        finish_indexing(&s);
+    }
+}
+
+#[test]
+fn an_index_is_replaced_emptied_and_removed_without_leaving_rows() {
+    let s = holding(0, json!([{"id": "a", "title": "one", "body": "two"}]));
+    let (table, rows) = (s.call(inner::PinRequest::default()).unwrap().table, s.row_count());
+    s.refuses::<SearchRequest>(json!({"text": "one"}), NO_SEARCH, "ConfigureSearch");
+    s.refuses::<ConfigureSearchRequest>(json!({"fields": ["a."]}), BAD_PATH, "a.");
+    s.refuses::<ConfigureSearchRequest>(json!({"fields": ["a".repeat(250)]}), BAD_PATH, "over 256 bytes");
+    for (field, results) in [("title", ["a", ""]), ("body", ["", "a"]), ("body", ["", "a"])] {
+        configure(&s, json!([field]));
+        finish_indexing(&s);
+        assert_eq!(["one", "two"].map(|text| found(&s, text)), results);
+    }
+    configure(&s, json!([]));
+    assert_eq!((s.row_count(), described(&s).indexes), (rows, vec![]));
+    configure(&s, json!(["title"]));
+    finish_indexing(&s);
+    s.call(TruncateRequest::default()).unwrap();
+    assert!(s.view(&table, |view| view.scan(&postings::INDEXED).first().unwrap().is_none()));
+    assert_eq!(found(&s, "one"), "");
+}

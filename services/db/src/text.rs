@@ -1,0 +1,96 @@
+//! The words of a record, and how well they match the text of a search.
+//!
+//! A score depends on nothing but its record, so the order of results reveals nothing about records that the caller
+//! may not read.
+
+use super::document::Document;
+use serde_json::Value;
+use service_support_text::words;
+
+/// Only this many words of a record are searched, so that one command can index it.
+const TOKENS_MAX: usize = 4000;
+/// A field of this many words needs twice the matches of a very short one for the same score.
+const LONG_FIELD_TOKENS: f64 = 16.0;
+
+/// One word of a search.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Term {
+    pub token: String,
+    pub is_prefix: bool,
+}
+
+/// The text of a search. The terms of each phrase must be adjacent, as those of `e.g` or of a Chinese word are.
+pub struct Wanted {
+    phrases: Vec<Vec<Term>>,
+}
+
+/// The folded words of a record's searched fields.
+pub struct Text {
+    /// The position of each string's field in the list of searched fields, and the string's words.
+    strings: Vec<(usize, Vec<String>)>,
+}
+
+impl Term {
+    fn matches(&self, token: &str) -> bool {
+        if self.is_prefix { token.starts_with(&self.token) } else { token == self.token }
+    }
+}
+
+impl Wanted {
+    pub fn parse(text: &str) -> Wanted {
+        let mut phrases = vec![];
+        // A star ends a word, and makes a prefix of the word that it touches.
+        for piece in text.split_inclusive('*') {
+            for word in words::split(piece) {
+                let term =
+                    |token: words::Token| Term { is_prefix: &piece[token.range.end..] == "*", token: token.folded };
+                phrases.push(word.tokens.into_iter().map(term).collect());
+            }
+        }
+        phrases.sort();
+        phrases.dedup();
+        Wanted { phrases }
+    }
+
+    pub fn terms(&self) -> impl Iterator<Item = &Term> {
+        self.phrases.iter().flatten()
+    }
+
+    /// Returns a positive score if the text has every phrase. Matches count more in earlier fields and shorter strings.
+    pub fn score(&self, text: &Text) -> Option<f64> {
+        let of_phrase = |phrase: &Vec<Term>| {
+            let is_phrase = |tokens: &&[String]| phrase.iter().zip(*tokens).all(|(term, token)| term.matches(token));
+            let of_string = |(field, tokens): &(usize, Vec<String>)| {
+                let found = tokens.windows(phrase.len()).filter(is_phrase).count() as f64;
+                found / (found + 1.0 + tokens.len() as f64 / LONG_FIELD_TOKENS) / (1 + field) as f64
+            };
+            Some(text.strings.iter().map(of_string).sum::<f64>()).filter(|score| *score > 0.0)
+        };
+        self.phrases.iter().map(of_phrase).sum::<Option<f64>>().filter(|score| *score > 0.0)
+    }
+}
+
+impl Text {
+    pub fn of(document: &Document, fields: &[String]) -> Text {
+        let (mut strings, mut room) = (vec![], TOKENS_MAX);
+        for (at, field) in fields.iter().enumerate() {
+            for value in document.values(field) {
+                let items = value.as_array().map_or(std::slice::from_ref(&*value), Vec::as_slice);
+                for string in items.iter().filter_map(Value::as_str) {
+                    if room == 0 {
+                        return Text { strings };
+                    }
+                    let tokens = words::split(string).into_iter().flat_map(|word| word.tokens);
+                    let tokens: Vec<_> = tokens.map(|token| token.folded).take(room).collect();
+                    room -= tokens.len();
+                    strings.push((at, tokens));
+                }
+            }
+        }
+        Text { strings }
+    }
+
+    pub fn tokens(&self) -> impl Iterator<Item = &String> {
+        self.strings.iter().flat_map(|(_, tokens)| tokens)
+    }
+}
