@@ -17,7 +17,7 @@ fn params(name: &str, value: impl Into<serde_json::Value>) -> JsonObject {
 
 pub fn of_records(service: Service) -> Service {
     let new = |record| Write { record, ..Default::default() };
-    let item = |op: &str| ChangeV2::default().op(op.into()).table_id("0000000000000000".into());
+    let item = |op: &str| ChangeV2::default().op(op.into()).table_id("f6b0565d596e0512".into());
     service
         .example(
             "Store a record",

@@ -59,7 +59,7 @@ struct Client {
     query: usize,
     map: Records,
     last: ChangeV2,
-    /// The ids that the user could read at some time since the client was last up to date.
+    /// The ids that the user could read at some time since the client last had the newest version.
     may_know: BTreeSet<String>,
 }
 
@@ -215,7 +215,7 @@ impl Model {
     }
 
     /// Applies the items that reach a client before its stream breaks.
-    fn receive(&mut self, at: usize, items: Vec<ChangeV2>, was_live: bool) {
+    fn receive(&mut self, at: usize, items: Vec<ChangeV2>, version: i64, was_live: bool) {
         let received = if self.below(2) == 0 { items.len() } else { self.below(items.len() + 1) };
         let (user, is_complete) = (self.clients[at].user, received == items.len());
         let (visible, readable) = (self.visible(user, QUERIES[self.clients[at].query]), self.visible(user, QUERIES[0]));
@@ -236,6 +236,8 @@ impl Model {
         }
         if is_complete {
             assert_eq!(client.map, visible, "{user} with {:?}", QUERIES[client.query].0);
+        }
+        if is_complete && client.last.version == version {
             client.may_know = readable.into_keys().collect();
         }
     }
@@ -270,7 +272,7 @@ fn watch(sandbox: &Sandbox, shared: &Arc<Mutex<Model>>) {
     *is_open.lock().unwrap() = false;
     let mut model = shared.lock().unwrap();
     match items {
-        Ok(items) if !model.rules[0].0.is_empty() => model.receive(at, items, changes > 0),
+        Ok(items) if !model.rules[0].0.is_empty() => model.receive(at, items, described(sandbox).version, changes > 0),
         other => assert!(model.rules[0].0.is_empty() && other.unwrap_err().is(&NOT_ALLOWED)),
     }
 }

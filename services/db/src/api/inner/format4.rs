@@ -92,7 +92,7 @@ api_types! {
         pub judged_by: Rules,
     }
 
-    /// Deletes a record for an end user. It is an endpoint of its own, so that it runs when the disk is full.
+    /// Works like `UserCommit` for deletions only, and also runs when the disk is full.
     pub struct UserEraseRequest {
         /// The deletion.
         pub commit: UserCommitRequest,
@@ -116,8 +116,9 @@ api_types! {
         pub ids: Vec<String>,
     }
 
-    /// Checks writes to a part's records against the rules. It is a command, so that a retried handler gets the same
-    /// answer.
+    /// Checks writes to a part's records against the rules.
+    ///
+    /// It is a command, so that a retried handler gets the same answer.
     pub struct JudgeRequest {
         /// The key of the part.
         #[schemars(transform = KEY.on())]
