@@ -1,13 +1,21 @@
 //! The endpoints, errors and API types of the `event` service.
 
+mod background;
+mod extensions;
+mod internal;
+mod queue;
 mod watch;
 
+pub use background::*;
+pub use extensions::*;
+pub use internal::*;
+pub use queue::*;
 pub use watch::WatchRequest;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use wire::limits::Bound;
-use wire::{JsonObject, Reason, Rfc3339, endpoints};
+use wire::{Format, JsonObject, Reason, Rfc3339, endpoints};
 
 endpoints! { event:
     Command Publish(PublishRequest)           -> PublishResponse,      key topic;
@@ -20,6 +28,21 @@ endpoints! { event:
     Query   Groups(GroupsRequest)             -> GroupsResponse,       key topic;
     frees Command Delete(DeleteRequest)       -> DeleteResponse,       key topic;
 
+    extends(PublishRequest) Command PublishV2(PublishV2Request)                -> PublishResponse,      key topic;
+    extends(PublishBatchRequest) Command PublishBatchV2(PublishBatchV2Request) -> PublishBatchResponse, key topic;
+    replaces(ConsumeRequest) Stream ConsumeV2(ConsumeV2Request)                -> ConsumeV2Response;
+    extends(NackRequest) Command NackV2(NackV2Request)                         -> NackResponse,         key topic;
+    extends(TopicsRequest) Gather TopicsV2(TopicsV2Request) -> TopicsResponse, page(topics: Topic, 100..1000);
+    extends(GroupsRequest) Query GroupsV2(GroupsV2Request)                     -> GroupsV2Response,     key topic;
+
+    since(Format::V4) Command ConfigureGroup(ConfigureGroupRequest)       -> ConfigureGroupResponse, key topic;
+    since(Format::V4) frees Command DeleteGroup(DeleteGroupRequest)       -> DeleteResponse,         key topic;
+    since(Format::V4) Query DeadLetters(DeadLettersRequest)               -> DeadLettersResponse,    key topic;
+    since(Format::V4) Command ReplayDeadLetters(ReplayDeadLettersRequest) -> DeadLetterCounts,       key topic;
+    since(Format::V4) frees Command DeleteDeadLetters(DeleteDeadLettersRequest) -> DeadLetterCounts, key topic;
+    since(Format::V4) sensitive Command SetWebhook(SetWebhookRequest)     -> SetWebhookResponse,     key topic;
+    since(Format::V4) frees Command DeleteWebhook(DeleteWebhookRequest)   -> DeleteResponse,         key topic;
+
     internal Query   Place(PlaceRequest)      -> PlaceResponse,        key topic;
     internal Query   After(AfterRequest)      -> AfterResponse,        key topic;
     internal Query   State(StateRequest)      -> StateResponse,        key topic;
@@ -28,14 +51,24 @@ endpoints! { event:
     internal frees Command Leave(LeaveRequest) -> LeaveResponse,       key topic;
     internal Command Late(LateRequest)        -> LeaveResponse,        key topic;
     internal frees Command Trim(TrimRequest)  -> LeaveResponse,        key topic;
-    internal since(wire::Format::V4) Command Watch(WatchRequest) -> LeaveResponse, key topic;
+
+    internal since(Format::V4) Command Watch(WatchRequest)             -> LeaveResponse,  key topic;
+    internal since(Format::V4) Command NextV2(NextV2Request)           -> NextV2Response, key topic;
+    internal since(Format::V4) Command PublishDue(PublishDueRequest)   -> LeaveResponse,  key topic;
+    internal since(Format::V4) Command Retry(RetryRequest)             -> LeaveResponse,  key topic;
+    internal since(Format::V4) Command Keep(KeepRequest)               -> LeaveResponse,  key topic;
+    internal since(Format::V4) frees Command Expire(ExpireRequest)     -> LeaveResponse,  key topic;
+    internal since(Format::V4) Command Dispatch(DispatchRequest)       -> LeaveResponse,  key topic;
+    internal since(Format::V4) Handler Post(PostRequest)               -> LeaveResponse;
+    internal since(Format::V4) sensitive Query Sign(SignRequest)       -> SignResponse,   key topic;
+    internal since(Format::V4) Command Posted(PostedRequest)           -> LeaveResponse,  key topic;
 }
 
 /// The largest message, in bytes of JSON.
 pub const MESSAGE_BYTES_MAX: usize = 256 << 10;
 /// The most events in one `PublishBatch`.
 pub const BATCH_MAX: usize = 1000;
-/// How many failed deliveries move an event to the dead-letter topic. A delivery fails by `Nack` or by a missing `Ack`.
+/// How many failed attempts make an event a dead letter, unless its group is configured otherwise.
 pub const TRIES_MAX: u32 = 5;
 
 pub const TOPIC_BLANK: Reason = Reason::bad_request("topic_blank");
@@ -48,10 +81,36 @@ pub const TWO_STARTS: Reason = Reason::bad_request("two_starts");
 pub const NO_GROUP: Reason = Reason::bad_request("no_group");
 /// The group already has the most consumers that are allowed.
 pub const GROUP_FULL: Reason = Reason::too_many("group_full");
+/// The call needs a group without connected consumers.
+pub const GROUP_IN_USE: Reason = Reason::conflict("group_in_use");
+/// A group that delivers to a webhook takes no consumers.
+pub const GROUP_HAS_WEBHOOK: Reason = Reason::conflict("group_has_webhook");
+/// The fields that delay an event contradict each other, or the delay is too long.
+pub const BAD_DELAY: Reason = Reason::bad_request("bad_delay");
+/// The topic's delayed events have reached their size limit.
+pub const TOO_MANY_DELAYED: Reason = Reason::conflict("too_many_delayed");
+/// Exactly one of `ids` and `all` must be set.
+pub const BAD_SELECTION: Reason = Reason::bad_request("bad_selection");
+/// The webhook's URL or secret is not valid.
+pub const BAD_WEBHOOK: Reason = Reason::bad_request("bad_webhook");
+/// The topic already has the most webhooks that are allowed.
+pub const TOO_MANY_WEBHOOKS: Reason = Reason::conflict("too_many_webhooks");
+
+/// The longest delay of a published event, in milliseconds: 365 days.
+pub const PUBLISH_DELAY_MS_MAX: i64 = 365 * 86_400_000;
+/// The most dead letters that one call replays or deletes.
+pub const DEAD_LETTER_BATCH_MAX: usize = 500;
+/// The most requests that one webhook can have in flight.
+pub const WEBHOOK_CONCURRENCY_MAX: u32 = 16;
+/// The longest description of a failure, in bytes.
+pub const DETAIL_BYTES_MAX: usize = 1024;
 
 /// The limits of the request fields. A node enforces them, and the API description shows them.
 const TOPIC: Bound = Bound::bytes(1, 256).missing(TOPIC_BLANK, "topic is blank");
 const NAME: Bound = Bound::bytes(0, 256);
+const GROUP: Bound = Bound::bytes(1, 256).missing(NO_GROUP, "group is blank");
+const DETAIL: Bound = Bound::bytes(0, DETAIL_BYTES_MAX);
+const RETRY_DELAY: Bound = Bound::range(0, 7 * 86_400_000);
 const ID: Bound = Bound::bytes(0, 64);
 const MESSAGE: Bound =
     Bound::bytes(0, MESSAGE_BYTES_MAX).refused(MESSAGE_TOO_LARGE, "message over 262144 bytes of JSON");
@@ -220,7 +279,7 @@ pub struct AckResponse {
 
 /// Rejects events, so that the group receives them again.
 ///
-/// After five failed deliveries, an event moves to the dead-letter topic `TOPIC.dead`.
+/// An event returns after the group's back-off. After its last attempt it becomes a dead letter.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct NackRequest {
@@ -315,178 +374,3 @@ pub struct DeleteRequest {
 /// The result of a deletion.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct DeleteResponse {}
-
-/// Finds the position at which a consumer starts.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct PlaceRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The field of the same name in the `Consume` request.
-    pub offset: Rfc3339,
-    /// The field of the same name in the `Consume` request.
-    #[schemars(transform = ID.on())]
-    pub after: String,
-}
-
-/// A position in a topic.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct PlaceResponse {
-    /// The sequence number of the last event before the position.
-    pub after: u64,
-}
-
-/// Reads the events after a position.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct AfterRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The sequence number of the last event before the position.
-    #[schemars(transform = SEQ.on())]
-    pub after: u64,
-}
-
-/// The events after a position.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct AfterResponse {
-    /// The events in order.
-    pub events: Vec<ConsumeResponse>,
-    /// The sequence number of the last event.
-    pub last: u64,
-}
-
-/// Reads the counters that change when a group may have another event to deliver.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct StateRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// Whether the consumer is full, so that new events do not concern it.
-    pub full: bool,
-}
-
-/// The counters of a group. A consumer waits for them to change.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct StateResponse {
-    /// The sequence number of the topic's next event.
-    pub next: u64,
-    /// How often events of the group have become available again.
-    pub freed: u64,
-}
-
-/// Adds a consumer to its group.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct JoinRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The id of the consumer.
-    #[schemars(transform = ID.on())]
-    pub member: String,
-    /// The field of the same name in the `Consume` request.
-    pub offset: Rfc3339,
-    /// The field of the same name in the `Consume` request.
-    #[schemars(transform = ID.on())]
-    pub after: String,
-    /// The field of the same name in the `Consume` request.
-    pub reset: bool,
-}
-
-/// Reports a consumer's progress and asks for more events.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct NextRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The id of the consumer.
-    #[schemars(transform = ID.on())]
-    pub member: String,
-    /// The sequence numbers of the events that the consumer's client has taken.
-    #[schemars(transform = SEQS.on())]
-    pub done: Vec<u64>,
-    /// The sequence numbers of the events that are in flight to the client.
-    #[schemars(transform = SEQS.on())]
-    pub held: Vec<u64>,
-    /// How many more events the consumer can accept.
-    #[schemars(transform = OFFSET.on())]
-    pub want: u32,
-    /// The seconds allowed for an `Ack`. 0 means that an event is finished when it is taken.
-    #[schemars(transform = OFFSET.on())]
-    pub ack_wait: u32,
-}
-
-/// Events for one consumer.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
-pub struct NextResponse {
-    /// The events in order.
-    pub events: Vec<ConsumeResponse>,
-    /// The sequence numbers of the events.
-    pub seqs: Vec<u64>,
-    /// The current counters of the group.
-    pub state: StateResponse,
-    /// Whether more events are available than fit in this reply.
-    pub more: bool,
-    /// Whether the consumer holds the most events that are allowed.
-    pub full: bool,
-}
-
-/// Removes a consumer that left or whose lease expired, and releases the events that it had not taken.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct LeaveRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The id of the consumer.
-    #[schemars(transform = ID.on())]
-    pub member: String,
-    /// The sequence numbers of the events that the consumer's client has taken.
-    #[schemars(transform = SEQS.on())]
-    pub done: Vec<u64>,
-}
-
-/// The empty reply of an internal command.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-pub struct LeaveResponse {}
-
-/// Checks whether a consumer has failed to acknowledge its oldest event in time.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct LateRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-    /// The name of the group.
-    #[schemars(transform = NAME.on())]
-    pub group: String,
-    /// The id of the consumer.
-    #[schemars(transform = ID.on())]
-    pub member: String,
-}
-
-/// Deletes the events that are older than the retention period.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
-#[serde(default)]
-pub struct TrimRequest {
-    /// The name of the topic.
-    #[schemars(transform = TOPIC.on())]
-    pub topic: String,
-}

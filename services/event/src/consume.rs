@@ -11,7 +11,37 @@ use wire::{Source, endpoint::kind};
 /// How often a call is retried while the topic has no leader.
 const RETRIES_MAX: u32 = 60;
 
-pub async fn consume(cx: Cx, req: ConsumeRequest, out: Sink<ConsumeResponse>) -> Result<()> {
+/// An item of one of the two versions of the stream.
+pub trait Item: Serialize + Send {
+    /// Whether the item shows its attempt. Only a node that knows format 4 reports that.
+    const HAS_ATTEMPT: bool;
+
+    fn new(event: ConsumeResponse, attempt: u32) -> Self;
+}
+
+impl Item for ConsumeResponse {
+    const HAS_ATTEMPT: bool = false;
+
+    fn new(event: ConsumeResponse, _: u32) -> Self {
+        event
+    }
+}
+
+impl Item for ConsumeV2Response {
+    const HAS_ATTEMPT: bool = true;
+
+    fn new(event: ConsumeResponse, attempt: u32) -> Self {
+        let ConsumeResponse { topic, id, timestamp, message, key, gap } = event;
+        ConsumeV2Response { topic, id, timestamp, message, key, gap, attempt: attempt as i32 }
+    }
+}
+
+pub async fn consume_v2(cx: Cx, req: ConsumeV2Request, out: Sink<ConsumeV2Response>) -> Result<()> {
+    let ConsumeV2Request { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
+    consume(cx, ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait }, out).await
+}
+
+pub async fn consume<T: Item>(cx: Cx, req: ConsumeRequest, out: Sink<T>) -> Result<()> {
     match req.group.is_empty() {
         true if req.manual_ack => Err(NO_GROUP.because("manual_ack: only a group's events wait for a word")),
         true => follow(cx, req, out).await,
@@ -20,7 +50,7 @@ pub async fn consume(cx: Cx, req: ConsumeRequest, out: Sink<ConsumeResponse>) ->
 }
 
 /// Streams every event from a position.
-async fn follow(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResponse>) -> Result<()> {
+async fn follow<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Result<()> {
     let ConsumeRequest { topic, offset, after, .. } = req;
     let start = cx.call(PlaceRequest { topic: topic.clone(), offset, after }).await.map_err(as_own)?;
     out.live();
@@ -30,7 +60,7 @@ async fn follow(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResponse>) -> 
         let Ok(found) = out.unless_closed(next).await else { return Ok(()) };
         let AfterResponse { events, last } = found.map_err(as_own)?;
         for event in events {
-            if out.send(event).await.is_err() {
+            if out.send(T::new(event, 1)).await.is_err() {
                 return Ok(());
             }
         }
@@ -55,7 +85,7 @@ struct Member {
 
 /// Streams one consumer's share of a group. The group advances when the client has taken an event, not when it was
 /// sent.
-async fn consume_in_group(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResponse>) -> Result<()> {
+async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>) -> Result<()> {
     let ConsumeRequest { topic, group, offset, after, reset, manual_ack, ack_wait } = req;
     let member = format!("{:032x}", u128::from_le_bytes(cx.node_context().random()));
     let join = JoinRequest { topic: topic.clone(), group: group.clone(), member: member.clone(), offset, after, reset };
@@ -77,13 +107,14 @@ async fn consume_in_group(cx: Cx, req: ConsumeRequest, mut out: Sink<ConsumeResp
 
 impl Member {
     /// Delivers events until the client disconnects.
-    async fn work(&mut self, out: &mut Sink<ConsumeResponse>) -> Result<()> {
+    async fn work<T: Item>(&mut self, out: &mut Sink<T>) -> Result<()> {
         loop {
             self.record_taken(out);
-            let NextResponse { events, seqs, state, more, full } = self.next(GIVEN_MAX - self.held.len()).await?;
+            let NextV2Response { next, attempts } = self.next::<T>(GIVEN_MAX - self.held.len()).await?;
+            let NextResponse { events, seqs, state, more, full } = next;
             self.held.extend(seqs);
-            for event in events {
-                if self.send_event(event, out).await?.is_err() {
+            for (event, attempt) in events.into_iter().zip(attempts) {
+                if self.send_event(T::new(event, attempt), out).await?.is_err() {
                     return Ok(());
                 }
             }
@@ -104,7 +135,7 @@ impl Member {
         }
     }
 
-    async fn next(&mut self, want: usize) -> Result<NextResponse> {
+    async fn next<T: Item>(&mut self, want: usize) -> Result<NextV2Response> {
         let next = NextRequest {
             topic: self.topic.clone(),
             group: self.group.clone(),
@@ -114,21 +145,22 @@ impl Member {
             want: want as u32,
             ack_wait: self.ack_wait,
         };
-        let answer = call_with_retries(&self.cx, next).await?;
+        let answer = if T::HAS_ATTEMPT {
+            call_with_retries(&self.cx, NextV2Request { topic: self.topic.clone(), next }).await?
+        } else {
+            let next = call_with_retries(&self.cx, next).await?;
+            NextV2Response { attempts: vec![0; next.events.len()], next }
+        };
         self.done.clear();
         Ok(answer)
     }
 
     /// Sends an event, and renews the lease for as long as the client takes.
-    async fn send_event(
-        &mut self,
-        event: ConsumeResponse,
-        out: &mut Sink<ConsumeResponse>,
-    ) -> Result<Result<(), Closed>> {
+    async fn send_event<T: Item>(&mut self, event: T, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
         let lease = async {
             loop {
                 self.cx.sleep(LEASE / 3).await;
-                if let Err(error) = self.next(0).await {
+                if let Err(error) = self.next::<T>(0).await {
                     return error;
                 }
             }
@@ -137,7 +169,7 @@ impl Member {
     }
 
     /// Records the events that the client has taken since the last check.
-    fn record_taken(&mut self, out: &mut Sink<ConsumeResponse>) {
+    fn record_taken<T: Item>(&mut self, out: &mut Sink<T>) {
         let taken = out.taken();
         let new = (taken - self.seen) as usize;
         self.seen = taken;

@@ -1,10 +1,10 @@
 //! The stored state of consumer groups. Each event goes to one consumer, and to another if the first is lost before
 //! taking it.
 //!
-//! A group reads the topic in order. An event that it has read but not finished is *open*. An open event is either
-//! *held* by a consumer or *free* to be delivered again. An event is *taken* when the consumer's client has received
-//! it. Events with the same key are held by one consumer at a time, so they are processed in order. A consumer that
-//! makes no call for [`LEASE`] has left.
+//! A group reads the topic in order. An event that it has read but not finished is *open*. An open event is *held* by
+//! a consumer, *free* to be delivered again, or [*waiting*](super::retry) for its next attempt. An event is *taken*
+//! when the consumer's client has received it. Events with the same key are held by one consumer at a time, so they are
+//! processed in order. A consumer that makes no call for [`LEASE`] has left.
 //!
 //! With manual acknowledgement, the deadline runs only for a consumer's oldest event, and starts for the next one when
 //! that is finished. A consumer that holds sixteen events therefore has the full time for each.
@@ -13,8 +13,11 @@
 //! range until the storage engine has compacted them.
 
 use super::api::*;
-use super::log::{EVENTS, Event, Log, TOPIC};
+use super::log::{Log, TOPIC};
+use super::queue::{QUEUES, Queue};
+use super::retry::{NOBODY, WAITING};
 use sdk::prelude::*;
+use sdk::{Stored, TableKey};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -65,6 +68,13 @@ pub struct Open {
     pub taken: bool,
 }
 
+impl Open {
+    /// Returns the number of the current or next attempt, starting at 1.
+    pub fn attempt(&self) -> u32 {
+        self.tries + 1
+    }
+}
+
 /// The events that one consumer holds.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Held {
@@ -81,8 +91,12 @@ pub struct GroupTx<'t, 'a> {
     pub group: String,
     pub progress: Progress,
     pub log: Log,
+    /// It has its default value, and no row, until the group is configured or an attempt fails in format 4.
+    pub queue: Queue,
     /// The stored value of `progress`.
     stored: Option<Progress>,
+    /// The stored value of `queue`.
+    stored_queue: Queue,
     /// The stored and the current events of each consumer that has been loaded.
     held: BTreeMap<String, (Held, Held)>,
 }
@@ -90,7 +104,11 @@ pub struct GroupTx<'t, 'a> {
 impl<'t, 'a> GroupTx<'t, 'a> {
     /// Returns `None` if the group does not exist.
     pub fn on(tx: &'t mut Tx<'a>, topic: &str, group: &str) -> Result<Option<Self>> {
-        Ok(Some(GroupTx::on_any(tx, topic, group)?).filter(|work| work.stored.is_some()))
+        Ok(Some(GroupTx::on_any(tx, topic, group)?).filter(GroupTx::exists))
+    }
+
+    pub fn exists(&self) -> bool {
+        self.stored.is_some()
     }
 
     /// Also opens a group that does not exist. Deleting a topic deletes its groups, whose consumers continue with the
@@ -99,10 +117,13 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         let (log, group) = (tx.get_or_default(&TOPIC)?, group.to_string());
         let stored = tx.get_at(&GROUPS, &group)?;
         let progress = stored.clone().unwrap_or_else(|| Progress { next: log.first, ..Progress::default() });
-        Ok(GroupTx { tx, topic: topic.into(), group, progress, log, stored, held: BTreeMap::new() })
+        let queue = tx.get_at(&QUEUES, &group)?.unwrap_or_default();
+        let (topic, stored_queue) = (topic.to_string(), queue.clone());
+        Ok(GroupTx { tx, topic, group, progress, log, queue, stored, stored_queue, held: BTreeMap::new() })
     }
 
     pub fn end(mut self) -> Result<StateResponse> {
+        self.dispatch()?;
         for (member, (stored, mut held)) in std::mem::take(&mut self.held) {
             self.set_deadline(&member, &mut held)?;
             let row_key = (self.group.clone(), member);
@@ -115,7 +136,39 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         if self.stored.as_ref() != Some(&self.progress) {
             self.tx.put_at(&GROUPS, &self.group, &self.progress)?;
         }
+        if self.stored_queue != self.queue {
+            self.tx.put_at(&QUEUES, &self.group, &self.queue)?;
+        }
         Ok(StateResponse { next: self.log.next, freed: self.progress.freed })
+    }
+
+    /// Makes the group continue after the event `before`. Every open event is either read again or no longer wanted,
+    /// whoever holds it.
+    pub fn restart(&mut self, before: u64) {
+        if self.progress.free + self.progress.given + self.queue.waiting > 0 {
+            self.drop_open();
+        }
+        // 0 means that the topic does not exist yet, so no event was missed.
+        self.progress.next = if before == 0 { 0 } else { before + 1 };
+        self.progress.freed += 1;
+    }
+
+    /// Forgets all open events. Their timers find nothing to do.
+    pub fn drop_open(&mut self) {
+        self.clear(&HELD);
+        self.clear(&FREE);
+        self.clear(&AWAITED);
+        self.clear(&KEYS);
+        self.clear(&WAITING);
+        self.held.clear();
+        (self.progress.free, self.progress.given, self.queue.waiting) = (0, 0, 0);
+    }
+
+    /// Deletes the group's rows of a table.
+    pub fn clear<K: TableKey + Default, V: Stored>(&mut self, table: &Table<(String, K), V>) {
+        // No name sorts between these two.
+        let (group, following) = (self.group.clone(), format!("{}\0", self.group));
+        self.tx.delete_range(table, &(group, K::default()), &(following, K::default()));
     }
 
     /// Sets the deadline of a consumer's oldest event, if that event needs an acknowledgement.
@@ -148,11 +201,13 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(found.into_iter().map(|(_, open)| open).collect())
     }
 
-    /// Returns the event if `member` holds it. With an empty `member`, returns it if it is free.
+    /// Returns the event if `member` holds it. With an empty `member`, returns it if it is free, and with
+    /// [`NOBODY`] if it is waiting.
     pub fn find(&mut self, member: &str, seq: u64) -> Result<Option<Open>> {
         match member {
             "" if self.progress.free == 0 => Ok(None),
             "" => self.tx.get_at(&FREE, &(self.group.clone(), seq)),
+            NOBODY => Ok(self.tx.get_at(&WAITING, &(self.group.clone(), seq))?.map(|waiting| waiting.open)),
             _ => Ok(self.held(member)?.open.iter().find(|open| open.seq == seq).cloned()),
         }
     }
@@ -175,7 +230,7 @@ impl<'t, 'a> GroupTx<'t, 'a> {
     }
 
     /// Removes an event from its consumer, and releases its key if it was the last with that key. With an empty
-    /// `member`, removes it from the free events.
+    /// `member`, removes it from the free events, and with [`NOBODY`] from the waiting ones.
     pub fn release(&mut self, member: &str, open: &Open) -> Result<()> {
         if open.ack_wait > 0 {
             self.tx.delete_at(&AWAITED, &(self.group.clone(), open.id))?;
@@ -184,6 +239,20 @@ impl<'t, 'a> GroupTx<'t, 'a> {
             self.progress.free -= 1;
             return self.tx.delete_at(&FREE, &(self.group.clone(), open.seq));
         }
+        match member {
+            NOBODY => self.stop_waiting(open.seq)?,
+            _ => self.take_from(member, open)?,
+        }
+        self.release_key(open)
+    }
+
+    /// Removes an event that the group has processed.
+    pub fn finish(&mut self, member: &str, open: &Open) -> Result<()> {
+        self.release(member, open)?;
+        self.drop_copy(open.seq)
+    }
+
+    fn take_from(&mut self, member: &str, open: &Open) -> Result<()> {
         let held = self.held(member)?;
         let was_full = held.open.len() == GIVEN_MAX;
         if held.open.first().is_some_and(|oldest| oldest.seq == open.seq) {
@@ -193,6 +262,10 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.progress.given -= 1;
         // The consumer may be waiting for capacity.
         self.progress.freed += u64::from(was_full && open.ack_wait > 0);
+        Ok(())
+    }
+
+    fn release_key(&mut self, open: &Open) -> Result<()> {
         if open.key.is_empty() {
             return Ok(());
         }
@@ -229,20 +302,6 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         self.tx.put_at(&AWAITED, &(self.group.clone(), open.id), &(member.to_string(), open.seq))
     }
 
-    /// Counts a failed delivery, and frees the event or moves it to the dead-letter topic.
-    pub fn failed(&mut self, member: &str, mut open: Open) -> Result<()> {
-        open.tries += 1;
-        let dead = format!("{}.dead", self.topic);
-        if open.tries < TRIES_MAX || dead.len() > 256 {
-            return self.free(member, open);
-        }
-        self.release(member, &open)?;
-        if let Some(Event { message, key, .. }) = self.tx.get_at(&EVENTS, &open.seq)? {
-            self.tx.send(PublishRequest { topic: dead, message, key })?.or_parked();
-        }
-        Ok(())
-    }
-
     /// Returns whether another consumer holds an event with this key. With manual acknowledgement the consumer's own
     /// events count too, because it may still reject them.
     pub fn is_key_blocked(&self, member: &str, key: &str, ack_wait: u32) -> Result<bool> {
@@ -253,14 +312,19 @@ impl<'t, 'a> GroupTx<'t, 'a> {
         Ok(held.is_some_and(|(holder, _)| ack_wait > 0 || holder != member))
     }
 
-    pub fn give(&mut self, member: &str, ack_wait: u32, open: Open) -> Result<()> {
-        let open = Open { ack_wait, taken: false, ..open };
+    /// Records that `member` has the event and its key.
+    pub fn assign(&mut self, member: &str, open: &Open) -> Result<()> {
         if !open.key.is_empty() {
             let key = (self.group.clone(), open.key.clone());
             let events = self.tx.get_at(&KEYS, &key)?.map_or(0, |(_, events)| events);
             self.tx.put_at(&KEYS, &key, &(member.to_string(), events + 1))?;
         }
-        self.await_ack(member, &open)?;
+        self.await_ack(member, open)
+    }
+
+    pub fn give(&mut self, member: &str, ack_wait: u32, open: Open) -> Result<()> {
+        let open = Open { ack_wait, taken: false, ..open };
+        self.assign(member, &open)?;
         self.progress.given += 1;
         let held = self.held(member)?;
         let place = held.open.partition_point(|other| other.seq < open.seq);

@@ -1,16 +1,28 @@
 //! The `event` service: durable topics of events, which can be streamed live, replayed, or shared among the consumers
-//! of a group.
+//! of a group. A group is a work queue with back-off and dead letters, and can deliver to a webhook.
 //!
 //! A topic keeps its events for 7 days and holds at most 1 GiB; neither limit can be configured. There are no topic
-//! patterns (`user.*`), no compaction by key and no delivery to a webhook.
+//! patterns (`user.*`) and no compaction by key.
+
+#![recursion_limit = "256"] // `endpoints!` recurses several times for each line of its table.
 
 mod api;
 #[cfg(feature = "implementation")]
 mod consume;
 #[cfg(feature = "implementation")]
+mod dead;
+#[cfg(feature = "implementation")]
+mod delayed;
+#[cfg(feature = "implementation")]
+mod examples;
+#[cfg(feature = "implementation")]
 mod groups;
 #[cfg(feature = "implementation")]
 mod log;
+#[cfg(feature = "implementation")]
+mod queue;
+#[cfg(feature = "implementation")]
+mod retry;
 #[cfg(feature = "implementation")]
 mod service;
 #[cfg(feature = "implementation")]
@@ -19,6 +31,8 @@ mod share;
 mod tests;
 #[cfg(feature = "implementation")]
 mod watch;
+#[cfg(feature = "implementation")]
+mod webhook;
 
 pub use api::*;
 #[cfg(feature = "implementation")]

@@ -23,6 +23,8 @@ const TRIM: &str = "trim";
 
 pub static TOPIC: Row<Log> = Row::new("topic");
 pub static EVENTS: Table<u64, Event> = Table::new("events").large();
+/// The sequence numbers of the events that were delayed. Their ids are older than their places in the log.
+pub static PLACES: Table<u128, u64> = Table::new("places").expiring();
 
 /// The extent of a topic: the events `first..next` are stored.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,7 +41,7 @@ pub struct Log {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Event {
-    /// A version 7 UUID (RFC 9562), which starts with its time in milliseconds.
+    /// A version 7 UUID (RFC 9562), which starts with the time at which the event was due.
     pub id: u128,
     pub at: Time,
     pub key: String,
@@ -49,28 +51,42 @@ pub struct Event {
 }
 
 pub fn publish(tx: &mut Tx, req: PublishRequest) -> Result<PublishResponse> {
-    let ids = append(tx, vec![News { message: req.message, key: req.key }])?;
+    let ids = append(tx, [(None, News { message: req.message, key: req.key })])?;
     Ok(PublishResponse { id: ids.concat() })
 }
 
 pub fn publish_batch(tx: &mut Tx, req: PublishBatchRequest) -> Result<PublishBatchResponse> {
-    Ok(PublishBatchResponse { ids: append(tx, req.events)? })
+    Ok(PublishBatchResponse { ids: append(tx, req.events.into_iter().map(|news| (None, news)))? })
 }
 
-fn append(tx: &mut Tx, events: Vec<News>) -> Result<Vec<String>> {
-    let start = || u64::try_from(tx.now().0 / 1000).unwrap_or(0).max(1);
-    let mut log = match tx.get(&TOPIC)? {
-        Some(log) => log,
-        None => Log { first: start(), next: start(), ..Log::default() },
-    };
+fn empty_log(now: Time) -> Log {
+    let start = u64::try_from(now.0 / 1000).unwrap_or(0).max(1);
+    Log { first: start, next: start, ..Log::default() }
+}
+
+/// Creates the topic without events if it does not exist, so that it can be listed.
+pub fn create(tx: &mut Tx) -> Result<()> {
+    if tx.get(&TOPIC)?.is_some() {
+        return Ok(());
+    }
+    tx.put(&TOPIC, &empty_log(tx.now()))?;
+    trim_at(tx, tx.now())
+}
+
+/// Appends events and returns their ids. An event that was delayed has its id already.
+pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)>) -> Result<Vec<String>> {
+    let mut log = tx.get(&TOPIC)?.unwrap_or_else(|| empty_log(tx.now()));
     if log.first == log.next {
         trim_at(tx, tx.now())?;
     }
     let mut ids = vec![];
-    for News { message, key } in events {
+    for (id, News { message, key }) in events {
         let at = tx.now().max(Time(log.last.0 + 1));
-        let id = new_id(tx, at);
-        log.bytes += message_bytes(&message) + key.len() as u64 + EVENT_BYTES;
+        if let Some(id) = id {
+            tx.put_at_until(&PLACES, &id, &log.next, at.plus(KEPT_FOR + 2 * TRIMMED_EVERY))?;
+        }
+        let id = id.unwrap_or_else(|| new_id(tx, at));
+        log.bytes += event_bytes(&message, &key);
         tx.put_at(&EVENTS, &log.next, &Event { id, at, key, message, bytes: log.bytes })?;
         log.next += 1;
         log.last = at;
@@ -82,11 +98,22 @@ fn append(tx: &mut Tx, events: Vec<News>) -> Result<Vec<String>> {
     }
     tx.put(&TOPIC, &log)?;
     super::watch::wake_all(tx)?;
+    super::webhook::wake_all(tx)?;
     Ok(ids)
 }
 
-fn message_bytes(message: &JsonObject) -> u64 {
-    serde_json::to_string(&message.0).map_or(0, |text| text.len() as u64)
+/// Returns the size with which an event counts towards the topic's limit.
+pub fn event_bytes(message: &JsonObject, key: &str) -> u64 {
+    serde_json::to_string(&message.0).map_or(0, |text| text.len() as u64) + key.len() as u64 + EVENT_BYTES
+}
+
+impl Event {
+    /// Returns the [`moment`] of an id that is made when this event is appended. Unlike that of a delayed event's own
+    /// id, it never falls along the log.
+    fn moment(&self) -> u128 {
+        let ns = u128::try_from(self.at.0).unwrap_or(0);
+        (ns / 1_000_000) << 16 | 7 << 12 | ((ns % 1_000_000) * 4096 / 1_000_000)
+    }
 }
 
 pub fn id_of(id: &str) -> Result<u128> {
@@ -96,10 +123,13 @@ pub fn id_of(id: &str) -> Result<u128> {
 /// Returns the sequence number and the event with this id.
 fn find(rows: &impl Read, log: &Log, id: &str) -> Result<Option<(u64, Event)>> {
     let id = id_of(id)?;
-    for seq in first_not_before(rows, log, |event| moment(event.id) < moment(id))?..log.next {
+    if let Some(seq) = rows.get_at(&PLACES, &id)? {
+        return Ok(rows.get_at(&EVENTS, &seq)?.map(|event| (seq, event)));
+    }
+    for seq in first_not_before(rows, log, |event| event.moment() < moment(id))?..log.next {
         match rows.get_at(&EVENTS, &seq)? {
             Some(event) if event.id == id => return Ok(Some((seq, event))),
-            Some(event) if moment(event.id) == moment(id) => {}
+            Some(event) if event.moment() == moment(id) => {}
             _ => break,
         }
     }
@@ -123,7 +153,7 @@ pub fn start(rows: &impl Read, offset: Time, after: &str) -> Result<u64> {
         }
         // The event has been deleted, so start with the first later one.
         let id = id_of(after)?;
-        match first_not_before(rows, &log, |event| moment(event.id) < moment(id))? {
+        match first_not_before(rows, &log, |event| event.moment() < moment(id))? {
             // Later events may have been deleted too. An earlier position makes the consumer see a gap.
             first if first == log.first => first.saturating_sub(1),
             first => first,
@@ -167,11 +197,18 @@ pub fn read(view: &View, req: ReadRequest) -> Result<ReadResponse> {
 
 /// Lists the topics that have events.
 pub fn topics() -> Listing<TopicsRequest, Log> {
-    Listing::of(&TOPIC, |name, log, _| {
-        let Log { first, next, last, bytes, gone_bytes } = log;
-        let (events, bytes) = ((next - first) as i64, (bytes - gone_bytes) as i64);
-        (events > 0).then(|| Topic { name: name.into(), events, bytes, last })
+    Listing::of(&TOPIC, |name, log, _| Some(to_topic(name, log)).filter(|topic| topic.events > 0))
+}
+
+pub fn topics_v2() -> Listing<TopicsV2Request, Log> {
+    Listing::of(&TOPIC, |name, log, req: &TopicsV2Request| {
+        Some(to_topic(name, log)).filter(|topic| topic.events > 0 || req.include_empty)
     })
+}
+
+fn to_topic(name: &str, log: Log) -> Topic {
+    let Log { first, next, last, bytes, gone_bytes } = log;
+    Topic { name: name.into(), events: (next - first) as i64, bytes: (bytes - gone_bytes) as i64, last }
 }
 
 /// Deletes the oldest events for as long as `is_deleted` is true.
@@ -198,8 +235,10 @@ pub fn trim(tx: &mut Tx, _: TrimRequest) -> Result<LeaveResponse> {
     match tx.get_at(&EVENTS, &log.first)? {
         Some(oldest) => trim_at(tx, oldest.at)?,
         // An empty topic is deleted together with its idle groups, because no event is waiting for them.
-        None if super::share::drop_idle(tx)? => return tx.delete(&TOPIC).map(|()| LeaveResponse {}),
-        None => {}
+        None if super::share::drop_idle(tx)? && tx.get(&super::delayed::DELAYS)?.is_none() => {
+            return tx.delete(&TOPIC).map(|()| LeaveResponse {});
+        }
+        None => trim_at(tx, now)?,
     }
     tx.put(&TOPIC, &log)?;
     Ok(LeaveResponse {})

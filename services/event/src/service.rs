@@ -1,15 +1,14 @@
-//! The definition of the `event` service: its rows, endpoints, errors and examples.
+//! The definition of the `event` service: its rows, endpoints and errors.
 
 use super::api::*;
 use super::groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use super::log::{EVENTS, TOPIC};
-use super::message;
-use super::{consume, log, share, watch};
-use sdk::{Service, Time};
+use super::{consume, dead, delayed, examples, log, queue, retry, share, watch, webhook};
+use sdk::Service;
 
 /// Returns the `event` service.
 pub fn service() -> Service {
-    examples(
+    examples::add(
         Service::new("event", "Publish events to topics, consume live or replay")
             .category("messaging")
             .display_name("Events")
@@ -21,15 +20,37 @@ pub fn service() -> Service {
             .table(&KEYS)
             .table(&HELD)
             .row(&watch::WATCHERS)
+            .table(&log::PLACES)
+            .row(&delayed::DELAYS)
+            .table(&delayed::DELAYED)
+            .table(&queue::QUEUES)
+            .table(&retry::WAITING)
+            .table(&retry::COPIES)
+            .table(&dead::DEAD)
+            .table(&dead::DEAD_IDS)
+            .row(&webhook::HOOKED)
             .command(log::publish)
-            .stream(consume::consume)
+            .stream(consume::consume::<ConsumeResponse>)
             .query(log::read)
             .command(log::publish_batch)
             .command(share::ack)
             .command(share::nack)
             .gather(log::topics())
-            .query(share::groups)
+            .query(queue::groups)
             .command(log::delete)
+            .command(delayed::publish)
+            .command(delayed::publish_batch)
+            .stream(consume::consume_v2)
+            .command(share::nack_v2)
+            .gather(log::topics_v2())
+            .query(queue::groups_v2)
+            .command(queue::configure)
+            .command(queue::delete)
+            .query(dead::list)
+            .command(dead::replay)
+            .command(dead::delete)
+            .command(webhook::set)
+            .command(webhook::delete)
             .query(log::place)
             .query(log::after)
             .query(share::state)
@@ -39,73 +60,34 @@ pub fn service() -> Service {
             .command(share::late)
             .command(log::trim)
             .command(watch::watch)
+            .command(share::next_v2)
+            .command(delayed::publish_due)
+            .command(retry::retry)
+            .command(retry::keep)
+            .command(dead::expire)
+            .command(webhook::dispatch)
+            .job(webhook::post)
+            .query(webhook::sign)
+            .command(webhook::posted)
             .refuses::<PublishRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<PublishBatchRequest>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE])
             .refuses::<ReadRequest>(&[TOPIC_BLANK])
-            .refuses::<ConsumeRequest>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL])
+            .refuses::<ConsumeRequest>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
             .refuses::<AckRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<NackRequest>(&[TOPIC_BLANK, BAD_ID, NO_GROUP])
             .refuses::<GroupsRequest>(&[TOPIC_BLANK])
-            .refuses::<DeleteRequest>(&[TOPIC_BLANK]),
+            .refuses::<DeleteRequest>(&[TOPIC_BLANK])
+            .refuses::<PublishV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<PublishBatchV2Request>(&[TOPIC_BLANK, MESSAGE_TOO_LARGE, BAD_DELAY, TOO_MANY_DELAYED])
+            .refuses::<ConsumeV2Request>(&[TOPIC_BLANK, BAD_ID, TWO_STARTS, NO_GROUP, GROUP_FULL, GROUP_HAS_WEBHOOK])
+            .refuses::<NackV2Request>(&[TOPIC_BLANK, BAD_ID, NO_GROUP, BAD_DELAY])
+            .refuses::<GroupsV2Request>(&[TOPIC_BLANK])
+            .refuses::<ConfigureGroupRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_DELAY])
+            .refuses::<DeleteGroupRequest>(&[TOPIC_BLANK, NO_GROUP, GROUP_IN_USE])
+            .refuses::<DeadLettersRequest>(&[TOPIC_BLANK])
+            .refuses::<ReplayDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
+            .refuses::<DeleteDeadLettersRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_ID, BAD_SELECTION])
+            .refuses::<SetWebhookRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_WEBHOOK, GROUP_IN_USE, TOO_MANY_WEBHOOKS])
+            .refuses::<DeleteWebhookRequest>(&[TOPIC_BLANK, NO_GROUP]),
     )
-}
-
-fn examples(service: Service) -> Service {
-    let (topic, group) = (|| "user".to_string(), || "mail".to_string());
-    let id = || "00000000-0000-7000-bdac-1597565b8144".to_string();
-    let signup = || message("type", "signup");
-    let news = |kind: &str| News { message: message("type", kind), key: "ann".into() };
-    service
-        .example(
-            "Publish an event",
-            PublishRequest { topic: topic(), message: signup(), ..Default::default() },
-            PublishResponse { id: id() },
-        )
-        .example(
-            "Read the events of a topic",
-            ReadRequest { topic: topic(), ..Default::default() },
-            ReadResponse { events: vec![Ev { id: id(), timestamp: Time(1), message: signup() }] },
-        )
-        .stream_example(
-            "Consume a topic in a group, starting at a given time",
-            ConsumeRequest { topic: topic(), group: group(), offset: Time(1), manual_ack: true, ..Default::default() },
-            vec![ConsumeResponse {
-                topic: topic(),
-                id: id(),
-                timestamp: Time(1),
-                message: signup(),
-                ..Default::default()
-            }],
-        )
-        .example(
-            "Acknowledge an event",
-            AckRequest { topic: topic(), group: group(), ids: vec![id()] },
-            AckResponse { events: 1 },
-        )
-        .example(
-            "Reject an event that is already acknowledged",
-            NackRequest { topic: topic(), group: group(), ids: vec![id()] },
-            NackResponse { events: 0 },
-        )
-        .example(
-            "Publish two events of the same user",
-            PublishBatchRequest { topic: topic(), events: vec![news("login"), news("logout")] },
-            PublishBatchResponse {
-                ids: vec!["00000000-0000-7000-b25d-fcd6297513af".into(), "00000000-0000-7000-8366-b4b5324c5930".into()],
-            },
-        )
-        .example(
-            "Show the progress of the groups",
-            GroupsRequest { topic: topic() },
-            GroupsResponse { groups: vec![Group { name: group(), lag: 2, ..Default::default() }] },
-        )
-        .example(
-            "List the topics",
-            TopicsRequest::default(),
-            TopicsResponse {
-                topics: vec![Topic { name: topic(), events: 3, bytes: 356, last: Time(3) }],
-                cursor: String::new(),
-            },
-        )
-        .example("Delete a topic", DeleteRequest { topic: topic() }, DeleteResponse {})
 }

@@ -3,11 +3,14 @@
 //! The terms *open*, *held*, *free* and *taken* are defined in [`groups`](super::groups).
 
 use super::api::*;
-use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, HELD, Open, deadline_timer, lease_timer};
+use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, Open, deadline_timer, lease_timer};
 use super::log::{EVENTS, Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
+use super::queue::{QUEUES, Queue};
+use super::retry::{Failure, NOBODY, NextAttempt, read_event};
 use sdk::prelude::*;
+use std::time::Duration;
 
-/// The most free events, which are waiting for their key or were rejected. Past that, the group reads no new events.
+/// The most free events, which wait for their key or for a consumer. Past that, the group reads no new events.
 const FREE_MAX: usize = 1000;
 
 pub fn state(view: &View, req: StateRequest) -> Result<StateResponse> {
@@ -18,33 +21,29 @@ pub fn state(view: &View, req: StateRequest) -> Result<StateResponse> {
 
 /// The first consumer sets the group's starting position.
 pub fn join(tx: &mut Tx, req: JoinRequest) -> Result<StateResponse> {
-    let is_new = tx.get_at(&GROUPS, &req.group)?.is_none();
-    let start = if is_new || req.reset { Some(start(tx, req.offset, &req.after)?) } else { None };
     let mut work = GroupTx::on_any(tx, &req.topic, &req.group)?;
-    if let Some(before) = start {
-        // Every open event is either read again or no longer wanted, whoever holds it.
-        for ((_, member), held) in work.tx.scan(&HELD).only(&req.group).take(usize::MAX)? {
-            held.open.iter().try_for_each(|open| work.release(&member, open))?;
-        }
-        work.unheld(usize::MAX)?.iter().try_for_each(|open| work.release("", open))?;
-        // 0 means that the topic does not exist yet, so no event was missed.
-        work.progress.next = if before == 0 { 0 } else { before + 1 };
-        work.progress.freed += 1;
+    if work.queue.webhook.is_some() {
+        return Err(GROUP_HAS_WEBHOOK.because("this group delivers to a webhook: use another group, or delete it"));
     }
+    work.start_at(req.offset, &req.after, req.reset)?;
     work.renew(&req.member)?;
     work.end()
 }
 
-/// Finishes the events that the consumer reports as taken, frees those that never reached it, and gives it more.
 pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
-    let NextRequest { topic, group, member, done, held, want, ack_wait } = req;
+    Ok(next_v2(tx, NextV2Request::default().topic(req.topic.clone()).next(req))?.next)
+}
+
+/// Finishes the events that the consumer reports as taken, frees those that never reached it, and gives it more.
+pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
+    let NextRequest { topic, group, member, done, held, want, ack_wait } = req.next;
     let mut work = GroupTx::on_any(tx, &topic, &group)?;
     work.renew(&member)?;
     work.done_late(&done)?;
     let mut waiting = 0;
     for open in work.held(&member)?.open.clone() {
         match (done.contains(&open.seq), open.ack_wait > 0) {
-            (true, false) => work.release(&member, &open)?,
+            (true, false) => work.finish(&member, &open)?,
             (true, true) => {
                 work.taken(&member, open.seq)?;
                 waiting += 1;
@@ -54,22 +53,21 @@ pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
         }
     }
     let want = (want as usize).min(GIVEN_MAX.saturating_sub(waiting));
-    let mut given = Delivery { want, bytes: 0, events: vec![], seqs: vec![] };
-    let free = work.deliver_free(&member, ack_wait, &mut given)?;
-    if free < FREE_MAX {
-        work.deliver_new(&member, ack_wait, &mut given, FREE_MAX - free)?;
-    }
+    let given = work.deliver(&member, ack_wait, want)?;
     let (more, full) = (given.is_full() && given.events.len() < want, waiting + given.events.len() >= GIVEN_MAX);
     let state = work.end()?;
-    Ok(NextResponse { events: given.events, seqs: given.seqs, state, more, full })
+    let next = NextResponse { events: given.events, seqs: given.seqs, state, more, full };
+    Ok(NextV2Response::default().next(next).attempts(given.attempts))
 }
 
 /// The events for a consumer in one reply.
-struct Delivery {
+#[derive(Default)]
+pub struct Delivery {
     want: usize,
     bytes: usize,
-    events: Vec<ConsumeResponse>,
-    seqs: Vec<u64>,
+    pub events: Vec<ConsumeResponse>,
+    pub seqs: Vec<u64>,
+    pub attempts: Vec<u32>,
 }
 
 impl Delivery {
@@ -77,19 +75,42 @@ impl Delivery {
         self.events.len() >= self.want || self.bytes >= REPLY_BYTES / 2
     }
 
-    fn add(&mut self, topic: &str, seq: u64, event: Event, gap: bool) {
+    fn add(&mut self, topic: &str, open: &Open, event: Event, gap: bool) {
         self.bytes += serde_json::to_string(&event.message.0).map_or(0, |text| text.len());
         self.events.push(to_response(topic, event, gap));
-        self.seqs.push(seq);
+        self.seqs.push(open.seq);
+        self.attempts.push(open.attempt());
     }
 }
 
 impl GroupTx<'_, '_> {
+    /// Sets the position of a group that is new or is reset. A group that was only configured so far keeps the position
+    /// that it got then, unless another is given.
+    pub fn start_at(&mut self, offset: Time, after: &str, reset: bool) -> Result<()> {
+        let is_given = offset != Time::default() || !after.is_empty();
+        if !self.exists() || reset || (self.queue.is_unread && is_given) {
+            let before = start(self.tx, offset, after)?;
+            self.restart(before);
+        }
+        self.queue.is_unread = false;
+        Ok(())
+    }
+
+    /// Gives `member` up to `want` events.
+    pub fn deliver(&mut self, member: &str, ack_wait: u32, want: usize) -> Result<Delivery> {
+        let mut given = Delivery { want, ..Delivery::default() };
+        let free = self.deliver_free(member, ack_wait, &mut given)?;
+        if free < FREE_MAX {
+            self.deliver_new(member, ack_wait, &mut given, FREE_MAX - free)?;
+        }
+        Ok(given)
+    }
+
     /// Finishes free events that a consumer had taken after all, although its lease expired.
     fn done_late(&mut self, done: &[u64]) -> Result<()> {
         for seq in done {
             if let Some(open) = self.find("", *seq)?.filter(|open| open.ack_wait == 0) {
-                self.release("", &open)?;
+                self.finish("", &open)?;
             }
         }
         Ok(())
@@ -113,9 +134,9 @@ impl GroupTx<'_, '_> {
                 continue;
             }
             self.release("", &open)?;
-            match self.tx.get_at(&EVENTS, &open.seq)? {
+            match read_event(self.tx, &self.group, open.seq)? {
                 Some(event) => {
-                    given.add(&self.topic, open.seq, event, std::mem::take(&mut self.progress.gap));
+                    given.add(&self.topic, &open, event, std::mem::take(&mut self.progress.gap));
                     self.give(member, ack_wait, open)?;
                 }
                 None => self.progress.gap = true,
@@ -134,14 +155,16 @@ impl GroupTx<'_, '_> {
             let seq = self.progress.next;
             self.progress.next += 1;
             let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { continue };
+            // After a reset, the group reads its dead letters again.
+            self.take_dead_letter(seq)?;
             let open = Open { seq, id: event.id, key: event.key.clone(), tries: 0, ack_wait: 0, taken: false };
             if self.is_key_blocked(member, &open.key, ack_wait)? {
                 self.store_free(open)?;
                 capacity -= 1;
                 continue;
             }
+            given.add(&self.topic, &open, event, std::mem::take(&mut self.progress.gap));
             self.give(member, ack_wait, open)?;
-            given.add(&self.topic, seq, event, std::mem::take(&mut self.progress.gap));
         }
         Ok(())
     }
@@ -156,7 +179,7 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     work.done_late(&req.done)?;
     for open in work.held(&req.member)?.open.clone() {
         match (req.done.contains(&open.seq), open.ack_wait > 0) {
-            (true, false) => work.release(&req.member, &open)?,
+            (true, false) => work.finish(&req.member, &open)?,
             (true, true) => work.taken(&req.member, open.seq)?,
             // The client has the event and may still acknowledge it.
             (false, true) if open.taken => {}
@@ -170,8 +193,14 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     Ok(LeaveResponse {})
 }
 
-/// Acknowledges or rejects events, and returns how many of them were open.
-fn settle(tx: &mut Tx, topic: &str, group: &str, ids: &[String], is_done: bool) -> Result<i32> {
+/// Calls `act` with the holder of each event that can be acknowledged, and returns how often it returned `true`.
+fn settle(
+    tx: &mut Tx,
+    topic: &str,
+    group: &str,
+    ids: &[String],
+    act: impl Fn(&mut GroupTx, &str, Open) -> Result<bool>,
+) -> Result<i32> {
     if group.is_empty() {
         return Err(NO_GROUP.because("group is blank: only a group's events wait for a word"));
     }
@@ -181,23 +210,37 @@ fn settle(tx: &mut Tx, topic: &str, group: &str, ids: &[String], is_done: bool) 
     for id in ids {
         let Some((member, seq)) = work.tx.get_at(&AWAITED, &(group.to_string(), id))? else { continue };
         let Some(open) = work.find(&member, seq)? else { continue };
-        match is_done {
-            true => work.release(&member, &open)?,
-            false if member.is_empty() => continue,
-            false => work.failed(&member, open)?,
-        }
-        events += 1;
+        events += i32::from(act(&mut work, &member, open)?);
     }
     work.end()?;
     Ok(events)
 }
 
 pub fn ack(tx: &mut Tx, req: AckRequest) -> Result<AckResponse> {
-    Ok(AckResponse { events: settle(tx, &req.topic, &req.group, &req.ids, true)? })
+    let finish = |work: &mut GroupTx, member: &str, open: Open| work.finish(member, &open).map(|()| true);
+    Ok(AckResponse { events: settle(tx, &req.topic, &req.group, &req.ids, finish)? })
 }
 
 pub fn nack(tx: &mut Tx, req: NackRequest) -> Result<NackResponse> {
-    Ok(NackResponse { events: settle(tx, &req.topic, &req.group, &req.ids, false)? })
+    nack_v2(tx, NackV2Request::default().topic(req.topic).group(req.group).ids(req.ids))
+}
+
+pub fn nack_v2(tx: &mut Tx, req: NackV2Request) -> Result<NackResponse> {
+    let next = match (req.give_up, req.delay_ms) {
+        (true, Some(_)) => return Err(BAD_DELAY.because("delay_ms and give_up: give one of them")),
+        (true, None) => NextAttempt::Never,
+        (false, Some(ms)) => NextAttempt::After(Duration::from_millis(ms.unsigned_abs().into())),
+        (false, None) => NextAttempt::BackOff,
+    };
+    let reject = |work: &mut GroupTx, member: &str, open: Open| {
+        let is_other_attempt = req.attempt != 0 && req.attempt.unsigned_abs() != open.attempt();
+        if member.is_empty() || member == NOBODY || is_other_attempt {
+            return Ok(false);
+        }
+        work.failed(member, open, Failure { reason: FailureReason::Rejected, detail: &req.reason, next })?;
+        Ok(true)
+    };
+    Ok(NackResponse { events: settle(tx, &req.topic, &req.group, &req.ids, reject)? })
 }
 
 /// Fails the consumer's oldest event if its deadline has passed. Its later events are freed without counting a failure.
@@ -211,30 +254,27 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
         work.free(&req.member, open)?;
     }
     for oldest in all {
-        work.failed(&req.member, oldest)?;
+        let (reason, next) = (FailureReason::TimedOut, NextAttempt::BackOff);
+        let detail = format!("it was not acknowledged within {} s", oldest.ack_wait);
+        work.failed(&req.member, oldest, Failure { reason, detail: &detail, next })?;
     }
     work.end()?;
     Ok(LeaveResponse {})
 }
 
-/// Deletes the groups that have no consumers and no open events. Returns whether no group remains.
+/// Deletes the groups that have no consumers, open events, dead letters or settings. Returns whether none remains.
 pub fn drop_idle(tx: &mut Tx) -> Result<bool> {
     let mut others = false;
     for (name, progress) in tx.scan(&GROUPS).take(usize::MAX)? {
-        match progress.members == 0 && progress.free + progress.given == 0 {
-            true => tx.delete_at(&GROUPS, &name)?,
-            false => others = true,
+        let queue = tx.get_at(&QUEUES, &name)?;
+        if progress.members > 0 || progress.free + progress.given > 0 || queue.as_ref().is_some_and(Queue::is_in_use) {
+            others = true;
+            continue;
+        }
+        tx.delete_at(&GROUPS, &name)?;
+        if queue.is_some() {
+            tx.delete_at(&QUEUES, &name)?;
         }
     }
     Ok(!others)
-}
-
-pub fn groups(view: &View, _: GroupsRequest) -> Result<GroupsResponse> {
-    let log = view.get_or_default(&TOPIC)?;
-    let mut groups = vec![];
-    for (name, progress) in view.scan(&GROUPS).take(1000)? {
-        let lag = log.next.saturating_sub(progress.next.max(log.first)) + progress.free + progress.given;
-        groups.push(Group { name, consumers: progress.members as i32, lag: lag as i64, given: progress.given as i64 });
-    }
-    Ok(GroupsResponse { groups })
 }

@@ -1,4 +1,8 @@
+mod delayed;
 mod groups;
+mod model;
+mod retries;
+mod webhooks;
 
 use super::log::{BYTES_MAX, EVENT_BYTES, EVENTS};
 use super::*;

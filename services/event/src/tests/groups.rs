@@ -197,6 +197,8 @@ fn a_consumer_has_the_whole_time_for_each_event_and_others_get_only_what_it_had_
 #[test]
 fn an_event_waits_for_its_ack_and_is_dead_after_five_tries() {
     let events = events();
+    // Format 4 adds a back-off, which `retries` tests.
+    events.set_format(sdk::Format::V3);
     let id = publish(&events, "a");
     let request = || ConsumeRequest { manual_ack: true, ack_wait: 10, ..of_group() };
     let word = |ids: &str| AckRequest { topic: topic(), group: group(), ids: vec![ids.into()] };

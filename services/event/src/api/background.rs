@@ -1,0 +1,135 @@
+//! The internal requests of format 4. Timers and jobs send most of them.
+
+use super::*;
+
+wire::api_types! {
+    /// Works like `Next`, and also returns the numbers of the attempts.
+    pub struct NextV2Request {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The consumer's progress and capacity.
+        pub next: NextRequest,
+    }
+
+    /// Events for one consumer, with the numbers of their attempts.
+    pub struct NextV2Response {
+        /// The events.
+        pub next: NextResponse,
+        /// The number of each event's attempt.
+        pub attempts: Vec<u32>,
+    }
+
+    /// Appends the delayed events that are due.
+    pub struct PublishDueRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+    }
+
+    /// Ends the back-off of an event.
+    pub struct RetryRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The sequence number of the event.
+        #[schemars(transform = SEQ.on())]
+        pub seq: u64,
+    }
+
+    /// Copies an event that has failed, so that it outlives the topic's retention.
+    pub struct KeepRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The sequence number of the event.
+        #[schemars(transform = SEQ.on())]
+        pub seq: u64,
+    }
+
+    /// Deletes a dead letter at the end of its retention.
+    pub struct ExpireRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The sequence number of the event.
+        #[schemars(transform = SEQ.on())]
+        pub seq: u64,
+    }
+
+    /// Starts posting a group's new events to its webhook.
+    pub struct DispatchRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+    }
+
+    /// Makes one attempt to post an event to a webhook, as a durable job.
+    pub struct PostRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The webhook's slot that holds the event.
+        #[schemars(transform = ID.on())]
+        pub member: String,
+        /// The sequence number of the event.
+        #[schemars(transform = SEQ.on())]
+        pub seq: u64,
+        /// The number of the attempt.
+        #[schemars(transform = OFFSET.on())]
+        pub attempt: u32,
+        /// Whether earlier events were deleted before they could be delivered.
+        pub gap: bool,
+    }
+
+    /// Builds the signed HTTP request of an attempt.
+    pub struct SignRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The attempt.
+        pub post: PostRequest,
+    }
+
+    /// A signed HTTP request.
+    pub struct SignResponse {
+        /// The URL. It is empty if the attempt is over, or if the event has been deleted.
+        pub url: String,
+        /// The headers.
+        pub headers: std::collections::BTreeMap<String, String>,
+        /// The body.
+        pub body: String,
+    }
+
+    /// Records the result of an attempt to post an event.
+    pub struct PostedRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The attempt.
+        pub post: PostRequest,
+        /// Whether the webhook accepted the event.
+        pub is_done: bool,
+        /// What went wrong.
+        #[schemars(transform = Bound::bytes(0, 2 * DETAIL_BYTES_MAX).on())]
+        pub why: String,
+        /// The seconds for which the webhook asked not to be called again.
+        #[schemars(transform = OFFSET.on())]
+        pub retry_after: u32,
+    }
+}

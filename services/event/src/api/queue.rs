@@ -1,0 +1,191 @@
+//! The requests that configure a group, its webhook and its dead letters.
+
+use super::*;
+
+const SELECTED: Bound = Bound::items(0, DEAD_LETTER_BATCH_MAX).each(&ID);
+
+wire::api_types! {
+    /// Sets how often and how soon a group tries an event again.
+    ///
+    /// Fields that are left out keep their values. A group that does not exist is created, and receives the events that
+    /// are published from now on, unless its first consumer gives an `offset`.
+    pub struct ConfigureGroupRequest {
+        /// The name of the topic. It does not have to exist.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+        /// How many attempts an event gets before it becomes a dead letter. A new group has 5.
+        #[schemars(transform = Bound::range(1, 1000).on())]
+        pub max_attempts: Option<i32>,
+        /// The milliseconds between an event's first failure and its second attempt. The back-off doubles with each
+        /// further failure. A new group has 1,000.
+        #[schemars(transform = RETRY_DELAY.on())]
+        pub backoff_ms: Option<i32>,
+        /// The longest back-off in milliseconds. A new group has an hour.
+        #[schemars(transform = RETRY_DELAY.on())]
+        pub max_backoff_ms: Option<i32>,
+    }
+
+    /// The group after the change.
+    pub struct ConfigureGroupResponse {
+        /// The group.
+        pub group: GroupState,
+    }
+
+    /// Deletes a group with its position, settings, webhook and dead letters.
+    pub struct DeleteGroupRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group. It does not have to exist, and it must have no connected consumers.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+    }
+
+    /// Lists the events that a group has given up on. They are kept for 30 days.
+    pub struct DeadLettersRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group. Leave it empty for all groups of the topic.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The most dead letters to return. The default is 100. Fewer are returned if they are large.
+        #[schemars(transform = LIMIT.on())]
+        pub limit: i32,
+        /// The cursor of the previous page. Leave it empty for the first page.
+        #[schemars(transform = Bound::bytes(0, 4096).on())]
+        pub cursor: String,
+    }
+
+    /// An event that a group has given up on.
+    pub struct DeadLetter {
+        /// The topic of the event.
+        pub topic: String,
+        /// The group in which it failed.
+        pub group: String,
+        /// The id of the event.
+        pub id: String,
+        /// The event's sequence number in the topic. Sequence numbers are consecutive, but do not start at 1.
+        pub position: u64,
+        /// When the event entered the topic.
+        pub timestamp: Rfc3339,
+        /// The ordering key, if the event has one.
+        pub key: String,
+        /// The message, a JSON object.
+        pub message: JsonObject,
+        /// The number of failed attempts.
+        pub attempts: i32,
+        /// How the last attempt failed.
+        pub reason: FailureReason,
+        /// The `reason` of the last `Nack`, or a description of the timeout or of the webhook's failure.
+        pub detail: String,
+        /// When the last attempt failed.
+        pub failed_at: Rfc3339,
+    }
+
+    /// A page of dead letters.
+    pub struct DeadLettersResponse {
+        /// The dead letters, ordered by group and then by position.
+        pub dead_letters: Vec<DeadLetter>,
+        /// The cursor for the next page. It is empty on the last page.
+        pub cursor: String,
+    }
+
+    /// Delivers dead letters to their group again, starting with attempt 1. Other groups do not receive them.
+    pub struct ReplayDeadLettersRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+        /// The ids of the events.
+        #[schemars(transform = SELECTED.on())]
+        pub ids: Vec<String>,
+        /// Whether to replay the group's oldest 500 dead letters, in place of `ids`.
+        pub all: bool,
+    }
+
+    /// Deletes dead letters of a group.
+    pub struct DeleteDeadLettersRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+        /// The ids of the events.
+        #[schemars(transform = SELECTED.on())]
+        pub ids: Vec<String>,
+        /// Whether to delete the group's oldest 500 dead letters, in place of `ids`.
+        pub all: bool,
+    }
+
+    /// The result of replaying or deleting dead letters.
+    pub struct DeadLetterCounts {
+        /// How many dead letters the call replayed or deleted.
+        pub events: i32,
+        /// How many dead letters the group still has.
+        pub remaining: i64,
+    }
+
+    /// Makes a group post its events to a URL, signed as the Standard Webhooks specification describes.
+    ///
+    /// A status from 200 to 299 acknowledges the event. Anything else fails the attempt, with the group's back-off and
+    /// dead letters. A group that does not exist is created. A topic can have 16 webhooks.
+    pub struct SetWebhookRequest {
+        /// The name of the topic. It does not have to exist.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group. It must have no connected consumers.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+        /// The public http or https URL.
+        #[schemars(transform = Bound::bytes(1, 2048).missing(BAD_WEBHOOK, "url is blank").on())]
+        pub url: String,
+        /// The most requests in flight. The default is 4, or the webhook's present value.
+        #[schemars(transform = Bound::range(0, WEBHOOK_CONCURRENCY_MAX as i64).on())]
+        pub concurrency: i32,
+        /// The signing secret: `whsec_` and the base64 of 24 to 64 bytes. If it is left out, a new webhook gets a
+        /// random one and an existing webhook keeps its own. A replaced secret also signs for another 24 hours.
+        #[schemars(transform = Bound::bytes(0, 128).on())]
+        pub secret: String,
+        /// Whether to replace the secret with a random one.
+        pub rotate_secret: bool,
+        /// The time at which a new group starts. If it is left out, the group starts now.
+        pub offset: Option<Rfc3339>,
+    }
+
+    /// The webhook is set.
+    pub struct SetWebhookResponse {
+        /// The secret with which the receiver verifies the requests.
+        pub secret: String,
+    }
+
+    /// Removes a group's webhook. The group keeps its position and its dead letters.
+    pub struct DeleteWebhookRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group. It does not have to have a webhook.
+        #[schemars(transform = GROUP.on())]
+        pub group: String,
+    }
+}
+
+/// How an attempt failed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum FailureReason {
+    /// A consumer called `Nack`.
+    #[default]
+    Rejected,
+    /// The event was not acknowledged in time.
+    TimedOut,
+    /// The webhook could not be reached, or did not answer with a status from 200 to 299.
+    WebhookFailed,
+}
