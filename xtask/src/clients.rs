@@ -1,21 +1,32 @@
-//! `cargo xtask clients`: generates the TypeScript client as an npm package from `services/openapi.json`.
+//! `cargo xtask clients`: generates the TypeScript client as an npm package and the Python client as a wheel, from the
+//! same OpenAPI documents.
 
 use crate::{apt, paths, process};
 use anyhow::{Result, bail};
 use std::process::Command;
 
-/// Prints the package's directory as the last line.
+const SERVICES: &str = "services/openapi.json";
+const ACCOUNT: &str = "client/account.openapi.json";
+
+/// Prints the wheel's path, and then the npm package's directory as the last line.
 pub fn run(args: &[String]) -> Result<()> {
-    let folder = match args {
-        [] => paths::target().join("clients/typescript"),
-        [flag, folder] if flag == "--out" => std::path::absolute(folder)?,
-        _ => bail!("cargo xtask clients [--out DIR]"),
-    };
-    apt::install(&[apt::NODE])?;
-    let mut command = Command::new("node");
-    command.current_dir(paths::root()).args(["client/typescript/generate.js", "services/openapi.json"]);
-    process::run(command.arg(&folder))?;
-    eprintln!("the TypeScript client is written; `npm install --install-links FOLDER` adds it to a project");
-    println!("{}", folder.display());
+    let mut typescript = paths::target().join("clients/typescript");
+    let mut python = paths::target().join("clients/python");
+    for option in args.chunks(2) {
+        match option {
+            [flag, folder] if flag == "--out" => typescript = std::path::absolute(folder)?,
+            [flag, folder] if flag == "--wheel-out" => python = std::path::absolute(folder)?,
+            _ => bail!("cargo xtask clients [--out DIR] [--wheel-out DIR]"),
+        }
+    }
+    apt::install(&[apt::NODE, apt::PIP])?;
+    let mut node = Command::new("node");
+    node.current_dir(paths::root()).args(["client/typescript/generate.js", SERVICES]);
+    process::run(node.arg(&typescript).arg(ACCOUNT))?;
+    let mut python3 = Command::new("python3");
+    python3.current_dir(paths::root()).arg("client/python/generate.py");
+    let wheel = process::output(python3.arg(&python).args([SERVICES, ACCOUNT]))?;
+    eprintln!("the clients are written; add one with `pip install WHEEL` or `npm install --install-links FOLDER`");
+    println!("{}\n{}", wheel.trim(), typescript.display());
     Ok(())
 }

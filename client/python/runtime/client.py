@@ -1,0 +1,72 @@
+"""The base classes of the generated client and of its services."""
+
+import ssl
+import uuid
+from collections.abc import Iterator, Sequence
+from typing import Any, ClassVar, Self
+
+from . import codec
+from .stream import Stream
+from .transport import Exchange, Transport
+
+
+class Client:
+    def __init__(
+        self,
+        url: str | Sequence[str] = "http://localhost:8080",
+        *,
+        token: str | None = None,
+        timeout_s: float = 30.0,
+        ssl_context: ssl.SSLContext | None = None,
+    ) -> None:
+        """Creates a client without connecting yet.
+
+        `url` is the HTTP address of a node, or a list of them. `timeout_s` is the time for a call with all its
+        retries, and for opening or reopening a stream. `ssl_context` replaces the system's trusted certificates.
+        """
+        self._transport = Transport(url, token, timeout_s, ssl_context)
+
+    def close(self) -> None:
+        """Closes the idle connections. Open streams are not affected."""
+        self._transport.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+class Service:
+    """The generated methods call these with the endpoint's path, the request and the name of the reply's type."""
+
+    _shapes: ClassVar[codec.Shapes]
+
+    def __init__(self, transport: Transport) -> None:
+        self._transport = transport
+
+    def _read(
+        self, path: str, request: dict[str, Any], reply: str, timeout_s: float | None, request_id: str | None = None
+    ) -> Any:
+        value = self._transport.send(path, codec.encode(request), request_id, timeout_s, Exchange.read_json)
+        return codec.decode(value, reply, self._shapes)
+
+    def _write(
+        self, path: str, request: dict[str, Any], reply: str, timeout_s: float | None, request_id: str | None
+    ) -> Any:
+        return self._read(path, request, reply, timeout_s, str(uuid.uuid4()) if request_id is None else request_id)
+
+    def _pages(
+        self, path: str, request: dict[str, Any], reply: str, timeout_s: float | None, cursor: str
+    ) -> Iterator[Any]:
+        while True:
+            page = self._read(path, request, reply, timeout_s)
+            following = page[cursor]
+            yield page
+            if not following:
+                return
+            # The cursor includes what `offset` skipped.
+            request = {**request, "cursor": following, "offset": None}
+
+    def _stream(self, path: str, request: dict[str, Any], reply: str, timeout_s: float | None) -> Stream[Any]:
+        return Stream(self._transport, path, request, timeout_s, lambda item: codec.decode(item, reply, self._shapes))

@@ -1,0 +1,41 @@
+"""Converts between Python values and the API's JSON, in which bytes are base64 and 64-bit integers are strings."""
+
+import base64
+import json
+from collections.abc import Mapping
+from typing import Any
+
+# A shape says where a reply needs converting. It is "int", "bytes", the name of a type, or "list " or "map " followed
+# by another shape. This maps the name of a type to the shapes of those of its fields that have one.
+Shapes = Mapping[str, Mapping[str, str]]
+
+
+def encode(request: Mapping[str, Any]) -> bytes:
+    """Returns the JSON of a request, without the fields that are None."""
+    given = {name: value for name, value in request.items() if value is not None}
+    return json.dumps(given, default=_encode_bytes, allow_nan=False, ensure_ascii=False, separators=(",", ":")).encode()
+
+
+def _encode_bytes(value: object) -> str:
+    if isinstance(value, bytes | bytearray | memoryview):
+        return base64.b64encode(value).decode()
+    raise TypeError(f"a request cannot contain a value of the type {type(value).__name__}")
+
+
+def decode(value: Any, shape: str, shapes: Shapes) -> Any:
+    """Converts the 64-bit integers and the bytes in parsed JSON. Free-form JSON and unknown fields stay as they are."""
+    if value is None:
+        return None
+    match shape.partition(" "):
+        case ("int", _, _):
+            return int(value)
+        case ("bytes", _, _):
+            return base64.b64decode(value)
+        case ("list", _, inner):
+            return [decode(item, inner, shapes) for item in value]
+        case ("map", _, inner):
+            return {key: decode(item, inner, shapes) for key, item in value.items()}
+    for name, inner in shapes.get(shape, {}).items():
+        if name in value:
+            value[name] = decode(value[name], inner, shapes)
+    return value
