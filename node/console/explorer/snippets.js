@@ -3,6 +3,7 @@
 import { send, session } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { card, choice, copyButton } from "../lib/widgets.js";
+import { python } from "./python.js";
 
 /** As in `node/src/http/explore.rs`. */
 const BODY_BYTES_MAX = 16 << 10;
@@ -19,6 +20,7 @@ export function snippets({ signal, catalogue }, service, endpoint, read) {
   async function write() {
     const body = read();
     if (language === "JS") return javascript(service, endpoint, body, needsToken);
+    if (language === "Python") return python(location.origin, service, endpoint, body, needsToken);
     if (new Blob([JSON.stringify(body)]).size > BODY_BYTES_MAX) return "This request is too large to show as code.";
     const { curl, cli, rust } = await (await send(`/console/snippets/${service.name}/${endpoint.name}`, { body, signal })).json();
     const header = needsToken ? ' \\\n  -H "Authorization: Bearer $COMMONS_TOKEN"' : "";
@@ -40,7 +42,7 @@ export function snippets({ signal, catalogue }, service, endpoint, read) {
     timer = setTimeout(refresh, TYPING_PAUSE_MS);
   }
 
-  const languages = choice("Language", ["curl", "CLI", "Rust", "JS"], language, (chosen) => {
+  const languages = choice("Language", ["curl", "CLI", "Rust", "JS", "Python"], language, (chosen) => {
     language = chosen;
     refresh();
   });
