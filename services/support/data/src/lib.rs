@@ -5,6 +5,7 @@
 //! replicated rows ([`store`]), so every node can read them, a node that joins later included, and backups hold them.
 
 mod files;
+mod loaded;
 mod pack;
 mod read;
 pub mod store;
@@ -12,8 +13,9 @@ pub mod store;
 mod tests;
 
 pub use files::{Files, MemoryFiles, Rows, Visit, has_extension, json};
+pub use loaded::Loaded;
 pub use pack::Pack;
-pub use read::{DATA_DAMAGED, Found, Loaded, NO_DATA};
+pub use read::{DATA_DAMAGED, Found, NO_DATA};
 
 use sdk::{Result, Sandbox, Service};
 

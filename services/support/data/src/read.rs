@@ -1,12 +1,10 @@
-//! How a service reads a data set: by key, by range, or whole into memory.
+//! How a service reads a data set: by key or by range.
 
 use crate::DataSet;
 use crate::pack::{Records, unpack};
-use crate::store::{BLOCKS_MAX, DataInfo, ReadDataRequest, ReadDataResponse};
+use crate::store::{DataInfo, ReadDataRequest, ReadDataResponse};
 use sdk::{Bytes, Cx, Error, Reason, Result, Time};
 use serde::de::DeserializeOwned;
-use std::sync::Arc;
-use tokio::sync::Mutex;
 use wire::error::reasons;
 
 /// The endpoint needs a data set that the operator has not added. The detail names it.
@@ -25,7 +23,7 @@ pub struct Found<T> {
 }
 
 impl<T> Found<T> {
-    fn new(value: T, info: DataInfo) -> Found<T> {
+    pub(crate) fn new(value: T, info: DataInfo) -> Found<T> {
         Found { value, source: info.file, updated: info.added }
     }
 
@@ -74,22 +72,16 @@ impl DataSet {
         to: &str,
         limit: usize,
     ) -> Result<Option<Found<Vec<T>>>> {
-        let Some((records, info)) = self.records(cx, from, Some(to), limit).await? else { return Ok(None) };
+        let Some((records, info)) = self.records(cx, from, to, limit).await? else { return Ok(None) };
         let values = records.iter().map(|(_, value)| self.parse(value)).collect::<Result<_>>()?;
         Ok(Some(Found::new(values, info)))
     }
 
-    async fn records(
-        &self,
-        cx: &Cx,
-        from: &str,
-        to: Option<&str>,
-        limit: usize,
-    ) -> Result<Option<(Records, DataInfo)>> {
-        let is_wanted = |key: &str| key >= from && to.is_none_or(|to| key < to);
+    async fn records(&self, cx: &Cx, from: &str, to: &str, limit: usize) -> Result<Option<(Records, DataInfo)>> {
+        let is_wanted = |key: &str| key >= from && key < to;
         let (mut records, mut position, mut version) = (Records::new(), from.to_string(), None);
         loop {
-            let reply = self.read(cx, &position, if to.is_some() { 1 } else { BLOCKS_MAX }).await?;
+            let reply = self.read(cx, &position, 1).await?;
             let Some(info) = reply.info else { return Ok(None) };
             if version.replace(info.version).is_some_and(|earlier| earlier != info.version) {
                 // The data set was replaced between two reads.
@@ -110,7 +102,7 @@ impl DataSet {
         }
     }
 
-    async fn read(&self, cx: &Cx, from: &str, blocks: u32) -> Result<ReadDataResponse> {
+    pub(crate) async fn read(&self, cx: &Cx, from: &str, blocks: u32) -> Result<ReadDataResponse> {
         match cx.call(ReadDataRequest { name: self.name.into(), from: from.into(), blocks }).await {
             // A runtime without the registry has no data sets.
             Err(error) if error.is(&reasons::NO_SUCH_SERVICE) || error.is(&reasons::NO_SUCH_ENDPOINT) => {
@@ -118,42 +110,5 @@ impl DataSet {
             }
             reply => reply,
         }
-    }
-}
-
-/// A node's copy of a whole data set as a `T`. It is built on first use, and again when the data set has changed.
-pub struct Loaded<T> {
-    copy: Mutex<Option<(u64, Arc<T>)>>,
-}
-
-impl<T> Default for Loaded<T> {
-    fn default() -> Loaded<T> {
-        Loaded { copy: Mutex::new(None) }
-    }
-}
-
-impl<T: Send + Sync + 'static> Loaded<T> {
-    /// Returns the copy, or `None` if the data set is not loaded. Each data set needs a `T` of its own.
-    pub async fn get(
-        cx: &Cx,
-        set: &'static DataSet,
-        build: fn(Vec<(String, Bytes)>) -> Result<T>,
-    ) -> Result<Option<Found<Arc<T>>>> {
-        let current = set.read(cx, "", 0).await?.info;
-        let loaded = cx.node_context().resources().get_or_default::<Loaded<T>>();
-        let mut copy = loaded.copy.lock().await;
-        if let Some(((_, value), info)) =
-            copy.clone().zip(current.clone()).filter(|(copy, info)| copy.0 == info.version)
-        {
-            return Ok(Some(Found::new(value, info)));
-        }
-        *copy = None;
-        if current.is_none() {
-            return Ok(None);
-        }
-        let Some((records, info)) = set.records(cx, "", None, usize::MAX).await? else { return Ok(None) };
-        let value = Arc::new(cx.compute(move || build(records)).await??);
-        *copy = Some((info.version, value.clone()));
-        Ok(Some(Found::new(value, info)))
     }
 }

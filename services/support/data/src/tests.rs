@@ -2,8 +2,13 @@
 
 use crate::store::*;
 use crate::*;
-use sdk::Bytes;
+use futures::future::BoxFuture;
+use sdk::runtime::{Caller, Subscription};
+use sdk::{Bytes, Cx, Endpoint};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::task::{Context, Poll, Waker};
+use std::time::Duration;
 
 static NUMBERS: DataSet = DataSet { name: "numbers", description: "", import };
 
@@ -75,6 +80,51 @@ fn a_copy_in_memory_follows_replacement_and_removal() {
     assert_eq!((count(), store.row_count()), (Some(2), 2));
     store.call(RemoveDataRequest { name: "numbers".into() }).unwrap();
     assert_eq!(count(), None);
+}
+
+/// A caller whose deadline passes after two calls.
+struct Hurried(Sandbox, AtomicU32);
+
+impl Caller for Hurried {
+    fn call(&self, endpoint: Endpoint, body: bytes::Bytes) -> BoxFuture<'static, Result<bytes::Bytes>> {
+        if self.1.fetch_add(1, Ordering::Relaxed) < 2 {
+            return Caller::call(&self.0, endpoint, body);
+        }
+        Box::pin(async { Err(wire::error::reasons::DEADLINE.refuse("too late")) })
+    }
+    fn links(&self) -> sdk::public::Links {
+        self.0.links()
+    }
+    fn under(&self, _: &str) -> Arc<dyn Caller> {
+        unreachable!()
+    }
+    fn follow(
+        &self,
+        _: Endpoint,
+        _: bytes::Bytes,
+        _: bytes::Bytes,
+        _: Duration,
+    ) -> BoxFuture<'static, Result<bytes::Bytes>> {
+        unreachable!()
+    }
+    fn publish(&self, _: &'static str, _: String, _: bytes::Bytes) -> BoxFuture<'static, Result<()>> {
+        unreachable!()
+    }
+    fn listen(&self, _: &'static str, _: String) -> BoxFuture<'static, Result<Box<dyn Subscription>>> {
+        unreachable!()
+    }
+}
+
+#[test]
+fn loading_continues_where_the_last_call_ended() {
+    let store = sandbox();
+    NUMBERS.add_to(&store, &[("n.json", b"1200")]).unwrap();
+    let count = || {
+        let cx = Cx::new(Arc::new(Hurried(store.clone(), 0.into())), store.cx().node_context().clone());
+        now(async { Ok(Loaded::get(&cx, &NUMBERS, |records| Ok(records.len())).await.ok()) })
+    };
+    let counts = [(); 4].map(|()| count().flatten().map(|found| *found.value));
+    assert_eq!(counts, [None, None, Some(1200), Some(1200)]);
 }
 
 #[test]
