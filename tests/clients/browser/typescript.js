@@ -22,9 +22,11 @@ function serve({ url }, response) {
 
 withPage(async (page, refusals) => {
   writeFileSync(join(folder, "openapi.json"), await (await fetch(`${address}/openapi.json`)).text());
-  node(join(__dirname, "../../../client/typescript/generate.js"), "openapi.json", "node_modules/commons-client");
+  writeFileSync(join(folder, "account.json"), await (await fetch(`${address}/account.openapi.json`)).text());
+  node(join(__dirname, "../../../client/typescript/generate.js"), "openapi.json", "node_modules/commons-client", "account.json");
+  copyFileSync(join(__dirname, "types.mts"), join(folder, "types.mts"));
   copyFileSync(join(__dirname, "scenario.mts"), join(folder, "scenario.mts"));
-  node(require.resolve("typescript/bin/tsc"), "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--module", "nodenext", "scenario.mts");
+  node(require.resolve("typescript/bin/tsc"), "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--module", "nodenext", "scenario.mts", "types.mts");
 
   await (await import(join(folder, "scenario.mjs"))).run(address, token, "node");
 

@@ -9,7 +9,7 @@ use tests::npm::Program;
 use tests::{Node, Setup, Verb};
 
 /// Runs `NAME.js ADDRESS TOKEN FOLDER MORE…`, with an empty folder for what it leaves.
-async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<()> {
+pub async fn drive(name: &'static str, node: &Node, more: &[String]) -> Result<()> {
     let scripts = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR").context("run by cargo")?).join("clients/browser");
     let cache = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let folder = cache.join(name);

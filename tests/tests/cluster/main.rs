@@ -19,6 +19,7 @@ mod links;
 mod lost_nodes;
 mod observe;
 mod operate;
+mod photos;
 mod recover;
 mod rolling;
 mod scaling;

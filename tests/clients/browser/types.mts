@@ -1,0 +1,38 @@
+// Checks the declarations of the generated client. It is compiled and never run.
+
+import { Commons, type DbReadRequest, type DbReadResponse, type User } from "commons-client";
+
+interface Photo {
+  id: string;
+  title: string;
+  width: number;
+}
+
+export async function typed(commons: Commons, file: Blob, request: DbReadRequest) {
+  const titles: string[] = (await commons.db.read<Photo>(request)).records.map((photo) => photo.title);
+  const untyped: DbReadResponse = await commons.db.read();
+  for await (const photo of commons.db.read.items<Photo>({ limit: 10 })) titles.push(photo.title);
+  for await (const page of commons.wallet.list.pages()) titles.push(page.cursor);
+  for await (const { record } of await commons.db.watch<Photo>({}, { onGap() {} })) titles.push(record?.title ?? "");
+  await commons.db.create<Photo>({ record: { title: "Dunes", width: 3 } });
+  await commons.db.create({ record: { anything: [1] } });
+  await commons.db.batch({ writes: [{ record: { n: 1 } }, { record: { n: "one" } }] });
+  await commons.db.update<Photo>({ id: "1", record: { width: 4 } });
+  await commons.image.upload({ file, name: "dunes.png" });
+  const { secret } = await commons.account.createPublishableToken({ scopes: ["user"] });
+  const user: User = await commons.auth.signIn({ email: "ada@example.com", password: secret });
+  return [untyped, user];
+}
+
+export async function mistakes(commons: Commons, file: Blob) {
+  // @ts-expect-error a photo has no such field
+  (await commons.db.read<Photo>()).records.map((photo) => photo.height);
+  // @ts-expect-error the width is a number
+  await commons.db.create<Photo>({ record: { title: "Dunes", width: "3" } });
+  // @ts-expect-error only a field of bytes takes a Blob
+  await commons.image.upload({ name: file });
+  // @ts-expect-error this endpoint has no pages
+  commons.wallet.balance.pages();
+  // @ts-expect-error nobody may be signed in
+  return commons.auth.user.id;
+}

@@ -1,0 +1,28 @@
+//! Tests what an application's page does, in headless Chromium: the client that a node serves, and `examples/photos`.
+//! The steps and their assertions are in `tests/clients/browser/`.
+
+use super::browser::drive;
+use anyhow::Result;
+use std::time::Duration;
+use tests::cluster::{Cluster, Size};
+use tests::{Setup, Verb, binary};
+
+#[tokio::test]
+async fn the_served_client_keeps_its_session_and_resumes_its_streams() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    drive("served", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn two_users_share_only_their_public_photos_while_a_node_is_killed() -> Result<()> {
+    let cluster = Cluster::start(Size { nodes: 3, groups: 3 }, None).await?;
+    cluster.settled(Duration::from_secs(120)).await?;
+    let (nodes, victim) = (&cluster.nodes, &cluster.nodes[1]);
+    let mut args = vec![binary::commons()?.display().to_string(), nodes[0].listen().to_string()];
+    // The pages try the victim first, so their streams are on it when it is killed.
+    args.push(victim.pid().to_string());
+    args.extend([victim, &nodes[2], &nodes[0]].map(|node| format!("http://{}", node.http())));
+    drive("photos", &nodes[0], &args).await?;
+    cluster.check_no_panic()
+}
