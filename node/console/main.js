@@ -1,5 +1,15 @@
 // The frame around all pages, and which address shows which. A page is a function of its context that returns elements.
 
+import { cron } from "./data/cron.js";
+import { files } from "./data/files.js";
+import { home, isUseful } from "./data/home.js";
+import { pictures } from "./data/pictures.js";
+import { search } from "./data/search.js";
+import { tables } from "./data/tables.js";
+import { topics } from "./data/topics.js";
+import { users } from "./data/users.js";
+import { wallets } from "./data/wallets.js";
+import { chosenAccount, switchDialog } from "./lib/account.js";
 import { call, get, session } from "./lib/api.js";
 import { fill, h, href } from "./lib/dom.js";
 import { capital } from "./lib/format.js";
@@ -21,20 +31,30 @@ import { tokens } from "./pages/tokens.js";
 import { traces } from "./pages/traces.js";
 import { usage } from "./pages/usage.js";
 
-const SECTIONS = {
-  "": { overview, services, streams, functions, apps },
-  Access: { accounts, tokens, usage, audit },
-  Operations: { nodes, settings, actors, jobs, parked, traces, logs },
+/** The menu shows the sections of one area at a time. */
+const AREAS = {
+  Application: {
+    "": { home, tables, users, files, pictures, search, wallets, topics, cron },
+    Develop: { services, streams, functions, apps, tokens, usage },
+  },
+  Cluster: {
+    "": { overview, nodes, settings },
+    Access: { accounts, audit },
+    Operations: { actors, jobs, parked, traces, logs },
+  },
 };
-const PAGES = new Map(Object.values(SECTIONS).flatMap(Object.entries));
-/** All others need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
-const FOR_EVERYBODY = ["services", "streams", "functions", "apps", "tokens", "usage"];
+const pagesOf = (sections) => Object.values(sections).flatMap(Object.entries);
+const PAGES = new Map(Object.values(AREAS).flatMap(pagesOf));
+/** These need the scope `admin`. The node enforces that; the console only leaves out what would be refused. */
+const FOR_OPERATORS = new Map(pagesOf(AREAS.Cluster));
 const THEME = "commons.theme";
 
 const [sidebar, main] = [h("header.sidebar"), h("main.stack", { tabindex: -1 })];
 let catalogue, caller, leaving;
 
-const isOffered = (name) => !caller || caller.scopes.includes("admin") || FOR_EVERYBODY.includes(name);
+const isAllowed = (name) => !caller || caller.scopes.includes("admin") || !FOR_OPERATORS.has(name);
+const isOffered = (name) => isAllowed(name) && (!caller || isUseful(name, { caller, catalogue }));
+const account = () => chosenAccount() ?? caller.account;
 
 /** Shows the page of the current address. Whatever the one before still does is aborted. */
 async function show(reason = "") {
@@ -55,18 +75,18 @@ async function render(signal, reason) {
   catalogue ??= await get("/console/catalogue");
   const mayCall = catalogue.keyless || Boolean(session.token);
   const [name, ...path] = location.hash.slice(2).split("/");
-  const current = () => name || [...PAGES.keys()].find(isOffered);
+  const current = name || "home";
   try {
     if (mayCall) caller ??= await call("account/Whoami", {}, signal);
   } finally {
     // Whoever is refused must still be able to sign out.
-    if (!signal.aborted) fill(sidebar, navigation(current()));
+    if (!signal.aborted) fill(sidebar, navigation(current));
   }
-  const page = PAGES.get(current());
+  const page = PAGES.get(current);
   if (!page) throw new Error(`There is no page called “${name}”.`);
   if (reason || (!mayCall && page !== services)) return signIn(reason);
-  if (!isOffered(current())) throw new Error("This page needs a token with the scope `admin`.");
-  return page({ signal, catalogue, caller, path: path.map(decodeURIComponent) });
+  if (!isAllowed(current)) throw new Error("This page needs a token with the scope `admin`.");
+  return page({ signal, catalogue, caller: caller && { ...caller, account: account() }, path: path.map(decodeURIComponent) });
 }
 
 function navigation(current) {
@@ -75,16 +95,22 @@ function navigation(current) {
     const names = Object.keys(pages).filter(isOffered);
     return names.length > 0 && h("div", title && h("p", title), names.map(link));
   };
+  const area = FOR_OPERATORS.has(current) && isAllowed(current) ? "Cluster" : "Application";
+  const areaLink = (name, page) => h("a", { href: href(page), "aria-current": name === area && "true" }, name);
+  const isOperator = caller?.scopes.includes("admin");
   const toggle = () => menu.setAttribute("aria-expanded", menu.getAttribute("aria-expanded") === "false");
   const menu = h("button.menu", { "aria-expanded": "false", onclick: toggle }, icon("menu"), "Menu");
   return [
     button("Skip to content", () => main.focus(), "skip"),
     h("a.brand", { href: href() }, h("img", { src: "/console/logo.svg", alt: "" }), "Commons", h("small", catalogue.version)),
     menu,
+    // It is outside the menu, so that a phone also shows whose data this is.
+    caller && area === "Application" && accountLine(isOperator, current),
     h("nav", { "aria-label": "Console" },
-      Object.entries(SECTIONS).map(section),
+      isAllowed("overview") && h("div.areas", areaLink("Application", "home"), areaLink("Cluster", "overview")),
+      Object.entries(AREAS[area]).map(section),
       h("div.foot",
-        caller && h("p", "Account ", h("strong", caller.account), !session.token && " · dev mode"),
+        caller && !session.token && h("p", "Dev mode"),
         h("a", { href: "/openapi.json" }, icon("document"), "OpenAPI"),
         button([icon("theme"), "Switch theme"], switchTheme),
         session.token
@@ -93,6 +119,12 @@ function navigation(current) {
       ),
     ),
   ];
+}
+
+function accountLine(isOperator, page) {
+  const text = [h("span.muted", "Account"), " ", h("strong", account())];
+  if (!isOperator) return h("p.account", text);
+  return button([text, icon("switch")], () => switchDialog(account(), page), chosenAccount() ? "account.warn" : "account");
 }
 
 /** To the opposite of the system's theme, and back to following the system. */

@@ -1,5 +1,7 @@
 // Every request of the console. The token lives in this tab's session storage and travels as a header, never as a cookie.
 
+import { chosenAccount, forgetToken, isChosenToken, leaveAccount, tokenFor } from "./account.js";
+
 const TOKEN = "commons.token";
 
 export const session = {
@@ -8,6 +10,7 @@ export const session = {
   },
   /** Signs in, or out with null. `notice` tells the user why. */
   change(token, notice = "") {
+    leaveAccount();
     if (token) sessionStorage.setItem(TOKEN, token);
     else sessionStorage.removeItem(TOKEN);
     dispatchEvent(new CustomEvent("sessionchange", { detail: notice }));
@@ -22,8 +25,14 @@ export class ApiError extends Error {
   }
 }
 
-/** GET, or POST when there is a body. Resolves to a successful `Response`. */
-export async function send(path, { body, signal, headers, token = session.token } = {}) {
+/**
+ * GET, or POST when there is a body. Resolves to a successful `Response`.
+ * @param {string} path
+ * @param {{ body?: object, signal?: AbortSignal, headers?: object, token?: string | null }} options
+ */
+export async function send(path, { body, signal, headers, token: given } = {}) {
+  const token = given === undefined ? await tokenFor(path) : given;
+  const isOfChosenAccount = isChosenToken(token);
   const response = await fetch(path, {
     method: body ? "POST" : "GET",
     body: JSON.stringify(body),
@@ -39,6 +48,11 @@ export async function send(path, { body, signal, headers, token = session.token 
   // A service's own 401, such as a user's wrong password, says nothing about our token.
   if (error.code === 401 && error.source === "cluster" && token && token === session.token) {
     session.change(null, "Your token is no longer accepted: it has expired or was revoked.");
+  }
+  // The token of a chosen account may have been revoked. The call has not run, so it is sent once more with a new one.
+  if (error.code === 401 && error.source === "cluster" && given === undefined && isOfChosenAccount) {
+    forgetToken(token);
+    if (chosenAccount()) return send(path, { body, signal, headers, token: await tokenFor(path) });
   }
   throw new ApiError(error);
 }

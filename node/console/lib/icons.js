@@ -5,6 +5,16 @@ import { h } from "./dom.js";
 const ring = (x, y, r) => `M${x - r} ${y}a${r} ${r} 0 1 0 ${2 * r} 0a${r} ${r} 0 1 0 ${-2 * r} 0`;
 
 const PATHS = {
+  home: "M4 11l8-7 8 7v9h-5v-6H9v6H4z",
+  tables: "M3 5h18v14H3zM3 10h18M9 5v14",
+  users: `${ring(9, 8, 3.5)}M2 20c1-7 13-7 14 0M16 5a3 3 0 0 1 0 6M19 15c2 1 3 3 3 5`,
+  files: "M3 5h6l2 3h10v11H3z",
+  pictures: `M3 5h18v14H3zM3 17l6-6 7 8${ring(16, 10, 1)}`,
+  search: `${ring(10, 10, 6)}M15 15l6 6`,
+  wallets: "M3 7h18v12H3zM3 7l13-3v3M16 13h2",
+  topics: "M3 7h4v10H3zM10 7h4v10h-4zM17 12h5M19 9l3 3-3 3",
+  cron: "M4 6h16v14H4zM4 11h16M8 3v5M16 3v5",
+  switch: "M8 9l4-4 4 4M8 15l4 4 4-4",
   overview: "M3 12h4l3-8 4 16 3-8h4",
   services: "M4 4h6v6H4zM14 4h6v6h-6zM4 14h6v6H4zM14 14h6v6h-6z",
   streams: "M3 8c6-6 12 6 18 0M3 16c6-6 12 6 18 0",

@@ -4,7 +4,7 @@ import { fill, h, prose, uniqueId } from "./dom.js";
 import { capital } from "./format.js";
 
 export const badge = (text, tone = "") => h(`span.badge.${tone}`, text);
-export const empty = (text) => h("p.empty", prose(text));
+export const empty = (text) => h("p.empty", typeof text === "string" ? prose(text) : text);
 export const button = (label, onclick, style = "") => h(`button.${style}`, { type: "button", onclick }, label);
 
 export function heading(title, lead, ...actions) {
@@ -42,7 +42,11 @@ export function field(label, control, help) {
 
 export const input = (attributes) => h("input", { autocomplete: "off", autocapitalize: "off", spellcheck: "false", ...attributes });
 
-/** `options` are `[value, label]`. */
+/**
+ * `options` are `[value, label]`.
+ * @param {unknown[][]} options
+ * @param {Record<string, unknown>} settings
+ */
 export function select(options, { value, ...attributes } = {}) {
   return h("select", attributes, options.map(([own, label]) => h("option", { value: own, selected: own === value }, label)));
 }

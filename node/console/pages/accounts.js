@@ -1,5 +1,6 @@
 // Tenants, their quotas, and the audit log.
 
+import { chosenAccount, leaveAccount, switchAccount } from "../lib/account.js";
 import { call } from "../lib/api.js";
 import { h, href } from "../lib/dom.js";
 import { bytes, count, moment, plural, sum } from "../lib/format.js";
@@ -53,7 +54,13 @@ function accountPage({ signal, catalogue }, account) {
       card("Quotas", quotas(row, edit), button("Set a quota", () => edit({}))),
     ];
   });
-  return [heading(account, "Account", h("a.button", { href: href("usage", account) }, "See usage")), view, tokenCard(signal, account)];
+  const enter = () => dialog({
+    title: `Switch to ${account}?`, action: "Switch",
+    content: h("p", "The console creates a token of that account, which the audit log records, and revokes it when you leave."),
+    submit: () => switchAccount(account, "home"),
+  });
+  const actions = [h("a.button", { href: href("usage", account) }, "See usage"), button("See data", enter)];
+  return [heading(account, "Account", actions), view, tokenCard(signal, account)];
 }
 
 function quotas({ quotas: rows, stored }, edit) {
@@ -94,7 +101,11 @@ function erase(account) {
       h("p", "All of its data is erased, and its name cannot be used again. This cannot be undone."),
       field(`Type ${account} to confirm`, input({ required: true, pattern: account })),
     ],
-    submit: () => call("account/Delete", { account }).then(() => location.assign(href("accounts"))),
+    submit: async () => {
+      await call("account/Delete", { account });
+      if (account === chosenAccount()) await leaveAccount();
+      location.assign(href("accounts"));
+    },
   });
 }
 

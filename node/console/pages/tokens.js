@@ -21,7 +21,7 @@ export function tokenCard(signal, account) {
     submit: () => call("account/RevokeToken", { account, id }).then(list.refresh),
   });
   const columns = [
-    ["Token", (row) => [h("div", row.description), h("code.muted", row.id)], "wrap"],
+    ["Token", (row) => [h("div", row.description), h("code.muted", row.id), " ", row.publishable && badge("publishable", "good")], "wrap"],
     ["Scopes", (row) => h("div.row", row.scopes.map((scope) => badge(scope, scope === "admin" ? "warn" : "info")))],
     ["Last used", (row) => moment(row.last_used, "Never")],
     ["Expires", (row) => moment(row.expires, "Never")],
@@ -31,7 +31,9 @@ export function tokenCard(signal, account) {
     const { tokens: rows } = await call("account/ListTokens", { account }, signal);
     return table({ label: "Tokens", rows, columns, key: (row) => row.id, none: "This account has no tokens." });
   });
-  return card("Active tokens", list, button("New token", () => create(account, list.refresh), "primary"));
+  return card("Active tokens", list,
+    button("New publishable token", () => createPublishable(account, list.refresh)),
+    button("New token", () => create(account, list.refresh), "primary"));
 }
 
 function create(account, created) {
@@ -42,12 +44,27 @@ function create(account, created) {
       field("Scopes", input({ name: "scopes", value: "*:read", required: true }), SCOPES),
       field("Expires", select(LIFETIMES, { name: "ttl", value: 30 * DAY })),
     ],
-    submit: async ({ scopes, ...values }) => {
-      const { secret } = await call("account/CreateToken", { ...values, account, scopes: scopes.split(/[\s,]+/).filter(Boolean) });
-      created();
-      const block = codeBlock(secret);
-      // Once this dialog has closed, so that the focus returns to where it came from.
-      setTimeout(dialog, 0, { title: "Your new token", content: [h("p", "Copy it now: it is not shown again."), block, copyButton(block)] });
-    },
+    submit: (values) => request("account/CreateToken", { ...values, account }, created),
   });
+}
+
+function createPublishable(account, created) {
+  dialog({
+    title: `New publishable token for ${account}`, action: "Create",
+    content: [
+      h("p.muted", "This token is safe in a web page. It lets people sign up and sign in, and reaches only what your rules allow."),
+      field("Description", input({ name: "description", placeholder: "The page or app that has it" })),
+      field("Scopes", input({ name: "scopes", value: "user db", required: true }), "The services that the page may call, separated by spaces."),
+      field("Expires", select(LIFETIMES, { name: "ttl", value: 0 })),
+    ],
+    submit: (values) => request("account/CreatePublishableToken", { ...values, account }, created),
+  });
+}
+
+async function request(endpoint, { scopes, ...values }, created) {
+  const { secret } = await call(endpoint, { ...values, scopes: scopes.split(/[\s,]+/).filter(Boolean) });
+  created();
+  const block = codeBlock(secret);
+  // Once this dialog has closed, so that the focus returns to where it came from.
+  setTimeout(dialog, 0, { title: "Your new token", content: [h("p", "Copy it now: it is not shown again."), block, copyButton(block)] });
 }

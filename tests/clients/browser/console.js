@@ -14,7 +14,11 @@ const row = (text) => page.getByRole("row").filter({ hasText: text }).first();
 const type = (name, text) => page.locator(`[name=${name}]`).fill(text);
 const confirm = (name) => press(name, page.getByRole("dialog"));
 
+const CLUSTER_PAGES = ["Overview", "Nodes", "Accounts", "Audit", "Actors", "Jobs", "Parked", "Traces", "Logs"];
+
 async function open(name) {
+  const area = page.getByRole("link", { name: CLUSTER_PAGES.includes(name) ? "Cluster" : "Application", exact: true });
+  if (await area.and(page.locator(":not([aria-current])")).count()) await area.click();
   await page.getByRole("link", { name, exact: true }).first().click();
   await page.getByRole("heading", { name }).first().waitFor();
 }
@@ -44,6 +48,8 @@ async function firstVisit() {
   assert.ok(hint);
   await see(hint.replaceAll("`", ""));
   await signIn(token);
+  await see("There are no tables yet");
+  await open("Overview");
   await see("3 of 3");
   assert.ok(!JSON.stringify(await page.context().storageState()).includes(token), "the token outlives its tab");
   await page.reload();
@@ -279,7 +285,7 @@ async function onAPhone() {
   await page.setViewportSize({ width: 390, height: 800 });
   await press("Menu");
   await press("Switch theme");
-  await open("Services");
+  await open("Overview");
   await page.reload();
   await loaded(page);
   assert.equal(await page.evaluate(() => getComputedStyle(document.body).colorScheme), "dark");

@@ -30,7 +30,7 @@ function assertSame(path, given, read, unsaid) {
 }
 
 withPage(async (page) => {
-  await page.goto(address);
+  await page.goto(`${address}/#/overview`);
   await page.getByText("All responding").waitFor();
 
   const trips = JSON.parse(await page.evaluate(roundTrips));

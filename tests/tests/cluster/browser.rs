@@ -36,6 +36,13 @@ async fn a_stranger_finds_their_way_through_the_console() -> Result<()> {
 }
 
 #[tokio::test]
+async fn the_console_shows_and_changes_the_data_of_an_account() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.arg("--outbound=private").start().await?;
+    drive("data", &node, &[]).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
 async fn in_dev_mode_every_form_holds_its_examples() -> Result<()> {
     let node = Setup::new(Verb::Dev)?.start().await?;
     drive("forms", &node, &[]).await?;

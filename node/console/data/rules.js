@@ -1,0 +1,96 @@
+// The editors of the rules that say what end users may do.
+
+import { call } from "../lib/api.js";
+import { h, prose } from "../lib/dom.js";
+import { capital } from "../lib/format.js";
+import { badge, button, field, input, select } from "../lib/widgets.js";
+import { ask, textarea } from "./dialogs.js";
+import { isSame } from "./exact.js";
+
+/** @import { Row } from "./grid.js" */
+
+const OPERATIONS = ["read", "create", "update", "delete"];
+const WHO = [["", "Nobody"], ["owner", "The owner"], ["users", "Signed-in users"], ["anybody", "Anybody"]];
+const CONDITION_HELP = "A rule is a query that a record must match, such as `owner == $user`. `$user` is the id of the "
+  + "signed-in user. An empty rule allows nobody, and `true` allows everybody.";
+const PREFIX_HELP = "A rule covers the names that begin with its prefix, such as `private/$user/`. The owner is the user "
+  + "whose id stands in the place of `$user`. Names without a rule are closed to end users.";
+
+/**
+ * Summarises the rules of a table.
+ * @param {Row} rules
+ */
+export function tableAccess(rules) {
+  const open = OPERATIONS.filter((name) => rules[name].trim() === "true");
+  if (open.some((name) => name !== "read")) return badge("Anybody writes", "warn");
+  if (open.length > 0) return badge("Anybody reads", "info");
+  return OPERATIONS.some((name) => rules[name]) ? badge("By rule", "good") : badge("Closed");
+}
+
+/** @param {string} table */
+export const editTableRules = (table) => editConditions("db", { table }, table, OPERATIONS);
+
+/** @param {string} index */
+export const editIndexRules = (index) => editConditions("search", { index }, index, ["read"]);
+
+/**
+ * @param {string} service
+ * @param {Row} target
+ * @param {string} name
+ * @param {string[]} operations
+ */
+async function editConditions(service, target, name, operations) {
+  const read = () => call(`${service}/ReadRules`, target);
+  const rules = await read();
+  const fields = operations.map((operation) => field(capital(operation), textarea(operation, 2, rules[operation])));
+  ask(`Rules of ${name}`, "Save", [h("p.muted", prose(CONDITION_HELP)), fields], async (values) => {
+    await checkUnchanged(rules, read);
+    const typed = operations.map((operation) => [operation, values[operation].trim()]);
+    await call(`${service}/SetRules`, { ...target, ...Object.fromEntries(typed) });
+  });
+}
+
+/**
+ * @param {string} service
+ * @param {string} noun
+ */
+export async function editPrefixRules(service, noun) {
+  const read = () => call(`${service}/ReadRules`);
+  const stored = await read();
+  const list = h("div.stack.rules", stored.rules.map(ruleFields));
+  const add = () => list.appendChild(ruleFields({ prefix: "", max_bytes: 0 })).querySelector("input").focus();
+  const content = [h("p.muted", prose(PREFIX_HELP)), list, h("div.row", button("Add a rule", add))];
+  ask(`Rules for ${noun}`, "Save", content, async () => {
+    await checkUnchanged(stored, read);
+    const rules = Array.from(list.children, (/** @type {HTMLFieldSetElement} */ rule) =>
+      Object.fromEntries(Array.from(rule.querySelectorAll("input, select"), valueOf)));
+    await call(`${service}/SetRules`, { rules });
+  });
+}
+
+/** @param {Element} control */
+function valueOf(control) {
+  const { name, value, type } = /** @type {HTMLInputElement} */ (control);
+  return [name, type === "number" ? value || "0" : value];
+}
+
+/** @param {Row} rule */
+function ruleFields({ prefix, read, write, max_bytes: maxBytes }) {
+  const fields = h("fieldset", { "aria-label": "Rule" },
+    field("Prefix", input({ name: "prefix", value: prefix, placeholder: "Empty covers all names" })),
+    field("Read", select(WHO, { name: "read", value: read })),
+    field("Write", select(WHO, { name: "write", value: write })),
+    field("Bytes per file", input({ name: "max_bytes", type: "number", min: 0, value: Number(maxBytes) || null, placeholder: "10 MiB" })),
+    button("Remove", () => fields.remove()),
+  );
+  return fields;
+}
+
+/**
+ * Saving replaces all rules, so a dialog that has stayed open could undo somebody else's change.
+ * @param {Row} shown
+ * @param {() => Promise<Row>} read
+ */
+async function checkUnchanged(shown, read) {
+  if (!isSame(shown, await read())) throw new Error("The rules have changed since they were shown. Cancel and open them again.");
+}
