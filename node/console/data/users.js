@@ -5,14 +5,24 @@ import { h } from "../lib/dom.js";
 import { badge, button, field, heading, input } from "../lib/widgets.js";
 import { ask, askToDelete, jsonField } from "./dialogs.js";
 import { isSame, parseObject } from "./exact.js";
-import { cell, filterField, grid } from "./grid.js";
+import { cell, filterField, grid, tabs } from "./grid.js";
+import { providerCard, templateCard } from "./user-settings.js";
 
 /** @import { Context, Row } from "./grid.js" */
 
 const PROFILE_HELP = "A JSON object whose values are strings.";
+const LEAD = "The people who sign in to your application.";
+/** @type {[string, ...string[]][]} */
+const PARTS = [["All users", "users"], ["Providers and mail", "users", "settings"]];
 
 /** @param {Context} context */
-export function users({ signal }) {
+export function users({ signal, path: [part] }) {
+  if (part !== "settings") return all(signal);
+  return [heading("Users", LEAD), tabs("Providers and mail", PARTS), providerCard(signal), templateCard(signal)];
+}
+
+/** @param {AbortSignal} signal */
+function all(signal) {
   const list = grid(signal, {
     label: "Users",
     filters: [filterField("Email begins with", "email_prefix"), filterField("Id", "id")],
@@ -24,7 +34,7 @@ export function users({ signal }) {
     columns: [
       ["Email", (row) => cell(row.email)],
       ["State", state],
-      ["Username", (row) => cell(row.username)],
+      ["Username", (row) => cell(row.username || undefined)],
       ["Id", (row) => cell(row.id)],
       ["Signed up", (row) => new Date(Number(row.created) * 1000).toLocaleDateString(undefined, { dateStyle: "medium" })],
     ],
@@ -37,7 +47,8 @@ export function users({ signal }) {
     none: "Nobody has signed up yet. Add a user with “New user”, or call `user.SignUp` from your page.",
   });
   return [
-    heading("Users", "The people who sign in to your application.", button("New user", () => create(list.refresh), "primary")),
+    heading("Users", LEAD, button("New user", () => create(list.refresh), "primary")),
+    tabs("All users", PARTS),
     h("div.card", list),
   ];
 }

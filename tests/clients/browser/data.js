@@ -42,6 +42,12 @@ async function api(...request) {
   return response.json();
 }
 
+async function serve(answer) {
+  const server = createServer(answer).on("connection", (socket) => socket.unref()).unref();
+  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
+  return { url: `http://127.0.0.1:${server.address().port}` };
+}
+
 const consoleTokens = async () =>
   (await api("account/ListTokens", { account: "shop" }, token)).tokens.filter(({ description }) => description.includes("console"));
 const chosenToken = () => page.evaluate(() => JSON.parse(sessionStorage.getItem("commons.account")).tokens[0]);
@@ -198,6 +204,24 @@ async function usersAreManaged() {
   await see("Nobody has signed up yet");
 }
 
+async function mailAndProvidersAreSet() {
+  const server = await serve((_, response) => {
+    const endpoints = { authorization_endpoint: `${server.url}/a`, token_endpoint: `${server.url}/t`, jwks_uri: `${server.url}/k` };
+    response.end(JSON.stringify({ issuer: server.url, ...endpoints }));
+  });
+  await page.getByRole("link", { name: "Providers and mail" }).click();
+  await press("Add a provider");
+  const provider = { Name: "staff", Issuer: server.url, "Client id": "shop", "Redirect URLs": "https://shop.example/" };
+  for (const [label, text] of Object.entries(provider)) await type(label, text, modal());
+  await confirm("Save");
+  await row("staff").waitFor();
+  await press("Edit password_reset");
+  await type("Subject", "Your code for the shop", modal());
+  await confirm("Save");
+  await row("Your code for the shop").waitFor();
+  await look("user-settings");
+}
+
 async function filesAreUploadedAndEdited() {
   const [folder, file] = ["a #?%/", `${MARKUP}.txt`];
   const name = folder + file;
@@ -297,9 +321,7 @@ async function aDeadLetterIsReplayed() {
 }
 
 async function aJobIsRun() {
-  const server = createServer((_, response) => response.end()).unref();
-  await new Promise((resolve) => server.listen(0, "127.0.0.1", resolve));
-  const callback = `http://127.0.0.1:${server.address().port}/report`;
+  const { url: callback } = await serve((_, response) => response.end());
   await api("cron/Schedule", { id: "report", name: "Leap day report", interval: "0 0 29 2 *", callback });
   await open("Cron");
   await press("Pause report");
@@ -310,7 +332,6 @@ async function aJobIsRun() {
   await press("Run report");
   await confirm("Run");
   await row("Done").waitFor();
-  server.close();
 }
 
 async function theOtherPagesOpen() {
@@ -350,8 +371,8 @@ async function anAccountSeesOnlyItsData() {
 
 const STEPS = [
   seed, anOperatorSwitchesAccounts, theTokenIsRenewed, recordsAreFilteredAndPaged, aRecordIsEditedAndDeleted,
-  theRightRecordIsDeleted, aRuleOpensATable, usersAreManaged, filesAreUploadedAndEdited, picturesAreShown,
-  anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun, theOtherPagesOpen,
+  theRightRecordIsDeleted, aRuleOpensATable, usersAreManaged, mailAndProvidersAreSet, filesAreUploadedAndEdited,
+  picturesAreShown, anIndexIsSearched, aWalletHasAStatement, aDeadLetterIsReplayed, aJobIsRun, theOtherPagesOpen,
   leavingRevokesTheToken, anAccountSeesOnlyItsData,
 ];
 
