@@ -1,5 +1,6 @@
 // The request as code. The node writes curl, CLI and Rust, with the code that writes the examples of the docs.
 
+import { chosenAccount } from "../lib/account.js";
 import { send, session } from "../lib/api.js";
 import { fill, h } from "../lib/dom.js";
 import { card, choice, copyButton } from "../lib/widgets.js";
@@ -14,7 +15,7 @@ let language = "curl";
 /** A card that shows what `read()` gives, anew after each `update()`. The token itself is never in it. */
 export function snippets({ signal, catalogue }, service, endpoint, read) {
   const block = h("pre.snippet", { tabindex: 0 });
-  const needsToken = !catalogue.keyless || Boolean(session.token);
+  const needsToken = !catalogue.keyless || Boolean(session.token || chosenAccount());
   let timer, latest;
 
   async function write() {
