@@ -20,17 +20,17 @@ export function tables({ signal, path: [name] }) {
   });
   return [
     heading("Tables", "The JSON records that `db` stores.", button("New table", create, "primary")),
-    h("div.card", grid(signal, { ...TABLES, filters: [filterField("Name contains", "contains")] })),
+    h("div.card", grid(signal, { ...TABLES, filters: [filterField("Name contains", "text")] })),
   ];
 }
 
 /** @type {Grid} */
 export const TABLES = {
   label: "Tables",
-  async load({ contains = "", cursor, limit }, signal) {
+  async load({ text = "", cursor, limit }, signal) {
     /** @type {{ tables: string[] }} */
     const { tables } = await call("db/ListTables", {}, signal);
-    const names = tables.filter((name) => name.includes(contains) && name > (cursor ?? ""));
+    const names = tables.filter((name) => name.includes(text) && name > (cursor ?? ""));
     const rows = await Promise.all(names.slice(0, limit).map(async (table) => {
       const [size, rules] = await Promise.all([
         call("db/Count", { table }, signal),

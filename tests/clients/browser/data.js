@@ -325,10 +325,10 @@ async function aJobIsRun() {
   await api("cron/Schedule", { id: "report", name: "Leap day report", interval: "0 0 29 2 *", callback });
   await open("Cron");
   await press("Pause report");
-  await row("Paused").waitFor();
+  await see(/^Paused$/);
   await look("cron");
   await press("Resume report");
-  await gone("Paused");
+  await see("Feb 29");
   await press("Run report");
   await confirm("Run");
   await row("Done").waitFor();
