@@ -118,3 +118,15 @@ async fn an_id_that_is_none_is_refused() -> Result<()> {
     node.caller().call_once(CREDIT, &amount(1), &"x".repeat(255)).await?.done()?;
     Ok(())
 }
+
+#[tokio::test]
+async fn a_late_retry_does_not_undo_a_newer_setting() -> Result<()> {
+    let node = Setup::new(Verb::Start)?.start().await?;
+    for (id, value) in [("first", "3"), ("second", "4"), ("first", "3")] {
+        let setting = json!({"key": "backup.keep", "value": value});
+        node.caller().call_once("/v1/_/SetSetting", &setting, id).await?.done()?;
+    }
+    let listed = node.caller().call("/v1/_/Settings", &json!({"filter": "backup.keep"})).await?.done()?;
+    assert_eq!(listed["settings"][0]["value"], "4");
+    node.check_no_panic()
+}

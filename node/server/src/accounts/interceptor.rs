@@ -95,7 +95,7 @@ async fn to_registry(
             tracing::debug!(%address, %error, "cannot store a client's address for the audit log");
         }
     }
-    let request_id = apart(&by, &call.request_id);
+    let request_id = separate(&format!("{} {}", by.account, by.token), &call.request_id);
     let answer = inside.call(Call { account: SYSTEM.into(), request_id, body, ..call }).await?;
     if name == "Delete" {
         let erased = storage::erase(inside, &account, deadline).await.map_err(|error| {
@@ -107,14 +107,14 @@ async fn to_registry(
     Ok(answer)
 }
 
-/// All callers meet under one account here: their request ids must not.
-fn apart(by: &Actor, id: &RequestId) -> RequestId {
+/// Gives `caller` a name space of request ids, because the registry runs the calls of all callers under one account.
+pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
     let id = match id {
         RequestId::None => return RequestId::None,
         RequestId::Caller(id) => id.clone(),
         RequestId::Session { client, n, .. } => format!("{client} {n}"),
     };
-    RequestId::Caller(sdk::hex(&secret::digest(&format!("{} {} {id}", by.account, by.token))))
+    RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))
 }
 
 async fn to_runtime(

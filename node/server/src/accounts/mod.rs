@@ -49,20 +49,27 @@ pub(crate) async fn ask<R: Request>(
     request: &R,
     deadline: Instant,
 ) -> Result<R::Response, Error> {
-    ask_as(inside, SYSTEM.into(), request, deadline).await
+    ask_as(inside, SYSTEM.into(), RequestId::None, request, deadline).await
+}
+
+/// Like [`ask`], on behalf of an operator's call. The request takes effect once under that call's request id.
+pub(crate) async fn ask_for<R: Request>(inside: &dyn Dispatch, request: &R, call: &Call) -> Result<R::Response, Error> {
+    let request_id = interceptor::separate(&call.account, &call.request_id);
+    ask_as(inside, SYSTEM.into(), request_id, request, call.deadline).await
 }
 
 /// Makes a call of the node's own about the rows of `account`.
 async fn ask_as<R: Request>(
     inside: &dyn Dispatch,
     account: Arc<str>,
+    request_id: RequestId,
     request: &R,
     deadline: Instant,
 ) -> Result<R::Response, Error> {
     let call = Call {
         account,
         endpoint: crate::request::callable(Endpoint::of::<R>()),
-        request_id: RequestId::None,
+        request_id,
         deadline,
         trace: Default::default(),
         body: wire::endpoint::encode(request)?.into(),

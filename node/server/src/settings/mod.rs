@@ -12,8 +12,8 @@ mod tests;
 
 pub(crate) use replica::Replica;
 
-use crate::accounts::ask;
 use crate::accounts::end_users::limits;
+use crate::accounts::{ask, ask_for};
 use crate::ingress::catalogue::did_you_mean;
 use actors::call::{Call, Dispatch};
 use api::{
@@ -172,7 +172,7 @@ impl SettingsAdmin {
         let value = typed.map(|typed| declared.setting.parse(typed)).transpose();
         let value = value.map_err(|why| api::BAD_SETTING.refuse(format!("{key}: {why}")))?;
         let request = WriteSettingRequest { key: key.into(), value: value.clone() };
-        let updated = ask(&*self.router, &request, call.deadline).await?.updated;
+        let updated = ask_for(&*self.router, &request, call).await?.updated;
         // The next call to this node sees the change. If this read fails, the periodic one brings it.
         let _ = self.replica.refresh(&*self.router).await;
         Ok(declared.info(value.map(|value| StoredSetting { key: key.into(), value, updated }).as_ref()))

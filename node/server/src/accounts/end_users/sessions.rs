@@ -15,6 +15,7 @@ use tokio::sync::Semaphore;
 use tokio::time::timeout;
 use wire::Error;
 use wire::error::reasons;
+use wire::rpc::RequestId;
 
 const TRUSTED: Duration = Duration::from_secs(2);
 /// The most concurrent lookups of unknown tokens. They are limited because unauthenticated callers cause them.
@@ -102,7 +103,7 @@ impl Session {
 
 async fn look_up(tenant: &Tenant, credential: &str) -> Result<(EndUser, Instant), Error> {
     let (request, asked) = (AuthenticateRequest::default().credential(credential.into()), Instant::now());
-    match ask_as(&*tenant.inside, tenant.name.clone(), &request, asked + LOOKUP_TIMEOUT).await {
+    match ask_as(&*tenant.inside, tenant.name.clone(), RequestId::None, &request, asked + LOOKUP_TIMEOUT).await {
         Ok(user) if user.is_signed_in() => Ok((user, asked)),
         Err(error) if error.is(&ACCESS_EXPIRED) => Err(ACCESS_EXPIRED.refuse(error.detail).at("v1")),
         Err(error) if error.code >= 500 || error.is(&reasons::OVERLOADED) || error.code == 429 => Err(unverified()),
