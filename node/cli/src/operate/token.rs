@@ -6,9 +6,10 @@ use crate::connect::ConnectArgs;
 use crate::failure::Failure;
 use crate::output::{self, Format};
 use node_server::accounts::api::{
-    CreatePublishableTokenRequest, CreateTokenRequest, CreateTokenV2Request, ListTokensRequest, RevokeTokenRequest,
-    Token, WhoamiRequest,
+    CreatePublishableTokenRequest, CreateTokenRequest, CreateTokenV2Request, ListTokensV2Response, RevokeTokenRequest,
+    TokenV2, WhoamiRequest,
 };
+use serde_json::json;
 
 #[derive(clap::Args)]
 pub struct Tokens {
@@ -74,9 +75,11 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
         }
         Verb::List => {
             let head = ["id", "scopes", "created", "expires", "last used", "description"];
-            show(format, &ask(&client, &ListTokensRequest { account }).await?, |told| {
-                table(&head, told.tokens.iter().map(row))
-            })
+            // As JSON, the call reaches the newest version of the endpoint that the cluster has.
+            let listed = client.call_json("account", "ListTokens", &json!({ "account": account })).await?;
+            let listed: ListTokensV2Response =
+                serde_json::from_value(listed).map_err(|why| Failure::Run(format!("cannot read the reply: {why}")))?;
+            show(format, &listed, |listed| table(&head, listed.tokens.iter().map(row)))
         }
         Verb::Revoke { id } => {
             let done = ask(&client, &RevokeTokenRequest { account, id: id.clone(), by: None }).await?;
@@ -88,11 +91,11 @@ pub async fn token(target: &ConnectArgs, asked: Tokens, format: Format) -> Resul
     }
 }
 
-fn row(token: &Token) -> Vec<String> {
+fn row(token: &TokenV2) -> Vec<String> {
     let [expires, used] = [token.expires, token.last_used].map(|time| time.map_or("never".into(), moment));
     vec![
         token.id.clone(),
-        token.scopes.join(","),
+        token.scopes.join(",") + if token.publishable { " (publishable)" } else { "" },
         moment(token.created),
         expires,
         used,
