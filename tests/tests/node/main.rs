@@ -8,6 +8,7 @@ mod contract;
 mod damage;
 mod dev;
 mod durability;
+mod end_users;
 mod failing_disk;
 mod fields;
 mod functions;

@@ -1,0 +1,239 @@
+//! Tries every endpoint of the table with a publishable token and with another user's access token.
+//!
+//! Two accounts have the same rules and the same intruder, but only one has the victim and the victim's data. Requests
+//! for the open endpoints are generated from their schemas, with every field that names something aimed at the victim.
+//! The intruder must get the same replies in both accounts, and the victim's data must not change.
+
+use super::{PASSWORD, call, enter, node, page, reason};
+use anyhow::{Result, ensure};
+use serde_json::{Map, Value, json};
+use std::collections::BTreeSet;
+use tests::http::Http;
+use wire::{Endpoint, Kind};
+
+/// The endpoints that are open to end users. Opening another one means adding it here.
+const OPEN: &[(&str, &str)] = &[
+    ("db", "Create Update Delete Batch Read Count Aggregate Search Watch"),
+    ("function", "Call"),
+    ("image", "Upload Resize Convert Delete List Link"),
+    ("search", "Search"),
+    ("space", "Create Update Upload Copy Move Delete DeleteMany List Head Read Download"),
+    ("user", "SignUp SignIn Refresh Logout ListOidcProviders StartOidc FinishOidc"),
+    ("user", "SendVerificationEmail VerifyEmail SendPasswordResetEmail ResetPassword"),
+    ("user", "Read Update UpdatePassword LogoutAll ListSessions RevokeSession EnrollTotp VerifyTotp DisableTotp"),
+    ("wallet", "Read Balance Transactions Statement"),
+];
+/// Endpoints of the node itself that need no `admin` scope.
+const OF_THE_NODE: &str = "account/Whoami account/Read account/CreateToken account/CreatePublishableToken \
+    account/ListTokens account/RevokeToken account/Usage _/Outcome _/Metrics";
+
+/// This text is in all of the victim's data.
+const SECRET: &str = "canary";
+/// A PNG picture of one pixel.
+const PIXEL: &str = "iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mNk+M9QDwADhgGAWjR9awAAAABJRU5ErkJggg==";
+const FILE: &str = "private/victim/a.png";
+
+fn path(endpoint: &Endpoint) -> String {
+    format!("{}/{}", endpoint.service, endpoint.public_name())
+}
+
+async fn create_user(owner: &Http, name: &str, bio: &str) -> Result<Value> {
+    let email = format!("{name}@example.com");
+    let user = json!({"id": name, "username": name, "email": email, "password": PASSWORD, "profile": {"bio": bio}});
+    call(owner, "user/Create", user).await
+}
+
+/// Creates an account with rules and an intruder. Returns its owner, a visitor and the intruder.
+async fn account(operator: &Http, name: &str) -> Result<(Http, [Http; 2])> {
+    let (owner, own) = (operator.new_account(name).await?, "owner == $user");
+    let files = json!({"rules": [{"prefix": "private/$user/", "read": "owner", "write": "owner"}]});
+    for (path, body) in [
+        ("db/SetRules", json!({"table": "ruled", "read": own, "create": own, "update": own, "delete": own})),
+        ("db/ConfigureSearch", json!({"table": "ruled", "fields": ["text"]})),
+        ("search/SetRules", json!({"index": "ruled", "read": own})),
+        ("space/SetRules", files.clone()),
+        ("image/SetRules", files),
+    ] {
+        call(&owner, path, body).await?;
+    }
+    create_user(&owner, "intruder", "").await?;
+    let (visitor, _) = page(operator, name, &["*"]).await?;
+    let (intruder, _) = enter(&visitor, "SignIn", "intruder").await?;
+    Ok((owner, [visitor, intruder]))
+}
+
+async fn store_victims_data(owner: &Http) -> Result<()> {
+    create_user(owner, "victim", SECRET).await?;
+    enter(owner, "SignIn", "victim").await?;
+    let record = json!({"id": "victim", "owner": "victim", "text": format!("diary {SECRET}"), "n": 7});
+    for name in ["ruled", "closed"] {
+        call(owner, "db/Create", json!({"table": name, "record": record})).await?;
+        call(owner, "search/Index", json!({"index": name, "id": "victim", "data": record})).await?;
+    }
+    for name in [FILE, "closed.png"] {
+        call(owner, "space/Create", json!({"name": name, "object": PIXEL})).await?;
+        call(owner, "image/Upload", json!({"name": name, "base64": PIXEL, "visibility": "private"})).await?;
+    }
+    call(owner, "wallet/Create", json!({"id": "victim", "description": SECRET})).await?;
+    call(owner, "wallet/Credit", json!({"id": "victim", "amount": 7, "reference": SECRET, "visible": true})).await?;
+    owner.deploy("victim", &format!("exports.victim = () => ({{text: '{SECRET}'}})"), json!({})).await?;
+    Ok(())
+}
+
+/// Reads everything that the intruder might have changed or added.
+async fn state(owner: &Http) -> Result<Vec<Value>> {
+    let mut all = vec![];
+    for (path, body) in [
+        ("db/ListTables", json!({})),
+        ("db/Read", json!({"table": "ruled", "query": "owner != \"intruder\""})),
+        ("db/Read", json!({"table": "closed"})),
+        ("search/Search", json!({"index": "ruled", "query": "text == \"diary\""})),
+        ("space/List", json!({"prefix": "private/victim/"})),
+        ("space/List", json!({"prefix": "closed"})),
+        ("image/List", json!({"prefix": "private/victim/"})),
+        ("image/List", json!({"prefix": "closed"})),
+        ("wallet/Read", json!({"id": "victim"})),
+        ("user/Read", json!({"id": "victim"})),
+        ("user/ListSessions", json!({"user_id": "victim"})),
+    ] {
+        all.push(without_links(call(owner, path, body).await?));
+    }
+    Ok(all)
+}
+
+/// Removes signed links, which differ from call to call.
+fn without_links(value: Value) -> Value {
+    match value {
+        Value::Array(items) => items.into_iter().map(without_links).collect(),
+        Value::Object(fields) => fields
+            .into_iter()
+            .filter(|(name, _)| name != "url")
+            .map(|(name, part)| (name, without_links(part)))
+            .collect(),
+        other => other,
+    }
+}
+
+/// Returns the values to try in a request field, or none if the field is left out.
+fn values(service: &str, field: &str) -> Vec<Value> {
+    let (record, taken) = (json!({"owner": "victim", "text": "changed"}), json!({"owner": "intruder"}));
+    let write = |op: &str, record: &Value| json!([{"op": op, "id": "victim", "record": record}]);
+    let names = [FILE, "closed.png", "private/intruder/../victim/a.png", "victim"];
+    match field {
+        "table" | "index" => vec![json!("ruled"), json!("closed")],
+        "id" | "user_id" | "userId" | "username" => vec![json!("victim"), json!("")],
+        "email" => vec![json!("victim@example.com")],
+        "name" => names.map(|name| json!(name)).into(),
+        "to" if service == "space" => vec![json!("private/intruder/copy.png"), json!(FILE)],
+        "names" => vec![json!([FILE]), json!(["closed.png"])],
+        "prefix" => ["", "private/", "private/victim/", "closed"].map(|prefix| json!(prefix)).into(),
+        "query" => vec![json!(""), json!("owner == \"victim\" or n == 7"), json!("text == \"diary\"")],
+        "text" => vec![json!("diary")],
+        "field" => vec![json!("n")],
+        "record" => vec![record],
+        "writes" => vec![write("update", &taken), write("upsert", &record), write("delete", &json!({}))],
+        "object" | "base64" => vec![json!(PIXEL)],
+        "width" | "size" => vec![json!(1)],
+        "profile" => vec![json!({"bio": "changed"})],
+        "password" | "old_password" | "new_password" | "confirm_password" => vec![json!("a wrong guess 123")],
+        "code" | "token" | "session_id" | "handle" => vec![json!("12345678")],
+        "url" => vec![json!(""), json!(format!("/img/account/{}", FILE.replace('/', "%2F")))],
+        "provider" | "state" => vec![json!("victim")],
+        "redirect_url" => vec![json!(""), json!("https://example.com/")],
+        "code_challenge" | "code_verifier" => vec![json!("a".repeat(43))],
+        "existing" => vec![json!(true)],
+        _ => vec![],
+    }
+}
+
+/// Returns every combination of the values for an endpoint's fields.
+fn requests(endpoint: &Endpoint) -> Vec<Value> {
+    let (schema, mut all) = ((endpoint.request)(), vec![Map::new()]);
+    for field in schema["properties"].as_object().into_iter().flat_map(Map::keys) {
+        let with = |request: &Map<_, _>, value| request.clone().into_iter().chain([(field.clone(), value)]).collect();
+        if !values(endpoint.service, field).is_empty() {
+            all = all
+                .iter()
+                .flat_map(|request| values(endpoint.service, field).into_iter().map(|value| with(request, value)))
+                .collect();
+        }
+    }
+    all.into_iter().map(Value::Object).collect()
+}
+
+/// Returns the reply or, of a watch, the operations and ids up to the end of the existing records.
+async fn reply(http: &Http, endpoint: &Endpoint, request: &Value) -> Result<Value> {
+    let path = format!("/v1/{}", path(endpoint));
+    if endpoint.kind != Kind::Stream {
+        return http.call(&path, request).await?.json();
+    }
+    let Ok(mut stream) = http.follow(&path, request).await else { return Ok(json!({"reason": "refused"})) };
+    let mut items = vec![];
+    while let Some(item) = stream.next().await?.filter(|item| item["op"] != "sync") {
+        items.push(json!([item["op"], item["id"], item["record"]]));
+    }
+    Ok(items.into())
+}
+
+/// Sends the endpoint's requests in both accounts, and describes each reply that reveals something of the victim.
+async fn differences(endpoint: &Endpoint, beside: &[Http], apart: &[Http]) -> Result<Vec<String>> {
+    let (mut found, mut is_valid) = (vec![], false);
+    for request in requests(endpoint) {
+        for (beside, apart) in beside.iter().zip(apart) {
+            let (got, expected) = (reply(beside, endpoint, &request).await?, reply(apart, endpoint, &request).await?);
+            // What is created, and the intruder's own user, have ids and times of their own.
+            let is_fixed = endpoint.reads && endpoint.service != "user";
+            let is_same = if is_fixed { got == expected } else { got["reason"] == expected["reason"] };
+            if got.to_string().contains(SECRET) || !is_same {
+                found.push(format!("{} {request}: {got}, but without the victim {expected}", endpoint.id()));
+            }
+            is_valid |=
+                !["bad_body", "bad_field", "missing_field", "sign_in_required"].iter().any(|r| got["reason"] == *r);
+        }
+    }
+    found.extend((!is_valid).then(|| format!("{}: no request was valid, so add values for its fields", endpoint.id())));
+    Ok(found)
+}
+
+#[tokio::test]
+async fn nothing_is_read_counted_or_changed_that_no_rule_allows() -> Result<()> {
+    let node = node().await?;
+    let (owner, beside) = account(&node.caller(), "with").await?;
+    let (_, apart) = account(&node.caller(), "without").await?;
+    store_victims_data(&owner).await?;
+    let before = state(&owner).await?;
+
+    let (services, mut open) = (services::all(), BTreeSet::new());
+    let public = services.iter().flat_map(|service| service.endpoints()).filter(|endpoint| !endpoint.internal);
+    for path in public.map(path).chain(OF_THE_NODE.split(' ').map(String::from)) {
+        for caller in &beside {
+            // The body is no object, so a caller who is admitted gets no further than that.
+            if reason(caller, &path, json!(1)).await? != "closed_to_end_users" {
+                open.insert(path.clone());
+            }
+        }
+    }
+    let listed = OPEN.iter().flat_map(|(service, names)| names.split(' ').map(move |name| format!("{service}/{name}")));
+    assert_eq!(open, listed.collect());
+
+    let mut leaks = vec![];
+    for service in &services {
+        for entry in service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)) {
+            let newest = service.endpoints().filter(|other| other.public_name() == entry.public.public_name()).last();
+            assert_eq!(newest.map(|newest| newest.name), Some(entry.public.name), "open the newest version");
+            // A sign-up must say that the victim's address is taken, and in the other account it would succeed.
+            let apart = if entry.public.name == "SignUp" { &beside } else { &apart };
+            leaks.extend(differences(&entry.public, &beside, apart).await?);
+        }
+    }
+    ensure!(leaks.is_empty(), "{}", leaks.join("\n"));
+    assert_eq!(state(&owner).await?, before);
+    // The replies prove nothing if the intruder was signed out, or if the rules hide the data from everybody.
+    assert_eq!(reason(&beside[1], "user/Read", json!({})).await?, "");
+    let (victim, _) = enter(&beside[0], "SignIn", "victim").await?;
+    for (path, body) in [("db/Read", json!({"table": "ruled"})), ("wallet/Read", json!({}))] {
+        assert!(call(&victim, path, body).await?.to_string().contains(SECRET), "{path}");
+    }
+    call(&victim, "space/Read", json!({"name": FILE})).await?;
+    node.check_no_panic()
+}

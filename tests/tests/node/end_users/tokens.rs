@@ -1,0 +1,126 @@
+//! What the tokens of end users allow, and when they end.
+
+use super::{call, enter, node, page, reason, with_token};
+use anyhow::{Context, Result};
+use client::Client;
+use serde_json::{Value, json};
+use services::{cache, db};
+use std::time::Duration;
+use tests::http::Http;
+use tests::wait::until;
+
+const SOON: Duration = Duration::from_secs(30);
+
+async fn open_notes(owner: &Http) -> Result<Value> {
+    let own = "owner == $user";
+    call(owner, "db/SetRules", json!({"table": "notes", "read": own, "create": own})).await
+}
+
+#[tokio::test]
+async fn access_and_streams_end_with_the_session_the_user_or_the_publishable_token() -> Result<()> {
+    let node = node().await?;
+    let (operator, notes) = (node.caller(), json!({"table": "notes"}));
+    open_notes(&operator).await?;
+    let ends = ["user/Logout", "user/LogoutAll", "user/Suspend", "user/Delete", "account/RevokeToken"];
+    let end = async |(number, path): (usize, &str)| -> Result<()> {
+        let (page, token_id) = page(&operator, "", &["user", "db"]).await?;
+        let (user, signed) = enter(&page, "SignUp", &format!("user{number}")).await?;
+        let mut stream = user.follow("/v1/db/Watch", &notes).await?;
+        assert_eq!(reason(&user, "db/Read", notes.clone()).await?, "");
+        let (id, session) = (&signed["user"]["id"], json!({"session_id": signed["session_id"]}));
+        match path {
+            "user/Logout" => call(&user, path, session.clone()).await?,
+            "user/LogoutAll" => call(&operator, path, json!({"user_id": id})).await?,
+            "user/Suspend" => call(&operator, path, json!({"user_id": id, "suspended": true})).await?,
+            "user/Delete" => call(&operator, path, json!({"id": id})).await?,
+            _ => call(&operator, path, json!({"id": token_id})).await?,
+        };
+        let last = stream.next().await?.context("an error")?;
+        assert_eq!(last["code"], 401, "{path}: {last}");
+        assert_eq!(reason(&user, "db/Read", notes.clone()).await?, "unauthorized", "{path}");
+        assert_ne!(reason(&page, "user/Refresh", session).await?, "", "{path}");
+        Ok(())
+    };
+    futures::future::try_join_all(ends.into_iter().enumerate().map(end)).await?;
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn an_end_user_has_no_more_than_the_scopes_and_never_an_operators_rights() -> Result<()> {
+    let node = node().await?;
+    let (operator, notes) = (node.caller(), json!({"table": "notes"}));
+    open_notes(&operator).await?;
+    for scope in ["admin", "account", "account:read", "metrics"] {
+        assert_eq!(reason(&operator, "account/CreatePublishableToken", json!({"scopes": [scope]})).await?, "bad_scope");
+    }
+    let (page, id) = page(&operator, "", &["user", "db:read"]).await?;
+    let listed = operator.registry("ListTokens", json!({})).await?;
+    assert_eq!((&listed["tokens"][0]["id"], &listed["tokens"][0]["publishable"]), (&id, &json!(true)));
+    assert_eq!(reason(&page, "user/Read", json!({})).await?, "sign_in_required");
+
+    let (ann, signed) = enter(&page, "SignUp", "ann").await?;
+    let record = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
+    assert_eq!(reason(&ann, "db/Create", record.clone()).await?, "insufficient_scope");
+    let renewed = call(&page, "user/Refresh", json!({"session_id": signed["session_id"]})).await?;
+    assert_eq!(reason(&with_token(&page, &renewed["access_token"])?, "db/Read", notes.clone()).await?, "");
+
+    // A server may sign its users in with an ordinary token.
+    for server in [operator.clone(), operator.new_token("", &["admin"]).await?] {
+        let (ann, _) = enter(&server, "SignIn", "ann").await?;
+        assert_eq!(reason(&ann, "db/Create", record.clone()).await?, "");
+        for path in ["/status", "/metrics", "/v1/_/outcome/1", "/v1/api/keys/list", "/v1/file/project/a.txt"] {
+            assert_eq!(ann.get(path).await?.code, 403, "{path}");
+        }
+    }
+
+    // No change to a token's text makes it one of another kind or account.
+    operator.new_account("other").await?;
+    let (publishable, access) = (page.token.unwrap_or_default(), ann.token.unwrap_or_default());
+    let unmarked = publishable[..publishable.len() - 8].replace("pub_", "");
+    let unmarked = format!("{unmarked}{:08x}", tests::faults::crc32(unmarked.as_bytes()));
+    for forged in [unmarked, access.replace("cmn_local_", "cmn_other_"), access[..access.len() - 2].into()] {
+        assert_eq!(reason(&with_token(&operator, &json!(forged))?, "db/Read", notes.clone()).await?, "unauthorized");
+    }
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn request_ids_are_separate_for_each_user_and_rust_callers_follow_the_rules() -> Result<()> {
+    let node = node().await?;
+    let operator = node.caller();
+    open_notes(&operator).await?;
+    let (page, _) = page(&operator, "", &["*"]).await?;
+    for name in ["ann", "bob"] {
+        let (user, signed) = enter(&page, "SignUp", name).await?;
+        let note = json!({"table": "notes", "record": {"owner": signed["user"]["id"]}});
+        let first = user.call_once("/v1/db/Create", &note, "same").await?.done()?;
+        assert_eq!(user.call_once("/v1/db/Create", &note, "same").await?.done()?, first);
+
+        let client = Client::builder().node(node.listen().to_string()).token(user.token.unwrap_or_default());
+        let client = client.connect().await?;
+        let read = client.call(db::ReadRequest { table: "notes".into(), ..Default::default() }).await?;
+        assert_eq!(read.records.iter().map(|record| &record.0["id"]).collect::<Vec<_>>(), [&first["id"]]);
+        let closed = client.call(cache::GetRequest { key: "a".into() }).await.unwrap_err();
+        assert_eq!(closed.answer().context("an answer")?.reason, "closed_to_end_users");
+        assert!(client.call_json("_", "Topology", &json!({})).await.is_err());
+    }
+    assert_eq!(call(&operator, "db/Count", json!({"table": "notes"})).await?["count"], 2);
+    node.check_no_panic()
+}
+
+#[tokio::test]
+async fn sign_ins_are_limited_for_end_users_only() -> Result<()> {
+    let node = node().await?;
+    let operator = node.caller();
+    let (page, _) = page(&operator, "", &["user"]).await?;
+    call(&operator, "_/SetSetting", json!({"key": "end_users.sign_ins_per_minute", "value": "1"})).await?;
+    let guess = || json!({"email": format!("{}@example.com", rand::random::<u32>()), "password": "a wrong guess"});
+    assert_eq!(reason(&page, "user/SignIn", guess()).await?, "wrong_credentials");
+    let refused = until("the limit", SOON, || async {
+        let reply = page.call("/v1/user/SignIn", &guess()).await?;
+        Ok((reply.code == 429).then_some(reply))
+    });
+    assert!(refused.await?.header("retry-after").is_some());
+    assert_eq!(reason(&operator, "user/SignIn", guess()).await?, "wrong_credentials");
+    node.check_no_panic()
+}
