@@ -13,6 +13,9 @@ const KEYS_MAX: usize = 8;
 /// The first byte of an uncompressed point on an elliptic curve.
 const UNCOMPRESSED: u8 = 4;
 
+/// Takes a JSON Web Key, a message and a signature, and returns `Some` if the signature is right.
+type Check = fn(&Value, &[u8], &[u8]) -> Option<()>;
+
 /// What an ID token must say.
 pub struct Expected<'a> {
     pub client: &'a OidcClient,
@@ -24,7 +27,7 @@ pub struct Expected<'a> {
 pub fn verify(token: &str, key_set: &Value, expected: &Expected) -> Result<Value, &'static str> {
     let (signed, header, claims, signature) = parse(token).ok_or("is missing or malformed")?;
     let algorithm = header["alg"].as_str().unwrap_or_default();
-    let (key_type, is_signed_by): (_, fn(&Value, &[u8], &[u8]) -> Option<()>) = match algorithm {
+    let (key_type, is_signed_by): (_, Check) = match algorithm {
         "RS256" => ("RSA", check_rs256),
         "ES256" => ("EC", check_es256),
         _ => return Err("is signed with neither RS256 nor ES256"),
