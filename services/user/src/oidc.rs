@@ -3,8 +3,8 @@
 //! The page keeps the PKCE verifier, and the service keeps the client secret. Nothing is stored until a provider has
 //! signed somebody in, so a visitor cannot fill the disk by starting sign-ins.
 //!
-//! A provider accepts a code once. The resulting identity is therefore stored for a short time, so that `FinishOidc` can
-//! be retried, or repeated with the code of the second factor.
+//! A provider accepts a code once. The resulting identity is therefore stored for a short time, so that `FinishOidc`
+//! can be retried, or repeated with the code of the second factor.
 
 mod exchange;
 mod id_token;

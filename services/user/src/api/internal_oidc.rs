@@ -83,7 +83,7 @@ wire::api_types! {
         pub attempt: String,
     }
 
-    /// Store the identity for which an authorization code was exchanged, and generate an id in case the user is new.
+    /// Store the identity for which a code was exchanged, and generate an id in case the user is new.
     pub struct RememberRequest {
         /// The key of the sign-in's entity.
         #[schemars(transform = TEXT.on())]

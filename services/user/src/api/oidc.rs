@@ -93,7 +93,7 @@ wire::api_types! {
         /// The secret from which `code_challenge` was made: 43 to 128 letters, digits, `-`, `.`, `_` and `~`.
         #[schemars(transform = VERIFIER.on())]
         pub code_verifier: String,
-        /// The code from the user's authenticator app, or a recovery code. Repeat the call with it after `second_factor`.
+        /// A code from the user's authenticator app, or a recovery code. Add it after the error `second_factor`.
         #[schemars(transform = CODE.on())]
         pub totp_code: String,
         /// The user's device, which ListSessions shows.
