@@ -243,7 +243,7 @@ pub struct ResizeRequest {
 pub struct ResizeResponse {
     /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// The result's public URL, if it was stored.
+    /// The result's URL, if it was stored. It is public, unless a rule makes an end user's picture private.
     pub url: String,
 }
 
@@ -277,7 +277,7 @@ pub struct ConvertRequest {
 pub struct ConvertResponse {
     /// The result as a data URL, unless it was stored.
     pub base64: String,
-    /// The result's public URL, if it was stored.
+    /// The result's URL, if it was stored. It is public, unless a rule makes an end user's picture private.
     pub url: String,
 }
 

@@ -67,7 +67,7 @@ pub async fn delete(cx: Cx, user: EndUser, req: DeleteRequest) -> Result<DeleteR
 }
 
 pub async fn list(cx: Cx, user: EndUser, req: ListV2Request) -> Result<ListResponse> {
-    rights(&cx, user).await?.read(&req.prefix)?;
+    rights(&cx, user).await?.list(&req.prefix)?;
     public::list_v2(cx, req).await
 }
 

@@ -83,7 +83,7 @@ pub async fn delete_many(cx: Cx, user: EndUser, req: DeleteManyRequest) -> Resul
 }
 
 pub async fn list(cx: Cx, user: EndUser, req: ListRequest) -> Result<ListResponse> {
-    rights(&cx, user).await?.read(&req.prefix)?;
+    rights(&cx, user).await?.list(&req.prefix)?;
     handlers::list(cx, req).await
 }
 

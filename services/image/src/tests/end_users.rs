@@ -27,8 +27,10 @@ fn picture(name: &str) -> UploadV2Request {
     UploadV2Request::default().name(name.into()).file(grid(Format::Png))
 }
 
-/// Each stores a picture under a name, and returns its URL. The last argument is the source's `url`.
-const STORES: [fn(&Sandbox, &EndUser, String, String) -> Result<String>; 3] = [
+/// Stores a picture under a name, and returns its URL. The last argument is the source's `url`.
+type Store = fn(&Sandbox, &EndUser, String, String) -> Result<String>;
+
+const STORES: [Store; 3] = [
     |on, user, name, url| Ok(on.call_as_user(user, picture(&name).url(url))?.url),
     |on, user, name, url| {
         let file = grid(Format::Png);

@@ -155,9 +155,15 @@ impl Rights {
         Rights { rules, user }
     }
 
-    /// Fails unless the user may read `name`. Given the prefix of a listing, it checks every name with that prefix.
+    /// Fails unless the user may read `name`.
     pub fn read(&self, name: &str) -> Result<()> {
         self.allowing(name, |rule| &rule.read).map(drop).ok_or_else(|| self.refusal("read", name))
+    }
+
+    /// Fails unless the user may read every name that starts with `prefix`.
+    pub fn list(&self, prefix: &str) -> Result<()> {
+        let detail = "prefix: must start with the whole prefix of a rule that lets this caller read";
+        self.read(prefix).map_err(|_| NOT_ALLOWED.because(detail))
     }
 
     /// Fails unless the user may create, replace and delete `name`.

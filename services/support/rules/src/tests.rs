@@ -95,7 +95,7 @@ fn rules_agree_with_a_model() {
             // A listing checks only its prefix.
             let listed = &names[random.random_range(0..names.len())];
             let prefix = &listed[..random.random_range(0..=listed.len())];
-            if rights.read(prefix).is_ok() {
+            if rights.list(prefix).is_ok() {
                 let mut below = names.iter().filter(|name| name.starts_with(prefix));
                 assert!(below.all(|name| rights.read(name).is_ok()), "seed {seed}: {id:?} lists {prefix:?}");
             }
