@@ -8,6 +8,7 @@ use super::part::{self, Part, Record};
 use super::query::{self, ALWAYS, Query};
 use super::rules;
 use sdk::prelude::*;
+use std::cell::Cell;
 
 /// One query stops after about this much work, measured as in [`query::cost`].
 const WORK_BYTES: usize = 1 << 20;
@@ -41,11 +42,12 @@ pub fn needs_records(filter: &Filter) -> Result<bool> {
 
 /// Returns the effects of the first changes, and at least of one.
 fn examine(view: &View, filter: &Filter, changes: &[Logged]) -> Result<Vec<Effect>> {
-    let query = rules::condition("", &filter.query, &filter.bindings)?;
-    let (mut examiner, mut effects) = (Examiner { view, filter, query, work: 0 }, vec![]);
+    let (query, rule) =
+        (rules::condition("", &filter.query, &filter.bindings)?, rules::condition("", "", &filter.bindings)?);
+    let (examiner, mut effects) = (Examiner { view, filter, query, rule, work: Cell::new(0) }, vec![]);
     for change in changes {
         effects.push(examiner.effect(change)?);
-        if examiner.work >= WORK_BYTES {
+        if examiner.work.get() >= WORK_BYTES {
             break;
         }
     }
@@ -55,14 +57,23 @@ fn examine(view: &View, filter: &Filter, changes: &[Logged]) -> Result<Vec<Effec
 struct Examiner<'a> {
     view: &'a View<'a>,
     filter: &'a Filter,
+    /// The watcher's query together with the rule.
     query: Query,
-    work: usize,
+    rule: Query,
+    work: Cell<usize>,
 }
 
 impl Examiner<'_> {
-    fn effect(&mut self, change: &Logged) -> Result<Effect> {
+    /// Whether an end user asks for a change from before their stream was opened. They must not learn content that has
+    /// been edited, hidden or deleted since, so earlier records are neither sent nor tested against their query.
+    fn is_replay(&self, change: &Logged) -> bool {
+        self.filter.bindings.reader.is_some() && change.version <= self.filter.opened
+    }
+
+    fn effect(&self, change: &Logged) -> Result<Effect> {
+        let condition = if self.is_replay(change) { &self.rule } else { &self.query };
         let before = match change.op.as_str() {
-            "update" | "delete" => history::before(self.view, change.version)?.map(|old| self.matches(&old)),
+            "update" | "delete" => history::before(self.view, change.version)?.map(|old| self.test(condition, &old)),
             _ => Some(Ok(false)),
         };
         let effect = match change.op.as_str() {
@@ -72,24 +83,24 @@ impl Examiner<'_> {
         Ok(effect.before(before.transpose()?))
     }
 
-    fn after(&mut self, change: &Logged) -> Result<Effect> {
-        let current = part::record(self.view, &change.id)?;
-        self.work += current.as_ref().map_or(0, |current| current.json.len());
-        let is_current = current.as_ref().is_some_and(|current| current.version == change.version);
-        let past = if is_current { None } else { self.view.get_at(&PAST, &change.version)? };
-        let Some(mut record) = past.as_ref().or(current.as_ref().filter(|_| is_current)) else {
-            return Ok(Effect::default());
-        };
-        if !self.matches(record)? {
-            return Ok(Effect::default().after(Some(false)));
-        }
-        // An end user who replays old changes must not see content that has been edited, hidden or deleted since.
-        if !is_current && self.filter.bindings.reader.is_some() && change.version <= self.filter.opened {
-            match &current {
-                Some(current) if self.matches(current)? => record = current,
-                _ => return Ok(Effect::default()),
+    fn after(&self, change: &Logged) -> Result<Effect> {
+        let mut record = part::record(self.view, &change.id)?;
+        if record.as_ref().is_none_or(|current| current.version != change.version) {
+            self.charge(record.as_ref().map_or(0, |current| current.json.len()));
+            let Some(past) = self.view.get_at(&PAST, &change.version)? else { return Ok(Effect::default()) };
+            if !self.is_replay(change) {
+                record = Some(past);
+            } else if !self.test(&self.rule, &past)? {
+                record = None;
             }
         }
+        match record {
+            Some(record) if self.test(&self.query, &record)? => self.matching(&record),
+            _ => Ok(Effect::default().after(Some(false))),
+        }
+    }
+
+    fn matching(&self, record: &Record) -> Result<Effect> {
         let effect = Effect::default().after(Some(true));
         if !self.filter.records {
             return Ok(effect);
@@ -97,9 +108,13 @@ impl Examiner<'_> {
         Ok(effect.json(record.document()?.shown(&[]).to_string()).record_version(record.version))
     }
 
-    fn matches(&mut self, record: &Record) -> Result<bool> {
+    fn test(&self, condition: &Query, record: &Record) -> Result<bool> {
         let document = record.document()?;
-        self.work += query::cost(&self.query, &document, record.json.len());
-        Ok(query::matches(&self.query, &document))
+        self.charge(query::cost(condition, &document, record.json.len()));
+        Ok(query::matches(condition, &document))
+    }
+
+    fn charge(&self, bytes: usize) {
+        self.work.set(self.work.get() + bytes);
     }
 }

@@ -143,7 +143,7 @@ pub fn update(
     let documents = [old.map(Record::document).transpose()?, new.map(Record::document).transpose()?];
     for index in indexes.iter().filter(|index| !index.has_failed()) {
         if postings::is_search(&index.field) {
-            postings::mark(tx, index, created)?;
+            postings::update(tx, index, created, &documents)?;
             continue;
         }
         if arrays::is_tracked(tx, index)? {

@@ -10,8 +10,8 @@
 //! twice, if those writes move the record within the index that the read follows.
 //!
 //! End users reach a table through its `rules`, which filter their reads and decide their writes (`checked`). A live
-//! query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text `search` scores
-//! the `text` of the records that the `postings` lead to.
+//! query (`watch`) tests each change (`feed`) against the record that it replaced (`history`). Full-text `search`
+//! scores the `text` of the records that the `postings` lead to.
 //!
 //! Not supported: indexes of several fields or of the items of an array, a unique index on a table that has several
 //! parts, and rules that look at other records.

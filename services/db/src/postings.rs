@@ -10,6 +10,7 @@
 //! indexes them. A search reads the pending records as well as the postings, and therefore sees every write at once.
 
 use super::api::{inner::*, *};
+use super::document::Document;
 use super::index::{BUILD_PAUSE, ENTRIES, FieldIndex};
 use super::part::{Part, RECORDS, Record, place};
 use super::text::{Term, Text};
@@ -91,6 +92,16 @@ pub fn record(view: &View, index: &FieldIndex, term: &Term, entry: &SortKey, cre
         }
     }
     view.get_at(&RECORDS, &place(created))
+}
+
+/// Marks a record as pending, unless a write has left its searched fields as they were.
+pub fn update(tx: &mut Tx, index: &FieldIndex, created: i64, old_and_new: &[Option<Document>; 2]) -> Result<()> {
+    match old_and_new {
+        [Some(old), Some(new)] if fields(&index.field).iter().all(|field| old.values(field) == new.values(field)) => {
+            Ok(())
+        }
+        _ => mark(tx, index, created),
+    }
 }
 
 /// Marks a record as pending.

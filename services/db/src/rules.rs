@@ -1,8 +1,8 @@
 //! The rules that say what end users may do with a table's records. The head stores them.
 //!
 //! A rule is a query with `$user`. It is parsed on its own and joined to the caller's query as a tree, so that no query
-//! can escape it. For a caller who is not signed in, every comparison with `$user` is unknown. [`checked`](super::checked)
-//! applies the rules to writes.
+//! can escape it. For a caller who is not signed in, every comparison with `$user` is unknown.
+//! [`checked`](super::checked) applies the rules to writes.
 
 use super::api::{inner::*, *};
 use super::calls::{find, open};

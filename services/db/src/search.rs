@@ -12,7 +12,7 @@ use service_support_common::inner::call;
 use service_support_query::sort_key::{Direction, SortKey};
 
 pub async fn configure_search(cx: Cx, req: ConfigureSearchRequest) -> Result<ConfigureSearchResponse> {
-    let fields = field::outermost_paths(&req.fields)?;
+    let fields = req.fields.iter().map(|field| field::canonical_path(field)).collect::<Result<Vec<_>>>()?;
     let (index, table) = match fields.is_empty() {
         true => (String::new(), if_there(pin(&cx, req.table).await)?),
         false => (postings::name(&fields)?, Some(open(&cx, req.table).await?)),

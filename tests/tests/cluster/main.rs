@@ -16,6 +16,7 @@ mod functions;
 mod growing;
 mod leaving;
 mod links;
+mod live_queries;
 mod lost_nodes;
 mod observe;
 mod operate;

@@ -6,8 +6,8 @@ api_types! {
     /// Set what end users may do with the records of a table. The table is created if it does not exist.
     ///
     /// A rule is a query, written as in `Read`, in which `$user` is the id of the end user, as in `owner == $user`.
-    /// `true` allows everybody, `$user != ''` every user who is signed in, and an empty rule nobody. For a caller who is
-    /// not signed in, a comparison with `$user` does not match, and neither does its negation. The call replaces all
+    /// `true` allows everybody, `$user != ''` every user who is signed in, and an empty rule nobody. For a caller who
+    /// is not signed in, a comparison with `$user` does not match, and neither does its negation. The call replaces all
     /// four rules. They do not apply to ordinary tokens.
     pub struct SetRulesRequest {
         /// The name of the table. The default is `default`.

@@ -68,7 +68,7 @@ fn a_watcher_waits_for_its_table_and_a_plain_one_gets_only_changes() {
 fn a_dropped_table_empties_the_result_and_its_versions_are_not_those_of_its_successor() {
     let s = Sandbox::new(service());
     later(&s, json!({"id": "a", "n": 1}));
-    s.meanwhile(|s| drop(s.call(DropTableRequest::default()).unwrap()));
+    s.meanwhile(|s| assert!(s.call(DropTableRequest::default()).is_ok()));
     let items = watch(&s, None, json!({"existing": true})).unwrap();
     assert_eq!(Vec::from_iter(items.iter().map(|item| &*item.op)), ["truncate", "sync", "create", "truncate"]);
     upsert(&s, json!({"id": "b", "n": 2}));
@@ -115,6 +115,9 @@ fn a_replay_shows_an_end_user_no_content_that_is_gone() {
     }
     delete(&s, "c");
     assert_eq!(heard(&s, Some(""), json!({"after": 2, "records": true})), ["3 create a2", "4 update a2", "6 delete b"]);
+    // A query must not be a way to guess that content.
+    let guess = |n: i64| heard(&s, Some(""), json!({"after": 2, "query": format!("n == {n}")}));
+    assert!([1, 3, 4, 5].into_iter().all(|n| guess(n) == guess(99)));
 }
 
 #[test]
