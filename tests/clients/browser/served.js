@@ -164,9 +164,16 @@ async function sessions(page, viaProxy, known) {
 
   const seen = await page.evaluate(async () => {
     const { id } = user.auth.user;
-    const changes = await user.db.watch({ table: "mine", existing: true });
+    let socket;
+    const Observed = function (url) {
+      return (socket = new WebSocket(url));
+    };
+    const commons = new Commons({ token: publishable, WebSocket: Observed });
+    const changes = await commons.db.watch({ table: "mine", existing: true });
     const ops = await take(changes, 4);
-    await cut();
+    // The node ends a stream in this way when its access token expires.
+    const error = { code: 401, detail: "", reason: "access_token_expired", outcome: "not_run", source: "cluster" };
+    socket.dispatchEvent(new MessageEvent("message", { data: JSON.stringify({ id: 1, error }) }));
     await admin.db.create({ table: "mine", record: { owner: "somebody else" } });
     await admin.db.create({ table: "mine", record: { owner: id, n: 1 } });
     let change;
@@ -174,13 +181,15 @@ async function sessions(page, viaProxy, known) {
     while (change.op === "sync");
 
     // The session is ended elsewhere, and only the stream can tell the client.
-    const signedOut = new Promise((resolve) => user.auth.onChange(resolve));
+    const signedOut = new Promise((resolve) => commons.auth.onChange(resolve));
     await admin.user.logoutAll({ user_id: id });
     const code = await Array.fromAsync(changes).catch((error) => error.code);
     return { ops: ops.map(({ op }) => op), n: change.record.n, code, now: await signedOut, kept: localStorage.length };
   });
   assert.deepEqual(seen, { ops: ["truncate", "create", "create", "sync"], n: 1, code: 401, now: null, kept: 0 });
 
+  await page.reload();
+  await prepare(page, viaProxy, known);
   const afterSignOut = await page.evaluate(async () => {
     // A frame gets storage events as another tab does.
     const frame = document.body.appendChild(document.createElement("iframe")).contentWindow;
