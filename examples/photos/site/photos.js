@@ -132,4 +132,5 @@ $("#search").oninput = () => search().catch(report);
 commons.auth.onChange(start);
 start();
 
+// This tells type checkers that the file is a module.
 export {};

@@ -72,6 +72,13 @@ async function post(bearer, endpoint, request) {
   return { ...(await response.json()), code: response.status };
 }
 
+async function statusOf(path) {
+  const response = await fetch(address + path);
+  // An unread body would keep this process alive.
+  await response.arrayBuffer();
+  return response.status;
+}
+
 /** Asks for the owner's private photos directly, as a user who does not go through the page would. */
 async function checkPrivacy(owner, bearer) {
   const table = "photos";
@@ -96,9 +103,9 @@ async function checkPrivacy(owner, bearer) {
       assert.match((await post(bearer, endpoint, request)).reason, /^(not_allowed|sign_in_required)$/, endpoint);
     }
     const { pathname, search } = new URL(url);
-    assert.equal((await fetch(address + pathname + search)).status, 200);
+    assert.equal(await statusOf(pathname + search), 200);
     for (const path of [pathname, pathname.replace("/private-images/", "/images/")]) {
-      assert.ok([403, 404].includes((await fetch(address + path)).status), path);
+      assert.ok([403, 404].includes(await statusOf(path)), path);
     }
   }
 }
@@ -140,7 +147,7 @@ withPage(async (ada, refusals) => {
 
   const isOnVictim = (page) => new URL(sockets.get(page).url()).host === new URL(nodes[0]).host;
   assert.deepEqual([ada, bob].map(isOnVictim), [true, true]);
-  refusals.push(new RegExp(new URL(nodes[0]).host), /^50[34] /);
+  refusals.push(new RegExp(`:${new URL(nodes[0]).port}/`), /^50[34] /);
   process.kill(Number(victim), "SIGKILL");
   await Promise.all([upload(ada, "Secret valley", "private", 280), upload(bob, "Dunes at dusk", "public", 330)]);
   await shows(bob, ["Dunes at dusk", "Blue <b>hills", "Hidden bay", "Dunes at dawn"]);
