@@ -32,6 +32,7 @@ const PAGE_ROWS = 25;
 /** Reads count against the account's quotas and can be costly, so most grids are read again only on request. */
 export const RARELY_MS = 3_600_000;
 const CELL_CHARS_MAX = 200;
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 /**
  * @param {AbortSignal} signal
@@ -104,7 +105,8 @@ export function firstStep(text, endpoint) {
 export function cell(value) {
   if (value === undefined || value === "") return h("span.muted", value === "" ? "empty" : "–");
   const text = (typeof value === "string" ? value : JSON.stringify(value)).slice(0, CELL_CHARS_MAX);
-  return h(typeof value === "string" ? "span.cell" : "code.cell", { title: text }, text);
+  if (typeof value !== "string") return h("code.cell", { title: text }, text);
+  return h(UUID.test(text) ? "code.cell.uuid" : "span.cell", { title: text }, text);
 }
 
 /**

@@ -11,8 +11,8 @@ import { isSame } from "./exact.js";
 
 const OPERATIONS = ["read", "create", "update", "delete"];
 const WHO = [["", "Nobody"], ["owner", "The owner"], ["users", "Signed-in users"], ["anybody", "Anybody"]];
-const CONDITION_HELP = "A rule is a query that a record must match, such as `owner == $user`. `$user` is the id of the "
-  + "signed-in user. An empty rule allows nobody, and `true` allows everybody.";
+const CONDITION_HELP = "A rule is a query that a record must match, such as `owner == $user`, where `$user` is the "
+  + "id of the signed-in user. An empty rule allows nobody, and `true` allows everybody.";
 const PREFIX_HELP = "A rule covers the names that begin with its prefix, such as `private/$user/`. The owner is the user "
   + "whose id stands in the place of `$user`. Names without a rule are closed to end users.";
 

@@ -158,7 +158,7 @@ function eventGrid(signal, topic) {
       const offset = Number(cursor) + rows.length;
       return { rows, cursor: rows.length > 0 && (await read({ limit: 1, offset })).length > 0 ? String(offset) : "" };
     },
-    columns: [["Published", (row) => moment(row.timestamp)], ["Id", (row) => cell(row.id)], ["Message", (row) => cell(row.message)]],
+    columns: [["Published", (row) => moment(row.timestamp)], ["Message", (row) => cell(row.message)]],
     key: (row) => row.id,
     actions: (row) => [["View", () => showJson("Event", row)]],
     none: "This topic has no stored events. Add one with “Publish”.",

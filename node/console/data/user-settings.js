@@ -30,16 +30,20 @@ export function providerCard(signal) {
  * @param {() => void} changed
  */
 function editProvider({ name, issuer, client_id: clientId, redirect_urls: urls = [] }, changed) {
-  const secretHelp = "It is never shown, so enter it each time you save. Leave it empty only for a public client.";
+  const secretHelp = "It is never shown, so enter it each time you save.";
   const content = [
     field("Name", input({ name: "name", value: name, readonly: Boolean(name), required: true, placeholder: "google" })),
     field("Issuer", input({ name: "issuer", value: issuer, required: true, placeholder: "https://accounts.google.com" })),
     field("Client id", input({ name: "client_id", value: clientId, required: true })),
     field("Client secret", input({ name: "client_secret", type: "password", autocomplete: "new-password" }), secretHelp),
+    field("This is a public client, which has no secret", input({ name: "is_public", type: "checkbox" })),
     field("Redirect URLs", textarea("urls", 2, urls.join("\n")), "The pages to which users come back, one on each line."),
   ];
-  ask(name ? `Edit ${name}` : "New provider", "Save", content, ({ urls, ...values }) =>
-    call("user/SetOidcProvider", { ...values, redirect_urls: urls.split(/\s+/).filter(Boolean) }).then(changed));
+  ask(name ? `Edit ${name}` : "New provider", "Save", content, async ({ urls, is_public: isPublic, ...values }) => {
+    // Saving replaces the stored secret, also with an empty one.
+    if (!values.client_secret && !isPublic) throw new Error("Enter the client secret, or mark the client as public.");
+    await call("user/SetOidcProvider", { ...values, redirect_urls: urls.split(/\s+/).filter(Boolean) }).then(changed);
+  });
 }
 
 /** @param {Row} template */

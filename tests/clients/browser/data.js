@@ -26,7 +26,7 @@ async function confirm(name) {
 
 async function open(name) {
   await page.getByRole("link", { name, exact: true }).first().click();
-  await page.getByRole("heading", { name, level: 1 }).waitFor();
+  await page.getByRole("heading", { name, level: 1, exact: true }).waitFor();
   await loaded(page);
 }
 
@@ -164,6 +164,19 @@ async function theRightRecordIsDeleted() {
   await row("first").getByRole("button", { name: "Delete" }).click();
   await confirm("Delete");
   assert.deepEqual((await api("db/Read", { table: "imported" })).records.map(({ name }) => name), ["second"]);
+
+  await press("New record");
+  await type("Record", '{"name": "third"}', modal());
+  await confirm("Create");
+  await row("third").waitFor();
+  await press("Delete table");
+  await type("Type imported to confirm", "orders");
+  await press("Delete", modal());
+  await see("The name does not match");
+  await type("Type imported to confirm", "imported");
+  await confirm("Delete");
+  await row("orders").waitFor();
+  assert.deepEqual((await api("db/ListTables")).tables, ["orders"]);
 }
 
 async function aRuleOpensATable() {
@@ -213,6 +226,9 @@ async function mailAndProvidersAreSet() {
   await press("Add a provider");
   const provider = { Name: "staff", Issuer: server.url, "Client id": "shop", "Redirect URLs": "https://shop.example/" };
   for (const [label, text] of Object.entries(provider)) await type(label, text, modal());
+  await press("Save", modal());
+  await see("Enter the client secret", modal());
+  await type("Client secret", "not shown again", modal());
   await confirm("Save");
   await row("staff").waitFor();
   await press("Edit password_reset");
@@ -238,6 +254,9 @@ async function filesAreUploadedAndEdited() {
   const [download] = await Promise.all([page.waitForEvent("download"), press(`Download ${name}`)]);
   assert.equal(readFileSync(await download.path(), "utf8"), "Adiós\n");
   await look("files");
+  await press(`Rename ${name}`);
+  await type("New name", `${folder}old.txt`);
+  await confirm("Rename");
 
   await press("Rules");
   await press("Add a rule");
@@ -246,7 +265,7 @@ async function filesAreUploadedAndEdited() {
   await look("file-rules");
   await confirm("Save");
   assert.deepEqual((await api("space/ReadRules")).rules, [{ prefix: "private/$user/", read: "owner", write: "", max_bytes: "0" }]);
-  await press(`Delete ${name}`);
+  await press(`Delete ${folder}old.txt`);
   await confirm("Delete");
   await see("There are no files here");
 
@@ -297,6 +316,9 @@ async function aWalletHasAStatement() {
   await row("Total").getByText("9,007,199,254,740,993").waitFor();
   await row("tea").getByText("-2").waitFor();
   await look("wallet");
+  await page.getByLabel("Last day (UTC)").last().fill("2020-01-01");
+  await page.getByRole("button", { name: "Apply" }).last().click();
+  await see("Nothing matches the filter");
 }
 
 async function aDeadLetterIsReplayed() {
@@ -316,6 +338,10 @@ async function aDeadLetterIsReplayed() {
   await press(`Replay ${id} of senders`);
   await confirm("Replay");
   await see("There are no dead letters");
+  await receive();
+  await api("event/Nack", { ...queue, ids: [id], give_up: true });
+  await press("Replay all senders");
+  await confirm("Replay");
   await receive();
   await reader.cancel();
 }
