@@ -3,6 +3,7 @@
 
 use crate::{apt, paths, process};
 use anyhow::{Result, bail};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 const SERVICES: &str = "services/openapi.json";
@@ -23,10 +24,15 @@ pub fn run(args: &[String]) -> Result<()> {
     let mut node = Command::new("node");
     node.current_dir(paths::root()).args(["client/typescript/generate.js", SERVICES]);
     process::run(node.arg(&typescript).arg(ACCOUNT))?;
+    let wheel = wheel(&python)?;
+    eprintln!("the clients are written; add one with `pip install WHEEL` or `npm install --install-links FOLDER`");
+    println!("{}\n{}", wheel.display(), typescript.display());
+    Ok(())
+}
+
+/// Builds the Python client's wheel in `folder`, and returns its path.
+pub fn wheel(folder: &Path) -> Result<PathBuf> {
     let mut python3 = Command::new("python3");
     python3.current_dir(paths::root()).arg("client/python/generate.py");
-    let wheel = process::output(python3.arg(&python).args([SERVICES, ACCOUNT]))?;
-    eprintln!("the clients are written; add one with `pip install WHEEL` or `npm install --install-links FOLDER`");
-    println!("{}\n{}", wheel.trim(), typescript.display());
-    Ok(())
+    Ok(process::output(python3.arg(folder).args([SERVICES, ACCOUNT]))?.trim().into())
 }

@@ -5,7 +5,7 @@ import http.client
 import json
 import socket
 import threading
-from collections.abc import Callable, Generator, Iterator
+from collections.abc import Callable, Iterator
 from email.utils import parsedate_to_datetime
 from typing import Any, Generic, Self, TypeVar
 
@@ -34,15 +34,21 @@ class Stream(Generic[T]):
         self._request: resume.Request | None = request
         self._closed = threading.Event()
         self._reading = threading.Lock()
-        self._exchange = self._open(request)
-        self._items = self._read()
+        self._pause_s = FIRST_PAUSE_S
+        self._open(request)
 
     def __iter__(self) -> Self:
         return self
 
     def __next__(self) -> T:
         with self._reading:
-            return next(self._items)
+            try:
+                return self._read()
+            except BaseException:
+                # This includes KeyboardInterrupt, after which a part of an item may have been read.
+                self._closed.set()
+                self._release()
+                raise
 
     def __enter__(self) -> Self:
         return self
@@ -57,7 +63,6 @@ class Stream(Generic[T]):
             self._exchange.sock.shutdown(socket.SHUT_RDWR)
         # A reader that is waiting wakes up and releases the connection itself.
         if self._reading.acquire(blocking=False):
-            self._items.close()
             self._release()
             self._reading.release()
 
@@ -65,7 +70,7 @@ class Stream(Generic[T]):
         self._exchange.response.close()
         self._exchange.connection.close()
 
-    def _open(self, request: resume.Request) -> Exchange:
+    def _open(self, request: resume.Request) -> None:
         exchange = self._transport.send(self._path, codec.encode(request), None, self._timeout_s, lambda it: it)
         exchange.sock.settimeout(_SILENCE_S)
         try:
@@ -73,45 +78,44 @@ class Stream(Generic[T]):
         except ValueError:
             date = None
         self._request = resume.opened(self._path, request, date)
-        return exchange
+        self._exchange, self._values = exchange, _values(exchange)
 
-    def _read(self) -> Generator[T, None, None]:
+    def _read(self) -> T:
         advance = resume.RESUMES.get(self._path)
-        pause_s = FIRST_PAUSE_S
-        while True:
+        while not self._closed.is_set():
             try:
-                for value in _values(self._exchange, self._closed):
-                    item, pause_s = self._decode(value), FIRST_PAUSE_S
-                    if advance and self._request is not None:
-                        self._request = advance(self._request, item)
-                    yield item
-                return
+                item = self._decode(next(self._values))
             except CommonsError as error:
                 if self._closed.is_set() or self._request is None:
-                    return
+                    break
                 if advance is None or not errors.is_temporary(error):
                     raise
-            finally:
-                self._release()
-            if self._closed.wait(pause_s):
-                return
-            pause_s = min(2 * pause_s, LONGEST_PAUSE_S)
-            self._exchange = self._open(self._request)
+                self._reopen(self._request)
+                continue
+            if advance and self._request is not None:
+                self._request = advance(self._request, item)
+            self._pause_s = FIRST_PAUSE_S
+            return item
+        raise StopIteration
+
+    def _reopen(self, request: resume.Request) -> None:
+        self._release()
+        if not self._closed.wait(self._pause_s):
+            self._pause_s = min(2 * self._pause_s, LONGEST_PAUSE_S)
+            self._open(request)
 
 
-def _values(exchange: Exchange, closed: threading.Event) -> Iterator[Any]:
+def _values(exchange: Exchange) -> Iterator[Any]:
     """Yields the JSON value on each line of a response, and raises the error that ends it."""
     rest = b""
     try:
         # Unlike `readline`, `read1` tells a broken connection from the end of the body.
-        while not closed.is_set() and (piece := exchange.response.read1(1 << 16)):
+        while piece := exchange.response.read1(1 << 16):
             *lines, rest = (rest + piece).split(b"\n")
             for line in filter(bytes.strip, lines):
                 value = json.loads(line)
                 if error := errors.from_json(value):
                     raise error
-                if closed.is_set():
-                    return
                 yield value
         if rest:
             raise http.client.IncompleteRead(rest)

@@ -96,7 +96,7 @@ fn work_queue(service: Service) -> Service {
                 backoff_ms: Some(500),
                 max_backoff_ms: Some(60_000),
             },
-            ConfigureGroupResponse { group: state.clone() },
+            ConfigureGroupResponse { max_attempts: 8, backoff_ms: 500, max_backoff_ms: 60_000 },
         )
         .example(
             "Publish a job",

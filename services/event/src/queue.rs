@@ -49,9 +49,12 @@ pub fn configure(tx: &mut Tx, req: ConfigureGroupRequest) -> Result<ConfigureGro
     }
     let max_attempts = req.max_attempts.map_or(old.max_attempts, i32::unsigned_abs);
     work.queue.policy = Some(Policy { max_attempts, backoff_ms, max_backoff_ms });
-    let group = describe(req.group, &work.log, &work.progress, &work.queue);
     work.end()?;
-    Ok(ConfigureGroupResponse { group })
+    Ok(ConfigureGroupResponse {
+        max_attempts: max_attempts as i32,
+        backoff_ms: backoff_ms as i32,
+        max_backoff_ms: max_backoff_ms as i32,
+    })
 }
 
 pub fn delete(tx: &mut Tx, req: DeleteGroupRequest) -> Result<DeleteResponse> {

@@ -98,13 +98,15 @@ pub fn delete(tx: &mut Tx, req: DeleteWebhookRequest) -> Result<DeleteResponse> 
 
 /// Makes the topic's webhooks look for new events. Timers do the work, so that publishing stays cheap.
 pub fn wake_all(tx: &mut Tx) -> Result<()> {
-    for group in tx.get_or_default(&HOOKED)? {
-        let (topic, timer) = (tx.key().to_string(), format!("dispatch/{group}"));
-        if tx.timer(&timer)?.is_none() {
-            tx.set_timer(&timer, tx.now(), DispatchRequest { topic, group })?;
-        }
+    tx.get_or_default(&HOOKED)?.into_iter().try_for_each(|group| wake(tx, group))
+}
+
+fn wake(tx: &mut Tx, group: String) -> Result<()> {
+    let (topic, timer) = (tx.key().to_string(), format!("dispatch/{group}"));
+    if tx.timer(&timer)?.is_some() {
+        return Ok(());
     }
-    Ok(())
+    tx.set_timer(&timer, tx.now(), DispatchRequest { topic, group })
 }
 
 pub fn dispatch(tx: &mut Tx, req: DispatchRequest) -> Result<LeaveResponse> {
@@ -140,7 +142,12 @@ impl GroupTx<'_, '_> {
             if !self.held(&member)?.open.is_empty() {
                 continue;
             }
+            let free = self.progress.free;
             let given = self.deliver(&member, ACK_WAIT, 1)?;
+            if given.events.is_empty() && self.progress.free < free {
+                // It met only events that the topic has lost, and there may be more after them.
+                return wake(self.tx, self.group.clone());
+            }
             let ([event], [seq], [attempt]) = (&given.events[..], &given.seqs[..], &given.attempts[..]) else { break };
             let (topic, group) = (self.topic.clone(), self.group.clone());
             let post =

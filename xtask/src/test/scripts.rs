@@ -3,7 +3,7 @@
 
 use super::run_within;
 use crate::process::output;
-use crate::{apt, paths, tools};
+use crate::{apt, clients, paths, tools};
 use anyhow::Result;
 use std::process::Command;
 
@@ -64,12 +64,14 @@ fn python(files: &[&str]) -> Result<()> {
         let args = ["check", "--no-cache", "--config", "xtask/lint/ruff.toml"];
         run_within(5, in_root(installed.join("bin/ruff")).args(args).args(files))?;
     }
-    let sources = sources(files);
-    if !sources.is_empty() {
-        let args = ["-m", "mypy", "--strict", "--follow-imports=silent", "--cache-dir=/dev/null"];
-        run_within(5, in_root("python3").env("PYTHONPATH", &installed).args(args).args(sources))?;
-    }
-    Ok(())
+    // The generated client is not in the repository, so it is built to be checked with the sources.
+    let client = tempfile::tempdir()?;
+    let wheel = clients::wheel(client.path())?;
+    run_within(5, in_root("python3").args(["-m", "zipfile", "--extract"]).arg(wheel).arg(client.path()))?;
+    let mut mypy = in_root("python3");
+    mypy.env("PYTHONPATH", &installed);
+    mypy.args(["-m", "mypy", "--strict", "--follow-imports=silent", "--cache-dir=/dev/null"]);
+    run_within(5, mypy.args(sources(files)).arg(client.path().join("commons_client")))
 }
 
 fn in_root(program: impl AsRef<std::ffi::OsStr>) -> Command {

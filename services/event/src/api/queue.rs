@@ -28,10 +28,14 @@ wire::api_types! {
         pub max_backoff_ms: Option<i32>,
     }
 
-    /// The group after the change.
+    /// The group's settings after the change.
     pub struct ConfigureGroupResponse {
-        /// The group.
-        pub group: GroupState,
+        /// How many attempts an event gets.
+        pub max_attempts: i32,
+        /// The milliseconds between an event's first failure and its second attempt.
+        pub backoff_ms: i32,
+        /// The longest back-off in milliseconds.
+        pub max_backoff_ms: i32,
     }
 
     /// Deletes a group with its position, settings, webhook and dead letters.
@@ -94,7 +98,9 @@ wire::api_types! {
         pub cursor: String,
     }
 
-    /// Delivers dead letters to their group again, starting with attempt 1. Other groups do not receive them.
+    /// Delivers dead letters to their group again, starting with attempt 1.
+    ///
+    /// Other groups do not receive them.
     pub struct ReplayDeadLettersRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]

@@ -224,7 +224,7 @@ fn a_configured_group_starts_then_unless_its_first_consumer_gives_an_offset() {
         assert_eq!(take(&events), "", "a later offset is ignored");
         events.advance(DAY * 100);
         let changed = ConfigureGroupRequest::default().topic(topic()).group(group()).max_attempts(Some(9));
-        let changed = events.call(changed).unwrap().group;
+        let changed = events.call(changed).unwrap();
         assert_eq!((changed.max_attempts, changed.backoff_ms), (9, 10));
     }
 }

@@ -103,6 +103,25 @@ fn failures_back_off_in_the_order_of_their_key_and_end_as_dead_letters() {
 }
 
 #[test]
+fn a_webhook_continues_after_the_topic_has_lost_the_events_that_waited_for_a_key() {
+    let events = events();
+    configure(&events, 3, 6 * 86_400_000, 6 * 86_400_000);
+    events.call(webhook()).unwrap();
+    answer(&events, 500);
+    let news = vec![News { message: message("v", "a"), key: "x".into() }; 1000];
+    events.call(PublishBatchRequest { topic: topic(), events: news }).unwrap();
+    publish_as(&events, "a", "x");
+    events.advance(DAY * 6);
+    publish(&events, "b");
+    answer(&events, 200);
+    events.advance(DAY * 2);
+    assert_eq!(posted(&events), "a1 a2");
+    events.advance(DAY * 4);
+    assert_eq!((posted(&events), state(&events).lag), ("a1 a2 a3 b1".into(), 0));
+    assert_eq!(header(&events.fetches()[3], "x-commons-gap"), "true");
+}
+
+#[test]
 fn no_more_requests_are_in_flight_than_allowed() {
     let events = events();
     (0..10).for_each(|_| drop(publish(&events, "a")));
