@@ -23,6 +23,7 @@ pub mod npm;
 pub mod place;
 pub mod port;
 pub mod providers;
+pub mod python;
 pub mod visitor;
 pub mod wait;
 

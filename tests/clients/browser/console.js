@@ -86,6 +86,7 @@ async function copiedCodeRuns() {
   assert.match(run("sh", await copy("curl", '"amount":1,')), /9007199254740994/);
   assert.match(run("node --input-type=module", await copy("JS", "await fetch")), /9007199254740995/);
   assert.match(await copy("CLI", "commons call"), /wallet Credit --amount 1 /);
+  assert.match(await copy("Python", "commons_client"), /commons\.wallet\.credit\(\s*amount=1,\s+reference="it's \$HOME"/);
   assert.match(await copy("Rust", "client.call"), /wallet::CreditRequest \{\s+amount: 1,/);
   assert.ok(!(await page.content()).includes(token));
 }

@@ -21,6 +21,7 @@ mod lost_nodes;
 mod observe;
 mod operate;
 mod photos;
+mod python;
 mod recover;
 mod rolling;
 mod scaling;
