@@ -22,10 +22,11 @@ class Oidc(PeerTest):
     def setUpClass(cls):
         apt("chromium")
         cls.env = {**os.environ, "NODE_PATH": str(npm("oidc", "oidc-provider@9.16.1", "playwright-core@1.56.1"))}
-        origin, _ = cls.serve(lambda _: (200, (FILES / "page.html").read_text(), {"Content-Type": "text/html"}))
-        cls.page, port = f"{origin}/", free_port()
+        html = {f"/{name}": (FILES / name).read_text() for name in ("plain.html", "client.html")}
+        cls.origin, _ = cls.serve(lambda request: (200, html.get(request.path, ""), {"Content-Type": "text/html"}))
+        cls.pages, port = [cls.origin + path for path in html], free_port()
         cls.issuer = f"http://127.0.0.1:{port}"
-        clients = [{"client_id": name, "redirect_uris": [cls.page], **client} for name, client in CLIENTS.items()]
+        clients = [{"client_id": name, "redirect_uris": cls.pages, **client} for name, client in CLIENTS.items()]
         cls.start(["node", FILES / "provider.js", port, json.dumps(clients)], port=port, env=cls.env)
         cls.node = cls.start_node("--outbound", "private")
         for name, client in CLIENTS.items():
@@ -34,13 +35,16 @@ class Oidc(PeerTest):
 
     @classmethod
     def settings(cls, name, client_id, secret):
-        client = {"client_id": client_id, "client_secret": secret, "redirect_urls": [cls.page]}
+        client = {"client_id": client_id, "client_secret": secret, "redirect_urls": cls.pages}
         return {"name": name, "issuer": cls.issuer, **client}
 
-    def sign_in(self, provider, login):
-        """Returns the replies to FinishOidc, to its retry under the same request id, and to a replay without one."""
-        command = ["node", FILES / "sign_in.js", self.page, self.token, self.folder, self.node.url, provider, login]
-        return json.loads(run(command, env=self.env))
+    def sign_in(self, provider, login, page="plain.html"):
+        """The plain page returns the replies to FinishOidc, to a retry under its request id, and to a replay."""
+        arguments = [f"{self.origin}/{page}", self.token, self.folder, self.node.url, provider, login]
+        return json.loads(run(["node", FILES / "sign_in.js", *arguments], env=self.env))
+
+    def test_the_javascript_client_signs_in(self):
+        self.assertEqual(self.sign_in("rs256", "kim", "client.html")["account"]["email"], "kim@example.com")
 
     def test_every_kind_of_client_signs_in_the_same_user(self):
         ids = set()
@@ -49,7 +53,8 @@ class Oidc(PeerTest):
             self.assertIn("access_token", shown["reply"], provider)
             self.assertEqual(shown["retried"]["session_id"], shown["reply"]["session_id"])
             self.assertEqual(shown["replayed"]["reason"], "bad_authorization_code")
-            status, body = self.node.send("user/Read", {}, {"Authorization": f"Bearer {shown['reply']['access_token']}"})
+            as_user = {"Authorization": f"Bearer {shown['reply']['access_token']}"}
+            status, body = self.node.send("user/Read", {}, as_user)
             account = json.loads(body)["account"]
             self.assertEqual((status, account["email"], account["verified"]), (200, "grace@example.com", True))
             ids.add(account["id"])

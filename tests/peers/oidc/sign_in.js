@@ -8,7 +8,8 @@ const [node, provider, login] = more;
 withPage(async (page, refusals) => {
   refusals.push(/^\d+ .*\/FinishOidc$/, /favicon/);
   // The provider's login page imports a web font.
-  await page.route((url) => url.hostname !== "127.0.0.1", (route) => route.fulfill({ contentType: "text/css", body: "" }));
+  const isOutside = (url) => url.hostname !== "127.0.0.1";
+  await page.route(isOutside, (route) => route.fulfill({ contentType: "text/css", body: "" }));
   await page.addInitScript((settings) => Object.assign(window, { settings }), { node, token, provider });
   await page.goto(address);
   await page.getByRole("button", { name: "Sign in" }).click();
