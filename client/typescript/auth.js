@@ -131,7 +131,8 @@ export class Auth {
     let needsSecondFactor = false;
     try {
       if (error) throw unauthorized("provider_refused", `the provider refused the sign-in: ${description ?? error}`);
-      return await this.#begin("FinishOidc", { state, code, code_verifier: verifier, totp_code: totpCode }, options);
+      const proofs = { code_verifier: verifier, totp_code: totpCode, session_id: this.#session?.stored.session_id };
+      return await this.#begin("FinishOidc", { state, code, ...proofs }, options);
     } catch (failure) {
       needsSecondFactor = asCommonsError(failure).reason === "second_factor";
       throw failure;

@@ -34,7 +34,7 @@ pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<S
     }
     let Drawn { id, .. } =
         inner::call(&cx, RememberRequest { attempt: attempt.clone(), identity: identity.clone() }).await?;
-    let key = user_of(&cx, &identity, id).await?;
+    let key = user_of(&cx, &identity, id, &req.session_id).await?;
     let admit = AdmitIdentityRequest { key, name: identity.name, attempt, code: req.totp_code, device: req.device };
     let session = inner::call(&cx, admit)
         .await?
@@ -45,7 +45,7 @@ pub async fn finish(cx: Cx, caller: EndUser, req: FinishOidcRequest) -> Result<S
 
 /// Returns the key of the identity's user. A new identity is linked to the user with its address, who is created with
 /// `new_id` if there is none.
-async fn user_of(cx: &Cx, identity: &Identity, new_id: String) -> Result<String> {
+async fn user_of(cx: &Cx, identity: &Identity, new_id: String, session_id: &str) -> Result<String> {
     let Found { key } = inner::call(cx, ResolveRequest { name: identity.name.clone() }).await?;
     if !key.is_empty() {
         return Ok(key);
@@ -58,7 +58,8 @@ async fn user_of(cx: &Cx, identity: &Identity, new_id: String) -> Result<String>
         key = keys::of_id(&new_id);
         inner::call(cx, InsertVerifiedRequest { id: new_id, email: identity.email.clone() }).await?;
     }
-    inner::call(cx, LinkRequest { key: key.clone(), identity: identity.clone() }).await?;
+    inner::call(cx, LinkRequest { key: key.clone(), identity: identity.clone(), session: keys::digest(session_id) })
+        .await?;
     Ok(key)
 }
 

@@ -33,8 +33,8 @@ pub fn end_all(tx: &mut Tx) {
 }
 
 /// Returns the end of a session in Unix seconds, or `None` if it is over.
-pub fn end_of(view: &View, handle: &str) -> Result<Option<i64>> {
-    Ok(view.get_at(&SESSIONS, &handle.to_owned())?.map(|login| login.expires))
+pub fn end_of(rows: &impl Read, handle: &str) -> Result<Option<i64>> {
+    Ok(rows.get_at(&SESSIONS, &handle.to_owned())?.map(|login| login.expires))
 }
 
 pub fn read(view: &View, req: ReadSessionRequest) -> Result<ReadSessionResponse> {

@@ -116,6 +116,9 @@ wire::api_types! {
         pub key: String,
         /// What the provider said.
         pub identity: Identity,
+        /// The handle of the session that the caller presented.
+        #[schemars(transform = TEXT.on())]
+        pub session: String,
     }
 
     /// Open a session for the user who has an identity.

@@ -99,5 +99,8 @@ wire::api_types! {
         /// The user's device, which ListSessions shows.
         #[schemars(transform = SHORT.on())]
         pub device: String,
+        /// The current session. It is needed to link a provider to a user who has a password.
+        #[schemars(transform = SHORT.on())]
+        pub session_id: String,
     }
 }

@@ -7,7 +7,7 @@
 use super::state;
 use crate::accounts::{self, UserNames};
 use crate::api::{internal::Admitted, internal_oidc::*, *};
-use crate::{email, keys, second_factor, sessions};
+use crate::{email, keys, passwords, second_factor, sessions};
 use sdk::names::{self, Claimed};
 use sdk::prelude::*;
 
@@ -29,6 +29,13 @@ pub fn link(tx: &mut Tx, req: LinkRequest) -> Result<Done> {
     if !accounts::named(tx, &email::key(&req.identity.email))?.is_some_and(|account| account.verified) {
         return Err(EMAIL_TAKEN.because(
             "a user has this email address and has not verified it: sign in with a password and verify it first",
+        ));
+    }
+    // A mail scanner can verify an address, so whoever chose the password need not be the owner of the address.
+    let has_password = tx.get(&passwords::PASSWORD)?.is_some_and(|password| !password.hash.is_empty());
+    if has_password && sessions::end_of(tx, &req.session)?.is_none() {
+        return Err(EMAIL_TAKEN.because(
+            "a user has this email address and a password: sign in with the password first, and then with the provider",
         ));
     }
     if tx.scan(&IDENTITIES).take(IDENTITIES_MAX)?.len() == IDENTITIES_MAX {
