@@ -5,7 +5,7 @@
 //! request with the owner's ids, tokens, cursors and request id. The new account must get the reply that it would get
 //! if the owner had never called, and the owner's replies must be unaffected.
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -72,15 +72,12 @@ async fn send_as_owner(http: &Http, endpoint: &Endpoint, request: &Value, step: 
 
 /// Apps are deployed in the background, and the next example would be refused while that lasts.
 async fn wait_for_deployments(http: &Http) -> Result<()> {
-    for _ in 0..600 {
+    let deployed = tests::wait::until("apps to be deployed", Duration::from_secs(60), || async {
         let listed = http.call("/v1/app/List", &json!({})).await?.json()?;
         let apps = listed["services"].as_array().context("a list of apps")?;
-        if apps.iter().all(|app| app["status"] != "Deploying" && app["status"] != "Updating") {
-            return Ok(());
-        }
-        tokio::time::sleep(Duration::from_millis(100)).await;
-    }
-    bail!("an app is still being deployed after a minute")
+        Ok(apps.iter().all(|app| app["status"] != "Deploying" && app["status"] != "Updating").then_some(()))
+    });
+    deployed.await
 }
 
 /// Every value as text, by its place; except countdowns.
