@@ -28,7 +28,7 @@ pub trait Peers: Send + Sync + 'static {
     }
 
     /// The error for commands that would use more space, while a disk of a group that this node leads is full.
-    fn no_room(&self, _: GroupId) -> Option<Error> {
+    fn disk_full(&self, _: GroupId) -> Option<Error> {
         None
     }
 }

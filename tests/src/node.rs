@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// The slowest machine that tests run on replays its log and elects itself within this.
 const READY_WITHIN: Duration = Duration::from_secs(60);
-/// From SIGTERM to the end: 5 s for others to lead, 5 for calls at its doors, 3 for other nodes' calls, and closing.
+/// From SIGTERM to the end: 5 s for others to lead, 5 for calls at its listeners, 3 for other nodes' calls, and closing.
 const GONE_WITHIN: Duration = Duration::from_secs(20);
 
 /// How a process ended, and what it said in that life.
@@ -197,7 +197,7 @@ impl Node {
         }
     }
 
-    /// Its HTTP door, with the key.
+    /// Its HTTP listener, with the key.
     pub fn caller(&self) -> Http {
         Http::new(self.http(), self.token())
     }

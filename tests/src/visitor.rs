@@ -21,7 +21,7 @@ impl Http {
         target(&self.call(&format!("/v1/{endpoint}"), &body).await?.done()?["url"])
     }
 
-    /// The same door, without a key.
+    /// The same listener, without a key.
     pub fn visitor(&self) -> Http {
         Http::new(self.at, None)
     }

@@ -130,7 +130,7 @@ impl Fixture {
             request_id: RequestId::None,
             body: wire::endpoint::encode(&request).unwrap().into(),
             deadline: self.now.instant + Duration::from_secs(60),
-            no_room: None,
+            disk_full: None,
             reply: ReplyTo::new(reply),
         });
         self.driver.advance(self.now);

@@ -73,9 +73,9 @@ impl LocalGroups {
         let reply = ReplyTo::counted(sender, in_flight, trace::is_on(&call.trace).then(Box::default));
         let progress = reply.progress();
         let Call { account, endpoint, request_id, deadline, body, .. } = call;
-        let no_room = if endpoint.frees { None } else { self.cluster.peers.no_room(group) };
+        let disk_full = if endpoint.frees { None } else { self.cluster.peers.disk_full(group) };
         let command =
-            Command { account, entity, endpoint: endpoint.clone(), run, request_id, body, deadline, no_room, reply };
+            Command { account, entity, endpoint: endpoint.clone(), run, request_id, body, deadline, disk_full, reply };
         match mailbox.push(command) {
             Pushed::Queued => {}
             Pushed::NeedsActor => service.start_actor(group, mailbox),

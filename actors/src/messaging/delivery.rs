@@ -113,7 +113,7 @@ impl Delivery {
     fn enqueue(&self, service: &ServiceEntry, batch: MessageBatch, reply: AckCallback) {
         let group = batch.to.group;
         let Some(mailbox) = service.mailboxes.get(&group) else { return reply(None) };
-        let incoming = IncomingBatch { parcel: batch, no_room: self.cluster.peers.no_room(group), reply };
+        let incoming = IncomingBatch { batch, disk_full: self.cluster.peers.disk_full(group), reply };
         if mailbox.put(incoming) == Pushed::NeedsActor {
             service.start_actor(group, mailbox);
         }

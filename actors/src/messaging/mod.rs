@@ -83,9 +83,9 @@ pub type AckCallback = Box<dyn FnOnce(Option<Ack>) + Send>;
 
 /// A batch that has reached the receiving node.
 pub struct IncomingBatch {
-    pub parcel: MessageBatch,
+    pub batch: MessageBatch,
     /// Set while the disk is full: the error for messages that would use more space.
-    pub no_room: Option<Error>,
+    pub disk_full: Option<Error>,
     pub reply: AckCallback,
 }
 

@@ -63,7 +63,7 @@ impl OutboxRelay for RouterRelay {
         let Some(router) = self.router() else { return TimerBlockers::default() };
         let peers = &router.parts.cluster.peers;
         let paused = router.meta().backups.paused;
-        TimerBlockers { clock_off: peers.clock_off().is_some(), paused, disk_full: peers.no_room(group) }
+        TimerBlockers { clock_off: peers.clock_off().is_some(), paused, disk_full: peers.disk_full(group) }
     }
 }
 

@@ -35,7 +35,7 @@ pub struct Command {
     pub body: Bytes,
     pub deadline: Instant,
     /// Set while the disk is full: the error for this command, unless it has already run.
-    pub no_room: Option<Error>,
+    pub disk_full: Option<Error>,
     pub reply: ReplyTo,
 }
 
@@ -78,7 +78,7 @@ impl Shard {
             }
         }
         // This comes after the lookup, so that a retry gets the result of the first attempt even on a full disk.
-        if let Some(error) = command.no_room.clone() {
+        if let Some(error) = command.disk_full.clone() {
             return command.reply.send(Err(error));
         }
         match self.execute(Execution::of(&command), rows, now, seed) {

@@ -31,7 +31,7 @@ pub(super) struct Incoming<'a> {
     pub(super) n: u64,
     pub(super) message: &'a Message,
     /// Set while the disk is full: the error for messages that would use more space.
-    pub(super) no_room: Option<&'a Error>,
+    pub(super) disk_full: Option<&'a Error>,
 }
 
 /// The rows, time and random seed with which a command runs.
@@ -97,7 +97,7 @@ impl Shard {
             },
             // An undo is allowed on a full disk, because it finishes work that has already begun.
             MessageKind::Undo(letter) => {
-                match self.run_invocation(Incoming { no_room: None, ..incoming }, letter, on)? {
+                match self.run_invocation(Incoming { disk_full: None, ..incoming }, letter, on)? {
                     Ok(done) => {
                         encoded =
                             self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
@@ -139,14 +139,14 @@ impl Shard {
         letter: &Invocation,
         on: RunContext<'_>,
     ) -> Result<FinalOutcome, Error> {
-        let Incoming { message, no_room, .. } = incoming;
+        let Incoming { message, disk_full, .. } = incoming;
         let service = self.service.clone();
         let Some((endpoint, Run::Command(run))) = service.run(&letter.endpoint) else {
             // A node with a newer binary may become the leader and run it.
             let id = format!("{}.{}", service.name(), letter.endpoint);
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("this node's program has no command {id}")));
         };
-        if let Some(full) = no_room.filter(|_| !endpoint.frees) {
+        if let Some(full) = disk_full.filter(|_| !endpoint.frees) {
             return Err(full.clone());
         }
         let (account, entity): (Arc<str>, Arc<str>) = (message.account.as_str().into(), letter.entity.as_str().into());

@@ -323,8 +323,8 @@ impl Shard {
             self.run_one(command, rows, now, seed(), &mut batch);
             steps.extend(self.cut(term, &mut batch, now));
         }
-        for IncomingBatch { parcel, no_room, reply } in batches {
-            let MessageBatch { from, first, messages, .. } = parcel;
+        for IncomingBatch { batch: arrived, disk_full, reply } in batches {
+            let MessageBatch { from, first, messages, .. } = arrived;
             let Ok(mut received_up_to) = self.mark(&from, rows) else {
                 reply(None);
                 continue;
@@ -339,7 +339,7 @@ impl Shard {
             for (n, message) in (first..).zip(&messages) {
                 // Earlier messages came with an earlier copy of the batch. Those after a gap wait for the missing ones.
                 if n == received_up_to + 1 && blocked_by.is_none() {
-                    let incoming = Incoming { from: &from, n, message, no_room: no_room.as_ref() };
+                    let incoming = Incoming { from: &from, n, message, disk_full: disk_full.as_ref() };
                     match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {
                         Ok(()) => received_up_to = n,
                         Err(error) => blocked_by = Some(error),

@@ -124,7 +124,7 @@ mod tests {
         ops.into_iter().for_each(|(group, ops)| all.get_mut(&group).unwrap().change(ops));
         let mut outbox = Outbox::load(&all[&GroupId(1)], "wallet").unwrap();
         let first =
-            outbox.take(&all[&GroupId(1)], &end("wallet", 1)).unwrap().first().map_or(0, |(parcel, _)| parcel.first);
+            outbox.take(&all[&GroupId(1)], &end("wallet", 1)).unwrap().first().map_or(0, |(batch, _)| batch.first);
         let mark = all[&GroupId(2)].get(&channel_prefix(HIGH_WATER_MARK, "user", &end("wallet", 1))).unwrap();
         let state = all[&GroupId(1)].get(&channel_prefix(CHANNEL, "wallet", &end("user", 2))).unwrap();
         let last = state.map_or(0, |row| decode::<ChannelState>(&row).unwrap().last);

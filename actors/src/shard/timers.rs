@@ -84,13 +84,13 @@ impl Shard {
         if self.mutants.has(Mutant::RingEarly) { wire::Rfc3339(now.0 + 1_000_000_000) } else { now }
     }
 
-    /// Fires the timers that are due. `no_room` is set while the disk is full, and then only timers that free space
+    /// Fires the timers that are due. `disk_full` is set while the disk is full, and then only timers that free space
     /// fire.
     pub fn fire(
         &mut self,
         rows: &dyn Rows,
         now: Now,
-        no_room: Option<&Error>,
+        disk_full: Option<&Error>,
         seed: &mut dyn FnMut() -> [u8; 32],
     ) -> Result<Vec<Step>, Error> {
         let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(vec![]) };
@@ -111,7 +111,7 @@ impl Shard {
             let Some((last, _)) = due.last() else { break };
             (at, scanned) = (keys::successor(last), scanned + due.len());
             for (index, _) in &due {
-                let done = self.fire_one(index, rows, now, no_room, seed(), &mut batch).unwrap_or_else(|error| {
+                let done = self.fire_one(index, rows, now, disk_full, seed(), &mut batch).unwrap_or_else(|error| {
                     tracing::error!(service, %error, "cannot read a timer");
                     false
                 });
@@ -148,7 +148,7 @@ impl Shard {
         index: &[u8],
         rows: &dyn Rows,
         now: Now,
-        no_room: Option<&Error>,
+        disk_full: Option<&Error>,
         seed: [u8; 32],
         batch: &mut Batch,
     ) -> Result<bool, Error> {
@@ -168,7 +168,7 @@ impl Shard {
             );
             return Ok(false);
         };
-        if no_room.is_some() && !endpoint.frees {
+        if disk_full.is_some() && !endpoint.frees {
             return Ok(false);
         }
         let (account, entity): (Arc<str>, Arc<str>) = (due.account.as_str().into(), due.entity.as_str().into());

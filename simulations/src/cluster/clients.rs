@@ -113,11 +113,11 @@ impl World {
         let mut value = sent.to_be_bytes().to_vec();
         value.resize(8 + self.rng.below(self.plan.value_bytes_max) as usize, sent as u8);
         // As at a node's ingress, a full disk admits only writes that free space.
-        let no_room = self.living(machine).ready_loop.room().refuses(group);
-        self.counts.no_rooms += u64::from(no_room);
+        let disk_full = self.living(machine).ready_loop.room().refuses(group);
+        self.counts.no_rooms += u64::from(disk_full);
         let ops = match n {
             0 => vec![],
-            _ if no_room || self.rng.chance(100) => vec![Op::Delete { key }],
+            _ if disk_full || self.rng.chance(100) => vec![Op::Delete { key }],
             _ => vec![Op::Put { key, value: value.into() }],
         };
         let fence = Fence { writer: writer(number), epoch, n };

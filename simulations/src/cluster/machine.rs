@@ -125,7 +125,7 @@ impl World {
             return Err(format!("{group} is led before it recovered"));
         }
         let beats = [(Step::Tick, 1), (Step::Flush, 7), (Step::Beat, 3), (Step::Report, 50), (Step::Register, 11)];
-        let more = [(Step::Steward, 90), (Step::Clocks, 2), (Step::Lease, 20)];
+        let more = [(Step::Controller, 90), (Step::Clocks, 2), (Step::Lease, 20)];
         for (step, ms) in beats.into_iter().chain(more) {
             self.later(machine, ms * MS, step);
         }

@@ -28,8 +28,8 @@ const HEARD_MS: u64 = 1000;
 /// The membership state of a node's process, which is lost when the process ends.
 #[derive(Default)]
 pub struct Membership {
-    pub steward: PlacementController,
-    /// Who should lead, as the steward last said.
+    pub controller: PlacementController,
+    /// Who should lead, as the placement controller last said.
     pub orders: BTreeMap<GroupId, ReplicaId>,
     pub registered: bool,
     pub founding: bool,
@@ -40,7 +40,7 @@ pub struct Membership {
     unanswered: bool,
     /// When a message last arrived from each machine.
     pub heard: BTreeMap<usize, u64>,
-    /// Nodes whose disks are full, as the steward last said.
+    /// Nodes whose disks are full, as the placement controller last said.
     pub full: BTreeSet<NodeId>,
     pub was_slow: bool,
     /// Since when it is to stop.
@@ -149,7 +149,7 @@ impl World {
         let others: Vec<NodeId> =
             holders.chain(meta.nodes.iter().map(|row| row.node)).filter(|n| Some(*n) != me).collect();
         let any = self.rng.pick(&others).copied();
-        if let Some(node) = self.stranger(machine, &meta).or(self.join_address(machine)).or(any) {
+        if let Some(node) = self.unknown_member(machine, &meta).or(self.join_address(machine)).or(any) {
             self.ask(machine, node, MetaRequest::Get { newer_than: meta.version() });
         }
     }
@@ -157,7 +157,7 @@ impl World {
     /// Returns the node at which a search through all live nodes would end if no node in `meta` can help: one that
     /// joined later. Every node contacts all nodes in its registry, here through clock requests. The failed requests
     /// before that are not simulated.
-    fn stranger(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
+    fn unknown_member(&self, machine: usize, meta: &Meta) -> Option<NodeId> {
         let heard = self.machines[machine].life.as_ref()?.member.heard.iter();
         let heard = heard.filter(|(_, at)| self.now < **at + HEARD_MS * MS).map(|(there, _)| &self.machines[*there]);
         let ahead = heard.filter(|there| there.meta.as_ref().is_some_and(|theirs| theirs.version() > meta.version()));

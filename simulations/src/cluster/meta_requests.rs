@@ -15,7 +15,7 @@ use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 use wire::ids::{ClusterId, GroupId};
 
-const STEWARD_MS: u64 = 500;
+const CONTROLLER_MS: u64 = 500;
 
 /// Identifies a call by its machine, that machine's incarnation and the call's number.
 type Caller = (usize, u64, u64);
@@ -59,7 +59,7 @@ impl World {
                 MetaResponse::Elsewhere(node.map(|node| (node, String::new())))
             }
             MetaRequest::Report(report) => {
-                let orders = self.living(machine).member.steward.record_report(report, &meta, now);
+                let orders = self.living(machine).member.controller.record_report(report, &meta, now);
                 who_may_lead(&meta, &orders)?;
                 MetaResponse::Reported(orders)
             }
@@ -171,15 +171,15 @@ impl World {
     }
 
     /// What the node that leads meta does for all.
-    pub(super) fn steward_beat(&mut self, machine: usize) -> Result<(), String> {
-        self.later(machine, STEWARD_MS * MS, Step::Steward);
+    pub(super) fn run_controller(&mut self, machine: usize) -> Result<(), String> {
+        self.later(machine, CONTROLLER_MS * MS, Step::Controller);
         let Some(meta) = self.machines[machine].meta.clone().filter(|_| self.leads_meta(machine)) else {
             return Ok(());
         };
-        let gone = self.living(machine).member.steward.gone(&meta);
+        let gone = self.living(machine).member.controller.gone(&meta);
         let (now, replace_after, ignores) =
             (self.clock(), self.replace_after, self.lacks(RecoveryMutant::IgnoreAbsence));
-        let mut absent = self.living(machine).member.steward.absent(&meta, now, replace_after);
+        let mut absent = self.living(machine).member.controller.absent(&meta, now, replace_after);
         absent.retain(|_, _| !ignores);
         let hasty = self.plan.has(Mutant::RetireAtOnce);
         let turn = move |meta: &mut Meta| {

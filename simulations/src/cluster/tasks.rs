@@ -311,7 +311,7 @@ impl Peers for SimulatedPeers {
         Some(self.standing.agreed_ns.load(Ordering::Relaxed)).filter(|ns| *ns != 0)
     }
 
-    fn no_room(&self, group: GroupId) -> Option<Error> {
+    fn disk_full(&self, group: GroupId) -> Option<Error> {
         let refuses = self.room.refuses(group);
         refuses.then(|| reasons::DISK_FULL.refuse("a disk is full").retry_after_ms(5000))
     }

@@ -54,7 +54,7 @@ pub enum Step {
     Beat,
     Report,
     Register,
-    Steward,
+    Controller,
     /// Asks others what time it is.
     Clocks,
     Judge,
@@ -337,7 +337,7 @@ impl World {
             Step::Beat => self.beat(machine),
             Step::Report => self.report_beat(machine),
             Step::Register => self.register_beat(machine),
-            Step::Steward => self.steward_beat(machine),
+            Step::Controller => self.run_controller(machine),
             Step::Clocks => {
                 self.compare(machine);
                 Ok(())

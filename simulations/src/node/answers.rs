@@ -108,7 +108,7 @@ impl World {
             request_id: attempt.request_id.clone(),
             body: attempt.forged.clone().unwrap_or_else(|| call.body.clone()),
             deadline: self.clocks.instant(attempt.deadline_us),
-            no_room: None,
+            disk_full: None,
             reply: ReplyTo::new(to),
         };
         let inbox = self.living().inbox(shard);

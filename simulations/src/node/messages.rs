@@ -9,19 +9,19 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use wire::ids::GroupId;
 
-/// A parcel nobody answered for is given up after this long, at most.
+/// A batch nobody answered for is given up after this long, at most.
 const GIVEN_UP_US: u64 = 200_000;
 
 /// What waits for a shard.
 #[derive(Default)]
 pub struct ShardInbox {
     pub commands: Queue<Command>,
-    pub parcels: Queue<IncomingBatch>,
+    pub batches: Queue<IncomingBatch>,
 }
 
 impl Inbox for ShardInbox {
     fn is_empty(&self) -> bool {
-        self.commands.is_empty() && self.parcels.is_empty()
+        self.commands.is_empty() && self.batches.is_empty()
     }
 
     fn drain(&self) -> VecDeque<Command> {
@@ -29,7 +29,7 @@ impl Inbox for ShardInbox {
     }
 
     fn take_batches(&self) -> Vec<IncomingBatch> {
-        self.parcels.take_all().into()
+        self.batches.take_all().into()
     }
 }
 
@@ -43,13 +43,13 @@ pub struct MessageQueues {
 /// The message batches in flight, by number. The sender of each gets its result once.
 #[derive(Default)]
 pub struct BatchesInFlight {
-    parcels: BTreeMap<u64, (MessageBatch, Option<AckCallback>)>,
+    batches: BTreeMap<u64, (MessageBatch, Option<AckCallback>)>,
     made: u64,
 }
 
 impl OutboxRelay for MessageQueues {
-    fn send(&self, parcel: MessageBatch, tries: u32, done: AckCallback) {
-        self.handed_in.put((parcel, tries, done));
+    fn send(&self, batch: MessageBatch, tries: u32, done: AckCallback) {
+        self.handed_in.put((batch, tries, done));
     }
 
     fn launch(&self, _: Launch) {
@@ -64,11 +64,11 @@ impl OutboxRelay for MessageQueues {
 impl World {
     pub(super) fn plan_mail(&mut self) {
         let number = self.lives;
-        while let Some((parcel, tries, done)) = self.living().mail.handed_in.take() {
+        while let Some((batch, tries, done)) = self.living().mail.handed_in.take() {
             let under_way = &mut self.living().under_way;
             under_way.made += 1;
             let id = under_way.made;
-            under_way.parcels.insert(id, (parcel, Some(done)));
+            under_way.batches.insert(id, (batch, Some(done)));
             let rest = if tries > 0 { 1_000 * u64::from(tries.min(50)) } else { 0 };
             let mut copies = 1;
             if self.faulty && self.rng.chance(self.plan.lost_calls_pm) {
@@ -81,7 +81,7 @@ impl World {
                 if copy > 0 {
                     delay += self.rng.below(self.plan.copies_late_us_max);
                 }
-                self.at(delay, Event::Parcel(number, id));
+                self.at(delay, Event::MessageBatch(number, id));
             }
             self.at(rest + GIVEN_UP_US, Event::Said(number, id, None));
         }
@@ -94,23 +94,18 @@ impl World {
         }
     }
 
-    /// A parcel comes to its shard.
-    pub(super) fn parcel(&mut self, id: u64) -> Result<(), String> {
-        let Some((parcel, _)) = self.living().under_way.parcels.get(&id) else { return Ok(()) };
-        let parcel = parcel.clone();
-        let Some(shard) = shard_of(&parcel) else { return Err(format!("a parcel for {:?}", parcel.to)) };
+    /// A batch comes to its shard.
+    pub(super) fn batch(&mut self, id: u64) -> Result<(), String> {
+        let Some((batch, _)) = self.living().under_way.batches.get(&id) else { return Ok(()) };
+        let batch = batch.clone();
+        let Some(shard) = shard_of(&batch) else { return Err(format!("a batch for {:?}", batch.to)) };
         self.counts.parcels += 1;
-        let line = format!(
-            "{:?} gets {} messages of {:?} from {}",
-            parcel.to,
-            parcel.messages.len(),
-            parcel.from,
-            parcel.first
-        );
+        let line =
+            format!("{:?} gets {} messages of {:?} from {}", batch.to, batch.messages.len(), batch.from, batch.first);
         self.trace.line(self.now, format_args!("{line}"));
         let said = self.living().mail.said.clone();
         let reply: AckCallback = Box::new(move |receipt| said.put((id, receipt)));
-        self.living().inbox(shard).parcels.put(IncomingBatch { parcel, no_room: None, reply });
+        self.living().inbox(shard).batches.put(IncomingBatch { batch, disk_full: None, reply });
         let delay = self.delay(self.plan.wake_us);
         self.at(delay, Event::Wake(self.lives, shard));
         Ok(())
@@ -118,16 +113,16 @@ impl World {
 
     /// Delivers the result of a message batch to its sender.
     pub(super) fn said(&mut self, id: u64, receipt: Option<Ack>) -> Result<(), String> {
-        let done = self.living().under_way.parcels.get_mut(&id).and_then(|(_, done)| done.take());
+        let done = self.living().under_way.batches.get_mut(&id).and_then(|(_, done)| done.take());
         if let Some(done) = done {
-            self.trace.line(self.now, format_args!("parcel {id}: {receipt:?}"));
+            self.trace.line(self.now, format_args!("batch {id}: {receipt:?}"));
             done(receipt);
         }
         Ok(())
     }
 }
 
-fn shard_of(parcel: &MessageBatch) -> Option<ShardId> {
-    let service = super::process::SERVICES.iter().find(|name| **name == parcel.to.service)?;
-    Some((service, parcel.to.group))
+fn shard_of(batch: &MessageBatch) -> Option<ShardId> {
+    let service = super::process::SERVICES.iter().find(|name| **name == batch.to.service)?;
+    Some((service, batch.to.group))
 }

@@ -32,7 +32,7 @@ pub enum Event {
     Flushed(u64, BTreeMap<GroupId, Index>),
     Seal(u64),
     Hear(u64, ShardId, ShardEvent),
-    Parcel(u64, u64),
+    MessageBatch(u64, u64),
     Said(u64, u64, Option<Ack>),
     Wake(u64, ShardId),
     Sweep(u64),
@@ -165,7 +165,7 @@ impl World {
             | Event::Flushed(life, _)
             | Event::Seal(life)
             | Event::Hear(life, ..)
-            | Event::Parcel(life, _)
+            | Event::MessageBatch(life, _)
             | Event::Said(life, ..)
             | Event::Wake(life, _)
             | Event::Sweep(life)
@@ -181,7 +181,7 @@ impl World {
             Event::Flushed(_, applied) => self.flushed(applied),
             Event::Seal(_) => self.seal(),
             Event::Hear(_, shard, word) => self.hear(shard, word),
-            Event::Parcel(_, id) => self.parcel(id),
+            Event::MessageBatch(_, id) => self.batch(id),
             Event::Said(_, id, receipt) => self.said(id, receipt),
             Event::Wake(_, shard) => self.wake(shard),
             Event::Sweep(_) => self.sweep(),

@@ -164,7 +164,7 @@ async fn objects(run: Run) -> Result<(), String> {
     same("what is kept", kept.into_iter().map(|object| object.etag).collect(), told)
 }
 
-/// These worlds have no doors, and so no public routes.
+/// These worlds have no listeners, and so no public routes.
 mod visitor {
     use sdk::prelude::*;
     use services::image::ServeRequest;

@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 use tests::cluster::{Cluster, Size};
 use tests::history::{self, Recorder};
 use tests::load::steady::{self, Steady, Up};
-use tests::load::{self, Doors, Keys, Until, check, read_all};
+use tests::load::{self, Keys, Listeners, Until, check, read_all};
 use tests::{binary, wait};
 
 const SIZE: Size = Size { nodes: 3, groups: 16 };
@@ -142,7 +142,7 @@ struct Work {
     steady: Steady,
     money: tokio::task::JoinSet<Result<Vec<load::Record>>>,
     keys: tokio::task::JoinSet<Result<Vec<history::Event>>>,
-    doors: Vec<Doors>,
+    listeners: Vec<Listeners>,
     recorder: Recorder,
 }
 
@@ -150,18 +150,18 @@ impl Work {
     async fn begin(cluster: &Cluster, seed: u64) -> Result<Work> {
         let mut random = StdRng::seed_from_u64(seed);
         let (up, stop, recorder) = (Up::default(), Arc::<AtomicBool>::default(), Recorder::default());
-        cluster.https(0).into_iter().for_each(|door| up.add(door));
-        let (mut doors, mut counting) = (vec![], vec![]);
+        cluster.https(0).into_iter().for_each(|listener| up.add(listener));
+        let (mut listeners, mut counting) = (vec![], vec![]);
         for number in 0..CLIENTS {
-            doors.push(cluster.doors(number).await?);
+            listeners.push(cluster.listeners(number).await?);
             counting.push(cluster.client(number).await?);
         }
-        check::create(&doors[0]).await?;
+        check::create(&listeners[0]).await?;
         let until = Until::Told(stop.clone());
-        let money = load::start("drill", &doors, &mut random, &until);
-        let keys = Keys::new("drill", recorder.clone()).start(&doors, &mut random, &until);
+        let money = load::start("drill", &listeners, &mut random, &until);
+        let keys = Keys::new("drill", recorder.clone()).start(&listeners, &mut random, &until);
         let steady = Steady::start(counting, &up, false);
-        Ok(Work { up, stop, steady, money, keys, doors, recorder })
+        Ok(Work { up, stop, steady, money, keys, listeners, recorder })
     }
 
     async fn end(self, cluster: &Cluster) -> Result<String> {
@@ -170,12 +170,12 @@ impl Work {
         steady::check(&worked, &cluster.http(1)).await?;
         let told = load::collect(self.money).await?;
         let mut before = Default::default();
-        check::era(&self.doors[0], &told, &mut before).await?;
+        check::era(&self.listeners[0], &told, &mut before).await?;
         for record in told.iter().filter(|record| record.op.has_id()).take(50) {
-            check::asked_again(&self.doors[0], record).await?;
+            check::asked_again(&self.listeners[0], record).await?;
         }
         let mut events = load::collect(self.keys).await?;
-        let reads = read_all(&self.doors, &self.recorder, &events).await?;
+        let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
         let checked = tokio::task::spawn_blocking(move || history::check(&events)).await??;
         Ok(format!("{} operations on wallets and counters hold; {checked}", told.len()))

@@ -20,12 +20,12 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// `doors` are of nodes that the fault left alone; `of` is how many groups there are.
-    pub fn start(hit: &[u64], of: u16, doors: &[Http], since: Instant) -> Probe {
+    /// `listeners` are of nodes that the fault left alone; `of` is how many groups there are.
+    pub fn start(hit: &[u64], of: u16, listeners: &[Http], since: Instant) -> Probe {
         let mut asking = JoinSet::new();
         // Meta has no keys.
         for group in hit.iter().copied().filter(|group| *group > 0) {
-            asking.spawn(first_answer(group, key_of(group, of), doors.to_vec(), since));
+            asking.spawn(first_answer(group, key_of(group, of), listeners.to_vec(), since));
         }
         Probe { asking }
     }
@@ -40,14 +40,15 @@ impl Probe {
     }
 }
 
-async fn first_answer(group: u64, key: String, doors: Vec<Http>, since: Instant) -> Result<Duration> {
+async fn first_answer(group: u64, key: String, listeners: Vec<Http>, since: Instant) -> Result<Duration> {
     let mut tries = JoinSet::new();
     for turn in 0.. {
         if since.elapsed() > BACK_WITHIN {
             bail!("no write to group {group} was answered for {BACK_WITHIN:?}, though a majority of nodes is there");
         }
-        let (door, body) = (doors[turn % doors.len()].clone(), json!({"key": key, "value": turn.to_string()}));
-        tries.spawn(async move { door.call("/v1/cache/Set", &body).await.is_ok_and(|reply| reply.code == 200) });
+        let (listener, body) =
+            (listeners[turn % listeners.len()].clone(), json!({"key": key, "value": turn.to_string()}));
+        tries.spawn(async move { listener.call("/v1/cache/Set", &body).await.is_ok_and(|reply| reply.code == 200) });
         let pause = wait::pass(EVERY);
         tokio::pin!(pause);
         loop {

@@ -28,18 +28,18 @@ struct Seen {
 }
 
 impl Leaders {
-    pub fn watch(doors: Vec<Http>) -> Leaders {
+    pub fn watch(listeners: Vec<Http>) -> Leaders {
         let mut leaders = Leaders { seen: Arc::default(), asking: JoinSet::new() };
-        doors.into_iter().for_each(|door| leaders.add(door));
+        listeners.into_iter().for_each(|listener| leaders.add(listener));
         leaders
     }
 
     /// One node more.
-    pub fn add(&mut self, door: Http) {
+    pub fn add(&mut self, listener: Http) {
         let seen = self.seen.clone();
         self.asking.spawn(async move {
             loop {
-                if let Ok(Ok(reply)) = timeout(PATIENCE, door.get("/status")).await
+                if let Ok(Ok(reply)) = timeout(PATIENCE, listener.get("/status")).await
                     && let Ok(status) = reply.done()
                 {
                     seen.lock().unwrap_or_else(PoisonError::into_inner).note(&status);

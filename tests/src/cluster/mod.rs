@@ -10,7 +10,7 @@ pub use operator::Asked;
 
 use crate::faults::Network;
 use crate::http::Http;
-use crate::load::Doors;
+use crate::load::Listeners;
 use crate::{Node, Setup, Verb, binary, wait};
 use anyhow::{Context, Result, bail, ensure};
 use client::Client;
@@ -122,7 +122,7 @@ impl Cluster {
         self.members().len().min(3)
     }
 
-    /// The HTTP door of a node.
+    /// The HTTP listener of a node.
     pub fn http(&self, number: usize) -> Http {
         Http::new(self.nodes[number].http(), Some(self.token.clone()))
     }
@@ -149,11 +149,11 @@ impl Cluster {
         Ok(builder.connect().await?)
     }
 
-    /// Doors of a client, which begins with the `first`th member.
-    pub async fn doors(&self, first: usize) -> Result<Doors> {
+    /// Listeners of a client, which begins with the `first`th member.
+    pub async fn listeners(&self, first: usize) -> Result<Listeners> {
         let mut https = self.https(first);
         let http = https.remove(0);
-        Ok(Doors { client: self.client(first).await?, http, others: https, era: 0 })
+        Ok(Listeners { client: self.client(first).await?, http, others: https, era: 0 })
     }
 
     /// What a node says of the cluster.

@@ -24,8 +24,8 @@ impl Cluster {
     pub async fn ask(&self, endpoint: &str, body: &Value) -> Result<Asked> {
         let mut why = "there is no member".to_string();
         for number in self.members() {
-            let door = self.http(number);
-            match timeout(PATIENCE, door.call(&format!("/v1/_/{endpoint}"), body)).await {
+            let listener = self.http(number);
+            match timeout(PATIENCE, listener.call(&format!("/v1/_/{endpoint}"), body)).await {
                 Ok(Ok(reply)) if reply.code == 200 => return Ok(Asked::Done(reply.json()?)),
                 Ok(Ok(reply)) if reply.code < 500 => bail!("{endpoint} {body}: {} {}", reply.code, reply.text()),
                 Ok(Ok(reply)) => why = reply.text(),

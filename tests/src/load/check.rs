@@ -2,7 +2,7 @@
 
 use super::book::{check_counter, check_prefix, check_wallet};
 use super::ways::{counter_key, number, over_http, wallet_id};
-use super::{COUNTERS, Doors, Entry, Fate, Op, Record, WALLETS, Way, What};
+use super::{COUNTERS, Entry, Fate, Listeners, Op, Record, WALLETS, Way, What};
 use anyhow::{Context, Result, ensure};
 use client::Client;
 use serde_json::json;
@@ -17,11 +17,11 @@ pub struct Kept {
 }
 
 /// Everything the era's wallets and counters hold, against all that was asked of them.
-pub async fn era(doors: &Doors, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<Kept>> {
+pub async fn era(listeners: &Listeners, records: &[Record], before: &mut [Vec<Entry>; WALLETS]) -> Result<Vec<Kept>> {
     let mut kept = vec![];
     for (number, before) in before.iter_mut().enumerate() {
-        let id = wallet_id(doors.era, number);
-        let (listed, balance) = (transactions(&doors.client, &id).await?, balance(&doors.client, &id).await?);
+        let id = wallet_id(listeners.era, number);
+        let (listed, balance) = (transactions(&listeners.client, &id).await?, balance(&listeners.client, &id).await?);
         let own: Vec<&Record> = records.iter().filter(|record| record.op.is_of_wallet(number)).collect();
         check_wallet(&own, &listed, balance)
             .and_then(|()| check_prefix(before, &listed))
@@ -30,8 +30,8 @@ pub async fn era(doors: &Doors, records: &[Record], before: &mut [Vec<Entry>; WA
         *before = listed;
     }
     for number in 0..COUNTERS {
-        let key = counter_key(doors.era, number);
-        let value = counter(&doors.client, &key).await?;
+        let key = counter_key(listeners.era, number);
+        let value = counter(&listeners.client, &key).await?;
         let own: Vec<&Record> = records.iter().filter(|record| record.op.is_of_counter(number)).collect();
         check_counter(&own, value).with_context(|| format!("counter {key}"))?;
         kept.push(Kept { id: key, value, entries: None });
@@ -61,13 +61,13 @@ pub async fn kept(client: &Client, kept: &Kept) -> Result<()> {
 }
 
 /// The same id gets the same answer, in this life as in the one that gave it; another payload is refused.
-pub async fn asked_again(doors: &Doors, record: &Record) -> Result<()> {
+pub async fn asked_again(listeners: &Listeners, record: &Record) -> Result<()> {
     let Record { op, fate } = record;
-    let again = doors.perform(op).await?;
+    let again = listeners.perform(op).await?;
     ensure!(again == *fate, "{} was told {fate:?}; asked again under its id it is told {again:?}", op.label);
     if op.way == Way::HttpKey {
         let other = Op { what: other(&op.what), ..op.clone() };
-        let refused = doors.reply(&other, 0).await?;
+        let refused = listeners.reply(&other, 0).await?;
         ensure!(
             refused.code == 422,
             "{}: another payload under its id was answered {}: {}",
@@ -90,11 +90,11 @@ fn other(what: &What) -> What {
 }
 
 /// The era's wallets, made before anything is asked of them.
-pub async fn create(doors: &Doors) -> Result<()> {
+pub async fn create(listeners: &Listeners) -> Result<()> {
     for number in 0..WALLETS {
-        let id = wallet_id(doors.era, number);
+        let id = wallet_id(listeners.era, number);
         let made =
-            doors.http.call_once("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
+            listeners.http.call_once("/v1/wallet/Create", &json!({"id": id}), &format!("make-{id}")).await?.done()?;
         ensure!(self::number(&made["account"]["balance"]) == Some(0), "a new wallet holds nothing: {made}");
     }
     Ok(())

@@ -1,6 +1,6 @@
 //! Runs concurrent clients.
 
-use super::{Doors, Fate, Op, Record};
+use super::{Fate, Listeners, Op, Record};
 use crate::wait;
 use anyhow::{Context, Result};
 use rand::rngs::StdRng;
@@ -33,36 +33,36 @@ impl Until {
     }
 }
 
-/// Starts one client at each of the doors. `name` begins the labels of all they do, and must be used once.
-pub fn start(name: &str, doors: &[Doors], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Record>>> {
-    start_counted(name, doors, random, until, &Arc::default())
+/// Starts one client at each of the listeners. `name` begins the labels of all they do, and must be used once.
+pub fn start(name: &str, listeners: &[Listeners], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Record>>> {
+    start_counted(name, listeners, random, until, &Arc::default())
 }
 
 /// As [`start`], and waits until there is load: ten operations a client have ended.
 pub async fn under_way(
     name: &str,
-    doors: &[Doors],
+    listeners: &[Listeners],
     random: &mut StdRng,
     until: &Until,
 ) -> Result<JoinSet<Result<Vec<Record>>>> {
     let ended = Arc::new(AtomicUsize::new(0));
-    let clients = start_counted(name, doors, random, until, &ended);
-    let enough = || ended.load(Ordering::Relaxed) >= 10 * doors.len();
+    let clients = start_counted(name, listeners, random, until, &ended);
+    let enough = || ended.load(Ordering::Relaxed) >= 10 * listeners.len();
     wait::until("load", CLIENTS_WITHIN, || async { Ok(enough().then_some(())) }).await?;
     Ok(clients)
 }
 
 fn start_counted(
     name: &str,
-    doors: &[Doors],
+    listeners: &[Listeners],
     random: &mut StdRng,
     until: &Until,
     ended: &Arc<AtomicUsize>,
 ) -> JoinSet<Result<Vec<Record>>> {
     let mut clients = JoinSet::new();
-    for (number, doors) in doors.iter().enumerate() {
+    for (number, listeners) in listeners.iter().enumerate() {
         let random = StdRng::seed_from_u64(random.random());
-        clients.spawn(client(format!("{name}-k{number}"), doors.clone(), random, until.clone(), ended.clone()));
+        clients.spawn(client(format!("{name}-k{number}"), listeners.clone(), random, until.clone(), ended.clone()));
     }
     clients
 }
@@ -82,7 +82,7 @@ pub async fn collect<T: Send + 'static>(mut clients: JoinSet<Result<Vec<T>>>) ->
 
 async fn client(
     name: String,
-    doors: Doors,
+    listeners: Listeners,
     mut random: StdRng,
     until: Until,
     ended: Arc<AtomicUsize>,
@@ -90,7 +90,7 @@ async fn client(
     let mut told = vec![];
     while !until.is_over(told.len()) {
         let op = Op::random(&mut random, format!("{name}-{}", told.len()));
-        let fate = doors.perform(&op).await?;
+        let fate = listeners.perform(&op).await?;
         if fate == Fate::NotRun {
             // The node is down: a client without an id would spin.
             wait::pass(Duration::from_millis(2)).await;

@@ -1,7 +1,7 @@
 //! Concurrent clients that read, set and increment a few keys. They record every operation for [`crate::history`] to
 //! check.
 
-use super::{Doors, clients::Until};
+use super::{Listeners, clients::Until};
 use crate::history::{Answer, Asked, Event, Recorder};
 use crate::http::{Http, Lost, Reply};
 use crate::wait;
@@ -42,17 +42,17 @@ impl Keys {
         Keys { name: name.into(), recorder, begun: Arc::default(), next: Arc::new(AtomicI64::new(1)) }
     }
 
-    /// Starts one client at each of the doors.
-    pub fn start(&self, doors: &[Doors], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Event>>> {
+    /// Starts one client at each of the listeners.
+    pub fn start(&self, listeners: &[Listeners], random: &mut StdRng, until: &Until) -> JoinSet<Result<Vec<Event>>> {
         let mut clients = JoinSet::new();
-        for (number, doors) in doors.iter().enumerate() {
+        for (number, listeners) in listeners.iter().enumerate() {
             let random = StdRng::seed_from_u64(random.random());
-            clients.spawn(self.clone().client(number, doors.clone(), random, until.clone()));
+            clients.spawn(self.clone().client(number, listeners.clone(), random, until.clone()));
         }
         clients
     }
 
-    async fn client(self, number: usize, doors: Doors, mut random: StdRng, until: Until) -> Result<Vec<Event>> {
+    async fn client(self, number: usize, listeners: Listeners, mut random: StdRng, until: Until) -> Result<Vec<Event>> {
         let mut events = vec![];
         while !until.is_over(events.len()) {
             let lane = random.random_range(0..LANES);
@@ -64,9 +64,13 @@ impl Keys {
                 12..19 => Asked::Add(random.random_range(1..1 << 16)),
                 _ => Asked::Delete,
             };
-            let (over_rpc, door) = (random.random(), doors.any(&mut random));
+            let (over_rpc, listener) = (random.random(), listeners.any(&mut random));
             let call = async {
-                if over_rpc { over_rust(&doors.client, &key, asked).await } else { over_http(door, &key, asked).await }
+                if over_rpc {
+                    over_rust(&listeners.client, &key, asked).await
+                } else {
+                    over_http(listener, &key, asked).await
+                }
             };
             let event = self.recorder.record(number, &key, asked, call).await;
             let event = event.with_context(|| format!("{asked:?} of {key}"))?;
@@ -80,15 +84,15 @@ impl Keys {
     }
 }
 
-/// Reads each key that occurs in the events once at each door: what was lost shows in the end.
-pub async fn read_all(doors: &[Doors], recorder: &Recorder, events: &[Event]) -> Result<Vec<Event>> {
+/// Reads each key that occurs in the events once at each listener: what was lost shows in the end.
+pub async fn read_all(listeners: &[Listeners], recorder: &Recorder, events: &[Event]) -> Result<Vec<Event>> {
     let keys: BTreeSet<&str> = events.iter().map(|event| event.key.as_str()).collect();
     let (mut reads, readers) = (vec![], 1_000);
     for (n, key) in keys.into_iter().enumerate() {
-        let door = &doors[n % doors.len()];
-        let read = over_http(&door.http, key, Asked::Get);
+        let listener = &listeners[n % listeners.len()];
+        let read = over_http(&listener.http, key, Asked::Get);
         reads.extend(recorder.record(readers, key, Asked::Get, read).await?);
-        let read = over_rust(&door.client, key, Asked::Get);
+        let read = over_rust(&listener.client, key, Asked::Get);
         reads.extend(recorder.record(readers + 1, key, Asked::Get, read).await?);
     }
     Ok(reads)
@@ -118,14 +122,14 @@ async fn over_rust(client: &Client, key: &str, asked: Asked) -> Result<Option<An
     }
 }
 
-async fn over_http(door: &Http, key: &str, asked: Asked) -> Result<Option<Answer>> {
+async fn over_http(listener: &Http, key: &str, asked: Asked) -> Result<Option<Answer>> {
     let (path, body) = match asked {
         Asked::Get => ("/v1/cache/Get", json!({"key": key})),
         Asked::Set(value) => ("/v1/cache/Set", json!({"key": key, "value": value.to_string()})),
         Asked::Add(value) => ("/v1/cache/Increment", json!({"key": key, "value": value.to_string()})),
         Asked::Delete => ("/v1/cache/Delete", json!({"key": key})),
     };
-    match timeout(PATIENCE, door.call(path, &body)).await {
+    match timeout(PATIENCE, listener.call(path, &body)).await {
         Err(_) | Ok(Err(Lost::Unknown(_))) => Ok(Some(Answer::Unknown)),
         Ok(Err(Lost::NotSent(_))) => Ok(None),
         Ok(Ok(reply)) => told(asked, &reply),

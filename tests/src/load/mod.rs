@@ -17,4 +17,4 @@ pub use book::{Entry, Record};
 pub use clients::{Until, collect, start, under_way};
 pub use keys::{Keys, read_all};
 pub use op::{COUNTERS, Fate, Op, WALLETS, Way, What};
-pub use ways::Doors;
+pub use ways::Listeners;

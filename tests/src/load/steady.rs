@@ -12,24 +12,24 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
 use tokio::task::JoinSet;
 
-/// HTTP doors of nodes that are up. Held for reading while a call is at one, for writing while its node is down.
+/// HTTP listeners of nodes that are up. Held for reading while a call is at one, for writing while its node is down.
 #[derive(Clone, Default)]
-pub struct Up(Arc<Lock<Vec<Door>>>);
+pub struct Up(Arc<Lock<Vec<Listener>>>);
 
-type Door = (Http, Arc<RwLock<()>>);
+type Listener = (Http, Arc<RwLock<()>>);
 
 impl Up {
-    pub fn add(&self, door: Http) {
-        self.0.write().unwrap_or_else(PoisonError::into_inner).push((door, Arc::default()));
+    pub fn add(&self, listener: Http) {
+        self.0.write().unwrap_or_else(PoisonError::into_inner).push((listener, Arc::default()));
     }
 
-    /// Waits until nobody is at this door; nobody comes while the guard is held.
+    /// Waits until nobody is at this listener; nobody comes while the guard is held.
     pub async fn take_down(&self, number: usize) -> OwnedRwLockWriteGuard<()> {
         let (_, held) = self.0.read().unwrap_or_else(PoisonError::into_inner)[number].clone();
         held.write_owned().await
     }
 
-    /// Waits until nobody is at this door; nobody comes ever again.
+    /// Waits until nobody is at this listener; nobody comes ever again.
     pub async fn close(&self, number: usize) {
         std::mem::forget(self.take_down(number).await);
     }
@@ -88,10 +88,10 @@ impl Steady {
 }
 
 /// What was counted is there.
-pub async fn check(worked: &[Worked], door: &Http) -> Result<()> {
+pub async fn check(worked: &[Worked], listener: &Http) -> Result<()> {
     for Worked { key, count, .. } in worked {
         ensure!(*count > 0, "{key} did nothing");
-        let reply = door.call("/v1/cache/Get", &json!({"key": key})).await?.done()?;
+        let reply = listener.call("/v1/cache/Get", &json!({"key": key})).await?.done()?;
         ensure!(reply["value"] == json!(count.to_string()), "{key} was counted to {count} and holds {reply}");
     }
     Ok(())
@@ -128,15 +128,15 @@ async fn over_http(up: Up, number: usize, ids: bool, told: Arc<AtomicBool>) -> R
         if told.load(Ordering::Relaxed) {
             break;
         }
-        let Some((node, door, _held)) = up.any(turn) else { bail!("no node is up") };
+        let Some((node, listener, _held)) = up.any(turn) else { bail!("no node is up") };
         let (path, body) = match turn % 4 {
             0..3 => ("/v1/cache/Increment", json!({"key": worked.key, "value": 1})),
             _ => ("/v1/cache/Get", json!({"key": worked.key})),
         };
         let began = Instant::now();
         let reply = match ids {
-            true => door.call_once(path, &body, &format!("{}-{turn}", worked.key)).await,
-            false => door.call(path, &body).await,
+            true => listener.call_once(path, &body, &format!("{}-{turn}", worked.key)).await,
+            false => listener.call(path, &body).await,
         };
         worked.took.push(began.elapsed());
         let what = || format!("call {turn} of {} by node {}, after {:?}", worked.key, node + 1, began.elapsed());

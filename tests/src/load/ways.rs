@@ -17,12 +17,12 @@ const ANSWER_WITHIN: Duration = Duration::from_secs(60);
 /// Between two tries at a node that is down.
 const PAUSE: Duration = Duration::from_millis(5);
 
-/// Both doors of the node, for one of the clients.
+/// Both listeners of the node, for one of the clients.
 #[derive(Clone)]
-pub struct Doors {
+pub struct Listeners {
     pub client: Client,
     pub http: Http,
-    /// HTTP doors of other nodes: where whoever asks again goes next.
+    /// HTTP listeners of other nodes: where whoever asks again goes next.
     pub others: Vec<Http>,
     /// The era: names of wallets and counters begin with it.
     pub era: u64,
@@ -36,10 +36,10 @@ pub fn counter_key(era: u64, number: usize) -> String {
     format!("era{era}-c{number}")
 }
 
-impl Doors {
-    /// Doors of a running node, for the first era.
-    pub async fn of(node: &Node) -> Result<Doors> {
-        Ok(Doors { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
+impl Listeners {
+    /// Listeners of a running node, for the first era.
+    pub async fn of(node: &Node) -> Result<Listeners> {
+        Ok(Listeners { client: node.client().await?, http: node.caller(), others: vec![], era: 0 })
     }
 
     /// Does it by its way. An operation with an id is asked again under it until it is answered.
@@ -95,7 +95,7 @@ impl Doors {
         let began = Instant::now();
         let path = format!("/v1/_/outcome/{}?fence=1", op.label);
         for turn in 0.. {
-            match self.door(turn).get(&path).await {
+            match self.listener(turn).get(&path).await {
                 Ok(reply) if reply.code == 200 => return told(&reply.json()?),
                 _ if began.elapsed() > ANSWER_WITHIN => bail!("{}: nobody tells its outcome", op.label),
                 _ => wait::pass(PAUSE).await,
@@ -104,13 +104,13 @@ impl Doors {
         unreachable!("turns do not end")
     }
 
-    /// One of the doors by chance.
+    /// One of the listeners by chance.
     pub fn any(&self, random: &mut StdRng) -> &Http {
-        self.door(random.random_range(0..=self.others.len()))
+        self.listener(random.random_range(0..=self.others.len()))
     }
 
-    /// The own door first, then the others in turn.
-    fn door(&self, turn: usize) -> &Http {
+    /// The own listener first, then the others in turn.
+    fn listener(&self, turn: usize) -> &Http {
         match turn % (self.others.len() + 1) {
             0 => &self.http,
             other => &self.others[other - 1],
@@ -154,10 +154,10 @@ impl Doors {
 
     /// One request over HTTP, under the operation's label if it is of that way.
     pub async fn reply(&self, op: &Op, turn: usize) -> Result<Reply, Lost> {
-        let ((path, body), door) = (op.request(self.era), self.door(turn));
+        let ((path, body), listener) = (op.request(self.era), self.listener(turn));
         match op.way {
-            Way::HttpBare => door.call(path, &body).await,
-            _ => door.call_once(path, &body, &op.label).await,
+            Way::HttpBare => listener.call(path, &body).await,
+            _ => listener.call_once(path, &body, &op.label).await,
         }
     }
 }

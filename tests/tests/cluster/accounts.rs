@@ -9,7 +9,7 @@ use tests::http::Http;
 use tests::wait::pass;
 
 const HOLDS_WITHIN: Duration = Duration::from_secs(1);
-/// It needs no quorum of its own: whatever refuses it is the door.
+/// It needs no quorum of its own: whatever refuses it is the listener.
 const HELLO: &str = "/v1/helloworld/Call";
 
 /// Three nodes, and an account's caller at each.
@@ -17,7 +17,7 @@ async fn start() -> Result<(Cluster, Vec<Http>)> {
     let cluster = Cluster::start(Size { nodes: 3, groups: 4 }, None).await?;
     cluster.settled(Duration::from_secs(60)).await?;
     let token = cluster.http(0).new_account("acme").await?.token;
-    let callers = cluster.https(0).iter().map(|door| Http::new(door.at, token.clone())).collect();
+    let callers = cluster.https(0).iter().map(|listener| Http::new(listener.at, token.clone())).collect();
     Ok((cluster, callers))
 }
 

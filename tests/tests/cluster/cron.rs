@@ -60,8 +60,8 @@ async fn answer(mut stream: TcpStream, calls: Calls) {
 async fn ask(cluster: &Cluster, path: &str, body: &Value, id: &str) -> Result<Value> {
     let turn = std::sync::atomic::AtomicUsize::new(0);
     wait::until(path, SOON, || async {
-        let door = cluster.http(turn.fetch_add(1, std::sync::atomic::Ordering::Relaxed) % 3);
-        let Ok(reply) = door.call_once(path, body, id).await else { return Ok(None) };
+        let http = cluster.http(turn.fetch_add(1, std::sync::atomic::Ordering::Relaxed) % 3);
+        let Ok(reply) = http.call_once(path, body, id).await else { return Ok(None) };
         Ok(if reply.code == 200 { Some(reply.json()?) } else { None })
     })
     .await

@@ -26,7 +26,7 @@ async fn grow(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
 async fn shrink(cluster: &mut Cluster, up: &Up, to: usize) -> Result<()> {
     while cluster.members().len() > to {
         let leaver = cluster.members()[0];
-        // It works until it is gone, but not at its HTTP door: whoever balances HTTP has been told.
+        // It works until it is gone, but not at its HTTP listener: whoever balances HTTP has been told.
         up.close(leaver).await;
         let Asked::Done(node) = cluster.shown(leaver).await? else { anyhow::bail!("nobody lists the nodes") };
         let body = json!({"node": node["node"], "force": true});

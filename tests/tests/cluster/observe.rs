@@ -9,7 +9,7 @@ use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// Names from the door down to `span`.
+/// Names from the listener down to `span`.
 fn path(spans: &[Value], span: &Value) -> String {
     let (name, parent) =
         (span["name"].as_str().unwrap_or_default(), spans.iter().find(|one| one["span"] == span["parent"]));
@@ -17,15 +17,19 @@ fn path(spans: &[Value], span: &Value) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_call_is_followed_from_any_door_to_three_disks() -> Result<()> {
+async fn a_call_is_followed_from_any_listener_to_three_disks() -> Result<()> {
     let mut cluster = Cluster::start(Size { nodes: 3, groups: 2 }, None).await?;
     cluster.settled(SOON).await?;
     cluster.at_rest(SOON).await?;
     let (operator, mut paths) = (cluster.http(0), BTreeSet::new());
-    for door in 0..3 {
-        let id = format!("{:032x}", door + 1);
+    for listener in 0..3 {
+        let id = format!("{:032x}", listener + 1);
         let headers = [("traceparent", &*format!("00-{id}-00000000000000aa-01")), ("Idempotency-Key", &id)];
-        cluster.http(door).send("POST", "/v1/cache/Increment", &headers, br#"{"key":"k","value":1}"#).await?.done()?;
+        cluster
+            .http(listener)
+            .send("POST", "/v1/cache/Increment", &headers, br#"{"key":"k","value":1}"#)
+            .await?
+            .done()?;
         let found = wait::until("an fsync on each node", SOON, || async {
             let told = operator.call("/v1/_/Trace", &json!({"id": id})).await?.done()?;
             let spans = told["spans"].as_array().cloned().unwrap_or_default();

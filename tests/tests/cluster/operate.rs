@@ -40,13 +40,13 @@ async fn at_rest(cluster: &Cluster) -> Result<()> {
     rest.await
 }
 
-/// Counts one key up through these doors, in turn, until told to stop; any call that fails ends it.
-async fn count(doors: Vec<Http>, told: Arc<AtomicBool>) -> Result<i64> {
+/// Counts one key up through these listeners, in turn, until told to stop; any call that fails ends it.
+async fn count(listeners: Vec<Http>, told: Arc<AtomicBool>) -> Result<i64> {
     let mut count = 0;
     while !told.load(Ordering::Relaxed) {
-        let door = &doors[count as usize % doors.len()];
+        let listener = &listeners[count as usize % listeners.len()];
         let body = json!({"key": "counted", "value": 1});
-        let reply = door.call_once("/v1/cache/Increment", &body, &format!("count-{count}")).await;
+        let reply = listener.call_once("/v1/cache/Increment", &body, &format!("count-{count}")).await;
         let reply = reply.with_context(|| format!("call {count}"))?.done().with_context(|| format!("call {count}"))?;
         count += 1;
         ensure!(reply["value"] == json!(count.to_string()), "call {count} was told {reply}");
@@ -59,8 +59,8 @@ async fn a_node_is_drained_works_again_and_leaves_for_good() -> Result<()> {
     let mut cluster = Cluster::start(FOUR, None).await?;
     cluster.settled(SOON).await?;
     at_rest(&cluster).await?;
-    let (told, doors) = (Arc::<AtomicBool>::default(), vec![cluster.http(0), cluster.http(2), cluster.http(3)]);
-    let counting = tokio::spawn(count(doors, told.clone()));
+    let (told, listeners) = (Arc::<AtomicBool>::default(), vec![cluster.http(0), cluster.http(2), cluster.http(3)]);
+    let counting = tokio::spawn(count(listeners, told.clone()));
 
     // Drained: it holds nothing, and the command ends only then.
     let planned = shown(&cluster.nodes[3], "plan --without n2")?;

@@ -94,7 +94,7 @@ async fn what_one_node_holds_is_a_cluster_again() -> Result<()> {
     cluster.nodes[0].kill()?;
     cluster.nodes[1].spawn()?;
     let listens = || async { Ok(cluster.http(1).get("/healthz").await.is_ok().then_some(())) };
-    wait::until("the second node's door", SOON, listens).await?;
+    wait::until("the second node's listener", SOON, listens).await?;
     refused(&data, &format!("a quorum still answers: n2 at {}", cluster.nodes[1].listen()))?;
     cluster.nodes[1].kill()?;
 

@@ -15,7 +15,7 @@ const CLIENTS: usize = 4;
 /// How often all nodes are restarted, one after the other.
 const ROUNDS: usize = 2;
 
-/// Stops a node by SIGTERM and starts it again; nobody asks its HTTP door meanwhile.
+/// Stops a node by SIGTERM and starts it again; nobody asks its HTTP listener meanwhile.
 async fn restart(cluster: &mut Cluster, number: usize, up: &Up) -> Result<Duration> {
     let _down = up.take_down(number).await;
     let began = Instant::now();
@@ -35,7 +35,7 @@ async fn all_nodes_are_restarted_and_no_call_fails() -> Result<()> {
     let mut cluster = Cluster::start(THREE, None).await?;
     cluster.settled(SOON).await?;
     let (up, mut clients) = (Up::default(), vec![]);
-    cluster.https(0).into_iter().for_each(|door| up.add(door));
+    cluster.https(0).into_iter().for_each(|listener| up.add(listener));
     for number in 0..CLIENTS {
         clients.push(cluster.client(number).await?);
     }

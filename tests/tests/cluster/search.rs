@@ -13,28 +13,28 @@ const SOON: Duration = Duration::from_secs(60);
 const THREE: Size = Size { nodes: 3, groups: 1 };
 
 /// Asked again only while the cluster says "not now": a wrong answer is final.
-async fn answer(door: &Http, path: &str, body: Value, id: &str) -> Result<Value> {
+async fn answer(listener: &Http, path: &str, body: Value, id: &str) -> Result<Value> {
     let ask = || async {
-        let reply = door.call_once(path, &body, id).await?;
+        let reply = listener.call_once(path, &body, id).await?;
         if matches!(reply.code, 429 | 503 | 504) { Ok(None) } else { reply.done().map(Some) }
     };
     wait::until(path, SOON, ask).await
 }
 
 /// All records up to `last` are found, and that one first by its rare word.
-async fn finds(door: &Http, last: usize) -> Result<()> {
+async fn finds(listener: &Http, last: usize) -> Result<()> {
     let body = json!({"index": "i", "query": format!("text == 'common rare{last}'")});
-    let found = answer(door, "/v1/search/Search", body, "search").await?;
+    let found = answer(listener, "/v1/search/Search", body, "search").await?;
     ensure!(found["total"] == last && found["records"][0]["data"]["n"] == last, "after {last} records: {found}");
     Ok(())
 }
 
 /// Ten more, each looked for at once at another node.
-async fn write(doors: &[Http], written: &mut usize) -> Result<()> {
+async fn write(listeners: &[Http], written: &mut usize) -> Result<()> {
     for n in *written + 1..=*written + 10 {
         let body = json!({"index": "i", "data": {"text": format!("Common and rare{n}"), "n": n}});
-        answer(&doors[n % doors.len()], "/v1/search/Index", body, &format!("index-{n}")).await?;
-        finds(&doors[(n + 1) % doors.len()], n).await?;
+        answer(&listeners[n % listeners.len()], "/v1/search/Index", body, &format!("index-{n}")).await?;
+        finds(&listeners[(n + 1) % listeners.len()], n).await?;
     }
     *written += 10;
     Ok(())
@@ -57,8 +57,8 @@ async fn records_are_found_at_once_though_their_leader_is_killed() -> Result<()>
     let leader = wait::until("a leader", SOON, || leader(&cluster)).await?;
     let others = [1, 2].map(|next| cluster.http((leader + next) % THREE.nodes));
     cluster.nodes[leader].kill()?;
-    for door in &others {
-        finds(door, written).await?;
+    for listener in &others {
+        finds(listener, written).await?;
     }
     write(&others, &mut written).await?;
     cluster.nodes[leader].restart().await?;

@@ -45,12 +45,12 @@ fn wallet(number: usize) -> String {
 }
 
 /// A call under an id, asked again until somebody knows how it ended: its JSON, or the reason of its refusal.
-async fn asked(doors: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
+async fn asked(listeners: &[Http], first: usize, path: &str, body: &Value, id: &str) -> Result<Result<Value, String>> {
     let turn = AtomicUsize::new(first);
     let answer = wait::until(path, SOON, || async {
-        let door = &doors[turn.fetch_add(1, Ordering::Relaxed) % doors.len()];
+        let listener = &listeners[turn.fetch_add(1, Ordering::Relaxed) % listeners.len()];
         // A node that is down answers nothing; the next one is asked.
-        let Ok(reply) = door.call_once(path, body, id).await else { return Ok(None) };
+        let Ok(reply) = listener.call_once(path, body, id).await else { return Ok(None) };
         let said = reply.json()?;
         Ok(match reply.code {
             200 => Some(Ok(said)),
@@ -63,7 +63,7 @@ async fn asked(doors: &[Http], first: usize, path: &str, body: &Value, id: &str)
 
 /// Random transfers until told to stop; those that were said to be done: from, to, amount.
 async fn transfer(
-    doors: Vec<Http>,
+    listeners: Vec<Http>,
     seed: u64,
     wallets: usize,
     stop: tokio::sync::watch::Receiver<bool>,
@@ -77,7 +77,7 @@ async fn transfer(
         let amount = random.random_range(1..400);
         // The last of them was never made.
         let body = json!({"from_id": wallet(from), "to_id": wallet(to), "amount": amount, "reference": format!("{seed}/{n}"), "visible": true});
-        match asked(&doors, n, "/v1/wallet/Transfer", &body, &format!("t{seed}-{n}")).await? {
+        match asked(&listeners, n, "/v1/wallet/Transfer", &body, &format!("t{seed}-{n}")).await? {
             Ok(_) => done.push((from, to, amount)),
             Err(reason) => {
                 let known = ["insufficient_credit", "invalid_account", "missing_ids"];
@@ -121,18 +121,18 @@ async fn transfers_while_nodes_are_killed_happen_once_and_add_up() -> Result<()>
     cluster.settled(SOON).await?;
     let seed = tests::seed();
     println!("seed {seed}");
-    let (doors, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
+    let (listeners, mut random) = (cluster.https(0), StdRng::seed_from_u64(seed));
     for number in 0..wallets {
         let id = wallet(number);
-        asked(&doors, number, "/v1/wallet/Create", &json!({"id": id}), &format!("c{number}"))
+        asked(&listeners, number, "/v1/wallet/Create", &json!({"id": id}), &format!("c{number}"))
             .await?
             .ok()
             .context("made")?;
         let body = json!({"id": id, "amount": START, "reference": "start", "visible": true});
-        asked(&doors, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("filled")?;
+        asked(&listeners, number, "/v1/wallet/Credit", &body, &format!("f{number}")).await?.ok().context("filled")?;
     }
     let (stop, stopped) = tokio::sync::watch::channel(false);
-    let start = |n| tokio::spawn(transfer(doors.clone(), seed + n as u64, wallets, stopped.clone()));
+    let start = |n| tokio::spawn(transfer(listeners.clone(), seed + n as u64, wallets, stopped.clone()));
     let clients: Vec<_> = (0..clients).map(start).collect();
     let total = i128::from(START) * wallets as i128;
     for fault in 0..faults {

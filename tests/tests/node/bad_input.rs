@@ -285,7 +285,7 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
                 continue;
             }
             let error = reply.json()?;
-            // A field that must be given stops at the door; what else is missing is the service's to say.
+            // A field that must be given stops at the listener; what else is missing is the service's to say.
             let known = matches!((reply.code, error["source"].as_str()), (400, Some("service" | "cluster")) | (501, _));
             let is_absent = reply.code == 404 && (error["reason"] == "no_table" || endpoint.service == "github");
             // A request that needs no field gets as far as the provider, which this node lacks.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 use tests::cli::{call, commons, commons_reading};
-use tests::load::{Doors, Record, Until, check, collect, under_way};
+use tests::load::{Listeners, Record, Until, check, collect, under_way};
 use tests::{Setup, Verb};
 
 async fn node() -> Result<tests::Node> {
@@ -77,14 +77,14 @@ async fn status_has_the_contracts_shape() -> Result<()> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     let mut node = node().await?;
-    let mut doors = vec![];
+    let mut listeners = vec![];
     for _ in 0..16 {
-        doors.push(Doors::of(&node).await?);
+        listeners.push(Listeners::of(&node).await?);
     }
-    check::create(&doors[0]).await?;
+    check::create(&listeners[0]).await?;
     let stop = std::sync::Arc::new(std::sync::atomic::AtomicBool::new(false));
     let mut random = rand::SeedableRng::seed_from_u64(7);
-    let clients = under_way("load", &doors, &mut random, &Until::Told(stop.clone())).await?;
+    let clients = under_way("load", &listeners, &mut random, &Until::Told(stop.clone())).await?;
     let asked = Instant::now();
     node.signal("TERM")?;
     let exit = node.ended(Duration::from_secs(20)).await?;
@@ -94,7 +94,7 @@ async fn sigterm_under_load_drains_and_exits_0() -> Result<()> {
     node.restart().await?;
     let told: Vec<Record> = collect(clients).await?;
     assert!(told.len() > 16, "there was load");
-    check::era(&doors[0], &told, &mut Default::default()).await?;
+    check::era(&listeners[0], &told, &mut Default::default()).await?;
     node.check_no_panic()
 }
 

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use tests::faults::{Call, Failing, Namespace, Which, can_mount};
-use tests::load::{Doors, Until, check, collect, start, under_way};
+use tests::load::{Listeners, Until, check, collect, start, under_way};
 use tests::{Exit, Setup, Verb};
 
 const EIO: i32 = 5;
@@ -29,13 +29,13 @@ fn setup() -> Result<Setup> {
 /// Load, then the fault: how the node ended. Then it starts without the fault and is held against every answer.
 async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     let mut node = setup.start().await?;
-    let mut doors = vec![];
+    let mut listeners = vec![];
     for _ in 0..8 {
-        doors.push(Doors::of(&node).await?);
+        listeners.push(Listeners::of(&node).await?);
     }
-    check::create(&doors[0]).await?;
+    check::create(&listeners[0]).await?;
     let stop = Arc::new(AtomicBool::new(false));
-    let clients = under_way(name, &doors, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone())).await?;
+    let clients = under_way(name, &listeners, &mut StdRng::seed_from_u64(3), &Until::Told(stop.clone())).await?;
     failing.arm()?;
     let exit = node.ended(STOPS_WITHIN).await.with_context(|| format!("{name}: the node goes on"))?;
     stop.store(true, Ordering::Relaxed);
@@ -44,9 +44,9 @@ async fn fault(setup: Setup, failing: &Failing, name: &str) -> Result<Exit> {
     node.restart().await?;
     let told = collect(clients).await?;
     ensure!(told.len() > 20, "{name}: there was load");
-    check::era(&doors[0], &told, &mut Default::default()).await.with_context(|| name.to_string())?;
+    check::era(&listeners[0], &told, &mut Default::default()).await.with_context(|| name.to_string())?;
     for record in told.iter().filter(|record| record.op.has_id()).take(20) {
-        check::asked_again(&doors[0], record).await.with_context(|| name.to_string())?;
+        check::asked_again(&listeners[0], record).await.with_context(|| name.to_string())?;
     }
     node.check_no_panic()?;
     Ok(exit)
@@ -91,9 +91,9 @@ async fn a_flush_of_the_state_that_fails() -> Result<()> {
         let name = format!("state-{call:?}-{errno}");
         let (setup, failing) = Failing::on(setup()?, "state", call, Which::From(1), errno)?;
         let mut node = setup.start().await?;
-        let doors = vec![Doors::of(&node).await?, Doors::of(&node).await?];
-        check::create(&doors[0]).await?;
-        let told = collect(start(&name, &doors, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
+        let listeners = vec![Listeners::of(&node).await?, Listeners::of(&node).await?];
+        check::create(&listeners[0]).await?;
+        let told = collect(start(&name, &listeners, &mut StdRng::seed_from_u64(4), &Until::Done(100))).await?;
         failing.arm()?;
         // A clean end flushes; one that cannot is no clean end.
         let exit = node.stop().await?;
@@ -101,7 +101,7 @@ async fn a_flush_of_the_state_that_fails() -> Result<()> {
         ensure!(exit.said.contains("the state can no longer be written"), "{name}: {}", exit.said);
         node.setup.plain();
         node.restart().await?;
-        check::era(&doors[0], &told, &mut Default::default()).await.context(name)?;
+        check::era(&listeners[0], &told, &mut Default::default()).await.context(name)?;
         node.check_no_panic()?;
     }
     Ok(())
@@ -122,9 +122,9 @@ async fn a_full_disk() -> Result<()> {
     let data = at.join("data");
     // The node knows its folder by its own name, the test sees it through the holder's root.
     let mut node = setup.data(disk.path(&data)).seen_as(&data).under(disk.enter()).start().await?;
-    let doors = vec![Doors::of(&node).await?, Doors::of(&node).await?];
-    check::create(&doors[0]).await?;
-    let told = collect(start("before", &doors, &mut StdRng::seed_from_u64(5), &Until::Done(50))).await?;
+    let listeners = vec![Listeners::of(&node).await?, Listeners::of(&node).await?];
+    check::create(&listeners[0]).await?;
+    let told = collect(start("before", &listeners, &mut StdRng::seed_from_u64(5), &Until::Done(50))).await?;
     let client = node.client().await?.with_deadline(Duration::from_secs(10));
     let mut done: Vec<i64> = vec![];
     let mut kept = vec![];
@@ -173,17 +173,17 @@ async fn a_full_disk() -> Result<()> {
     }
     disk.empty(&ballast)?;
     node.restart().await?;
-    let doors = Doors::of(&node).await?;
-    check::era(&doors, &told, &mut Default::default()).await?;
+    let listeners = Listeners::of(&node).await?;
+    check::era(&listeners, &told, &mut Default::default()).await?;
     for (key, n) in kept.iter().filter(|(key, _)| *key != unsure) {
-        let held = doors.client.call(cache::GetRequest { key: key.clone() }).await?.value;
+        let held = listeners.client.call(cache::GetRequest { key: key.clone() }).await?.value;
         ensure!(
             held.starts_with(&format!("{n} ")),
             "{key} was answered with {n} and holds {:?}",
             &held[..held.len().min(20)]
         );
     }
-    let unsure_now = doors.http.call("/v1/cache/Get", &json!({"key": unsure})).await?.done()?;
+    let unsure_now = listeners.http.call("/v1/cache/Get", &json!({"key": unsure})).await?.done()?;
     ensure!(
         unsure_now["value"].as_str().is_some_and(|value| value.is_empty() || value.ends_with('x')),
         "whole or absent"

@@ -23,7 +23,7 @@ fn command_of(account: &str, entity: &str, bytes: usize) -> Command {
         request_id: RequestId::None,
         body: vec![0; bytes].into(),
         deadline: Instant::now() + Duration::from_secs(60),
-        no_room: None,
+        disk_full: None,
         reply: ReplyTo::new(tokio::sync::oneshot::channel().0),
     }
 }

@@ -114,7 +114,7 @@ impl TestShard {
             request_id,
             body: wire::endpoint::encode(request).unwrap().into(),
             deadline: self.now.instant + HOUR,
-            no_room: None,
+            disk_full: None,
             reply: ReplyTo::new(reply),
         };
         (command, answer)

@@ -39,13 +39,13 @@ fn p5_the_reply_lies_in_the_commands_own_entry() {
 fn a_full_disk_rejects_new_commands_and_replays_old_ones() {
     let mut fixture = TestShard::new();
     fixture.call(&bump("e", 1), caller("before")).unwrap();
-    let no_room = || Some(reasons::DISK_FULL.refuse("the disk of n1 is full"));
+    let disk_full = || Some(reasons::DISK_FULL.refuse("the disk of n1 is full"));
     let (command, answer) = fixture.command(&bump("e", 1), caller("after"));
-    fixture.run([crate::shard::Command { no_room: no_room(), ..command }]);
+    fixture.run([crate::shard::Command { disk_full: disk_full(), ..command }]);
     let error = reply_of::<BumpRequest>(answer).unwrap().unwrap_err();
     assert!(error.is(&reasons::DISK_FULL) && error.outcome == Outcome::NotRun, "{error:?}");
     let (command, answer) = fixture.command(&bump("e", 1), caller("before"));
-    let again = crate::shard::Command { no_room: no_room(), ..command };
+    let again = crate::shard::Command { disk_full: disk_full(), ..command };
     let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("its first try ran") };
     replies.finish(Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(answer).unwrap().unwrap().count, 1);

@@ -78,7 +78,7 @@ impl World {
 
     fn take_batches(&mut self, at: usize) {
         let TestShard { shard, rows, .. } = &mut self.shards[at];
-        self.batches.extend(shard.take_batches(rows).unwrap().into_iter().map(|(parcel, _)| parcel));
+        self.batches.extend(shard.take_batches(rows).unwrap().into_iter().map(|(batch, _)| batch));
     }
 
     /// Changes the leader. The proposals are applied up to some point, and the rest are lost.
@@ -92,13 +92,13 @@ impl World {
         self.take_batches(at);
     }
 
-    fn deliver(&mut self, parcel: &MessageBatch) {
-        let (to, copy) = (self.deliveries.0.clone(), parcel.clone());
+    fn deliver(&mut self, batch: &MessageBatch) {
+        let (to, copy) = (self.deliveries.0.clone(), batch.clone());
         let reply = Box::new(move |ack| to.send((copy, ack)).unwrap());
         self.run(
-            parcel.to.group.0 as usize - 1,
+            batch.to.group.0 as usize - 1,
             vec![],
-            vec![IncomingBatch { parcel: parcel.clone(), no_room: None, reply }],
+            vec![IncomingBatch { batch: batch.clone(), disk_full: None, reply }],
         );
     }
 
@@ -110,14 +110,14 @@ impl World {
             0..3 => self.apply(at),
             3..6 if !self.batches.is_empty() => {
                 let which = self.random.random_range(0..self.batches.len());
-                let parcel = self.batches.swap_remove(which);
-                self.deliver(&parcel);
+                let batch = self.batches.swap_remove(which);
+                self.deliver(&batch);
             }
             6..8 if !self.acks.is_empty() => {
                 let which = self.random.random_range(0..self.acks.len());
-                let (parcel, ack) = self.acks.swap_remove(which);
-                let sender = parcel.from.group.0 as usize - 1;
-                self.shards[sender].shard.on_ack(&parcel.to, ack.as_ref());
+                let (batch, ack) = self.acks.swap_remove(which);
+                let sender = batch.from.group.0 as usize - 1;
+                self.shards[sender].shard.on_ack(&batch.to, ack.as_ref());
                 self.take_batches(sender);
             }
             8 if !self.batches.is_empty() => {
@@ -128,8 +128,8 @@ impl World {
             9 if !self.batches.is_empty() => {
                 // The batch is lost, and the relay reports that later.
                 let which = self.random.random_range(0..self.batches.len());
-                let parcel = self.batches.swap_remove(which);
-                self.acks.push((parcel, None));
+                let batch = self.batches.swap_remove(which);
+                self.acks.push((batch, None));
             }
             10 if !self.acks.is_empty() => {
                 let which = self.random.random_range(0..self.acks.len());

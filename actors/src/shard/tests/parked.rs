@@ -40,7 +40,7 @@ fn command(world: &World, id: &ParkedId, how: Unpark) -> (Command, Answer) {
         request_id: RequestId::None,
         body: Default::default(),
         deadline: world.shards[0].now.instant + HOUR,
-        no_room: None,
+        disk_full: None,
         reply: ReplyTo::new(reply),
     };
     (command, answer)
@@ -107,8 +107,8 @@ fn an_undo_is_sent_again_as_any_other_and_a_dropped_message_never_comes() {
     let message = |by| Message { account: "alice".into(), what: MessageKind::Undo(letter(by)), link: None, sent_ns: 1 };
     let to = ShardAddress { service: "kit".into(), group: GroupId(group_of("shut") as u64 + 1) };
     let from = ShardAddress { service: "other".into(), group: GroupId(1) };
-    let parcel = MessageBatch { from, to, first: 1, messages: vec![message(7), message(70)] };
-    world.run(group_of("shut"), vec![], vec![IncomingBatch { parcel, no_room: None, reply: Box::new(|_| {}) }]);
+    let batch = MessageBatch { from, to, first: 1, messages: vec![message(7), message(70)] };
+    world.run(group_of("shut"), vec![], vec![IncomingBatch { batch, disk_full: None, reply: Box::new(|_| {}) }]);
     call(&mut world, "shut", &bump("shut", 100), "open");
     world.heal(&mut []);
     let undos = parked(&world);

@@ -90,7 +90,7 @@ async fn a_connection_that_ends_leaves_nobody_waiting() {
     for _ in 0..20 {
         two.events.recv().await.unwrap();
     }
-    two.door.shutdown().await;
+    two.server.shutdown().await;
     let answers = timeout(PATIENCE, calls).await.unwrap();
     assert!(answers.iter().all(|answer| matches!(answer, Err(CallError::Lost(_)))), "{answers:?}");
 }

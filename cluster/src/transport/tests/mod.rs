@@ -167,7 +167,7 @@ struct Node {
     told: Arc<Recorder>,
     events: mpsc::UnboundedReceiver<Event>,
     /// Its listener and the connections it accepted: gone with it.
-    door: JoinSet<()>,
+    server: JoinSet<()>,
 }
 
 fn cluster() -> ClusterId {
@@ -195,15 +195,15 @@ impl Node {
         let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
         let secrets = testbed.1.subscribe();
         let network = Network::start_with(me, plain(), secrets, testbed.address_of(), told.clone(), limits).unwrap();
-        let (mut door, serving) = (JoinSet::new(), network.clone());
-        door.spawn(async move {
+        let (mut server, serving) = (JoinSet::new(), network.clone());
+        server.spawn(async move {
             let mut connections = JoinSet::new();
             while let Ok((tcp, peer)) = listener.accept().await {
                 let network = serving.clone();
                 connections.spawn(async move { network.serve(tcp, peer).await });
             }
         });
-        Node { id: me.node, network, told, events, door }
+        Node { id: me.node, network, told, events, server }
     }
 
     async fn event(&mut self) -> Event {
@@ -219,7 +219,7 @@ impl Node {
     /// As a crash would: no goodbye, and nobody listens.
     async fn kill(mut self) {
         self.network.stop();
-        self.door.shutdown().await;
+        self.server.shutdown().await;
     }
 }
 

@@ -18,8 +18,8 @@ async fn node(
     let (tell, events) = mpsc::unbounded_channel();
     let told = Arc::new(Recorder { events: tell, gate: Semaphore::new(0) });
     let network = Network::start(me, keyring.clone(), testbed.address_of(), told, u64::MAX).unwrap();
-    let (mut door, serving, keyring) = (JoinSet::new(), network.clone(), keyring.clone());
-    door.spawn(async move {
+    let (mut server, serving, keyring) = (JoinSet::new(), network.clone(), keyring.clone());
+    server.spawn(async move {
         let mut connections = JoinSet::new();
         while let Ok((tcp, peer)) = listener.accept().await {
             let (network, acceptor) = (serving.clone(), TlsAcceptor::from(keyring.node_server()));
@@ -30,7 +30,7 @@ async fn node(
             });
         }
     });
-    (network, events, door)
+    (network, events, server)
 }
 
 fn keyring() -> Keyring {
@@ -40,8 +40,8 @@ fn keyring() -> Keyring {
 #[tokio::test]
 async fn nodes_of_one_secret_talk_on_all_lanes() {
     let (testbed, keys) = (TestCluster::default(), keyring());
-    let (one, _events, _door) = node(&testbed, me(1, 1), &keys).await;
-    let (_two, mut events, _door) = node(&testbed, me(2, 1), &keys).await;
+    let (one, _events, _server) = node(&testbed, me(1, 1), &keys).await;
+    let (_two, mut events, _server) = node(&testbed, me(2, 1), &keys).await;
     assert_eq!(one.call(NodeId(2), ECHO, "call".into(), soon()).await.unwrap(), "call");
     assert_eq!(events.recv().await.unwrap(), Event::Called(NodeId(1), ECHO));
     one.raft(NodeId(2), "frame".into());
@@ -62,8 +62,8 @@ async fn nodes_of_one_secret_talk_on_all_lanes() {
 #[tokio::test]
 async fn another_secret_is_a_named_refusal() {
     let testbed = TestCluster::default();
-    let (one, _events, _door) = node(&testbed, me(1, 1), &keyring()).await;
-    let (_two, _events, _door) = node(&testbed, me(2, 1), &keyring()).await;
+    let (one, _events, _server) = node(&testbed, me(1, 1), &keyring()).await;
+    let (_two, _events, _server) = node(&testbed, me(2, 1), &keyring()).await;
     let answer = one.call(NodeId(2), ECHO, "call".into(), soon()).await;
     assert!(matches!(&answer, Err(CallError::NotSent(why)) if why.contains("secret")), "{answer:?}");
     assert_eq!(one.rejections()[0].rejection.label(), "trust");
@@ -77,7 +77,7 @@ async fn another_secret_is_a_named_refusal() {
 #[tokio::test]
 async fn a_certificate_the_other_side_misses_is_a_named_refusal_too() {
     let (testbed, keys) = (TestCluster::default(), keyring());
-    let (_two, _events, _door) = node(&testbed, me(2, 1), &keys).await;
+    let (_two, _events, _server) = node(&testbed, me(2, 1), &keys).await;
     let mut roots = RootCertStore::empty();
     roots.add(CertificateDer::from_pem_slice(keys.ca_pem().as_bytes()).unwrap()).unwrap();
     let provider = Arc::new(rustls::crypto::ring::default_provider());

@@ -343,7 +343,7 @@ async fn who_never_has_a_turn_is_told_so() {
 }
 
 #[tokio::test]
-async fn a_node_is_closed_at_both_of_its_doors() {
+async fn a_node_is_closed_at_both_of_its_listeners() {
     let server = Server::start(|_| (ok(""), Behind::Waits)).await;
     let book = Book::default();
     book.says("node.test", &[&["127.0.0.1"]]);

@@ -19,7 +19,7 @@ pub fn plan(meta: &Meta, asked: &PlanRequest) -> Result<PlanResponse, String> {
     for _ in 0..asked.add {
         let formats = Formats::only(after.active);
         let node = controller::join(&mut after, formats)?;
-        after.nodes.push(stranger(node, formats));
+        after.nodes.push(hypothetical_node(node, formats));
     }
     controller::plan(&mut after)?;
     let changes = meta.topology.all().filter_map(|group| {
@@ -36,7 +36,7 @@ fn here(meta: &Meta, group: GroupId) -> BTreeSet<NodeId> {
 }
 
 /// A node that is not there: of no zone, weighing what others weigh.
-fn stranger(node: NodeId, formats: Formats) -> NodeRow {
+fn hypothetical_node(node: NodeId, formats: Formats) -> NodeRow {
     let text = String::new;
     let (incarnation, services) = (Incarnation(0), Services::All);
     let (listen, http, version, zone) = (text(), text(), text(), text());

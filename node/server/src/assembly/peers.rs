@@ -144,7 +144,7 @@ impl Peers for PeerClient {
         self.member.clock_agreed()
     }
 
-    fn no_room(&self, group: GroupId) -> Option<Error> {
+    fn disk_full(&self, group: GroupId) -> Option<Error> {
         let room = self.member.room();
         if !room.refuses(group) {
             return None;

@@ -18,7 +18,7 @@ use wire::ids::{ClusterId, NodeId};
 const EVERY: Duration = Duration::from_millis(200);
 const ANSWER_WITHIN: Duration = Duration::from_secs(5);
 /// If every address has another secret or format for this long, this node's own must be the wrong one.
-const STRANGERS_FOR: Duration = Duration::from_secs(2);
+const REJECTED_FOR: Duration = Duration::from_secs(2);
 /// Nodes that are started together wait for each other, so a shorter wait is logged as information and not as a warning.
 const USUAL_WAIT: Duration = Duration::from_secs(20);
 const SAY_FIRST: Duration = Duration::from_secs(1);
@@ -49,7 +49,7 @@ pub async fn join(seeds: &[String], keyring: &Keyring) -> Result<Joined, Refused
             Ok(joined) => return Ok(joined),
             Err(waits) => waits,
         };
-        joiner.strangers(waits.iter(), waits.len())?;
+        joiner.check_rejections(waits.iter(), waits.len())?;
         joiner.say(&waits, || {
             "waiting to join the cluster; start a node at one of these addresses, or correct --join".into()
         });
@@ -106,10 +106,10 @@ impl<'a> Joiner<'a> {
     }
 
     /// Fails once all of the `asked` nodes have had another secret or format for a while.
-    pub fn strangers<'b>(&self, waits: impl Iterator<Item = &'b String>, asked: usize) -> Result<(), Refused> {
+    pub fn check_rejections<'b>(&self, waits: impl Iterator<Item = &'b String>, asked: usize) -> Result<(), Refused> {
         let waits: Vec<&String> = waits.collect();
         let all = |mark: &str| waits.len() == asked && waits.iter().all(|wait| wait.contains(mark));
-        if asked == 0 || self.started.elapsed() < STRANGERS_FOR {
+        if asked == 0 || self.started.elapsed() < REJECTED_FOR {
             return Ok(());
         }
         let why = if all(transport::OTHER_SECRET) {

@@ -69,7 +69,7 @@ pub struct WatchItem {
 }
 
 pub fn services() -> Vec<Service> {
-    let demo = Service::new("demo", "For tests of the doors");
+    let demo = Service::new("demo", "For tests of the listeners");
     vec![
         demo.not_yet::<CreditRequest>("test")
             .not_yet::<BalanceRequest>("test")

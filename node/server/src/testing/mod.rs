@@ -73,7 +73,7 @@ impl Dispatch for Fake {
             endpoint: endpoint.name,
             account: call.account.to_string(),
             request_id: call.request_id,
-            body: (endpoint.request_to_json)(&call.body).expect("doors hand on what decodes"),
+            body: (endpoint.request_to_json)(&call.body).expect("listeners hand on what decodes"),
         };
         self.seen.lock().unwrap().push(seen.clone());
         let encode = endpoint.response_from_json;

@@ -63,7 +63,7 @@ fn the_leader_it_acknowledged_to_gives_it_away_and_it_is_replaced() {
         world.wires.cut(backup.machine, machines[0], world.now + (down_ms + 300) * MS);
         backup.put_back(&mut world, down_ms);
         pass(&mut world, down_ms + 300);
-        // While it is down the steward may share out the leaders anew.
+        // While it is down the placement controller may share out the leaders anew.
         assert!(world.counts.wipes == 1 || term(&world) != before, "seed {seed}: the same leader, and it goes on");
         world.heal().expect("it heals");
         replaced += world.counts.wipes;

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tests::load::check::{self, Kept};
-use tests::load::{Doors, Entry, Fate, Record, Until, WALLETS, collect, start};
+use tests::load::{Entry, Fate, Listeners, Record, Until, WALLETS, collect, start};
 use tests::{Node, Setup, Verb, place, wait};
 
 /// Rounds with the same wallets: lists stay short enough to be read whole each time.
@@ -22,7 +22,7 @@ pub struct Chaos {
     random: StdRng,
     node: Node,
     /// One for each client.
-    doors: Vec<Doors>,
+    listeners: Vec<Listeners>,
     records: Vec<Record>,
     before: [Vec<Entry>; WALLETS],
     kept: Vec<Kept>,
@@ -43,12 +43,12 @@ pub struct Counts {
 impl Chaos {
     pub async fn begin(seed: u64, clients: usize, sabotage: bool) -> Result<Chaos> {
         let node = Setup::new(Verb::Start)?.arg("--groups").arg("4").start().await?;
-        let mut doors = vec![];
+        let mut listeners = vec![];
         for _ in 0..clients {
-            doors.push(Doors::of(&node).await?);
+            listeners.push(Listeners::of(&node).await?);
         }
         let random = StdRng::seed_from_u64(seed);
-        Ok(Chaos { random, node, doors, records: vec![], before: Default::default(), kept: vec![], seed, sabotage })
+        Ok(Chaos { random, node, listeners, records: vec![], before: Default::default(), kept: vec![], seed, sabotage })
     }
 
     pub async fn round(&mut self, round: u64) -> Result<(Kill, Counts)> {
@@ -60,14 +60,14 @@ impl Chaos {
         let mut told = self.load(round, &kill).await?;
         let counts = Counts::of(&told, 1 + kill.stillborn.len() as u64);
         self.records.append(&mut told);
-        let kept = check::era(&self.doors[0], &self.records, &mut self.before).await?;
+        let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
         self.ask_again().await?;
         if round.is_multiple_of(ERA) {
             self.kept.extend(kept);
         }
         if !self.kept.is_empty() {
             let one = &self.kept[self.random.random_range(0..self.kept.len())];
-            check::kept(&self.doors[0].client, one).await?;
+            check::kept(&self.listeners[0].client, one).await?;
         }
         self.node.check_no_panic()?;
         Ok((kill, counts))
@@ -76,10 +76,10 @@ impl Chaos {
     async fn begin_era(&mut self, era: u64) -> Result<()> {
         self.records.clear();
         self.before = Default::default();
-        for doors in &mut self.doors {
-            doors.era = era;
+        for listeners in &mut self.listeners {
+            listeners.era = era;
         }
-        check::create(&self.doors[0]).await
+        check::create(&self.listeners[0]).await
     }
 
     /// Clients at work, the kill, the node back, and every client's last answer.
@@ -94,7 +94,7 @@ impl Chaos {
             Moment::UnderLoad(_) => Until::Told(stop.clone()),
             Moment::BehindBurst(each) | Moment::AtRest(each, _) => Until::Done(each),
         };
-        let clients = start(&format!("r{round}"), &self.doors, &mut self.random, &until);
+        let clients = start(&format!("r{round}"), &self.listeners, &mut self.random, &until);
         let (clients, told) = match kill.moment {
             Moment::UnderLoad(after) => {
                 wait::pass(after).await;
@@ -124,8 +124,8 @@ impl Chaos {
         let answered: Vec<&Record> = self.records.iter().filter(|record| record.op.has_id()).collect();
         for _ in 0..ASKED_AGAIN.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
-            let client = self.random.random_range(0..self.doors.len());
-            check::asked_again(&self.doors[client], record).await?;
+            let client = self.random.random_range(0..self.listeners.len());
+            check::asked_again(&self.listeners[client], record).await?;
         }
         Ok(())
     }
@@ -133,7 +133,7 @@ impl Chaos {
     /// Everything that was ever left is still there.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
-            check::kept(&self.doors[0].client, one).await?;
+            check::kept(&self.listeners[0].client, one).await?;
         }
         let entries: usize = self.kept.iter().filter_map(|kept| kept.entries).sum();
         let exit = self.node.stop().await?;

@@ -59,7 +59,7 @@ pub async fn form(list: &List, waiting: &Waiting, keyring: &Keyring) -> Result<F
             Next::Wait(waits) => waits,
         };
         drop(turn);
-        joiner.strangers(now.values().filter_map(|heard| heard.as_ref().err()), others.len())?;
+        joiner.check_rejections(now.values().filter_map(|heard| heard.as_ref().err()), others.len())?;
         joiner.say(&waits, || {
             let (founds, command) = (list.first(), list.command());
             format!(

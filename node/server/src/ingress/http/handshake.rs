@@ -23,7 +23,7 @@ use wire::{Error, Reason};
 /// It asks for a WebSocket, but not as the protocol wants it.
 pub const BAD_HANDSHAKE: Reason = Reason::bad_request("bad_handshake");
 /// Who has not shown a key is not listened to at length.
-pub const STRANGER_BYTES_MAX: usize = 64 << 10;
+pub const UNAUTHENTICATED_BYTES_MAX: usize = 64 << 10;
 /// A buffer of each socket, idle ones too.
 const BUFFER_BYTES: usize = 4 << 10;
 
@@ -53,8 +53,9 @@ fn protocols(headers: &HeaderMap) -> impl Iterator<Item = &str> {
 pub fn accept(ingress: Arc<IngressState>, parts: Parts, admitted: Result<Admitted, Error>) -> Response {
     // Only the query is known so far. If it is refused, the socket reports that.
     let ignored = admitted.as_ref().ok().and_then(|admitted| admitted.check_fields(&mut Given::Nothing).ok());
-    let bytes_max =
-        admitted.as_ref().map_or(STRANGER_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
+    let bytes_max = admitted
+        .as_ref()
+        .map_or(UNAUTHENTICATED_BYTES_MAX, |admitted| text_bytes_max(&admitted.operation.newest().endpoint));
     let mut response = upgrade(parts, bytes_max, async move |socket, mut parts: Parts| {
         let guard = parts.extensions.remove::<ConnectionGuard>();
         socket::serve(&ingress, socket, admitted, origin::credential(&parts), guard).await;

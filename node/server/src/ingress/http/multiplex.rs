@@ -17,7 +17,7 @@
 mod stream;
 
 use super::connection_guard::{ConnectionGuard, stopped};
-use super::handshake::{self, BAD_HANDSHAKE, STRANGER_BYTES_MAX, Socket};
+use super::handshake::{self, BAD_HANDSHAKE, Socket, UNAUTHENTICATED_BYTES_MAX};
 use super::reply;
 use super::socket::{ASKS_WITHIN, End, PING_EVERY};
 use crate::hint::Credential;
@@ -89,7 +89,7 @@ pub async fn answer(State(ingress): State<Arc<IngressState>>, request: Request) 
     if !handshake::is_asked(&parts) {
         return reply::error(&BAD_HANDSHAKE.refuse("this path takes only WebSockets").at("v1"));
     }
-    handshake::upgrade(parts, STRANGER_BYTES_MAX, move |socket, parts| serve(ingress, socket, parts))
+    handshake::upgrade(parts, UNAUTHENTICATED_BYTES_MAX, move |socket, parts| serve(ingress, socket, parts))
 }
 
 async fn serve(ingress: Arc<IngressState>, socket: Socket, mut handshake: Parts) {

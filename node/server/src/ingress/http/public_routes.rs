@@ -179,12 +179,12 @@ async fn answer(
 impl RouteCall {
     /// Asks the route's endpoint once, as the account that made the link.
     async fn ask(&self, request_id: RequestId) -> Result<Served, Error> {
-        let caller = self.ingress.access.visitor(&self.account).await.map_err(for_strangers)?;
+        let caller = self.ingress.access.visitor(&self.account).await.map_err(for_visitors)?;
         let body = (self.found.routed.request)(&self.visit)?.into();
         // Anonymous visitors cannot ask for tracing.
         let (deadline, trace) = (Instant::now() + DEADLINE_DEFAULT, Trace::default());
         let entering = IngressRequest { caller, request_id, deadline, trace, body, stale_ok: false };
-        match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_strangers)? {
+        match call::run(&self.ingress, &self.found.resolved, entering).await.map_err(for_visitors)? {
             IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
             IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
         }
@@ -205,7 +205,7 @@ impl RouteCall {
 }
 
 /// What the cluster says of an account or of its nodes may name them.
-fn for_strangers(error: Error) -> Error {
+fn for_visitors(error: Error) -> Error {
     // Whether it is suspended or gone is the account's own business.
     if error.source == Source::Cluster && matches!(error.code, 401 | 403) {
         return NO_SUCH_LINK.refuse("not found");

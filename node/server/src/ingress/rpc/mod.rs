@@ -96,7 +96,7 @@ pub async fn serve_within(
 
 /// Serves TLS as well, and plain frames to this machine only.
 ///
-/// Connections of nodes go on when the door stops: what is under way still needs its quorum. Whoever gave
+/// Connections of nodes go on when the listener stops: what is under way still needs its quorum. Whoever gave
 /// [`Trust::nodes`] ends them.
 pub async fn serve_with(
     listener: TcpListener,

@@ -15,7 +15,7 @@ use tests::cluster::{Cluster, Gaps, Leaders, Size};
 use tests::faults::Network;
 use tests::history::{self, Checked, Recorder};
 use tests::load::check::{self, Kept};
-use tests::load::{Doors, Entry, Keys, Record, Until, WALLETS, collect, read_all, start};
+use tests::load::{Entry, Keys, Listeners, Record, Until, WALLETS, collect, read_all, start};
 use tests::wait;
 
 /// Meta aside. Enough that each node leads some.
@@ -29,7 +29,7 @@ pub struct Many {
     random: StdRng,
     cluster: Cluster,
     /// One for each client, at all nodes in turn.
-    doors: Vec<Doors>,
+    listeners: Vec<Listeners>,
     leaders: Leaders,
     recorder: Recorder,
     records: Vec<Record>,
@@ -50,15 +50,15 @@ impl Many {
             let kept = cluster.keep(&format!("commons-chaos-{}-{}", wanted.nodes, wanted.seed)).await?;
             return Err(why.context(format!("the nodes' folders: {}", kept.display())));
         }
-        let mut doors = vec![];
+        let mut listeners = vec![];
         for client in 0..wanted.clients {
-            doors.push(cluster.doors(client).await?);
+            listeners.push(cluster.listeners(client).await?);
         }
         let leaders = Leaders::watch(cluster.https(0));
         Ok(Many {
             random,
             cluster,
-            doors,
+            listeners,
             leaders,
             recorder: Recorder::default(),
             records: vec![],
@@ -80,14 +80,14 @@ impl Many {
         let (counts, rest) = self.load(round, plan).await?;
         self.turn_to_members();
         self.counts.add(&counts);
-        let kept = check::era(&self.doors[0], &self.records, &mut self.before).await?;
+        let kept = check::era(&self.listeners[0], &self.records, &mut self.before).await?;
         self.ask_again().await?;
         if round.is_multiple_of(ERA) {
             self.kept.extend(kept);
         }
         if !self.kept.is_empty() {
             let one = &self.kept[self.random.random_range(0..self.kept.len())];
-            check::kept(&self.doors[0].client, one).await?;
+            check::kept(&self.listeners[0].client, one).await?;
         }
         self.leaders.check()?;
         self.cluster.check_no_panic()?;
@@ -96,20 +96,20 @@ impl Many {
 
     /// HTTP clients know who is there; Rust clients were told the first nodes and have found the others by themselves.
     fn turn_to_members(&mut self) {
-        for (n, doors) in self.doors.iter_mut().enumerate() {
+        for (n, listeners) in self.listeners.iter_mut().enumerate() {
             let mut https = self.cluster.https(n);
-            doors.http = https.remove(0);
-            doors.others = https;
+            listeners.http = https.remove(0);
+            listeners.others = https;
         }
     }
 
     async fn begin_era(&mut self, era: u64) -> Result<()> {
         self.records.clear();
         self.before = Default::default();
-        for doors in &mut self.doors {
-            doors.era = era;
+        for listeners in &mut self.listeners {
+            listeners.era = era;
         }
-        check::create(&self.doors[0]).await
+        check::create(&self.listeners[0]).await
     }
 
     /// Clients at work, the fault and the move and their end, the cluster at rest, and every client's last answer.
@@ -120,9 +120,9 @@ impl Many {
         let stop = Arc::new(AtomicBool::new(false));
         let until = Until::Told(stop.clone());
         let name = format!("r{round}");
-        let money = start(&name, &self.doors, &mut self.random, &until);
+        let money = start(&name, &self.listeners, &mut self.random, &until);
         let keys = Keys::new(&name, self.recorder.clone());
-        let readers = keys.start(&self.doors, &mut self.random, &until);
+        let readers = keys.start(&self.listeners, &mut self.random, &until);
         let mut stage = Stage::new(&mut self.cluster, &mut self.leaders, &plan.fault, GROUPS, self.sabotage);
         if let Some(wanted) = &plan.wanted {
             wanted.run(&mut stage).await.with_context(|| format!("{wanted}"))?;
@@ -137,7 +137,7 @@ impl Many {
         stop.store(true, Ordering::Relaxed);
         let mut told = collect(money).await?;
         let mut events = collect(readers).await?;
-        let reads = read_all(&self.doors, &self.recorder, &events).await?;
+        let reads = read_all(&self.listeners, &self.recorder, &events).await?;
         events.extend(reads);
         // A search may take a while; the nodes go on meanwhile.
         let checked = tokio::task::spawn_blocking(move || history::check(&events)).await??;
@@ -151,8 +151,8 @@ impl Many {
         let answered: Vec<&Record> = self.records.iter().filter(|record| record.op.has_id()).collect();
         for _ in 0..ASKED_AGAIN.min(answered.len()) {
             let record = answered[self.random.random_range(0..answered.len())];
-            let client = self.random.random_range(0..self.doors.len());
-            check::asked_again(&self.doors[client], record).await?;
+            let client = self.random.random_range(0..self.listeners.len());
+            check::asked_again(&self.listeners[client], record).await?;
         }
         Ok(())
     }
@@ -160,7 +160,7 @@ impl Many {
     /// Everything that was ever left is still there, and all nodes stop when told.
     pub async fn end(&mut self) -> Result<String> {
         for one in &self.kept {
-            check::kept(&self.doors[0].client, one).await?;
+            check::kept(&self.listeners[0].client, one).await?;
         }
         let terms = self.leaders.check()?;
         for number in self.cluster.members() {

@@ -101,8 +101,8 @@ impl<'a> Stage<'a> {
         };
         if self.fault.takes_leaders().is_some() && !hit.is_empty() {
             let others: Vec<_> = self.cluster.members().into_iter().filter(|n| *n != node).collect();
-            let doors: Vec<_> = others.into_iter().map(|n| self.cluster.http(n)).collect();
-            self.probe = (!doors.is_empty()).then(|| Probe::start(&led, self.groups, &doors, since));
+            let listeners: Vec<_> = others.into_iter().map(|n| self.cluster.http(n)).collect();
+            self.probe = (!listeners.is_empty()).then(|| Probe::start(&led, self.groups, &listeners, since));
         }
         self.state = State::On { hit, since };
         Ok(())

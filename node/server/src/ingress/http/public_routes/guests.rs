@@ -7,7 +7,7 @@
 
 mod response;
 
-use super::{Origin, for_strangers, sandboxing};
+use super::{Origin, for_visitors, sandboxing};
 use crate::accounts::secret;
 use crate::ingress::http::{body, call, files, headers, public, reply};
 use crate::ingress::{IngressResponse, IngressState, ResolvedEndpoint};
@@ -174,11 +174,11 @@ async fn ask<T: DeserializeOwned>(
     resolved: &Arc<ResolvedEndpoint>,
     request: &impl Serialize,
 ) -> Result<T, Error> {
-    let caller = ingress.access.visitor(account).await.map_err(for_strangers)?;
+    let caller = ingress.access.visitor(account).await.map_err(for_visitors)?;
     let (body, deadline) = (wire::endpoint::encode(request)?.into(), Instant::now() + TIME);
     let request_id = RequestId::None;
     let entering = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
-    match call::run(ingress, resolved, entering).await.map_err(for_strangers)? {
+    match call::run(ingress, resolved, entering).await.map_err(for_visitors)? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => wire::endpoint::decode(&reply),
         IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a route cannot lead to a stream")),
     }

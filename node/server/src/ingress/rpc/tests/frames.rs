@@ -110,7 +110,7 @@ async fn nonsense_before_and_after_the_hello_ends_the_connection() {
 }
 
 #[tokio::test]
-async fn a_bad_token_is_told_then_the_door_closes() {
+async fn a_bad_token_is_told_then_the_listener_closes() {
     let node = run(Fake::echo()).await;
     for token in ["", "cmn_wrong"] {
         let mut raw = Raw::new(node.at).await;
@@ -209,7 +209,7 @@ async fn too_many_on_one_connection_are_refused_not_held() {
 }
 
 #[tokio::test]
-async fn a_late_call_is_answered_by_the_door() {
+async fn a_late_call_is_answered_by_the_listener() {
     let node = run(Fake::new(|_| Reaction::Later(oneshot::channel().1))).await;
     let mut raw = Raw::admitted(node.at).await;
     raw.send(&[Frame { time_left_ms: 50, ..call(1, "Credit", json("{}")) }]).await;

@@ -205,7 +205,7 @@ async fn clients_do_not_keep_nodes_out() {
 }
 
 #[tokio::test]
-async fn a_node_link_outlives_the_door() {
+async fn a_node_link_outlives_the_listener() {
     let ours = keyring();
     let node = run_trusting(Fake::echo(), &ours, |_| {}).await;
     let stream = TcpStream::connect(node.at).await.unwrap();
