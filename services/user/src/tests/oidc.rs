@@ -109,9 +109,8 @@ fn an_existing_user_is_linked_only_if_both_sides_have_verified_the_address() {
 
     // Somebody else may have signed up with the address, so the user must also show that they know the password.
     on.call(imported("2", "joe", JOE)).unwrap();
-    let session_of = |email: &str| {
-        on.call(SignInRequest::default().email(email.into()).password(PASSWORD.into())).unwrap().session_id
-    };
+    let session_of =
+        |email: &str| on.call(SignInRequest::default().email(email.into()).password("U*U".into())).unwrap().session_id;
     let link = |session| finish(&on, visit(&on, &provider, json!({"email": "Grace@example.com"})).session_id(session));
     refused(link(String::new()), EMAIL_TAKEN);
     refused(link(session_of(JOE)), EMAIL_TAKEN);

@@ -113,13 +113,14 @@ impl Connection {
         loop {
             let had_live = self.has_live_stream();
             let text = tokio::select! {
+                biased;
                 () = stopped(guard) => return Err(End::Stopping),
-                message = session.hear() => self.handle_message(message?).map_err(|error| error.at("v1"))?,
-                Some((id, event)) = events.recv() => self.handle_event(id, event),
                 () = sleep_until(heartbeat) => {
                     heartbeat = Instant::now() + PING_EVERY;
                     Some("{}".into())
                 }
+                message = session.hear() => self.handle_message(message?).map_err(|error| error.at("v1"))?,
+                Some((id, event)) = events.recv() => self.handle_event(id, event),
             };
             // Without this limit, a client that has no valid token could keep its socket for ever.
             if had_live || self.has_live_stream() {
