@@ -81,7 +81,7 @@ pub struct Items {
     items: RawItems,
     caller: Caller,
     endpoint: Endpoint,
-    _held: (Permit, Option<Share>),
+    _held: Box<(Permit, Option<Share>)>,
 }
 
 impl Items {
@@ -161,7 +161,7 @@ impl IngressState {
                         items,
                         caller,
                         endpoint: resolved.endpoint.clone(),
-                        _held: (permit, share),
+                        _held: Box::new((permit, share)),
                     })
                 }
             })
