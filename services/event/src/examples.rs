@@ -68,6 +68,7 @@ fn topics(service: Service) -> Service {
         )
 }
 
+/// The stream comes last, because on a real node the replies after it would depend on when it is closed.
 fn work_queue(service: Service) -> Service {
     let (topic, group) = (|| "jobs".to_string(), || "workers".to_string());
     let (first, later) =
@@ -75,17 +76,6 @@ fn work_queue(service: Service) -> Service {
     let job = || message("resize", "cat.jpg");
     let state =
         GroupState { name: group(), max_attempts: 8, backoff_ms: 500, max_backoff_ms: 60_000, ..Default::default() };
-    let letter = DeadLetter {
-        topic: topic(),
-        group: group(),
-        id: first(),
-        position: 1,
-        timestamp: Time(1),
-        message: job(),
-        attempts: 1,
-        detail: "not a picture".into(),
-        ..Default::default()
-    };
     service
         .example(
             "Allow eight attempts, with a back-off from half a second up to a minute",
@@ -118,6 +108,49 @@ fn work_queue(service: Service) -> Service {
             },
             PublishBatchResponse { ids: vec!["00000526-5c00-7000-bb9a-6609db5047ca".into()] },
         )
+        .example(
+            "Try a job again in a minute, if a consumer holds it",
+            NackV2Request {
+                topic: topic(),
+                group: group(),
+                ids: vec![first()],
+                reason: "the disk is full".into(),
+                delay_ms: Some(60_000),
+                ..Default::default()
+            },
+            NackResponse { events: 0 },
+        )
+        .example(
+            "Show the lag and the dead letters of the groups",
+            GroupsV2Request { topic: topic() },
+            GroupsV2Response { groups: vec![GroupState { lag: 1, ..state }], delayed: 2 },
+        )
+        .example(
+            "List the dead letters of a topic",
+            DeadLettersRequest { topic: topic(), ..Default::default() },
+            DeadLettersResponse::default(),
+        )
+        .example(
+            "Deliver the dead letters again",
+            ReplayDeadLettersRequest { topic: topic(), group: group(), all: true, ids: vec![] },
+            DeadLetterCounts::default(),
+        )
+        .example(
+            "Delete a dead letter, if it exists",
+            DeleteDeadLettersRequest { topic: topic(), group: group(), all: false, ids: vec![first()] },
+            DeadLetterCounts::default(),
+        )
+        .example(
+            "List the topics, including those without events",
+            TopicsV2Request { include_empty: true, ..Default::default() },
+            TopicsResponse {
+                topics: vec![
+                    Topic { name: topic(), events: 1, bytes: 120, last: Time(1) },
+                    Topic { name: "user".into(), events: 3, bytes: 356, last: Time(3) },
+                ],
+                cursor: String::new(),
+            },
+        )
         .stream_example(
             "Take jobs, each with the number of its attempt",
             ConsumeV2Request { topic: topic(), group: group(), manual_ack: true, ..Default::default() },
@@ -129,50 +162,6 @@ fn work_queue(service: Service) -> Service {
                 attempt: 1,
                 ..Default::default()
             }],
-        )
-        .example(
-            "Give up on a job",
-            NackV2Request {
-                topic: topic(),
-                group: group(),
-                ids: vec![first()],
-                reason: "not a picture".into(),
-                give_up: true,
-                ..Default::default()
-            },
-            NackResponse { events: 1 },
-        )
-        .example(
-            "Show the lag and the dead letters of the groups",
-            GroupsV2Request { topic: topic() },
-            GroupsV2Response { groups: vec![GroupState { dead_letters: 1, ..state }], delayed: 2 },
-        )
-        .example(
-            "List the dead letters of a topic",
-            DeadLettersRequest { topic: topic(), ..Default::default() },
-            DeadLettersResponse { dead_letters: vec![letter], cursor: String::new() },
-        )
-        .example(
-            "Deliver the dead letters again",
-            ReplayDeadLettersRequest { topic: topic(), group: group(), all: true, ids: vec![] },
-            DeadLetterCounts { events: 1, remaining: 0 },
-        )
-        .example(
-            "Delete a dead letter that has been replayed already",
-            DeleteDeadLettersRequest { topic: topic(), group: group(), all: false, ids: vec![first()] },
-            DeadLetterCounts::default(),
-        )
-        .example(
-            "List the topics, including those without events",
-            TopicsV2Request { include_empty: true, ..Default::default() },
-            TopicsResponse {
-                topics: vec![
-                    Topic { name: topic(), events: 1, bytes: 120, last: Time(1) },
-                    Topic { name: "jobs.dead".into(), events: 1, bytes: 120, last: Time(1) },
-                    Topic { name: "user".into(), events: 3, bytes: 356, last: Time(3) },
-                ],
-                cursor: String::new(),
-            },
         )
 }
 
