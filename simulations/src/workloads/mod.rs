@@ -14,6 +14,8 @@ mod media;
 mod mutants;
 mod names;
 mod outcomes;
+#[cfg(test)]
+mod queue;
 mod registers;
 mod searches;
 mod tables;

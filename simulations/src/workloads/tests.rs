@@ -33,6 +33,17 @@ fn no_row_is_seen_by_another_account() {
     crate::Simulation::of(|| vec![::services::cache::service()]).clients(1, super::accounts::run).seeds(5).check();
 }
 
+/// The workload is not in `all`, because that would change what the recorded seeds below reproduce.
+#[test]
+fn a_work_queue_loses_no_job() {
+    // The jobs of a lost consumer wait for its lease.
+    let workloads = [crate::workload::Workload::new("queue", super::queue::run).within_ms(60_000)];
+    for seed in 0..if cfg!(feature = "long-tests") { 40 } else { 5 } {
+        run_with(Plan::of(seed), Trace::default(), &services(), &workloads)
+            .unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}
+
 #[test]
 fn timers_ring_under_a_leader_that_started_a_day_behind_and_was_set_right() {
     run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
