@@ -794,6 +794,40 @@ example!(db_watch_1, "db", "Watch", r#"{"table":"users","after":4}"#, |client| {
     }
 });
 
+example!(db_watch_2, "db", "Watch", r#"{"table":"users","after":0,"query":"age > 40","params":{},"records":false,"existing":true,"table_id":""}"#, |client| {
+    let mut items = client.stream(db::WatchV2Request::default()
+        .table("users".into())
+        .query("age > 40".into())
+        .existing(true)).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(db_setrules_1, "db", "SetRules", r#"{"table":"users","read":"$user != ''","create":"","update":"id == $user","delete":""}"#, |client| {
+    let reply = client.call(db::SetRulesRequest::default()
+        .table("users".into())
+        .read("$user != ''".into())
+        .update("id == $user".into())).await?;
+});
+
+example!(db_readrules_1, "db", "ReadRules", r#"{"table":"users"}"#, |client| {
+    let reply = client.call(db::ReadRulesRequest::default()
+        .table("users".into())).await?;
+});
+
+example!(db_configuresearch_1, "db", "ConfigureSearch", r#"{"table":"users","fields":["name"]}"#, |client| {
+    let reply = client.call(db::ConfigureSearchRequest::default()
+        .table("users".into())
+        .fields(vec!["name".into()])).await?;
+});
+
+example!(db_search_1, "db", "Search", r#"{"table":"users","text":"jan*","query":"","params":{},"limit":0,"cursor":"","fields":[]}"#, |client| {
+    let reply = client.call(db::SearchRequest::default()
+        .table("users".into())
+        .text("jan*".into())).await?;
+});
+
 example!(dns_query_1, "dns", "Query", r#"{"name":"example.com","type":"MX"}"#, |client| {
     let reply = client.call(dns::QueryRequest::default()
         .name("example.com".into())
@@ -934,6 +968,23 @@ example!(event_publish_1, "event", "Publish", r#"{"topic":"user","message":{"typ
     }).await?;
 });
 
+example!(event_publish_2, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"},"key":"","delay_ms":0,"at":null}"#, |client| {
+    let reply = client.call(event::PublishV2Request::default()
+        .topic("jobs".into())
+        .message([
+            ("resize".into(), wire::Json(serde_json::json!("cat.jpg"))),
+        ].into())).await?;
+});
+
+example!(event_publish_3, "event", "Publish", r#"{"topic":"jobs","message":{"resize":"cat.jpg"},"key":"","delay_ms":3600000,"at":null}"#, |client| {
+    let reply = client.call(event::PublishV2Request::default()
+        .topic("jobs".into())
+        .message([
+            ("resize".into(), wire::Json(serde_json::json!("cat.jpg"))),
+        ].into())
+        .delay_ms(3600000)).await?;
+});
+
 example!(event_consume_1, "event", "Consume", r#"{"topic":"user","group":"mail","offset":"1970-01-01T00:00:00.000000001Z","after":"","reset":false,"manual_ack":true,"ack_wait":0}"#, |client| {
     let mut items = client.stream(event::ConsumeRequest {
         topic: "user".into(),
@@ -942,6 +993,16 @@ example!(event_consume_1, "event", "Consume", r#"{"topic":"user","group":"mail",
         manual_ack: true,
         ..Default::default()
     }).await?;
+    while let Some(item) = items.next().await {
+        println!("{:?}", item?);
+    }
+});
+
+example!(event_consume_2, "event", "Consume", r#"{"topic":"jobs","group":"workers","offset":"1970-01-01T00:00:00Z","after":"","reset":false,"manual_ack":true,"ack_wait":0}"#, |client| {
+    let mut items = client.stream(event::ConsumeV2Request::default()
+        .topic("jobs".into())
+        .group("workers".into())
+        .manual_ack(true)).await?;
     while let Some(item) = items.next().await {
         println!("{:?}", item?);
     }
@@ -974,6 +1035,20 @@ example!(event_publishbatch_1, "event", "PublishBatch", r#"{"topic":"user","even
     }).await?;
 });
 
+example!(event_publishbatch_2, "event", "PublishBatch", r#"{"topic":"jobs","events":[{"message":{"resize":"cat.jpg"},"key":""}],"delay_ms":86400000,"at":null}"#, |client| {
+    let reply = client.call(event::PublishBatchV2Request::default()
+        .topic("jobs".into())
+        .events(vec![
+            event::News {
+                message: [
+                    ("resize".into(), wire::Json(serde_json::json!("cat.jpg"))),
+                ].into(),
+                ..Default::default()
+            },
+        ])
+        .delay_ms(86400000)).await?;
+});
+
 example!(event_ack_1, "event", "Ack", r#"{"topic":"user","group":"mail","ids":["00000000-0000-7000-bdac-1597565b8144"]}"#, |client| {
     let reply = client.call(event::AckRequest {
         topic: "user".into(),
@@ -990,16 +1065,83 @@ example!(event_nack_1, "event", "Nack", r#"{"topic":"user","group":"mail","ids":
     }).await?;
 });
 
+example!(event_nack_2, "event", "Nack", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"delay_ms":60000,"reason":"the disk is full","attempt":0,"give_up":false}"#, |client| {
+    let reply = client.call(event::NackV2Request::default()
+        .topic("jobs".into())
+        .group("workers".into())
+        .ids(vec!["00000000-0000-7000-95df-2ea78fec736f".into()])
+        .delay_ms(Some(60000))
+        .reason("the disk is full".into())).await?;
+});
+
 example!(event_topics_1, "event", "Topics", r#"{"limit":0,"cursor":""}"#, |client| {
     let reply = client.call(event::TopicsRequest::default()).await?;
+});
+
+example!(event_topics_2, "event", "Topics", r#"{"limit":0,"cursor":"","include_empty":true}"#, |client| {
+    let reply = client.call(event::TopicsV2Request::default()
+        .include_empty(true)).await?;
 });
 
 example!(event_groups_1, "event", "Groups", r#"{"topic":"user"}"#, |client| {
     let reply = client.call(event::GroupsRequest { topic: "user".into() }).await?;
 });
 
+example!(event_groups_2, "event", "Groups", r#"{"topic":"jobs"}"#, |client| {
+    let reply = client.call(event::GroupsV2Request::default()
+        .topic("jobs".into())).await?;
+});
+
 example!(event_delete_1, "event", "Delete", r#"{"topic":"user"}"#, |client| {
     let reply = client.call(event::DeleteRequest { topic: "user".into() }).await?;
+});
+
+example!(event_configuregroup_1, "event", "ConfigureGroup", r#"{"topic":"jobs","group":"workers","max_attempts":8,"backoff_ms":500,"max_backoff_ms":60000}"#, |client| {
+    let reply = client.call(event::ConfigureGroupRequest::default()
+        .topic("jobs".into())
+        .group("workers".into())
+        .max_attempts(Some(8))
+        .backoff_ms(Some(500))
+        .max_backoff_ms(Some(60000))).await?;
+});
+
+example!(event_deletegroup_1, "event", "DeleteGroup", r#"{"topic":"user","group":"crm"}"#, |client| {
+    let reply = client.call(event::DeleteGroupRequest::default()
+        .topic("user".into())
+        .group("crm".into())).await?;
+});
+
+example!(event_deadletters_1, "event", "DeadLetters", r#"{"topic":"jobs","group":"","limit":0,"cursor":""}"#, |client| {
+    let reply = client.call(event::DeadLettersRequest::default()
+        .topic("jobs".into())).await?;
+});
+
+example!(event_replaydeadletters_1, "event", "ReplayDeadLetters", r#"{"topic":"jobs","group":"workers","ids":[],"all":true}"#, |client| {
+    let reply = client.call(event::ReplayDeadLettersRequest::default()
+        .topic("jobs".into())
+        .group("workers".into())
+        .all(true)).await?;
+});
+
+example!(event_deletedeadletters_1, "event", "DeleteDeadLetters", r#"{"topic":"jobs","group":"workers","ids":["00000000-0000-7000-95df-2ea78fec736f"],"all":false}"#, |client| {
+    let reply = client.call(event::DeleteDeadLettersRequest::default()
+        .topic("jobs".into())
+        .group("workers".into())
+        .ids(vec!["00000000-0000-7000-95df-2ea78fec736f".into()])).await?;
+});
+
+example!(event_setwebhook_1, "event", "SetWebhook", r#"{"topic":"user","group":"crm","url":"https://example.com/hooks/user","concurrency":0,"secret":"whsec_ZXhhbXBsZSBvbmx5LCB1c2UgYW5vdGhlciBvbmU=","rotate_secret":false,"offset":null}"#, |client| {
+    let reply = client.call(event::SetWebhookRequest::default()
+        .topic("user".into())
+        .group("crm".into())
+        .url("https://example.com/hooks/user".into())
+        .secret("whsec_ZXhhbXBsZSBvbmx5LCB1c2UgYW5vdGhlciBvbmU=".into())).await?;
+});
+
+example!(event_deletewebhook_1, "event", "DeleteWebhook", r#"{"topic":"user","group":"crm"}"#, |client| {
+    let reply = client.call(event::DeleteWebhookRequest::default()
+        .topic("user".into())
+        .group("crm".into())).await?;
 });
 
 example!(file_read_1, "file", "Read", r#"{"project":"examples","path":"/documents/text-files/file.txt"}"#, |client| {
@@ -1077,7 +1219,7 @@ example!(forex_history_1, "forex", "History", r#"{"symbol":"EURUSD"}"#, |client|
         .symbol("EURUSD".into())).await?;
 });
 
-example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0}"#, |client| {
+example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }","repo":"","branch":"","subfolder":"","entrypoint":"","runtime":"js","region":"","env_vars":{},"upload":"","scopes":["none"],"schedule":"","topic":"","private":false,"timeout":0,"memory":0,"end_users":false}"#, |client| {
     let reply = client.call(function::DeployRequest::default()
         .name("hello".into())
         .source("exports.hello = (req) => { console.log('called'); return { message: `Hello ${req.body.name}` } }".into())
@@ -1085,7 +1227,7 @@ example!(function_deploy_1, "function", "Deploy", r#"{"name":"hello","source":"e
         .scopes(vec!["none".into()])).await?;
 });
 
-example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0}"#, |client| {
+example!(function_update_1, "function", "Update", r#"{"name":"hello","source":"","upload":"","runtime":"","entrypoint":"","env_vars":{"LANGUAGE":"en"},"scopes":[],"schedule":"0 9 * * *","topic":null,"private":null,"timeout":0,"memory":0,"end_users":null}"#, |client| {
     let reply = client.call(function::UpdateRequest::default()
         .name("hello".into())
         .env_vars([("LANGUAGE".into(), "en".into())].into())
@@ -1388,11 +1530,30 @@ example!(image_list_1, "image", "List", r#"{"limit":0,"cursor":""}"#, |client| {
     let reply = client.call(image::ListRequest::default()).await?;
 });
 
+example!(image_list_2, "image", "List", r#"{"limit":0,"cursor":"","prefix":"dot"}"#, |client| {
+    let reply = client.call(image::ListV2Request::default()
+        .prefix("dot".into())).await?;
+});
+
 example!(image_link_1, "image", "Link", r#"{"name":"dot.gif","ttl":60}"#, |client| {
     let reply = client.call(image::LinkRequest {
         name: "dot.gif".into(),
         ttl: 60,
     }).await?;
+});
+
+example!(image_setrules_1, "image", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner","max_bytes":0}]}"#, |client| {
+    let reply = client.call(image::SetRulesRequest::default()
+        .rules(vec![
+            image::Rule::default()
+                .prefix("private/$user/".into())
+                .read("owner".into())
+                .write("owner".into()),
+        ])).await?;
+});
+
+example!(image_readrules_1, "image", "ReadRules", r#"{}"#, |client| {
+    let reply = client.call(image::ReadRulesRequest::default()).await?;
 });
 
 example!(ip_lookup_1, "ip", "Lookup", r#"{"ip":"93.148.214.31"}"#, |client| {
@@ -2110,6 +2271,17 @@ example!(search_describeindex_1, "search", "DescribeIndex", r#"{"index":"article
         .index("articles".into())).await?;
 });
 
+example!(search_setrules_1, "search", "SetRules", r#"{"index":"articles","read":"author == $user OR published == true"}"#, |client| {
+    let reply = client.call(search::SetRulesRequest::default()
+        .index("articles".into())
+        .read("author == $user OR published == true".into())).await?;
+});
+
+example!(search_readrules_1, "search", "ReadRules", r#"{"index":"articles"}"#, |client| {
+    let reply = client.call(search::ReadRulesRequest::default()
+        .index("articles".into())).await?;
+});
+
 example!(secret_get_1, "secret", "Get", r#"{"key":"smtp","path":"login/password"}"#, |client| {
     let reply = client.call(secret::GetRequest {
         key: "smtp".into(),
@@ -2277,6 +2449,20 @@ example!(space_deletemany_1, "space", "DeleteMany", r#"{"names":["b.txt","film.m
     let reply = client.call(space::DeleteManyRequest {
         names: vec!["b.txt".into(), "film.mp4".into()],
     }).await?;
+});
+
+example!(space_setrules_1, "space", "SetRules", r#"{"rules":[{"prefix":"private/$user/","read":"owner","write":"owner","max_bytes":0}]}"#, |client| {
+    let reply = client.call(space::SetRulesRequest::default()
+        .rules(vec![
+            space::Rule::default()
+                .prefix("private/$user/".into())
+                .read("owner".into())
+                .write("owner".into()),
+        ])).await?;
+});
+
+example!(space_readrules_1, "space", "ReadRules", r#"{}"#, |client| {
+    let reply = client.call(space::ReadRulesRequest::default()).await?;
 });
 
 example!(spam_classify_1, "spam", "Classify", r#"{"email_body":"","to":"","from":"ada@example.com","subject":"Welcome","text_body":"Hi there","html_body":"","threshold":0.0}"#, |client| {
@@ -2676,6 +2862,11 @@ example!(user_sendverificationemail_1, "user", "SendVerificationEmail", r#"{"ema
     }).await?;
 });
 
+example!(user_sendverificationemail_2, "user", "SendVerificationEmail", r#"{"email":"ada@example.com","subject":"","text_content":"","redirect_url":"","failure_redirect_url":"","from_name":""}"#, |client| {
+    let reply = client.call(user::SendVerificationEmailV2Request::default()
+        .email("ada@example.com".into())).await?;
+});
+
 example!(user_verifyemail_1, "user", "VerifyEmail", r#"{"token":"633NsWcNS3IVoWGCdsDUPJnX38XoPgQK37Hie38DKsebskK4QzOZ7mlPWHuDJYw5gjsueihsmUajrTvkwH04ugaNEgEh0HNPK3sgBJ2bCsqzVNvWP59R50QKL0XyStvDaFoaGmpLFOk50TTjxrQDlsBTZB6r7JM2avMLv5rXzGaVCnSrn4wFYQ0dz64Bb2VpwkFYKJELAS8Bp6yqxrFp8wD7f0rM0kUAAbxwju7LtErnf2VoXMSWvvvYyqvsn9Hp"}"#, |client| {
     let reply = client.call(user::VerifyEmailRequest {
         token: "633NsWcNS3IVoWGCdsDUPJnX38XoPgQK37Hie38DKsebskK4QzOZ7mlPWHuDJYw5gjsueihsmUajrTvkwH04ugaNEgEh0HNPK3sgBJ2bCsqzVNvWP59R50QKL0XyStvDaFoaGmpLFOk50TTjxrQDlsBTZB6r7JM2avMLv5rXzGaVCnSrn4wFYQ0dz64Bb2VpwkFYKJELAS8Bp6yqxrFp8wD7f0rM0kUAAbxwju7LtErnf2VoXMSWvvvYyqvsn9Hp".into(),
@@ -2690,6 +2881,11 @@ example!(user_sendpasswordresetemail_1, "user", "SendPasswordResetEmail", r#"{"e
         from_name: "Awesome Dot Com".into(),
         ..Default::default()
     }).await?;
+});
+
+example!(user_sendpasswordresetemail_2, "user", "SendPasswordResetEmail", r#"{"email":"ada@example.com","subject":"","text_content":"","from_name":"","expiration":0}"#, |client| {
+    let reply = client.call(user::SendPasswordResetEmailV2Request::default()
+        .email("ada@example.com".into())).await?;
 });
 
 example!(user_resetpassword_1, "user", "ResetPassword", r#"{"email":"joe@example.com","code":"Jy1Fg7UQ","new_password":"Password3","confirm_password":"Password3"}"#, |client| {
@@ -2721,6 +2917,73 @@ example!(user_verifytoken_1, "user", "VerifyToken", r#"{"token":"633NsWcNS3IVoWG
 
 example!(user_outbox_1, "user", "Outbox", r#"{"to":""}"#, |client| {
     let reply = client.call(user::OutboxRequest::default()).await?;
+});
+
+example!(user_signup_1, "user", "SignUp", r#"{"email":"ada@example.com","password":"Password1","username":"","profile":{}}"#, |client| {
+    let reply = client.call(user::SignUpRequest::default()
+        .email("ada@example.com".into())
+        .password("Password1".into())).await?;
+});
+
+example!(user_signin_1, "user", "SignIn", r#"{"email":"ada@example.com","password":"Password1","code":"","device":""}"#, |client| {
+    let reply = client.call(user::SignInRequest::default()
+        .email("ada@example.com".into())
+        .password("Password1".into())).await?;
+});
+
+example!(user_refresh_1, "user", "Refresh", r#"{"session_id":"066F4Eol9LMnxLZQYsqo4PMAYuY68BoSQcPzkP6LV7cBdEygmgMwyKEiTDqBaHs1OhTXObTu7GSZzGUNjL373kYAzvz2eqfQ6YOFs1J18gcw5zEjhuYVI2RiHZXKe2ql"}"#, |client| {
+    let reply = client.call(user::RefreshRequest::default()
+        .session_id("066F4Eol9LMnxLZQYsqo4PMAYuY68BoSQcPzkP6LV7cBdEygmgMwyKEiTDqBaHs1OhTXObTu7GSZzGUNjL373kYAzvz2eqfQ6YOFs1J18gcw5zEjhuYVI2RiHZXKe2ql".into())).await?;
+});
+
+example!(user_setmailtemplate_1, "user", "SetMailTemplate", r#"{"kind":"verification","subject":"Welcome","text_content":"Verify your address: $micro_verification_link","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
+    let reply = client.call(user::SetMailTemplateRequest::default()
+        .kind("verification".into())
+        .subject("Welcome".into())
+        .text_content("Verify your address: $micro_verification_link".into())).await?;
+});
+
+example!(user_setmailtemplate_2, "user", "SetMailTemplate", r#"{"kind":"password_reset","subject":"Your code","text_content":"Open https://example.com/reset#$code","from_name":"","redirect_url":"","failure_redirect_url":""}"#, |client| {
+    let reply = client.call(user::SetMailTemplateRequest::default()
+        .kind("password_reset".into())
+        .subject("Your code".into())
+        .text_content("Open https://example.com/reset#$code".into())).await?;
+});
+
+example!(user_listmailtemplates_1, "user", "ListMailTemplates", r#"{}"#, |client| {
+    let reply = client.call(user::ListMailTemplatesRequest::default()).await?;
+});
+
+example!(user_setoidcprovider_1, "user", "SetOidcProvider", r#"{"name":"example","issuer":"https://id.example.com","client_id":"photos","client_secret":"the-secret","redirect_urls":["https://photos.example.com/"]}"#, |client| {
+    let reply = client.call(user::SetOidcProviderRequest::default()
+        .name("example".into())
+        .issuer("https://id.example.com".into())
+        .client_id("photos".into())
+        .client_secret("the-secret".into())
+        .redirect_urls(vec!["https://photos.example.com/".into()])).await?;
+});
+
+example!(user_listoidcproviders_1, "user", "ListOidcProviders", r#"{}"#, |client| {
+    let reply = client.call(user::ListOidcProvidersRequest::default()).await?;
+});
+
+example!(user_deleteoidcprovider_1, "user", "DeleteOidcProvider", r#"{"name":"example"}"#, |client| {
+    let reply = client.call(user::DeleteOidcProviderRequest::default()
+        .name("example".into())).await?;
+});
+
+example!(user_startoidc_1, "user", "StartOidc", r#"{"provider":"example","redirect_url":"https://photos.example.com/","code_challenge":"4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4"}"#, |client| {
+    let reply = client.call(user::StartOidcRequest::default()
+        .provider("example".into())
+        .redirect_url("https://photos.example.com/".into())
+        .code_challenge("4UBQ-0mgQXWky2ndItrjFPZOLbXpkIfLtBD9yPDe2n4".into())).await?;
+});
+
+example!(user_finishoidc_1, "user", "FinishOidc", r#"{"state":"example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo","code":"the-code","code_verifier":"use-32-random-bytes-in-url-safe-base64-here","totp_code":"","device":"","session_id":""}"#, |client| {
+    let reply = client.call(user::FinishOidcRequest::default()
+        .state("example.600.XNLCoDyoV8YDZib5gHWtjx8V1v9Yiv5rUUWwErABNMo".into())
+        .code("the-code".into())
+        .code_verifier("use-32-random-bytes-in-url-safe-base64-here".into())).await?;
 });
 
 example!(vehicle_lookup_1, "vehicle", "Lookup", r#"{"registration":"lc60 ota"}"#, |client| {
