@@ -4,6 +4,7 @@
 
 use super::openapi;
 use crate::ingress::IngressState;
+use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
@@ -12,7 +13,7 @@ use bytes::Bytes;
 use sdk::describe::Described;
 use serde_json::{Map, Value, json};
 use sha2::{Digest, Sha256};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use wire::Kind;
 
 /// Each file follows those that it imports. An import takes one line, and no two files declare the same name.
@@ -37,10 +38,17 @@ export class Commons extends Client {
 }
 "#;
 
-pub fn route(ingress: &IngressState) -> MethodRouter<Arc<IngressState>> {
-    let module = Bytes::from(module(ingress.catalogue.described().iter().chain(openapi::account())));
-    let tag = format!("\"{}\"", URL_SAFE_NO_PAD.encode(&Sha256::digest(&module)[..12]));
-    get(move |headers: HeaderMap| std::future::ready(answer(&module, &tag, &headers)))
+/// The module is built at the first request, so that a node starts sooner.
+pub fn route() -> MethodRouter<Arc<IngressState>> {
+    let built = Arc::new(OnceLock::new());
+    get(move |State(ingress): State<Arc<IngressState>>, headers: HeaderMap| {
+        let (module, tag) = built.get_or_init(|| {
+            let module = Bytes::from(module(ingress.catalogue.described().iter().chain(openapi::account())));
+            let tag = format!("\"{}\"", URL_SAFE_NO_PAD.encode(&Sha256::digest(&module)[..12]));
+            (module, tag)
+        });
+        std::future::ready(answer(module, tag, &headers))
+    })
 }
 
 fn answer(module: &Bytes, tag: &str, headers: &HeaderMap) -> Response {

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{MethodRouter, get};
 use sdk::describe::openapi::{Key, Options, document};
 use sdk::describe::{Described, describe};
-use std::sync::{Arc, LazyLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 /// Stands for the address until somebody asks.
 const SERVER: &str = "http://the-address-asked.invalid";
@@ -33,14 +33,17 @@ pub fn account() -> &'static [Described] {
     &DESCRIBED
 }
 
-/// The document is serialised once, because it has megabytes and is served without a token.
-pub fn route(ingress: &IngressState, services: &[Described]) -> MethodRouter<Arc<IngressState>> {
-    let key = if public::is_keyless(ingress) { Key::Optional } else { Key::Needed };
-    let options = Options { server: SERVER.into(), key, ..Options::default() };
-    let text: Arc<str> = document(services, VERSION, &options).to_string().into();
+/// The document is serialised once, because it has megabytes and is served without a token. That happens at the first
+/// request, so that a node starts sooner.
+pub fn route(services: fn(&IngressState) -> &[Described]) -> MethodRouter<Arc<IngressState>> {
+    let text = Arc::new(OnceLock::new());
     get(move |State(ingress): State<Arc<IngressState>>, request: Request| {
-        let text = text.clone();
-        async move { answer(&ingress, &text, request) }
+        let text = text.get_or_init(|| {
+            let key = if public::is_keyless(&ingress) { Key::Optional } else { Key::Needed };
+            let options = Options { server: SERVER.into(), key, ..Options::default() };
+            document(services(&ingress), VERSION, &options).to_string()
+        });
+        std::future::ready(answer(&ingress, text, request))
     })
 }
 

@@ -21,9 +21,9 @@ pub struct Peer(pub SocketAddr);
 pub fn router(ingress: Arc<IngressState>) -> Router {
     Router::new()
         .merge(console::routes(&ingress))
-        .route("/openapi.json", openapi::route(&ingress, ingress.catalogue.described()))
-        .route("/account.openapi.json", openapi::route(&ingress, openapi::account()))
-        .route("/client.js", client_module::route(&ingress))
+        .route("/openapi.json", openapi::route(|ingress| ingress.catalogue.described()))
+        .route("/account.openapi.json", openapi::route(|_| openapi::account()))
+        .route("/client.js", client_module::route())
         .route("/publicapi/explore/{what}", any(explore::answer))
         .route("/healthz", get(|| async { "ok\n" }))
         .route("/readyz", get(ready))
