@@ -276,7 +276,8 @@ async fn empty_bodies_and_unknown_fields_are_the_services_to_judge() -> Result<(
                 let makes = ["/v1/wallet/Create", "/v1/chat/Create"].contains(&path.as_str());
                 // And these are about what an account has one of by default.
                 let sets = ["db.configuretable", "github.unlink", "spam.forget", "spam.setlists", "wordle.delete"]
-                    .contains(&endpoint.id().as_str());
+                    .contains(&endpoint.id().as_str())
+                    || ["db.setrules", "image.setrules", "space.setrules"].contains(&endpoint.id().as_str());
                 ensure!(
                     makes || sets || !wrote(&node, &mut before, send).await?,
                     "{path} {body:?} wrote: {}",
