@@ -81,7 +81,10 @@ async fn lose(mut cluster: Cluster, lost: [usize; 2]) -> Result<bool> {
     cluster.at_rest(SOON).await?;
     // The rebuilt groups tolerate a failure again.
     cluster.nodes[survivor].kill()?;
-    has_every_key(&cluster.https(1)[0]).await?;
+    if let Err(why) = has_every_key(&cluster.https(1)[0]).await {
+        let kept = cluster.keep("lost-pair").await?;
+        return Err(why.context(format!("after a third node was killed; the logs are in {}", kept.display())));
+    }
     cluster.check_no_panic()?;
     Ok(stuck.contains(&&json!(0)))
 }
