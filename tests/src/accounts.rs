@@ -10,13 +10,13 @@ impl Http {
         self.call(&format!("/v1/account/{endpoint}"), &body).await?.done()
     }
 
-    /// Makes an account: the same listener, with a token for all of its services.
+    /// Creates an account, and returns a client of the same node with a token for all of its services.
     pub async fn new_account(&self, name: &str) -> Result<Http> {
         self.registry("Create", json!({"account": name})).await?;
         self.new_token(name, &["*"]).await
     }
 
-    /// The same listener with a new token.
+    /// Returns a client of the same node with a new token.
     pub async fn new_token(&self, account: &str, scopes: &[&str]) -> Result<Http> {
         let made = self.registry("CreateToken", json!({"account": account, "scopes": scopes})).await?;
         Ok(Http::new(self.at, Some(made["secret"].as_str().context("a secret")?.into())))

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 /// A node answers within 60 s, whatever its caller asks for.
 const ANSWER_WITHIN: Duration = Duration::from_secs(75);
 
-/// One node's listener; each request has a connection of its own.
+/// An HTTP client of one node. Each request opens its own connection.
 #[derive(Clone, Debug)]
 pub struct Http {
     pub at: SocketAddr,

@@ -197,7 +197,7 @@ impl Node {
         }
     }
 
-    /// Its HTTP listener, with the key.
+    /// Returns an HTTP client of this node, with its token.
     pub fn caller(&self) -> Http {
         Http::new(self.http(), self.token())
     }

@@ -21,7 +21,7 @@ impl Http {
         target(&self.call(&format!("/v1/{endpoint}"), &body).await?.done()?["url"])
     }
 
-    /// The same listener, without a key.
+    /// Returns a client of the same node without a token.
     pub fn visitor(&self) -> Http {
         Http::new(self.at, None)
     }

@@ -3,7 +3,7 @@
 use cluster::meta::Meta;
 use cluster::meta::request::Directives;
 
-/// Of every order that the placement controller gives.
+/// Checks a directive of the placement controller.
 pub fn who_may_lead(meta: &Meta, orders: &Directives) -> Result<(), String> {
     for (group, to) in &orders.hand_over {
         let node = meta.topology.node_of(*group, *to);

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use wire::ids::GroupId;
 
-/// A batch nobody answered for is given up after this long, at most.
+/// The longest time after which the sender gives up on an unacknowledged batch.
 const GIVEN_UP_US: u64 = 200_000;
 
 /// What waits for a shard.

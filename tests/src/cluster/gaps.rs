@@ -20,7 +20,7 @@ pub struct Probe {
 }
 
 impl Probe {
-    /// `listeners` are of nodes that the fault left alone; `of` is how many groups there are.
+    /// `listeners` belong to nodes that the fault did not affect, and `of` is the number of groups.
     pub fn start(hit: &[u64], of: u16, listeners: &[Http], since: Instant) -> Probe {
         let mut asking = JoinSet::new();
         // Meta has no keys.

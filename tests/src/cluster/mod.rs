@@ -149,7 +149,7 @@ impl Cluster {
         Ok(builder.connect().await?)
     }
 
-    /// Listeners of a client, which begins with the `first`th member.
+    /// Returns the listeners for one client, starting with those of member number `first`.
     pub async fn listeners(&self, first: usize) -> Result<Listeners> {
         let mut https = self.https(first);
         let http = https.remove(0);

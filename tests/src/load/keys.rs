@@ -84,7 +84,7 @@ impl Keys {
     }
 }
 
-/// Reads each key that occurs in the events once at each listener: what was lost shows in the end.
+/// Reads every key of the events through each listener, which reveals lost writes.
 pub async fn read_all(listeners: &[Listeners], recorder: &Recorder, events: &[Event]) -> Result<Vec<Event>> {
     let keys: BTreeSet<&str> = events.iter().map(|event| event.key.as_str()).collect();
     let (mut reads, readers) = (vec![], 1_000);

@@ -11,7 +11,7 @@ pub enum What {
     Increment { counter: usize, by: i64 },
 }
 
-/// By which listener and under which id.
+/// The listener through which a call is made, and its kind of request id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Way {
     /// The Rust client as programs use it: it retries by itself, in its session.

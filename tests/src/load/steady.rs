@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use tokio::sync::{OwnedRwLockReadGuard, OwnedRwLockWriteGuard, RwLock};
 use tokio::task::JoinSet;
 
-/// HTTP listeners of nodes that are up. Held for reading while a call is at one, for writing while its node is down.
+/// The HTTP listeners of running nodes. Each is read-locked during a call, and write-locked while its node is down.
 #[derive(Clone, Default)]
 pub struct Up(Arc<Lock<Vec<Listener>>>);
 
@@ -23,13 +23,13 @@ impl Up {
         self.0.write().unwrap_or_else(PoisonError::into_inner).push((listener, Arc::default()));
     }
 
-    /// Waits until nobody is at this listener; nobody comes while the guard is held.
+    /// Waits for the calls to this listener to end, and blocks new ones while the guard is held.
     pub async fn take_down(&self, number: usize) -> OwnedRwLockWriteGuard<()> {
         let (_, held) = self.0.read().unwrap_or_else(PoisonError::into_inner)[number].clone();
         held.write_owned().await
     }
 
-    /// Waits until nobody is at this listener; nobody comes ever again.
+    /// Waits for the calls to this listener to end, and removes it.
     pub async fn close(&self, number: usize) {
         std::mem::forget(self.take_down(number).await);
     }

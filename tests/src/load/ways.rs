@@ -22,7 +22,7 @@ const PAUSE: Duration = Duration::from_millis(5);
 pub struct Listeners {
     pub client: Client,
     pub http: Http,
-    /// HTTP listeners of other nodes: where whoever asks again goes next.
+    /// The HTTP listeners of other nodes, which retries use.
     pub others: Vec<Http>,
     /// The era: names of wallets and counters begin with it.
     pub era: u64,
@@ -104,12 +104,12 @@ impl Listeners {
         unreachable!("turns do not end")
     }
 
-    /// One of the listeners by chance.
+    /// Chooses one of the listeners at random.
     pub fn any(&self, random: &mut StdRng) -> &Http {
         self.listener(random.random_range(0..=self.others.len()))
     }
 
-    /// The own listener first, then the others in turn.
+    /// Returns the client's own listener first, and then the others in turn.
     fn listener(&self, turn: usize) -> &Http {
         match turn % (self.others.len() + 1) {
             0 => &self.http,

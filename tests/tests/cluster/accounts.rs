@@ -9,7 +9,7 @@ use tests::http::Http;
 use tests::wait::pass;
 
 const HOLDS_WITHIN: Duration = Duration::from_secs(1);
-/// It needs no quorum of its own: whatever refuses it is the listener.
+/// This call needs no quorum, so only the ingress can refuse it.
 const HELLO: &str = "/v1/helloworld/Call";
 
 /// Three nodes, and an account's caller at each.

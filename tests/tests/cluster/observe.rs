@@ -9,7 +9,7 @@ use tests::wait;
 
 const SOON: Duration = Duration::from_secs(60);
 
-/// Names from the listener down to `span`.
+/// Returns the names of the spans from the ingress down to `span`.
 fn path(spans: &[Value], span: &Value) -> String {
     let (name, parent) =
         (span["name"].as_str().unwrap_or_default(), spans.iter().find(|one| one["span"] == span["parent"]));

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 
 /// Longer than the node's own patience, which is 20 s for a head and 30 s for a body.
 const LET_GO_WITHIN: Duration = Duration::from_secs(60);
-/// As the listener has it.
+/// This equals the listener's own limit.
 const CONNECTIONS_MAX: usize = 4_096;
 
 async fn node() -> Result<Node> {

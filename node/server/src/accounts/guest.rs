@@ -1,4 +1,4 @@
-//! Tells the services that run users' code who is calling, which no other service learns.
+//! Tells the services that run users' code which scopes, request id and deadline their caller has.
 
 use super::{Caller, secret};
 use actors::call::Call;

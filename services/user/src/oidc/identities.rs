@@ -2,7 +2,8 @@
 //!
 //! An identity is an issuer and a subject, and is a unique name like an email address. The address matters only at the
 //! first sign-in, when both the provider and the user's account must have verified it. Otherwise somebody could claim
-//! another person's address on one side, and so get into that person's account on the other.
+//! another person's address on one side, and so get into that person's account on the other. A user who has a
+//! password must also be signed in.
 
 use super::state;
 use crate::accounts::{self, UserNames};

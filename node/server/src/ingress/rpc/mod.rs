@@ -96,8 +96,8 @@ pub async fn serve_within(
 
 /// Serves TLS as well, and plain frames to this machine only.
 ///
-/// Connections of nodes go on when the listener stops: what is under way still needs its quorum. Whoever gave
-/// [`Trust::nodes`] ends them.
+/// Connections from other nodes stay open when the listener stops, because calls in flight still need their quorum. The
+/// caller that supplied [`Trust::nodes`] closes them.
 pub async fn serve_with(
     listener: TcpListener,
     ingress: Arc<IngressState>,
