@@ -10,6 +10,7 @@ pub mod api;
 mod audit;
 mod caller;
 pub(crate) mod end_users;
+mod fairness;
 mod guest;
 pub(crate) mod interceptor;
 pub(crate) mod meter;

@@ -3,10 +3,12 @@
 //! All accounts share the runtime's queues. Therefore, with or without quotas, only a fixed number of an account's
 //! calls, its *window*, is in the runtime at a time. Further calls wait in the account's own queue, and are refused
 //! when that is full. A slow disk or follower keeps calls in the runtime for longer, so the window admits them only as
-//! fast as the cluster commits. A call of another account waits behind at most one window of them.
+//! fast as the cluster commits. A call of another account waits behind at most one window of them, and
+//! usually behind far fewer (see `fairness`).
 
 use super::api::{Account, Quota, RATE_LIMITED, STORAGE_QUOTA};
 use super::end_users::limits::Open;
+use super::fairness::TURNS;
 use super::private::LeaseRequest;
 use super::tenant::{Tenant, unverified};
 use super::{SERVICE, ask, lock, storage};
@@ -31,6 +33,8 @@ pub struct Quotas {
     window: Arc<Semaphore>,
     /// For calls of `account`, which slow calls of services must not hold up.
     registry_window: Arc<Semaphore>,
+    /// The part of the window that remains while the account gives way to others.
+    turns: Arc<Semaphore>,
     /// By service; the empty name is all together.
     budgets: Mutex<BTreeMap<&'static str, Arc<Budget>>>,
 }
@@ -38,7 +42,8 @@ pub struct Quotas {
 impl Quotas {
     pub fn new(lane: &'static str) -> Quotas {
         let window = || Arc::new(Semaphore::new(WINDOW));
-        Quotas { lane, window: window(), registry_window: window(), budgets: Mutex::default() }
+        let turns = Arc::new(Semaphore::new(TURNS));
+        Quotas { lane, window: window(), registry_window: window(), turns, budgets: Mutex::default() }
     }
 }
 
@@ -62,6 +67,7 @@ pub struct Share {
     tenant: Arc<Tenant>,
     budgets: Vec<Arc<Budget>>,
     window: Option<OwnedSemaphorePermit>,
+    turn: Option<OwnedSemaphorePermit>,
     writes: bool,
     /// The call's place among the open calls of its end user.
     pub(super) of_end_user: Option<Open>,
@@ -80,6 +86,7 @@ impl Share {
             tenant: tenant.clone(),
             budgets: Vec::new(),
             window: None,
+            turn: None,
             writes: !endpoint.reads,
             of_end_user: None,
         };
@@ -107,9 +114,12 @@ impl Share {
             }
         }
         let window = if endpoint.service == SERVICE { &quotas.registry_window } else { &quotas.window };
-        let turn = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.clone().acquire_owned());
+        let place = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.clone().acquire_owned());
         share.window =
-            turn.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
+            place.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
+        if !is_own {
+            share.turn = tenant.fairness.admit(&quotas.turns, endpoint.kind, deadline.into()).await;
+        }
         Ok(share)
     }
 
@@ -176,15 +186,20 @@ pub(super) fn too_many(rule: String, wait_ms: u32) -> Error {
 mod tests {
     use super::*;
     use crate::accounts::api::RevokeTokenRequest;
-    use crate::accounts::private::SnapshotResponse;
+    use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
     use crate::accounts::tenant::Tenants;
     use actors::call::{Answer, Call, Dispatch, Pending};
+    use futures::FutureExt;
 
     struct Registry;
 
     impl Dispatch for Registry {
-        fn call(&self, _: Call) -> Pending {
-            let told = wire::endpoint::encode(&SnapshotResponse::default());
+        fn call(&self, call: Call) -> Pending {
+            let mut snapshot = SnapshotResponse::default();
+            if let Ok(asked) = wire::endpoint::decode::<SnapshotRequest>(&call.body) {
+                snapshot.account.account = asked.account;
+            }
+            let told = wire::endpoint::encode(&snapshot);
             Box::pin(std::future::ready(told.map(|told| Answer::Reply(told.into()))))
         }
     }
@@ -207,5 +222,28 @@ mod tests {
             held.push(Share::take(&tenant, &tenant.own, &account, endpoint, Instant::now() + WAIT).await.unwrap());
         }
         assert_eq!((held.len(), tenant.own.window.available_permits()), (WINDOW + 1, 0));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_busy_account_gives_way_to_another_but_its_functions_and_revocations_do_not_wait() {
+        let tenants = Tenants::new(Arc::new(Registry), None);
+        let busy = tenants.find("busy").await.unwrap().unwrap();
+        let modest = tenants.find("modest").await.unwrap().unwrap();
+        let (set, revoke) = (Endpoint::of::<services::cache::SetRequest>(), Endpoint::of::<RevokeTokenRequest>());
+        let (account, deadline) = (Account::default(), Instant::now() + Duration::from_secs(3600));
+        let take = |tenant, quotas, endpoint| Share::take(tenant, quotas, &account, endpoint, deadline);
+        let mut held = Vec::new();
+        for _ in 0..TURNS {
+            held.push(take(&busy, &busy.own, &set).await.unwrap());
+        }
+        assert!(take(&busy, &busy.own, &set).now_or_never().unwrap().is_ok());
+
+        assert!(take(&modest, &modest.own, &set).now_or_never().unwrap().is_ok());
+        let mut waiting = std::pin::pin!(take(&busy, &busy.own, &set));
+        assert!(waiting.as_mut().now_or_never().is_none());
+        assert!(take(&busy, &busy.guests, &set).now_or_never().unwrap().is_ok());
+        assert!(take(&busy, &busy.own, &revoke).now_or_never().unwrap().is_ok());
+        held.pop();
+        assert!(waiting.now_or_never().unwrap().unwrap().turn.is_some());
     }
 }

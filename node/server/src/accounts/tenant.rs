@@ -5,6 +5,7 @@
 //! stops accepting tokens by itself.
 
 use super::api::{Account, NOT_FOUND, Token};
+use super::fairness::{Fairness, ModestCallers};
 use super::private::{SnapshotRequest, SnapshotResponse, SnapshotV2Request};
 use super::quota::Quotas;
 use super::{ask, lock, storage};
@@ -93,6 +94,7 @@ pub struct Tenant {
     pub guests: Quotas,
     /// And separately to end users, who must not use up what the account's own servers need.
     pub end_users: Quotas,
+    pub(super) fairness: Fairness,
     /// It may store more or less than was last measured.
     pub(super) wrote: AtomicBool,
     used: AtomicBool,
@@ -150,11 +152,18 @@ pub struct Tenants {
     status: Option<Arc<dyn Status>>,
     known: Mutex<BTreeMap<Arc<str>, Arc<Tenant>>>,
     first_reads: Semaphore,
+    modest: Arc<ModestCallers>,
 }
 
 impl Tenants {
     pub fn new(inside: Arc<dyn Dispatch>, status: Option<Arc<dyn Status>>) -> Arc<Tenants> {
-        Arc::new(Tenants { inside, status, known: Mutex::default(), first_reads: Semaphore::new(FIRST_READS) })
+        Arc::new(Tenants {
+            inside,
+            status,
+            known: Mutex::default(),
+            first_reads: Semaphore::new(FIRST_READS),
+            modest: Arc::default(),
+        })
     }
 
     /// `None`: there is no such account; that leaves nothing behind.
@@ -172,13 +181,15 @@ impl Tenants {
     }
 
     fn start(self: &Arc<Tenants>, first: Arc<Snapshot>) -> Arc<Tenant> {
+        let name: Arc<str> = first.account.account.as_str().into();
         let tenant = Arc::new(Tenant {
-            name: first.account.account.as_str().into(),
+            name: name.clone(),
             inside: self.inside.clone(),
             own: Quotas::new("own"),
             visitors: Quotas::new("visitors"),
             guests: Quotas::new("guests"),
             end_users: Quotas::new("end_users"),
+            fairness: Fairness::new(name, self.modest.clone()),
             wrote: AtomicBool::new(true),
             used: AtomicBool::new(true),
             snapshot: watch::Sender::new(first),
