@@ -12,6 +12,7 @@ use service_support_delivery::{self as delivery, Attempts, Channel, Record, Stat
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::Outcome;
+use wire::error::reasons::DEADLINE;
 
 static PER_HOUR: Setting =
     Setting::number("email.per_hour", "The most recipients to which one account may send mail in an hour.")
@@ -142,7 +143,11 @@ async fn refuse_spam(cx: &Cx, mail: &SendRequest) -> Result<()> {
         html_body: mail.html_body.clone(),
         ..Default::default()
     };
-    let failed = |error: Error| SPAM_CHECK_FAILED.refuse(format!("the spam check failed: {}", error.detail));
+    let failed = |error: Error| {
+        // The caller's own timeout is not a failure of the spam service.
+        let reason = if error.is(&DEADLINE) { DEADLINE } else { SPAM_CHECK_FAILED };
+        reason.refuse(format!("the spam check failed: {}", error.detail))
+    };
     let verdict = cx.call(request).await.map_err(failed)?;
     if verdict.is_spam {
         return Err(

@@ -75,6 +75,15 @@ fn spam_is_refused_and_so_is_mail_that_cannot_be_checked() {
 }
 
 #[test]
+fn a_timeout_during_the_spam_check_is_reported_as_a_timeout() {
+    use wire::error::reasons::DEADLINE;
+    let late = sdk::Service::new("spam", "It never answers in time.")
+        .handler(|_, _: service_spam::ClassifyRequest| async { Err(DEADLINE.refuse("the time is over")) });
+    let on = Sandbox::new(with_fallback(vec![service()], Fallback::Outbox).remove(0)).beside(&Sandbox::new(late));
+    assert!(on.call(mail()).unwrap_err().is(&DEADLINE));
+}
+
+#[test]
 fn a_callers_text_stays_text_in_the_headers() {
     let (on, smtp) = with_smtp();
     on.configure("email.spam_check", "off");
