@@ -14,6 +14,7 @@
 //! Start reading at [`call::Dispatch`] and its implementation in [`router`].
 
 mod actor;
+mod blocking;
 pub mod call;
 pub mod clock;
 pub mod driver;

@@ -6,6 +6,7 @@ pub(crate) mod events;
 pub(crate) mod mailbox;
 pub(crate) mod supervisor;
 
+use crate::blocking::{SlowRuns, block_in_place};
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::{ShardConfig, ShardDriver};
 use crate::env::Env;
@@ -61,6 +62,8 @@ pub struct State {
     last_used: Instant,
     /// The time for which an [`ActorMessage::TimerDue`] is already scheduled.
     timer_wake_at: Option<Time>,
+    /// Whether recent messages took long, as they do when rows must come from the disk.
+    slow_runs: Arc<SlowRuns>,
 }
 
 impl Actor for ShardActor {
@@ -94,6 +97,7 @@ impl Actor for ShardActor {
             events,
             last_used: monotonic_now(),
             timer_wake_at: None,
+            slow_runs: Arc::default(),
         })
     }
 
@@ -103,43 +107,53 @@ impl Actor for ShardActor {
         message: ActorMessage,
         state: &mut State,
     ) -> Result<(), ActorProcessingErr> {
-        let Some(time) = state.clock.now_after(state.driver.latest()) else {
-            // The clock is not set yet, so nothing is in flight. A later tick picks up the waiting work.
-            state.mailbox.wake_received();
-            return Ok(());
-        };
-        let now = Now { time, instant: monotonic_now() };
-        if let ActorMessage::Wake = message {
-            // Anything that arrives after this sends a new wake-up.
-            state.mailbox.wake_received();
-            state.last_used = now.instant;
-        }
-        state.driver.set_format(state.format.get());
-        state.driver.handle_events(state.events.take(), now);
-        match message {
-            ActorMessage::Wake | ActorMessage::Events => {}
-            ActorMessage::TimerDue => {
-                state.timer_wake_at = None;
-                state.driver.fire(now);
-            }
-            ActorMessage::GetQuarantined(reply) => drop(reply.send(state.driver.quarantined(now.instant))),
-            ActorMessage::Tick => {
-                state.driver.tick(now);
-                let is_idle = now.instant - state.last_used >= state.idle_timeout && state.driver.is_idle(now);
-                if is_idle && state.mailbox.detach(myself.get_id()) {
-                    myself.stop(Some("idle".into()));
-                }
-            }
-        }
-        state.schedule_timer(&myself, now.time);
-        if state.driver.awaits_event() && !state.events.await_next() {
-            drop(myself.cast(ActorMessage::Events));
+        let slow_runs = state.slow_runs.clone();
+        let work = || slow_runs.timed(|| state.handle(&myself, message));
+        if slow_runs.begin() {
+            block_in_place(work)
+        } else {
+            work()
         }
         Ok(())
     }
 }
 
 impl State {
+    fn handle(&mut self, myself: &ActorRef<ActorMessage>, message: ActorMessage) {
+        let Some(time) = self.clock.now_after(self.driver.latest()) else {
+            // The clock is not set yet, so nothing is in flight. A later tick picks up the waiting work.
+            self.mailbox.wake_received();
+            return;
+        };
+        let now = Now { time, instant: monotonic_now() };
+        if let ActorMessage::Wake = message {
+            // Anything that arrives after this sends a new wake-up.
+            self.mailbox.wake_received();
+            self.last_used = now.instant;
+        }
+        self.driver.set_format(self.format.get());
+        self.driver.handle_events(self.events.take(), now);
+        match message {
+            ActorMessage::Wake | ActorMessage::Events => {}
+            ActorMessage::TimerDue => {
+                self.timer_wake_at = None;
+                self.driver.fire(now);
+            }
+            ActorMessage::GetQuarantined(reply) => drop(reply.send(self.driver.quarantined(now.instant))),
+            ActorMessage::Tick => {
+                self.driver.tick(now);
+                let is_idle = now.instant - self.last_used >= self.idle_timeout && self.driver.is_idle(now);
+                if is_idle && self.mailbox.detach(myself.get_id()) {
+                    myself.stop(Some("idle".into()));
+                }
+            }
+        }
+        self.schedule_timer(myself, now.time);
+        if self.driver.awaits_event() && !self.events.await_next() {
+            drop(myself.cast(ActorMessage::Events));
+        }
+    }
+
     /// Schedules a wake-up for the next timer. A timer that is already due but could not fire is retried on the next
     /// tick, or when the proposal that blocks it has an outcome.
     fn schedule_timer(&mut self, myself: &ActorRef<ActorMessage>, now: Time) {

@@ -4,13 +4,16 @@
 //! linearizable snapshot of one group's rows (P3, P4), or, if the call sets `stale_ok`, whatever the replica has
 //! applied.
 
+use super::read_pool::{Budgeted, Mode, ReadPool};
 use super::view::{ClusterView, no_leader};
 use crate::actor::mailbox::Pushed;
+use crate::blocking::{SlowRuns, block_in_place};
 use crate::call::{Call, catch_panic};
 use crate::clock::Clock;
 use crate::format::ActiveFormat;
 use crate::in_flight::InFlight;
 use crate::registry::ServiceEntry;
+use crate::router::boxed;
 use crate::rows::{Committed, engine_error, group_time};
 use crate::shard::{Command, Mutant, ReplyTo, RunCommand};
 use crate::trace::{self, Tracer};
@@ -42,6 +45,9 @@ pub(crate) struct LocalGroups {
     format: ActiveFormat,
     /// The applied index at which a read last timed out on each replica. Reads go to other nodes until it advances.
     stalled_at: BTreeMap<GroupId, AtomicU64>,
+    /// Simulations have no pool, and run every read in place.
+    pool: Option<ReadPool>,
+    slow_reads: Arc<SlowRuns>,
 }
 
 impl LocalGroups {
@@ -54,7 +60,8 @@ impl LocalGroups {
         format: ActiveFormat,
     ) -> LocalGroups {
         let stalled_at = cluster.groups().keys().map(|group| (*group, AtomicU64::new(0))).collect();
-        LocalGroups { clock, tracer, in_flight: Arc::default(), key, cluster, public_url, format, stalled_at }
+        let (pool, slow_reads, in_flight) = (cluster.env.cores().map(ReadPool::new), Arc::default(), Arc::default());
+        LocalGroups { clock, tracer, in_flight, key, cluster, public_url, format, stalled_at, pool, slow_reads }
     }
 
     /// Runs a command on the shard of `service` in `group`, which this node must lead.
@@ -118,27 +125,65 @@ impl LocalGroups {
         until: Instant,
     ) -> Result<(Bytes, bool), Error> {
         let span = self.tracer.open(call, "query").with("group", group.0);
-        let run_query = |rows: &dyn Rows, now| {
+        let new_reader = || {
+            let (run, body, format) = (run.clone(), call.body.clone(), self.format.get());
             let scope = Scope {
                 account: Scope::space(&call.endpoint, &call.account),
                 caller: call.account.clone(),
                 service: call.endpoint.service,
                 entity: entity.clone(),
-                now,
+                now: Time::default(),
                 public_url: self.public_url.clone(),
                 key: self.key,
                 tables: service.tables.clone(),
             };
-            run(&View::new(scope, rows).with_format(self.format.get()), &call.body)
+            move |rows: &dyn Rows, now| run(&View::new(Scope { now, ..scope }, rows).with_format(format), &body)
         };
-        let result = self.read(group, call, until, run_query).await;
+        let result = self.read_pooled(group, call, until, Mode::Short, new_reader).await;
         span.end(result.as_ref().err());
         result.map(|(reply, stale)| (reply.into(), stale))
     }
 
-    /// Runs `reader` on the group's rows and clock. Returns its result, and whether the result may be stale.
-    ///
-    /// The rows include every write that was acknowledged before the call, unless the call sets `stale_ok`.
+    /// Runs a reader from `new_reader` on the group's rows and clock, in the [pool](super::read_pool) if it is long.
+    /// Returns its result, and whether the result may be stale.
+    pub(crate) async fn read_pooled<T, R>(
+        &self,
+        group: GroupId,
+        call: &Call,
+        until: Instant,
+        mode: Mode,
+        new_reader: impl Fn() -> R,
+    ) -> Result<(T, bool), Error>
+    where
+        T: Send + 'static,
+        R: FnOnce(&dyn Rows, Time) -> Result<T, Error> + Send + 'static,
+    {
+        let new_reader = &new_reader;
+        let read = |store: ReplicaStore, now| async move {
+            let Some(pool) = &self.pool else { return read_snapshot(&store, call, now, new_reader()) };
+            if mode == Mode::Short {
+                let reader = new_reader();
+                let short = |rows: &dyn Rows, now| Budgeted::run(rows, |rows| reader(rows, now)).transpose();
+                let found = if self.slow_reads.begin() {
+                    let (store, owned) = (store.clone(), call.clone());
+                    let read = move || read_snapshot(&store, &owned, now, short);
+                    boxed(|| pool.slow_read(self.slow_reads.clone(), call.deadline, read)).await?
+                } else {
+                    self.slow_reads.timed(|| read_snapshot(&store, call, now, short))
+                };
+                if let Some(found) = found? {
+                    return Ok(found);
+                }
+            }
+            let (reader, owned) = (new_reader(), call.clone());
+            boxed(|| pool.scan(&call.account, call.deadline, move || read_snapshot(&store, &owned, now, reader)))
+                .await?
+        };
+        self.confirm(group, call, until, read).await
+    }
+
+    /// Like [`LocalGroups::read_pooled`], for the system service. Its readers borrow their state and take bounded
+    /// steps, so they keep their thread and hand its other tasks over.
     pub(crate) async fn read<T>(
         &self,
         group: GroupId,
@@ -146,11 +191,29 @@ impl LocalGroups {
         until: Instant,
         reader: impl Fn(&dyn Rows, Time) -> Result<T, Error>,
     ) -> Result<(T, bool), Error> {
+        let read = |store, now| std::future::ready(block_in_place(|| read_snapshot(&store, call, now, &reader)));
+        let result = self.confirm(group, call, until, read).await;
+        if self.pool.is_some() {
+            // Return to a worker thread. The runtime may have stopped meanwhile, and its timers would then panic.
+            tokio::task::yield_now().await;
+        }
+        result
+    }
+
+    /// Calls `read` once the replica has every write that was acknowledged before the call, or at once if the call
+    /// sets `stale_ok`.
+    async fn confirm<T, F: Future<Output = Result<T, Error>>>(
+        &self,
+        group: GroupId,
+        call: &Call,
+        until: Instant,
+        read: impl Fn(ReplicaStore, Time) -> F,
+    ) -> Result<(T, bool), Error> {
         let entry = self.cluster.group(group)?;
         let store = entry.rows.get().ok_or_else(no_leader)?;
         let now = self.clock.now();
-        let read_rows = || {
-            let found = catch_panic(call, || read_snapshot(&store, call.endpoint.service, now, &reader));
+        let read_rows = || async {
+            let found = read(store.clone(), now).await;
             // A replica that was removed during the read may have lost its rows, and its successor may not have them
             // yet.
             let is_same_replica = entry.rows.get().is_some_and(|current| current.replica() == store.replica());
@@ -158,7 +221,7 @@ impl LocalGroups {
         };
         // The only voter of a group needs no read index, provided that its term does not change during the read.
         if let Some(term) = entry.handle.sole() {
-            let found = read_rows();
+            let found = read_rows().await;
             if entry.handle.sole() == Some(term) {
                 return found.map(|found| (found, false));
             }
@@ -166,7 +229,7 @@ impl LocalGroups {
         let (has, applied) = (|mutant| self.cluster.env.has(mutant), store.state().applied);
         if call.stale_ok || has(Mutant::ReadAtOnce) || has(Mutant::CutOffReads) && self.cluster.peers.cut_off() {
             // A new replica has none of its group's rows yet. Its answer would be wrong, not merely stale.
-            return if applied > Index(0) { read_rows().map(|found| (found, true)) } else { Err(no_leader()) };
+            return if applied > Index(0) { read_rows().await.map(|found| (found, true)) } else { Err(no_leader()) };
         }
         // Without this check, every read would time out here for as long as the replica waits for a snapshot.
         let stalled_at = &self.stalled_at[&group];
@@ -174,7 +237,7 @@ impl LocalGroups {
             return Err(no_leader());
         }
         match tokio::time::timeout_at(until.into(), cluster::meta::caught_up(&*entry.handle)).await {
-            Ok(Ok(())) => read_rows().map(|found| (found, false)),
+            Ok(Ok(())) => read_rows().await.map(|found| (found, false)),
             Ok(Err(_)) => Err(no_leader()),
             Err(_) if until < call.deadline => {
                 stalled_at.fetch_max(applied.0, Ordering::Relaxed);
@@ -187,10 +250,13 @@ impl LocalGroups {
 
 fn read_snapshot<T>(
     store: &ReplicaStore,
-    service: &str,
+    call: &Call,
     now: Time,
-    reader: &impl Fn(&dyn Rows, Time) -> Result<T, Error>,
+    reader: impl FnOnce(&dyn Rows, Time) -> Result<T, Error>,
 ) -> Result<T, Error> {
-    let found = store.view(|rows| Ok(group_time(rows, service, now).and_then(|now| reader(&Committed(rows), now))));
-    found.unwrap_or_else(|error| Err(engine_error(error)))
+    catch_panic(call, || {
+        let service = call.endpoint.service;
+        let found = store.view(|rows| Ok(group_time(rows, service, now).and_then(|now| reader(&Committed(rows), now))));
+        found.unwrap_or_else(|error| Err(engine_error(error)))
+    })
 }

@@ -31,6 +31,8 @@ const WRITE_ATTEMPT: Duration = Duration::from_secs(5);
 
 /// Resolves to one group's result, and whether it may be stale.
 pub(crate) type GroupFuture<'a> = BoxFuture<'a, Result<(GroupResult, bool), Error>>;
+/// The results of several local groups, in no particular order.
+pub(crate) type GroupResults = Vec<(GroupId, Result<(GroupResult, bool), Error>)>;
 /// One attempt on one group: its result and whether that may be stale, or why it failed.
 pub(crate) type Attempt = Result<(GroupResult, bool), Failure>;
 
@@ -43,6 +45,11 @@ pub(crate) trait GroupOperation: Sync {
 
     /// Runs it on a local replica.
     fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a>;
+
+    /// Runs it on several local replicas.
+    fn run_each<'a>(&'a self, groups: Vec<GroupId>, call: &'a Call, until: Instant) -> BoxFuture<'a, GroupResults> {
+        Box::pin(run_concurrently(groups, move |group| self.run(group, call, until)))
+    }
 
     /// The request that makes another node run it.
     fn peer_request(&self, request: GroupsRequest) -> PeerRequest;
@@ -149,11 +156,10 @@ impl Scatter {
         until: Instant,
     ) -> Vec<(GroupId, Attempt)> {
         let span = self.tracer.open(call, "gather").with("groups", groups.len() as u64);
-        let runs = groups.into_iter().map(|group| async move {
-            let result = operation.run(group, call, until).await;
-            (group, result.map_err(|error| Failure::local(error, self.cluster.remote_leader_of(group))))
-        });
-        let attempts: Vec<(GroupId, Attempt)> = stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await;
+        let mut attempts: Vec<(GroupId, Attempt)> = Vec::new();
+        for (group, result) in operation.run_each(groups, call, until).await {
+            attempts.push((group, result.map_err(|error| Failure::local(error, self.cluster.remote_leader_of(group)))));
+        }
         span.end(attempts.iter().find_map(|(_, attempt)| attempt.as_ref().err()).map(|failure| &failure.error));
         attempts
     }
@@ -238,6 +244,19 @@ impl Scatter {
         };
         protocol::encode(&GroupsResponse { groups: attempts.into_iter().map(response).collect(), running })
     }
+}
+
+/// Calls `run` for each group, and awaits a bounded number of them at a time.
+pub(crate) async fn run_concurrently<'a>(
+    groups: Vec<GroupId>,
+    run: impl Fn(GroupId) -> GroupFuture<'a>,
+) -> GroupResults {
+    let mut runs = Vec::new();
+    for group in groups {
+        let running = run(group);
+        runs.push(async move { (group, running.await) });
+    }
+    stream::iter(runs).buffer_unordered(CONCURRENCY).collect().await
 }
 
 /// Drops the lines that cannot be on the page, so that they are not sent. A page holds at most `limit` lines of all

@@ -2,14 +2,16 @@
 
 use crate::call::{Answer, Call};
 use crate::groups::local::LocalGroups;
+use crate::groups::read_pool::{BUDGET_ROWS, Mode};
 use crate::groups::retry::Failure;
-use crate::groups::scatter::{GroupFuture, GroupOperation, Scatter, trim_lines};
+use crate::groups::scatter::{GroupFuture, GroupOperation, GroupResults, Scatter, run_concurrently, trim_lines};
 use crate::protocol::{GroupResult, GroupsRequest, PeerRequest};
 use crate::registry::ServiceEntry;
 use crate::registry::codec::Codec;
 use bytes::Bytes;
+use futures::future::BoxFuture;
 use sdk::Error;
-use sdk::runtime::{GatherScope, Rows, Run, merge};
+use sdk::runtime::{GatherScope, Order, Part, Rows, Run, merge};
 use std::time::Instant;
 use wire::error::reasons;
 use wire::ids::GroupId;
@@ -53,10 +55,9 @@ impl Gather<'_> {
         }
         self.scatter.respond(attempts, false)
     }
-}
 
-impl GroupOperation for Gather<'_> {
-    fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
+    /// Reads up to `limit` lines of one group, but no more than the page needs.
+    fn read_part<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant, limit: usize) -> GroupFuture<'a> {
         Box::pin(async move {
             let cluster = &self.scatter.cluster;
             if !call.stale_ok {
@@ -66,22 +67,82 @@ impl GroupOperation for Gather<'_> {
                 return Err(not_a_gather());
             };
             let wanted = wanted(&call.body)?;
-            let after = wanted.after()?;
-            let owns = |entity: &str| cluster.group_of(&call.account, call.endpoint.service, entity) == group;
-            let read_part = |rows: &dyn Rows, now| {
-                let scope = GatherScope {
-                    account: call.account.clone(),
-                    service: call.endpoint.service,
-                    rows,
-                    now,
-                    after: after.clone(),
-                    limit: wanted.of_each(),
-                    rows_max: wanted.rows_max(),
-                    owns: &owns,
-                };
-                part(&scope, &call.body).map(GroupResult::Lines)
+            let (after, limit, rows_max) = (wanted.after()?, limit.min(wanted.of_each()), wanted.rows_max());
+            let new_reader = || {
+                let (account, service, body) = (call.account.clone(), call.endpoint.service, call.body.clone());
+                let (cluster, part, after) = (cluster.clone(), part.clone(), after.clone());
+                move |rows: &dyn Rows, now| {
+                    let owns = &|entity: &str| cluster.group_of(&account, service, entity) == group;
+                    let scope =
+                        GatherScope { account: account.clone(), service, rows, now, after, limit, rows_max, owns };
+                    part(&scope, &body).map(GroupResult::Lines)
+                }
             };
-            self.local.read(group, call, until, read_part).await
+            let mode = if limit > BUDGET_ROWS { Mode::Scan } else { Mode::Short };
+            self.local.read_pooled(group, call, until, mode, new_reader).await
+        })
+    }
+
+    /// The number of lines that the page needs, and their order. It is `None` for a page with an offset, which must not
+    /// end early.
+    fn lines_needed(&self, call: &Call) -> Option<(usize, Order)> {
+        let (_, Run::Gather { wanted, order, .. }) = self.service.endpoint(call.endpoint.name).ok()? else {
+            return None;
+        };
+        wanted(&call.body).ok().filter(|wanted| wanted.skip == 0).map(|wanted| (wanted.of_each(), *order))
+    }
+}
+
+/// How many lines to read from each of `groups` at first. Entities are hashed to groups, so a group rarely has more than
+/// its mean share plus four standard deviations.
+fn first_share(needed: usize, groups: usize) -> usize {
+    let mean = needed.div_ceil(groups.max(1));
+    mean + 4 * mean.isqrt() + 4
+}
+
+/// Marks the parts that ended at `share` lines as incomplete, and returns the groups that may have more lines for the
+/// page. With the mark, a merge never passes over an unread line, whatever a second read of other groups finds.
+fn mark_incomplete(results: &mut GroupResults, share: usize, needed: usize, order: Order) -> Vec<GroupId> {
+    let mut parts: Vec<(GroupId, &mut Part)> = Vec::new();
+    for (group, result) in results {
+        if let Ok((GroupResult::Lines(part), _)) = result {
+            parts.push((*group, part));
+        }
+    }
+    let mut places: Vec<&[u8]> = parts.iter().flat_map(|(_, part)| &part.lines).map(|line| &line.place[..]).collect();
+    let page_end = (places.len() >= needed)
+        .then(|| places.select_nth_unstable_by(needed - 1, |a, b| order.compare(a, b)).1.to_vec());
+    let mut too_short = Vec::new();
+    for (group, part) in parts {
+        let Some(last) = part.lines.get(share - 1) else { continue };
+        if page_end.as_ref().is_none_or(|end| order.compare(&last.place, end).is_lt()) {
+            too_short.push(group);
+        }
+        part.looked_to = Some(last.place.clone());
+    }
+    too_short
+}
+
+impl GroupOperation for Gather<'_> {
+    fn run<'a>(&'a self, group: GroupId, call: &'a Call, until: Instant) -> GroupFuture<'a> {
+        self.read_part(group, call, until, usize::MAX)
+    }
+
+    /// Reads a share of the page from each group, and then a whole page from those whose share was too small.
+    fn run_each<'a>(&'a self, groups: Vec<GroupId>, call: &'a Call, until: Instant) -> BoxFuture<'a, GroupResults> {
+        let read =
+            move |groups, limit| run_concurrently(groups, move |group| self.read_part(group, call, until, limit));
+        Box::pin(async move {
+            let plan =
+                self.lines_needed(call).map(|(needed, order)| (first_share(needed, groups.len()), needed, order));
+            let Some((share, needed, order)) = plan.filter(|(share, needed, _)| share < needed) else {
+                return read(groups, usize::MAX).await;
+            };
+            let mut results = read(groups, share).await;
+            let too_short = mark_incomplete(&mut results, share, needed, order);
+            results.retain(|(group, _)| !too_short.contains(group));
+            results.extend(read(too_short, usize::MAX).await);
+            results
         })
     }
 
@@ -101,4 +162,46 @@ impl GroupOperation for Gather<'_> {
 
 fn not_a_gather() -> Error {
     reasons::NO_SUCH_ENDPOINT.refuse("it is no gather")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use sdk::runtime::{Gathered, PageRequest};
+
+    /// One result for each text, whose letters are the places of its lines.
+    fn results(parts: &[&str]) -> GroupResults {
+        let line = |place| Gathered { place: vec![place], item: wire::Bytes(vec![]) };
+        let part = |places: &str| Part { lines: places.bytes().map(line).collect(), looked_to: None };
+        (1..)
+            .zip(parts)
+            .map(|(group, places)| (GroupId(group), Ok((GroupResult::Lines(part(places)), false))))
+            .collect()
+    }
+
+    #[test]
+    fn only_a_group_that_may_have_more_lines_for_the_page_is_read_again() {
+        let again = |parts: &[&str], needed, order| mark_incomplete(&mut results(parts), 2, needed, order);
+        assert_eq!(again(&["ad", "be", "c"], 4, Order::Ascending), []);
+        assert_eq!(again(&["ab", "ce", "d"], 4, Order::Ascending), [GroupId(1)]);
+        assert_eq!(again(&["ed", "ca", "b"], 4, Order::Descending), [GroupId(1)]);
+        assert_eq!(again(&["ad", "be", "c"], 6, Order::Ascending), [GroupId(1), GroupId(2)]);
+    }
+
+    #[test]
+    fn a_page_ends_before_unread_lines_when_the_second_read_finds_fewer() {
+        let mut first = results(&["ab", "cd", "x"]);
+        assert_eq!(mark_incomplete(&mut first, 2, 4, Order::Ascending), [GroupId(1)]);
+        // The first group's rows were deleted meanwhile, and the second group may have an "e".
+        let parts = first.into_iter().skip(1).filter_map(|(_, result)| result.ok()?.0.into_lines());
+        let wanted = PageRequest { limit: 3, skip: 0, cursor: String::new() };
+        let (lines, cursor) = merge(parts.collect(), &wanted, Order::Ascending);
+        assert_eq!(lines.into_iter().flat_map(|line| line.place).collect::<Vec<u8>>(), b"cd");
+        assert_eq!(PageRequest { cursor, ..wanted }.after().unwrap().unwrap(), b"d");
+    }
+
+    #[test]
+    fn a_large_page_reads_less_than_twice_its_lines() {
+        assert!((1001..2000).contains(&(16 * first_share(1001, 16))));
+    }
 }

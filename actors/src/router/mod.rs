@@ -204,6 +204,6 @@ fn check_deadline(deadline: Instant) -> Result<(), Error> {
 /// Puts the future of a rare branch on the heap. A future is as large as its largest branch, and is copied when it
 /// moves.
 #[inline(never)]
-fn boxed<F: Future>(create: impl FnOnce() -> F) -> std::pin::Pin<Box<F>> {
+pub(crate) fn boxed<F: Future>(create: impl FnOnce() -> F) -> std::pin::Pin<Box<F>> {
     Box::pin(create())
 }

@@ -51,6 +51,29 @@ async fn a_gather_is_one_message_to_each_other_node() {
     assert_eq!(sent.iter().filter(|to| **to == (1, 3)).count(), 5);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn pages_are_full_when_one_group_has_most_of_their_lines() {
+    let cluster = Cluster::of(apart, |_| service()).await;
+    let topology = &cluster.routers[&1].meta().topology;
+    let crowd = (0..).map(|n| format!("a{n}")).filter(|name| topology.group_of("alice", "kit", name) == GroupId(1));
+    let mut names: Vec<String> = crowd.take(130).chain((0..200).map(|n| format!("b{n}"))).collect();
+    cluster.lead_some(2, |group| group.0 == 3);
+    cluster.lead_some(3, |group| group.0 == 4);
+    for name in &names {
+        cluster.at(1, bump(name, 1)).await.unwrap();
+    }
+    names.sort();
+    for node in 1..=3 {
+        let mut cursor = String::new();
+        for expected in names.chunks(100) {
+            let page = cluster.at(node, AllRequest { limit: 100, cursor }).await.unwrap();
+            assert_eq!(page.names, expected);
+            cursor = page.cursor;
+        }
+        assert_eq!(cursor, "");
+    }
+}
+
 /// A later version of the test service, in which the request and reply of `Bump` each have one more field.
 mod later {
     use schemars::JsonSchema;

@@ -13,6 +13,7 @@ mod messaging;
 mod minority;
 mod outcome;
 mod parked;
+mod scans;
 mod services;
 mod tables;
 mod timers;

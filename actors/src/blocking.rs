@@ -1,0 +1,75 @@
+//! Keeps work that has recently been slow off the async threads, where it would delay every other call.
+//!
+//! Whether a row must come from the disk is not known in advance, and changing threads costs more than reading a cached
+//! row. Work therefore runs in place until it takes long once. The next few runs then leave the async thread.
+
+use crate::clock::monotonic_now;
+use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+use std::time::Duration;
+use tokio::runtime::{Handle, RuntimeFlavor};
+
+/// Work that takes this long is slow. Changing threads costs about a thirtieth of it.
+const SLOW: Duration = Duration::from_micros(500);
+/// How many runs after a slow one are expected to be slow too.
+const RUNS_AFTER_SLOW: u32 = 8;
+
+/// Predicts from the recent runs of one kind of work whether the next will be slow.
+#[derive(Debug, Default)]
+pub(crate) struct SlowRuns {
+    remaining: AtomicU32,
+}
+
+impl SlowRuns {
+    /// Counts a run, and returns whether it is expected to be slow.
+    pub(crate) fn begin(&self) -> bool {
+        self.remaining.fetch_update(Relaxed, Relaxed, |runs| runs.checked_sub(1)).is_ok()
+    }
+
+    /// Runs `work` and records how long it took.
+    pub(crate) fn timed<T>(&self, work: impl FnOnce() -> T) -> T {
+        let start = monotonic_now();
+        let result = work();
+        self.record(monotonic_now() - start);
+        result
+    }
+
+    pub(crate) fn record(&self, time: Duration) {
+        if time >= SLOW {
+            self.remaining.store(RUNS_AFTER_SLOW, Relaxed);
+        }
+    }
+}
+
+/// Runs `work` on this thread, while another takes over its other tasks. The calling task itself is blocked. A runtime
+/// with one thread, as in simulations, just runs the work.
+pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
+    match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
+        Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
+        _ => work(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::sync::mpsc;
+
+    #[test]
+    fn only_the_runs_after_a_slow_one_are_expected_to_be_slow() {
+        let runs = SlowRuns::default();
+        runs.record(SLOW / 2);
+        assert!(!runs.begin());
+        runs.record(SLOW);
+        assert_eq!((0..100).filter(|_| runs.begin()).count(), RUNS_AFTER_SLOW as usize);
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+    async fn other_tasks_run_while_one_blocks() {
+        let blocked = tokio::spawn(async {
+            let (sender, receiver) = mpsc::channel();
+            tokio::spawn(async move { sender.send(7) });
+            block_in_place(|| receiver.recv_timeout(Duration::from_secs(60)))
+        });
+        assert_eq!(blocked.await.unwrap(), Ok(7));
+    }
+}

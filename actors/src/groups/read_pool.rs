@@ -1,0 +1,192 @@
+//! The threads on which long reads run, so that they do not delay other calls.
+//!
+//! A read starts on its caller's async thread with a budget of rows and bytes. If it exceeds that, its result is
+//! discarded and it runs again, on a new snapshot, as a *scan* in the pool. Reads have no effects, so that is safe.
+
+use crate::blocking::SlowRuns;
+use bytes::Bytes;
+use sdk::Error;
+use sdk::runtime::{Order, Rows};
+use std::cell::Cell;
+use std::hash::{DefaultHasher, Hash, Hasher};
+use std::sync::Arc;
+use std::time::Instant;
+use tokio::sync::Semaphore;
+use wire::error::reasons;
+
+/// The most rows that a read may look at outside the pool.
+pub(crate) const BUDGET_ROWS: usize = 64;
+/// A large row counts as several.
+const BYTES_AS_A_ROW: usize = 4096;
+/// How many short reads may wait for the disk at the same time.
+const DISK_THREADS: usize = 32;
+/// Accounts are hashed to this many queues.
+const ACCOUNT_QUEUES: usize = 64;
+
+/// How a read is run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// Within the budget.
+    Short,
+    /// Without a limit.
+    Scan,
+}
+
+pub(crate) struct ReadPool {
+    disk_threads: Arc<Semaphore>,
+    scan_threads: Arc<Semaphore>,
+    /// One account may use half of the scan threads, so that its backlog does not delay other accounts.
+    account_threads: Vec<Arc<Semaphore>>,
+}
+
+impl ReadPool {
+    pub(crate) fn new(cores: usize) -> ReadPool {
+        let threads = |count| Arc::new(Semaphore::new(count));
+        ReadPool {
+            disk_threads: threads(DISK_THREADS),
+            scan_threads: threads(2 * cores),
+            account_threads: (0..ACCOUNT_QUEUES).map(|_| threads(cores)).collect(),
+        }
+    }
+
+    /// Runs a short read of a kind that has recently been slow, probably because its rows were on the disk. It does
+    /// not wait for scans.
+    pub(crate) async fn slow_read<T: Send + 'static>(
+        &self,
+        runs: Arc<SlowRuns>,
+        deadline: Instant,
+        read: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        run(&[&self.disk_threads], deadline, move || runs.timed(read)).await
+    }
+
+    /// Runs a scan. If the future is dropped while it waits, the scan never runs.
+    pub(crate) async fn scan<T: Send + 'static>(
+        &self,
+        account: &str,
+        deadline: Instant,
+        scan: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<T, Error> {
+        let mut hasher = DefaultHasher::new();
+        account.hash(&mut hasher);
+        let own = &self.account_threads[hasher.finish() as usize % ACCOUNT_QUEUES];
+        run(&[own, &self.scan_threads], deadline, scan).await
+    }
+}
+
+/// Runs `work` on a thread of its own once it has a permit of each of `limits`.
+async fn run<T: Send + 'static>(
+    limits: &[&Arc<Semaphore>],
+    deadline: Instant,
+    work: impl FnOnce() -> T + Send + 'static,
+) -> Result<T, Error> {
+    let running = async {
+        let mut permits = Vec::new();
+        for limit in limits {
+            permits.push(Arc::clone(limit).acquire_owned().await.expect("the semaphore is never closed"));
+        }
+        // The work holds the permits, because its thread stays busy when the caller gives up.
+        tokio::task::spawn_blocking(move || (work(), drop(permits)).0).await
+    };
+    match tokio::time::timeout_at(deadline.into(), running).await {
+        Ok(result) => result.map_err(|_| reasons::STOPPING.refuse("the node is stopping")),
+        Err(_) => Err(reasons::DEADLINE.refuse("the read did not end in time")),
+    }
+}
+
+/// Rows that fail every read once the budget is spent.
+pub(crate) struct Budgeted<'a> {
+    rows: &'a dyn Rows,
+    spent: Cell<usize>,
+}
+
+impl Budgeted<'_> {
+    /// Runs `reader` within the budget. Returns `None` if it exceeded that, even if it ignored the error.
+    pub(crate) fn run<T>(rows: &dyn Rows, reader: impl FnOnce(&dyn Rows) -> T) -> Option<T> {
+        let budgeted = Budgeted { rows, spent: Cell::new(0) };
+        let result = reader(&budgeted);
+        budgeted.remaining().ok().map(|_| result)
+    }
+
+    fn remaining(&self) -> Result<usize, Error> {
+        BUDGET_ROWS.checked_sub(self.spent.get()).ok_or_else(|| reasons::OVERLOADED.refuse("the read is too long"))
+    }
+
+    fn spend(&self, rows: usize, bytes: usize) -> Result<(), Error> {
+        self.spent.set(self.spent.get() + rows.max(1) + bytes / BYTES_AS_A_ROW);
+        self.remaining().map(drop)
+    }
+}
+
+impl Rows for Budgeted<'_> {
+    fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
+        self.remaining()?;
+        let row = self.rows.get(key)?;
+        self.spend(1, row.as_ref().map_or(0, Bytes::len))?;
+        Ok(row)
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
+        // A result that this shortens has one row more than the budget, and so is never returned.
+        let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
+        self.spend(rows.len(), rows.iter().map(|(_, row)| row.len()).sum())?;
+        Ok(rows)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures::FutureExt;
+    use std::sync::mpsc;
+    use std::time::Duration;
+
+    /// A number of rows of one size.
+    struct Table(usize, usize);
+
+    impl Rows for Table {
+        fn get(&self, _: &[u8]) -> Result<Option<Bytes>, Error> {
+            Ok(Some(vec![0; self.1].into()))
+        }
+
+        fn scan(&self, _: &[u8], _: &[u8], _: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
+            Ok(vec![(Bytes::new(), vec![0; self.1].into()); self.0.min(limit)])
+        }
+    }
+
+    fn later() -> Instant {
+        crate::clock::monotonic_now() + Duration::from_secs(60)
+    }
+
+    #[test]
+    fn a_read_within_the_budget_is_whole_and_any_other_is_discarded() {
+        let scan = |table: Table| {
+            Budgeted::run(&table, |rows| rows.scan(b"a", b"z", Order::Ascending, 1000).unwrap_or_default().len())
+        };
+        assert_eq!(scan(Table(BUDGET_ROWS, 10)), Some(BUDGET_ROWS));
+        assert_eq!(scan(Table(BUDGET_ROWS + 1, 10)), None);
+        assert_eq!(scan(Table(2, 1 << 20)), None);
+        let gets = |count| Budgeted::run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
+        assert_eq!((gets(BUDGET_ROWS), gets(BUDGET_ROWS + 1)), (Some(BUDGET_ROWS), None));
+    }
+
+    #[tokio::test]
+    async fn a_backlog_of_scans_delays_neither_other_accounts_nor_short_reads() {
+        let pool = ReadPool::new(1);
+        let hold = |_| {
+            let (release, released) = mpsc::channel::<()>();
+            let mut scan = pool.scan("busy", later(), move || released.recv().is_err()).boxed();
+            assert!((&mut scan).now_or_never().is_none());
+            (release, scan)
+        };
+        let held: Vec<_> = (0..10).map(hold).collect();
+        assert_eq!(pool.scan("modest", later(), || 1).await.unwrap(), 1);
+        assert_eq!(pool.slow_read(Arc::default(), later(), || 2).await.unwrap(), 2);
+        let expired = pool.scan("busy", crate::clock::monotonic_now(), || 3).await;
+        assert!(expired.unwrap_err().is(&reasons::DEADLINE));
+        for (release, scan) in held {
+            drop(release);
+            assert!(scan.await.unwrap());
+        }
+    }
+}
