@@ -2,7 +2,7 @@
 //!
 //! Monotonic time is not among them. It comes from tokio, which simulations can pause.
 
-use crate::shard::{Mutant, Mutants};
+use crate::shard::{LOCAL_MESSAGES_MAX, Mutant, Mutants};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -18,6 +18,12 @@ pub trait Env: Send + Sync + 'static {
     /// The number of cores for the CPU pool. With `None` there is no pool, and `cx.compute` runs inline.
     fn cores(&self) -> Option<usize> {
         None
+    }
+
+    /// The most messages of one chain that a shard delivers to itself without a commit in between. Simulations lower
+    /// it, so that they see messages in flight with a single group too.
+    fn local_messages_max(&self) -> usize {
+        LOCAL_MESSAGES_MAX
     }
 
     /// The deliberate faults that are enabled. There are none, except where a simulation proves that it detects them.

@@ -89,7 +89,9 @@ impl Actor for ShardActor {
         });
         let (random, mutants) = (env.random(), env.mutants());
         Ok(State {
-            driver: ShardDriver::new(shard, on_event, random).with_mutants(mutants),
+            driver: ShardDriver::new(shard, on_event, random)
+                .with_mutants(mutants)
+                .with_local_messages_max(env.local_messages_max()),
             mailbox,
             clock,
             format,

@@ -109,6 +109,12 @@ impl ShardDriver {
         self
     }
 
+    /// Sets the limit of [`crate::env::Env::local_messages_max`].
+    pub fn with_local_messages_max(mut self, messages: usize) -> ShardDriver {
+        self.shard.set_local_messages_max(messages);
+        self
+    }
+
     /// Sets the cluster's active format for all commands that run from now on. Until then they see format 3.
     pub fn set_format(&mut self, format: Format) {
         self.shard.set_format(format);

@@ -151,12 +151,13 @@ impl Fixture {
 #[test]
 fn nothing_is_taken_from_the_inbox_before_it_can_run() {
     let mut fixture = Fixture::new();
-    let _answers: Vec<_> = (0..5).map(|_| fixture.arrive(1)).collect();
+    let mut answers: Vec<_> = (0..5).map(|_| fixture.arrive(1)).collect();
     assert_eq!(fixture.inbox.0.lock().unwrap().len(), 5, "bounded there, it waits there");
     assert_eq!(fixture.group.proposals.lock().unwrap().len(), 1, "one opening for all of them");
     assert_eq!(fixture.end(Settled::Applied).fence.n, 0);
     assert!(fixture.inbox.is_empty());
-    assert_eq!(fixture.group.proposals.lock().unwrap()[0].0.ops.len(), 5);
+    assert_eq!(fixture.end(Settled::Applied).ops.len(), 1, "one entry holds the last count");
+    assert!(answers.iter_mut().all(|answer| answer.try_recv().unwrap().is_ok()));
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use super::batch::Batch;
 use super::idempotency::{self, CommandResult, IdempotencyRecord};
+use super::incoming::RunContext;
 use super::outgoing::IdGenerator;
 use super::sessions::SessionVerdict;
 use super::{Mutant, Now, ReplyTo, Shard, saga};
@@ -59,17 +60,19 @@ impl Shard {
             return command.reply.send(Err(error));
         }
         let once = idempotency::key(&command)
-            .map(|key| IdempotencyKey { hash: idempotency::hash(&command, &self.cipher), key });
+            .map(|key| IdempotencyKey { hash: idempotency::hash(&command, &self.cipher, self.format), key });
         if let Some(IdempotencyKey { key, hash }) = &once {
             match self.find_record(&command, key, rows, now) {
                 Ok(None) => {}
-                Ok(Some(record)) if record.is_of(*hash) && record.saga().is_some() => {
-                    return self.hold(record.saga().unwrap_or_default(), command.reply, batch);
-                }
-                // The record may be only staged, so the reply waits for this batch and is never sent before it is
-                // durable.
                 Ok(Some(record)) => {
-                    return match record.replay(key, *hash, &self.cipher) {
+                    let is_same = record.hash == *hash
+                        || (!self.mutants.has(Mutant::OneKindOfHash) && record.is_of(&command, &self.cipher));
+                    if let Some(saga) = record.saga().filter(|_| is_same) {
+                        return self.hold(saga, command.reply, batch);
+                    }
+                    // The record may be only staged, so the reply waits for this batch and is never sent before it is
+                    // durable.
+                    return match record.replay(key, is_same, &self.cipher) {
                         Ok(result) => batch.replies.push_replayed(command.reply, result),
                         Err(refused) => batch.replies.push(command.reply, Err(refused)),
                     };
@@ -82,7 +85,7 @@ impl Shard {
             return command.reply.send(Err(error));
         }
         match self.execute(Execution::of(&command), rows, now, seed) {
-            Ok(output) => self.finish(command, once, output, now, seed, batch),
+            Ok(output) => self.finish(command, once, output, RunContext { rows, now, seed }, batch),
             Err(error) => command.reply.send(Err(error)),
         }
     }
@@ -212,10 +215,10 @@ impl Shard {
         command: Command,
         once: Option<IdempotencyKey>,
         output: CommandOutput,
-        now: Now,
-        seed: [u8; 32],
+        on: RunContext<'_>,
         batch: &mut Batch,
     ) {
+        let RunContext { now, seed, .. } = on;
         let CommandOutput { mut ops, outgoing, launches, result, until } = output;
         let account = command.account.clone();
         let mut id_generator = IdGenerator::new(seed);
@@ -224,7 +227,7 @@ impl Shard {
         let me = self.shard_id.end();
         let encoded =
             self.encode_messages(&command.account, &outgoing, saga.map(|saga| (&me, saga)), now, &mut id_generator);
-        let encoded = match encoded {
+        let mut encoded = match encoded {
             Ok(encoded) => encoded,
             Err(error) => return command.reply.send(Err(error)),
         };
@@ -259,13 +262,17 @@ impl Shard {
                 }
             }
         }
-        self.enqueue(encoded, &mut ops);
+        if command.endpoint.frees {
+            // Such a command is not told whether the disk is full, and its messages may need space.
+            self.enqueue(std::mem::take(&mut encoded), &mut ops);
+        }
         batch.launch(&account, launches);
         self.stage(batch, ops);
         match saga {
             Some(saga) => self.hold(saga, command.reply, batch),
             None => batch.replies.push(command.reply, result),
         }
+        self.dispatch(encoded, on, None, batch);
     }
 
     /// Holds the reply until `saga` has ended. Until then the caller can learn only that the command ran.

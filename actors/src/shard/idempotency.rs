@@ -12,7 +12,8 @@ use sdk::{Error, Time};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use wire::rpc::RequestId;
-use wire::{Outcome, codec, error::reasons};
+use wire::{Format, Outcome, codec, error::reasons};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 
 /// How long an id that a caller chose is remembered. The documentation and the reply's header state this time.
 pub const CALLER_ID_RETENTION_NS: i64 = 24 * 3600 * 1_000_000_000;
@@ -103,14 +104,15 @@ impl IdempotencyRecord {
         Ok(Some(plain.map(|bytes| Bytes::from(bytes.0))))
     }
 
-    /// Whether the record belongs to the call with this hash.
-    pub(super) fn is_of(&self, hash: [u8; 16]) -> bool {
-        self.hash == hash
+    /// Whether the record belongs to this call. Both kinds of hash are tried, because the record may be older than the
+    /// active format, or come from a leader that learned of a new format before this node did.
+    pub(super) fn is_of(&self, command: &Command, cipher: &ReplyCipher) -> bool {
+        [Format::V4, Format::V3].into_iter().any(|format| self.hash == hash(command, cipher, format))
     }
 
-    /// The result for a repeated call with this `hash`. The outer error rejects the call.
-    pub(super) fn replay(self, key: &[u8], hash: [u8; 16], cipher: &ReplyCipher) -> Result<CommandResult, Error> {
-        let is_same = self.is_of(hash);
+    /// The result for a call under this record's id, which `is_same` as the first call or not. The outer error rejects
+    /// the call.
+    pub(super) fn replay(self, key: &[u8], is_same: bool, cipher: &ReplyCipher) -> Result<CommandResult, Error> {
         if !is_same && self.reply != StoredReply::Never {
             // This also applies while the other call's reply is pending, because that call ran.
             return Err(reasons::ID_REUSED.refuse("this request id was used for another call; use a new one"));
@@ -125,11 +127,19 @@ impl IdempotencyRecord {
     }
 }
 
-/// The hash of the call that a request id stands for.
-pub(super) fn hash(command: &Command, cipher: &ReplyCipher) -> [u8; 16] {
+/// The hash of the call that a request id stands for, as `format` stores it.
+///
+/// Since format 4 it is XXH3, which is fast on every processor. It is compared only with the record of the same account
+/// and request id, so a collision could only give a reused id its first reply instead of an error. A sensitive payload
+/// always gets an HMAC, because its hash must reveal nothing about it.
+pub(super) fn hash(command: &Command, cipher: &ReplyCipher, format: Format) -> [u8; 16] {
     let parts = [command.endpoint.name.as_bytes(), command.entity.as_bytes(), &command.body];
     let frame = |part: &[u8]| (part.len() as u32).to_le_bytes();
     let whole: [u8; 32] = match command.endpoint.sensitive {
+        false if format >= Format::V4 => {
+            let [endpoint, entity, body] = parts;
+            return xxh3_128_with_seed(body, xxh3_64_with_seed(entity, xxh3_64(endpoint))).to_le_bytes();
+        }
         false => {
             let hash =
                 parts.into_iter().fold(Sha256::new(), |hash, part| hash.chain_update(frame(part)).chain_update(part));

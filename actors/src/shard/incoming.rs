@@ -28,7 +28,8 @@ type FinalOutcome = Result<CommandOutput, Error>;
 #[derive(Clone, Copy)]
 pub(super) struct Incoming<'a> {
     pub(super) from: &'a ShardAddress,
-    pub(super) n: u64,
+    /// A message that is delivered locally has no number.
+    pub(super) n: Option<u64>,
     pub(super) message: &'a Message,
     /// Set while the disk is full: the error for messages that would use more space.
     pub(super) disk_full: Option<&'a Error>,
@@ -58,22 +59,31 @@ impl Shard {
         on: RunContext<'_>,
         batch: &mut Batch,
     ) -> Result<(), Error> {
+        let sent = self.take(incoming, on, batch)?;
+        self.dispatch(sent, on, incoming.disk_full, batch);
+        Ok(())
+    }
+
+    /// Adds a message's effects to `batch`, and returns the messages that it sends, which the caller must dispatch. An
+    /// error means that nothing happened.
+    pub(super) fn take(
+        &mut self,
+        incoming: Incoming<'_>,
+        on: RunContext<'_>,
+        batch: &mut Batch,
+    ) -> Result<EncodedMessages, Error> {
         let (Incoming { from, n, message, .. }, now) = (incoming, on.now);
         let mut id_generator = IdGenerator::new(on.seed);
         let saga = message.link.as_ref().map(|link| (&link.end, link.saga));
         let (mut ops, mut encoded, mut refused, mut waiting) = (vec![], EncodedMessages::default(), None, None);
-        let mut launches = vec![];
+        let mut done = None;
         match &message.what {
             MessageKind::Report { saga, done, more, refused } => {
                 let report = SagaReport { saga: *saga, done: *done, more: more.clone(), refused: refused.clone() };
                 (ops, waiting) = self.on_saga_report(report, on.rows, now)?;
             }
             MessageKind::Letter { letter, undo } => match self.run_invocation(incoming, letter, on)? {
-                Ok(done) => {
-                    encoded = self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
-                    launches = done.launches;
-                    ops = done.ops;
-                }
+                Ok(output) => done = Some(output),
                 Err(error) => {
                     match undo {
                         Some(_) if self.mutants.has(Mutant::NoUndo) => {}
@@ -98,21 +108,29 @@ impl Shard {
             // An undo is allowed on a full disk, because it finishes work that has already begun.
             MessageKind::Undo(letter) => {
                 match self.run_invocation(Incoming { disk_full: None, ..incoming }, letter, on)? {
-                    Ok(done) => {
-                        encoded =
-                            self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
-                        launches = done.launches;
-                        ops = done.ops;
-                    }
+                    Ok(output) => done = Some(output),
                     Err(error) => ops.push(self.park(incoming, &error, now)?),
                 }
             }
         }
-        let mark =
-            Op::Put { key: channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from).into(), value: encode(&n)? };
-        if let Some(SagaLink { end, saga, id }) = &message.link {
+        let (mut to_report, mut launches) = (message.link.as_ref(), vec![]);
+        if let Some(done) = done {
+            // A single successor takes over this message's id in the saga, and reports for both of them.
+            let sent = done.outgoing.len();
+            let hands_over = sent == 1 || (sent > 1 && self.mutants.has(Mutant::ShareSagaId));
+            if let Some(link) = to_report.take_if(|_| hands_over) {
+                (0..sent).for_each(|_| id_generator.reuse(link.id));
+            }
+            encoded = self.encode_messages(&message.account, &done.outgoing, saga, now, &mut id_generator)?;
+            (ops, launches) = (done.ops, done.launches);
+        }
+        if let Some(n) = n {
+            let key = channel_prefix(HIGH_WATER_MARK, self.shard_id.service, from).into();
+            ops.push(Op::Put { key, value: encode(&n)? });
+        }
+        if let Some(SagaLink { end, saga, id }) = to_report {
             let (saga, done, more) = (*saga, *id, encoded.ids.clone());
-            if *end == self.shard_id.end() {
+            if self.shard_id.is(end) {
                 // This shard holds the saga, so it is updated in this same entry.
                 let (more, result) = self.on_saga_report(SagaReport { saga, done, more, refused }, on.rows, now)?;
                 ops.extend(more);
@@ -122,14 +140,12 @@ impl Shard {
                 encoded.add(end.clone(), &message.account, what, None, now, &mut id_generator)?;
             }
         }
-        ops.push(mark);
         batch.launch(&message.account.as_str().into(), launches);
-        self.enqueue(encoded, &mut ops);
         self.stage(batch, ops);
         if let Some((waiting, result)) = waiting {
             waiting.into_iter().for_each(|reply| batch.replies.push_replayed(reply, result.clone()));
         }
-        Ok(())
+        Ok(encoded)
     }
 
     /// Runs a message's command, even if its entity is quarantined. The outer error means that it cannot run yet.
@@ -172,6 +188,8 @@ impl Shard {
     }
 
     fn park(&self, Incoming { from, n, message, .. }: Incoming<'_>, why: &Error, now: Now) -> Result<Op, Error> {
+        // A parked message is identified by its number, so it must pass through the outbox first.
+        let n = n.ok_or_else(|| why.clone())?;
         tracing::warn!(service = self.shard_id.service, from = from.service, %why, "parked a rejected message");
         park(self.shard_id.service, self.shard_id.group, n, &parked(from, message.clone(), why.clone(), now.time))
     }

@@ -15,6 +15,7 @@ mod cipher;
 mod command;
 mod idempotency;
 mod incoming;
+mod local;
 mod mutants;
 mod outbox;
 mod outgoing;
@@ -32,6 +33,7 @@ pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
 pub(crate) use idempotency::{
     CALLER_ID_RETENTION_NS, IdempotencyRecord, find_records, has_sessions, store as store_record,
 };
+pub use local::LOCAL_MESSAGES_MAX;
 pub use mutants::{Mutant, Mutants};
 pub(crate) use outbox::{has_pending_messages, pending_channels};
 use outgoing::ShardId;
@@ -102,6 +104,8 @@ pub struct Shard {
     latest: Time,
     /// The cluster's active format, which commands can ask for.
     format: Format,
+    /// The most messages of one chain that are delivered locally.
+    local_messages_max: usize,
     mutants: Mutants,
     /// Used only by [`Mutant::DeferRequestRow`].
     deferred: Vec<Op>,
@@ -145,6 +149,7 @@ impl Shard {
             timers: Timers::default(),
             latest: wire::Rfc3339(0),
             format: Format::V3,
+            local_messages_max: LOCAL_MESSAGES_MAX,
             mutants: Mutants::default(),
             deferred: Vec::new(),
         }
@@ -152,6 +157,10 @@ impl Shard {
 
     pub(crate) fn set_format(&mut self, format: Format) {
         self.format = format;
+    }
+
+    pub(crate) fn set_local_messages_max(&mut self, messages: usize) {
+        self.local_messages_max = messages;
     }
 
     pub(crate) fn set_mutants(&mut self, mutants: Mutants) {
@@ -339,7 +348,7 @@ impl Shard {
             for (n, message) in (first..).zip(&messages) {
                 // Earlier messages came with an earlier copy of the batch. Those after a gap wait for the missing ones.
                 if n == received_up_to + 1 && blocked_by.is_none() {
-                    let incoming = Incoming { from: &from, n, message, disk_full: disk_full.as_ref() };
+                    let incoming = Incoming { from: &from, n: Some(n), message, disk_full: disk_full.as_ref() };
                     match self.receive(incoming, RunContext { rows, now, seed: seed() }, &mut batch) {
                         Ok(()) => received_up_to = n,
                         Err(error) => blocked_by = Some(error),
@@ -409,12 +418,16 @@ impl Shard {
         }
     }
 
-    fn propose(&mut self, term: Term, batch: Batch, now: Now) -> Step {
+    fn propose(&mut self, term: Term, mut batch: Batch, now: Now) -> Step {
         if let SpeculativeState::Open { proposed, .. } = &mut self.view {
             assert_eq!(batch.n, *proposed + 1);
             *proposed = batch.n;
         }
-        let entry = self.entry(batch.epoch, batch.n, batch.ops, now.time);
+        let mut ops = batch.take_ops();
+        if self.mutants.has(Mutant::RangeDeletesLast) {
+            ops.reverse();
+        }
+        let entry = self.entry(batch.epoch, batch.n, ops, now.time);
         Step::Propose { term, entry, replies: batch.replies, launches: batch.launches }
     }
 

@@ -45,6 +45,16 @@ pub enum Mutant {
     CutOffReads,
     /// Commands run on the rows of another account.
     WrongAccount,
+    /// A message is delivered locally although older ones wait in the outbox (P7).
+    OvertakeOutbox,
+    /// When local delivery stops within a chain, the remaining messages are not stored (P7).
+    DropRestOfChain,
+    /// Several successors of a message take over its id, so the first of them ends the saga (P9).
+    ShareSagaId,
+    /// An entry's range deletions also delete the rows that were written after them (P3).
+    RangeDeletesLast,
+    /// A retry matches only a record with the kind of hash that the shard would write now (P5).
+    OneKindOfHash,
 }
 
 /// The set of mutants that are on.

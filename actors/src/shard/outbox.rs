@@ -137,6 +137,11 @@ impl Outbox {
         [row, channel_row(service, &to, channel)]
     }
 
+    /// Whether `to` has acknowledged every message that was stored for it.
+    pub(super) fn is_delivered(&self, to: &ShardAddress) -> bool {
+        self.channels.get(to).is_none_or(|channel| channel.last == channel.acked)
+    }
+
     /// Whether any channel has messages to send and no batch in flight.
     pub(super) fn is_waiting(&self) -> bool {
         self.channels.values().any(Channel::is_waiting)

@@ -21,7 +21,7 @@ pub(super) struct ShardId {
 /// Messages that are already encoded, so that adding them to the outbox cannot fail.
 #[derive(Default)]
 pub(super) struct EncodedMessages {
-    messages: Vec<(ShardAddress, Bytes)>,
+    pub(super) messages: Vec<(ShardAddress, Bytes)>,
     /// Their ids within their saga.
     pub(super) ids: Vec<u64>,
 }
@@ -36,6 +36,11 @@ pub(super) struct IdGenerator {
 impl IdGenerator {
     pub(super) fn new(seed: [u8; 32]) -> IdGenerator {
         IdGenerator { seed, drawn: VecDeque::new(), rounds: 0 }
+    }
+
+    /// Makes `id` the next id.
+    pub(super) fn reuse(&mut self, id: u64) {
+        self.drawn.push_front(id);
     }
 
     pub(super) fn next(&mut self) -> u64 {
@@ -56,6 +61,10 @@ impl IdGenerator {
 impl ShardId {
     pub(super) fn end(&self) -> ShardAddress {
         ShardAddress { service: self.service.into(), group: self.group }
+    }
+
+    pub(super) fn is(&self, address: &ShardAddress) -> bool {
+        address.group == self.group && address.service == self.service
     }
 
     /// The shard of an entity.

@@ -1,7 +1,7 @@
 //! The `wallet` service keeps balances of whole units. No call loses or creates money, or exceeds the overdraft limit.
 //!
 //! A call's balance, transaction and idempotency key are written in one commit, so a wallet's transactions always add
-//! up to its balance. A hold reserves part of the balance but does not change it. A transfer is two commits with a
+//! up to its balance. A hold reserves part of the balance but does not change it. A transfer is two commands with a
 //! message between them, as `transfer.rs` describes.
 //!
 //! `wallet.changed` events and logging the final balance of a deleted wallet are not implemented. There are no batch

@@ -112,7 +112,8 @@ impl World {
         let founds = at.meta.is_none();
         let life = NodeProcess::open(plan, node, at.lives, founds, (&at.disk, &at.engine), (now, wall));
         let (seed, mutants) = (plan.seed ^ node.0 << 48 ^ at.lives << 32, Mutant::of_shards(plan.mutant));
-        let tasks = self.crowd.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants));
+        let local_messages_max = crate::local_messages_max(plan.seed);
+        let tasks = self.crowd.as_ref().map(|_| Tasks::new(seed, self.now, wall, mutants, local_messages_max));
         self.book.insert(node, machine);
         let at = &mut self.machines[machine];
         let life = life.map_err(|error: OpenFailure| format!("machine {machine} does not start again: {error}"))?;

@@ -103,6 +103,7 @@ struct VirtualEnv {
     wall_ns: AtomicI64,
     seeds: Mutex<Rng>,
     mutants: Mutants,
+    local_messages_max: usize,
 }
 
 impl Env for VirtualEnv {
@@ -112,6 +113,10 @@ impl Env for VirtualEnv {
 
     fn random(&self) -> StdRng {
         StdRng::seed_from_u64(self.seeds.lock().unwrap_or_else(PoisonError::into_inner).next())
+    }
+
+    fn local_messages_max(&self) -> usize {
+        self.local_messages_max
     }
 
     fn mutants(&self) -> Mutants {
@@ -140,11 +145,12 @@ pub fn drive(runtime: &Runtime, passed: Duration) {
 }
 
 impl Tasks {
-    pub fn new(seed: u64, now: u64, wall_ns: i64, mutants: Mutants) -> Tasks {
+    pub fn new(seed: u64, now: u64, wall_ns: i64, mutants: Mutants, local_messages_max: usize) -> Tasks {
+        let seeds = Mutex::new(Rng::new(seed));
         Tasks {
             runtime: runtime(),
             at: now,
-            machine: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds: Mutex::new(Rng::new(seed)), mutants }),
+            machine: Arc::new(VirtualEnv { wall_ns: wall_ns.into(), seeds, mutants, local_messages_max }),
             router: Arc::default(),
             meta: None,
             out: Arc::default(),

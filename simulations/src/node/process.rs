@@ -190,8 +190,12 @@ impl NodeProcess {
             let words = self.words.clone();
             let post: EventCallback = Arc::new(move |word| words.put((shard, word)));
             let random = StdRng::seed_from_u64(plan.seed ^ (self.number << 40) ^ (self.shards_made << 20));
-            let mut driver = ShardDriver::new(place, post, random).with_mutants(Mutant::of_shards(plan.mutant));
-            driver.set_format(wire::Formats::KNOWN.newest);
+            let mut driver = ShardDriver::new(place, post, random)
+                .with_mutants(Mutant::of_shards(plan.mutant))
+                .with_local_messages_max(crate::local_messages_max(plan.seed));
+            // Under every second seed, some shards have not yet learned of the format that their predecessors wrote.
+            let lags = plan.seed % 2 == 1 && (self.number + self.shards_made).is_multiple_of(2);
+            driver.set_format(if lags { wire::Format::V3 } else { wire::Formats::KNOWN.newest });
             self.hosts.insert(shard, driver);
         }
         self.hosts.get_mut(&shard).expect("just made")

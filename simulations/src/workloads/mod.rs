@@ -2,6 +2,8 @@
 
 mod accounts;
 mod bank;
+#[cfg(test)]
+mod chains;
 mod counters;
 mod edits;
 mod feed;

@@ -1,7 +1,7 @@
 //! Mutants of the production code that these workloads run. Each must break a client guarantee within a given number of
 //! seeds.
 
-use super::{all, bank, broken, names, services, sure};
+use super::{all, bank, broken, chains, names, services, sure};
 use crate::cluster::{Mutant, Plan, run_with};
 use crate::consensus::Trace;
 use crate::hunt;
@@ -21,6 +21,25 @@ fn trapped(mutant: OfShard, workload: Workload, plan: fn(u64) -> Plan) {
     let run = |plan| run_with(plan, Trace::default(), &services(), std::slice::from_ref(&workload));
     let seed = hunt::found(mutant, 200, |seed| run(plan(seed).with_mutant(Mutant::Shard(mutant))).err());
     run(plan(seed)).expect("clean with all rules on");
+}
+
+fn found_in_chains(mutant: OfShard) {
+    hunt::found(mutant, 30, |seed| chains::run(Plan::of(seed).with_mutant(Mutant::Shard(mutant))).err());
+}
+
+#[test]
+fn a_local_message_that_overtakes_the_outbox() {
+    found_in_chains(OfShard::OvertakeOutbox);
+}
+
+#[test]
+fn a_local_chain_whose_rest_is_not_stored() {
+    found_in_chains(OfShard::DropRestOfChain);
+}
+
+#[test]
+fn several_messages_with_one_id_in_their_saga() {
+    found_in_chains(OfShard::ShareSagaId);
 }
 
 #[test]

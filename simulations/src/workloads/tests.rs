@@ -45,6 +45,13 @@ fn a_work_queue_loses_no_job() {
 }
 
 #[test]
+fn chains_of_messages_keep_their_order_with_and_without_local_delivery() {
+    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 6 } {
+        super::chains::run(Plan::of(seed)).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
+    }
+}
+
+#[test]
 fn timers_ring_under_a_leader_that_started_a_day_behind_and_was_set_right() {
     run_with(Plan::of(107), Trace::default(), &services(), &all()).expect("all of them ring");
 }

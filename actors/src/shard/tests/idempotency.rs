@@ -1,12 +1,13 @@
 //! Tests that a call takes effect once under its request id (P5).
 
 use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of, session};
-use crate::shard::Step;
+use crate::shard::idempotency::hash;
+use crate::shard::{Command, Step};
 use crate::test_service::{BumpRequest, DENIED, DenyRequest};
 use cluster::group::Settled;
-use wire::Outcome;
 use wire::error::reasons;
 use wire::rpc::RequestId;
+use wire::{Format, Outcome};
 
 /// The reply of a call that changes nothing, once it is confirmed.
 fn repeat<R: wire::Request>(fixture: &mut TestShard, request: &R, id: RequestId) -> Result<R::Response, wire::Error> {
@@ -41,11 +42,11 @@ fn a_full_disk_rejects_new_commands_and_replays_old_ones() {
     fixture.call(&bump("e", 1), caller("before")).unwrap();
     let disk_full = || Some(reasons::DISK_FULL.refuse("the disk of n1 is full"));
     let (command, answer) = fixture.command(&bump("e", 1), caller("after"));
-    fixture.run([crate::shard::Command { disk_full: disk_full(), ..command }]);
+    fixture.run([Command { disk_full: disk_full(), ..command }]);
     let error = reply_of::<BumpRequest>(answer).unwrap().unwrap_err();
     assert!(error.is(&reasons::DISK_FULL) && error.outcome == Outcome::NotRun, "{error:?}");
     let (command, answer) = fixture.command(&bump("e", 1), caller("before"));
-    let again = crate::shard::Command { disk_full: disk_full(), ..command };
+    let again = Command { disk_full: disk_full(), ..command };
     let Some(Step::Confirm { replies, .. }) = fixture.run([again]).pop() else { panic!("its first try ran") };
     replies.finish(Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(answer).unwrap().unwrap().count, 1);
@@ -136,4 +137,33 @@ fn p5_accounts_share_no_ids() {
         let Some(Step::Propose { entry, .. }) = fixture.run([theirs]).pop() else { panic!("taken for another's") };
         assert!(!entry.ops.is_empty());
     }
+}
+
+#[test]
+fn p5_a_retry_matches_a_record_of_either_format() {
+    for (first, then) in [(Format::V3, Format::V4), (Format::V4, Format::V3), (Format::V4, Format::V4)] {
+        let mut fixture = TestShard::new();
+        fixture.shard.set_format(first);
+        fixture.call(&bump("e", 1), session(1, 1)).unwrap();
+        fixture.shard.set_format(then);
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), session(1, 1)).unwrap().count, 1);
+        for other in [bump("e", 2), bump("f", 1)] {
+            assert!(repeat(&mut fixture, &other, session(1, 1)).unwrap_err().is(&reasons::ID_REUSED));
+        }
+    }
+}
+
+/// Hashes are stored, so they must never change.
+#[test]
+fn the_hash_of_a_call_is_fixed_for_each_format() {
+    let fixture = TestShard::new();
+    let (mut command, _answer) = fixture.command(&bump("e", 1), caller("k"));
+    command.body = "body".into();
+    let hashes = |command: &Command| {
+        [Format::V3, Format::V4].map(|format| u128::from_be_bytes(hash(command, &fixture.shard.cipher, format)))
+    };
+    assert_eq!(hashes(&command), [0x5875f9a7_966601e9_025166ae_419742b6, 0xce2dc8e3_5726a25a_c136a852_4e76c5ad]);
+    command.endpoint.sensitive = true;
+    let [old, new] = hashes(&command);
+    assert_eq!(old, new, "a sensitive payload keeps its HMAC");
 }

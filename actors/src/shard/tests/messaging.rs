@@ -4,7 +4,7 @@
 use super::fixture::{Answer, Proposed, TestShard, caller};
 use crate::messaging::{Ack, IncomingBatch, MessageBatch};
 use crate::shard::outbox::BACKLOG_MAX;
-use crate::shard::{Command, Step};
+use crate::shard::{Command, LOCAL_MESSAGES_MAX, Step};
 use crate::test_service::{self, GiveRequest, PassRequest};
 use bytes::Bytes;
 use cluster::group::Settled;
@@ -25,7 +25,7 @@ type Delivery = (MessageBatch, Option<Ack>);
 
 pub struct World {
     pub shards: Vec<TestShard>,
-    proposed: Vec<VecDeque<Proposed>>,
+    pub proposed: Vec<VecDeque<Proposed>>,
     /// The batches in flight, in no order.
     batches: Vec<MessageBatch>,
     acks: Vec<Delivery>,
@@ -45,9 +45,13 @@ pub fn group_of(entity: &str) -> usize {
 }
 
 impl World {
+    /// Depending on the seed, local delivery is on, stops after one message, or is off.
     pub fn new(seed: u64) -> World {
+        let mut shards: Vec<_> = (1..=GROUPS).map(TestShard::in_group).collect();
+        let local_messages_max = [LOCAL_MESSAGES_MAX, 1, 0][seed as usize % 3];
+        shards.iter_mut().for_each(|fixture| fixture.shard.set_local_messages_max(local_messages_max));
         World {
-            shards: (1..=GROUPS).map(TestShard::in_group).collect(),
+            shards,
             proposed: (0..GROUPS).map(|_| VecDeque::new()).collect(),
             batches: vec![],
             acks: vec![],
@@ -100,6 +104,15 @@ impl World {
             vec![],
             vec![IncomingBatch { batch: batch.clone(), disk_full: None, reply }],
         );
+    }
+
+    /// Passes on all acknowledgements, and then delivers all batches.
+    pub fn deliver_all(&mut self) {
+        for (batch, ack) in self.deliveries.1.try_iter() {
+            self.shards[batch.from.group.0 as usize - 1].shard.on_ack(&batch.to, ack.as_ref());
+        }
+        (0..GROUPS as usize).for_each(|at| self.take_batches(at));
+        std::mem::take(&mut self.batches).iter().for_each(|batch| self.deliver(batch));
     }
 
     /// Takes one random step. With `faults` the step may be a fault.
@@ -180,7 +193,7 @@ impl World {
     }
 
     /// The rows of messages, waiting channels and sagas. None may be left.
-    fn left(&mut self) -> Vec<Bytes> {
+    pub fn left(&mut self) -> Vec<Bytes> {
         for fixture in &mut self.shards {
             if let Some(Step::Propose { entry, replies, .. }) = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap()
             {

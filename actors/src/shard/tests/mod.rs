@@ -2,6 +2,7 @@
 
 pub(crate) mod fixture;
 mod idempotency;
+mod local;
 mod messaging;
 mod parked;
 mod replies;

@@ -17,7 +17,7 @@ fn neighbours_are_one_proposal_and_the_next_run_does_not_wait() {
     let mut steps = fixture.run(commands);
     let Some(Step::Propose { term, entry, replies, .. }) = steps.pop() else { panic!("no proposal") };
     assert!(steps.is_empty());
-    assert_eq!((term, entry.fence.n, entry.ops.len()), (TERM, 1, 10));
+    assert_eq!((term, entry.fence.n, entry.ops.len()), (TERM, 1, 1), "the entry holds only the last count");
     let (next, later) = fixture.propose(&bump("e", 1), RequestId::None);
     assert_eq!((next.entry.fence.epoch, next.entry.fence.n), (entry.fence.epoch, 2));
     fixture.settle(super::fixture::Proposed { entry, replies }, Settled::Applied);
@@ -80,7 +80,7 @@ fn p2_a_panic_takes_its_own_overlay_and_neighbours_run() {
     let Some(Step::Propose { entry, replies, .. }) = fixture.run([first, boom, last]).pop() else { panic!() };
     let error = reply_of::<BoomRequest>(panicked).unwrap().unwrap_err();
     assert!(error.is(&reasons::PANICKED) && error.code == 500 && error.outcome == Outcome::NotRun);
-    assert_eq!(entry.ops.len(), 2, "two counts; of the panic no row, and no reply under its id");
+    assert_eq!(entry.ops.len(), 1, "the last count; of the panic no row, and no reply under its id");
     fixture.settle(super::fixture::Proposed { entry, replies }, Settled::Applied);
     assert_eq!(reply_of::<BumpRequest>(one).unwrap().unwrap().count, 1);
     assert_eq!(reply_of::<BumpRequest>(two).unwrap().unwrap().count, 2);

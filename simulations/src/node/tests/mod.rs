@@ -9,3 +9,4 @@ mod p3_replies;
 mod p5_once;
 mod scenario;
 mod seeds;
+mod transfer_cost;

@@ -61,6 +61,16 @@ mod of_production {
     }
 
     #[test]
+    fn range_deletions_that_take_newer_rows_with_them() {
+        found(Mutant::Shard(OfShard::RangeDeletesLast), 50);
+    }
+
+    #[test]
+    fn a_retry_that_matches_only_one_kind_of_hash() {
+        found(Mutant::Shard(OfShard::OneKindOfHash), 100);
+    }
+
+    #[test]
     fn a_log_purged_up_to_what_is_applied() {
         found(Mutant::PurgeToApplied, 200);
     }
