@@ -1,7 +1,7 @@
 //! The command-line arguments of the benchmark.
 
 use crate::cases::CASES;
-use crate::figures;
+use crate::{figures, scale};
 use clap::builder::{PossibleValuesParser, RangedU64ValueParser as Ranged};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -11,18 +11,19 @@ use std::time::Duration;
 #[command(bin_name = "cargo xtask bench")]
 pub struct Args {
     /// The cases to measure; by default all except `curves`
-    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(figures::NAMES.iter().copied()).chain(["curves"])))]
+    #[arg(value_parser = PossibleValuesParser::new(CASES.iter().map(|case| case.id).chain(scale::NAMES.iter().chain(figures::NAMES).copied()).chain(["curves"])))]
     pub ids: Vec<String>,
-    /// Run three rounds of one second, and use a million keys for `flat` and `curves`
+    /// Run three rounds of one second, shorten `long`, and use a million keys for `flat` and `curves`
     #[arg(long)]
-    quick: bool,
+    pub quick: bool,
     /// The length of a round, not counting its warm-up
     #[arg(long = "seconds", value_parser = seconds, default_value = "2", default_value_if("quick", "true", "1"))]
     pub round: Duration,
     /// The number of rounds for each side
     #[arg(long, value_parser = Ranged::<usize>::from(1..=1000), default_value = "5", default_value_if("quick", "true", "3"))]
     pub rounds: usize,
-    /// The number of keys on the large node of `flat` and `curves`; `size` uses half as many, at most a million
+    /// The number of keys on the large node of `flat` and `curves`; `size` uses half as many, at most a million, and
+    /// `tenfold` a tenth
     #[arg(long, value_parser = Ranged::<u64>::from(1000..), default_value = "10000000", default_value_if("quick", "true", "1000000"))]
     pub keys: u64,
     /// Worker counts to use instead of each case's own, such as 1,16,64
@@ -46,6 +47,12 @@ pub struct Args {
     /// Compare with another build of Commons instead of the other stores, to measure a change
     #[arg(long, value_name = "BINARY")]
     pub before: Option<PathBuf>,
+    /// Start the comparisons of writes on empty stores, which saves the time to write every key once
+    #[arg(long = "no-preload", action = clap::ArgAction::SetFalse)]
+    pub preload: bool,
+    /// Do not cap the nodes' CPU in the scaling cases, and compare the work of the busiest nodes instead
+    #[arg(long = "no-caps", action = clap::ArgAction::SetFalse)]
+    pub caps: bool,
     /// The machine is shared: do not wait for it to be idle, and do not repeat disturbed rounds
     #[arg(long)]
     pub busy: bool,
@@ -82,7 +89,7 @@ mod tests {
     fn what_is_typed_is_understood_or_refused() {
         let parsed = |line: &str| Args::try_parse_from(["bench"].into_iter().chain(line.split(' ')));
         let args = parsed("w1 --quick --seconds 0.5 --writers 1,64").unwrap();
-        assert!(args.has("w1") && !args.has("w3"));
+        assert!(args.has("w1") && !args.has("w3") && args.preload && args.caps);
         assert_eq!((args.round.as_millis(), args.rounds, args.writers), (500, 3, Some(vec![1, 64])));
         for wrong in ["reads", "--seconds", "--seconds 0", "--writers 0", "--rate 0"] {
             assert!(parsed(wrong).is_err(), "{wrong}");

@@ -12,14 +12,17 @@ pub struct Case {
     pub theirs: (Kind, Work),
     /// The floor and the goal for the ratio.
     pub target: Option<(f64, f64)>,
+    /// Whether each side runs one long round, whose CPU time includes the compaction that it causes.
+    pub is_long: bool,
 }
 
 pub const SET: Work = Work::Set { keys: KEYS, bytes: VALUE_BYTES };
 const LARGE: Work = Work::Set { keys: 10_000, bytes: 16 << 10 };
+const MANY_KEYS: Work = Work::Set { keys: 1_000_000, bytes: VALUE_BYTES };
 const GET: Work = Work::Get { writes_percent: 0 };
 
 const fn case(id: &'static str, what: &'static str, ours: Kind, theirs: Kind, work: Work) -> Case {
-    Case { id, what, workers: &[64], ours: (ours, work), theirs: (theirs, work), target: None }
+    Case { id, what, workers: &[64], ours: (ours, work), theirs: (theirs, work), target: None, is_long: false }
 }
 
 impl Case {
@@ -35,18 +38,22 @@ impl Case {
 pub const CASES: &[Case] = &[
     case("w1s", "writes", Rpc(1), Redis, SET).by(&[1, 16]).aim(0.6, 0.8),
     case("w1", "writes", Rpc(1), Redis, SET).by(&[64, 256]).aim(0.7, 1.0),
+    case("w1pipe", "writes", Rpc(1), RedisPipelined, SET).by(&[64, 256]),
+    Case { is_long: true, ..case("long", "writes, with compaction", Rpc(1), RedisPipelined, MANY_KEYS) },
     case("w1p", "writes", Rpc(1), Postgres, SET),
     case("w3s", "writes, 3 nodes", Rpc(3), Etcd(3), SET).by(&[1]).aim(1.3, 1.5),
     case("w3", "writes, 3 nodes", Rpc(3), Etcd(3), SET).by(&[16, 64, 256]).aim(1.6, 3.0),
     case("r1", "reads", Rpc(1), Redis, GET).aim(0.5, 0.8),
-    case("r3", "reads, 3 nodes", Rpc(3), Etcd(3), GET).aim(2.5, 6.0),
+    case("r1pipe", "reads", Rpc(1), RedisPipelined, GET),
+    case("r3", "reads, 3 nodes", Rpc(3), Etcd(3), GET).aim(3.0, 6.0),
     case("mix", "90 % reads", Rpc(1), Redis, Work::Get { writes_percent: 10 }),
-    case("large", "writes of 16 KiB", Rpc(1), Redis, LARGE),
+    case("large", "writes of 16 KiB", Rpc(1), Redis, LARGE).aim(0.6, 1.1),
     case("h1r", "writes over HTTP", Http, Rpc(1), SET).aim(0.35, 0.5),
     case("h1e", "writes over HTTP", Http, Etcd(1), SET).aim(1.5, 2.0),
     case("t1", "transfers", Rpc(1), Postgres, Work::Transfer).aim(1.0, 2.0),
+    case("t1same", "transfers", Rpc(1), PostgresLedger, Work::Transfer),
     case("t1r", "transfers", Rpc(1), Redis, Work::Transfer),
-    case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.6, 1.0),
+    case("e1", "publish, consume, ack", Rpc(1), Redis, Work::Relay).aim(0.7, 1.1),
     case("e1n", "publish, consume, ack", Rpc(1), JetStream, Work::Relay),
     Case { ours: (Rpc(1), Work::Hot), ..case("hot", "writes to one key", Rpc(1), Rpc(1), SET).aim(0.35, 0.5) },
 ];

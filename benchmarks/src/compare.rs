@@ -2,8 +2,9 @@
 
 use crate::Bench;
 use crate::cases::Case;
-use crate::load::{self, Load, Round};
-use crate::machine;
+use crate::load::{self, Load, Round, Work};
+use crate::machine::{self, CpuTime};
+use crate::processes::until;
 use crate::report::Comparison;
 use crate::stores::{self, Store};
 use anyhow::{Context, Result};
@@ -15,6 +16,10 @@ const TRIES: usize = 3;
 /// The longest wait for the machine to become idle before a round.
 const QUIET_WITHIN: Duration = Duration::from_secs(60);
 const LOOK: Duration = Duration::from_millis(150);
+/// The length of a long round. With `--quick` it is shorter and has fewer keys.
+const LONG: Duration = Duration::from_secs(60);
+const LONG_QUICK: Duration = Duration::from_secs(10);
+const LONG_QUICK_KEYS: u64 = 200_000;
 
 pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> {
     let (args, binary) = (&bench.args, stores::binary()?);
@@ -22,18 +27,29 @@ pub async fn run(bench: &Bench, case: &'static Case) -> Result<Vec<Comparison>> 
         Some(before) => (case.ours, before, "before".into()),
         None => (case.theirs, &binary, case.theirs.0.to_string()),
     };
-    let sides = [
+    let mut sides = [
         (Store::start(bench, case.ours.0, &binary).await?, case.ours.1),
         (Store::start(bench, theirs.0, their_binary).await?, theirs.1),
     ];
+    for (store, work) in &mut sides {
+        let Work::Set { keys, bytes } = work else { continue };
+        if case.is_long && args.quick {
+            *keys = LONG_QUICK_KEYS;
+        }
+        if args.preload {
+            store.fill(*keys, *bytes).await.context("cannot preload the keys")?;
+        }
+    }
     let mut compared = Vec::new();
     for &workers in args.writers.as_deref().unwrap_or(case.workers) {
         let mut rounds = [Vec::new(), Vec::new()];
         // The sides take turns to go first, so that leftover work from the previous round affects both.
-        for side in (0..args.rounds).flat_map(|round| [round % 2, (round + 1) % 2]) {
+        for side in (0..if case.is_long { 1 } else { args.rounds }).flat_map(|round| [round % 2, (round + 1) % 2]) {
             let (store, work) = &sides[side];
             let load = Load { work: *work, workers, length: args.round, rate: args.rate };
-            rounds[side].push(round(bench, store, load).await?);
+            let round =
+                if case.is_long { long_round(bench, store, load).await } else { round(bench, store, load).await };
+            rounds[side].push(round?);
         }
         let target = case.target.filter(|_| args.before.is_none() && args.rate.is_none());
         let ranked = theirs.0 != stores::Kind::JetStream;
@@ -59,6 +75,27 @@ pub async fn round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
         }
     }
     best.context("no round was run")
+}
+
+/// Runs one long round. Its CPU time is counted from a store without background work until it has none again.
+async fn long_round(bench: &Bench, store: &Store, load: Load) -> Result<Round> {
+    let pids = match store {
+        Store::Rpc(ours) => ours.pids(),
+        Store::RedisPipelined(redis) => redis.enable_rewrites().await.map(|()| vec![redis.pid()])?,
+        _ => anyhow::bail!("the end of this store's compaction cannot be observed"),
+    };
+    let cpu_when_compacted = async || {
+        until(async || match store {
+            Store::Rpc(ours) => ours.ensure_compacted().await,
+            Store::RedisPipelined(redis) => redis.ensure_rewritten().await,
+            _ => Ok(()),
+        })
+        .await?;
+        pids.iter().map(|&pid| CpuTime::with_children(pid)).sum::<Result<Duration>>()
+    };
+    let before = cpu_when_compacted().await?;
+    let round = store.round(bench, Load { length: if bench.args.quick { LONG_QUICK } else { LONG }, ..load }).await?;
+    Ok(Round { store: (cpu_when_compacted().await? - before) / round.answered as u32, ..round })
 }
 
 /// Waits until the machine is idle, with no other load and no work left over from an earlier round.

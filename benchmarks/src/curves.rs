@@ -5,12 +5,14 @@
 //! machines.
 
 use crate::cases::SET;
+use crate::figures::figure;
 use crate::load::{Load, Round, VALUE_BYTES, Work};
-use crate::report::{median, rounded};
+use crate::report::{Figure, median, rounded};
 use crate::stores::{Commons, Store, binary};
 use crate::{Bench, compare};
 use anyhow::{Context, Result};
 use serde_json::{Value, json};
+use std::path::Path;
 
 /// Prints a table, and returns its rows.
 pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
@@ -33,6 +35,32 @@ pub async fn run(bench: &Bench) -> Result<Vec<Value>> {
         points.push(point(bench, "nodes", nodes as u64, &start(bench, nodes, args.groups).await?, usual).await?);
     }
     Ok(points)
+}
+
+/// Measures the CPU time of a write at ten times the keys, the writers and the value size. Each has a preloaded node, and
+/// the nodes alternate.
+pub async fn tenfold(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let keys = (bench.args.keys / 100).max(1000);
+    let points =
+        [(keys, 64, VALUE_BYTES), (10 * keys, 64, VALUE_BYTES), (keys, 640, VALUE_BYTES), (keys, 64, 10 * VALUE_BYTES)];
+    let mut sides = Vec::new();
+    for (keys, workers, bytes) in points {
+        let store = Store::Rpc(Commons::start(bench, binary, 1).await?);
+        store.fill(keys, bytes).await?;
+        let load = Load { work: Work::Set { keys, bytes }, workers, length: bench.args.round, rate: None };
+        sides.push((store, load, Vec::new()));
+    }
+    for _ in 0..bench.args.rounds {
+        for (store, load, costs) in &mut sides {
+            costs.push(compare::round(bench, store, *load).await?.store.as_secs_f64() * 1e6);
+        }
+    }
+    let costs: Vec<_> = sides.into_iter().map(|(.., costs)| median(costs)).collect();
+    let figures = points.iter().zip(&costs).map(|((keys, workers, bytes), cost)| {
+        let point = format!("{keys} keys, {workers} writers and {bytes} bytes");
+        figure("tenfold", format!("µs of CPU time per write with {point} ({:.2} ×)", cost / costs[0]), *cost)
+    });
+    Ok(figures.collect())
 }
 
 async fn start(bench: &Bench, nodes: usize, groups: Option<u16>) -> Result<Store> {

@@ -6,26 +6,30 @@
 use crate::load::{self, Load, VALUE_BYTES, Work};
 use crate::machine::CpuTime;
 use crate::report::{Figure, median};
-use crate::stores::{Commons, Store, Writer, binary};
-use crate::{Bench, compare, flood, functions, sizes, timers};
+use crate::stores::{Commons, Store, Writer};
+use crate::{Bench, compare, curves, flood, functions, sizes, stall, timers};
 use anyhow::Result;
 use futures::future::try_join_all;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// The names of these measurements on the command line.
-pub const NAMES: &[&str] = &["idle", "fail", "flat", "flood", "timers", "gather", "streams", "size", "functions"];
+pub const NAMES: &[&str] =
+    &["idle", "fail", "flat", "tenfold", "flood", "stall", "timers", "gather", "streams", "size", "functions"];
 
-pub async fn run(bench: &Bench, name: &str) -> Result<Vec<Figure>> {
+pub async fn run(bench: &Bench, binary: &Path, name: &str) -> Result<Vec<Figure>> {
     match name {
-        "idle" => idle(bench).await,
-        "fail" => fail(bench).await,
-        "flat" => flat(bench).await,
-        "timers" => timers::run(bench).await,
-        "functions" => functions::run(bench).await,
-        "gather" => sizes::gather(bench).await,
-        "streams" => sizes::streams(bench).await,
-        "size" => sizes::keys(bench).await,
-        _ => flood::run(bench).await,
+        "idle" => idle(bench, binary).await,
+        "fail" => fail(bench, binary).await,
+        "flat" => flat(bench, binary).await,
+        "tenfold" => curves::tenfold(bench, binary).await,
+        "stall" => stall::run(bench, binary).await,
+        "timers" => timers::run(bench, binary).await,
+        "functions" => functions::run(bench, binary).await,
+        "gather" => sizes::gather(bench, binary).await,
+        "streams" => sizes::streams(bench, binary).await,
+        "size" => sizes::keys(bench, binary).await,
+        _ => flood::run(bench, binary).await,
     }
 }
 
@@ -33,9 +37,9 @@ pub fn figure(id: &'static str, what: impl Into<String>, value: f64) -> Figure {
     Figure { id, what: what.into(), value, target: None }
 }
 
-async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
+async fn idle(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let began = Instant::now();
-    let mut ours = Commons::start(bench, &binary()?, 1).await?;
+    let mut ours = Commons::start(bench, binary, 1).await?;
     let started = began.elapsed();
     ours.grow(bench, 2).await?;
     let joined = began.elapsed() - started;
@@ -50,8 +54,8 @@ async fn idle(bench: &Bench) -> Result<Vec<Figure>> {
     ])
 }
 
-async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
-    let (mut ours, mut longest) = (Commons::start(bench, &binary()?, 3).await?, Duration::ZERO);
+async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let (mut ours, mut longest) = (Commons::start(bench, binary, 3).await?, Duration::ZERO);
     for round in 0..bench.args.rounds {
         let mut writers = ours.rpc(256, &ours.token).await?;
         // So many keys are in every group.
@@ -71,10 +75,10 @@ async fn fail(bench: &Bench) -> Result<Vec<Figure>> {
     Ok(vec![Figure { target: Some((5.0, 3.0)), ..figure("fail", what, longest.as_secs_f64()) }])
 }
 
-async fn flat(bench: &Bench) -> Result<Vec<Figure>> {
+async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let (mut costs, mut figures, keys) = (Vec::new(), Vec::new(), bench.args.keys);
     for keys in [1000, keys] {
-        let ours = Commons::start(bench, &binary()?, 1).await?;
+        let ours = Commons::start(bench, binary, 1).await?;
         ours.fill(0..keys).await?;
         figures.push(figure("memory", format!("MiB resident with {keys} keys"), ours.nodes[0].process.resident_mib()?));
         let load =

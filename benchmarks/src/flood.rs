@@ -10,11 +10,12 @@ use crate::cases::SET;
 use crate::figures::figure;
 use crate::load::{self, Load, Round, VALUE_BYTES};
 use crate::report::{Figure, median};
-use crate::stores::{Commons, Writer, binary};
-use anyhow::{Context, Result};
+use crate::stores::{Commons, Writer};
+use anyhow::Result;
 use futures::future::try_join_all;
 use rand::distr::{Alphanumeric, SampleString};
-use serde_json::{Value, json};
+use serde_json::json;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -34,14 +35,16 @@ struct PhaseResult {
     p99_ms: f64,
 }
 
-pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
-    let ours = Arc::new(Commons::start(bench, &binary()?, 1).await?);
-    let limited = account(&ours, "limited", json!([{"calls_per_second": QUOTA}])).await?;
-    let (greedy, modest) = (account(&ours, "greedy", json!([])).await?, account(&ours, "modest", json!([])).await?);
-    load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS).await?;
+pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let ours = Arc::new(Commons::start(bench, binary, 1).await?);
+    let limited = ours.create_account("limited", json!([{"calls_per_second": QUOTA}])).await?;
+    let (greedy, modest) =
+        (ours.create_account("greedy", json!([])).await?, ours.create_account("modest", json!([])).await?);
+    load::fill(ours.rpc(256, &greedy).await?, 0..load::KEYS, VALUE_BYTES).await?;
     // The control: the cost of sharing the machine without sharing any queue in Commons.
-    let apart = Arc::new(Commons::start(bench, &binary()?, 1).await?);
-    let other_cluster = account(&apart, "greedy", json!([])).await?;
+    let apart = Arc::new(Commons::start(bench, binary, 1).await?);
+    let other_cluster = apart.create_account("greedy", json!([])).await?;
+    load::fill(apart.rpc(256, &other_cluster).await?, 0..load::KEYS, VALUE_BYTES).await?;
     let phases = [
         ("alone", &ours, &greedy, 0),
         ("during a flood with a quota", &ours, &limited, FLOOD),
@@ -68,7 +71,9 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
     let mut figures: Vec<_> = waits
         .map(|((when, ..), seen)| figure("flood", format!("ms p99 of a low-traffic account {when}"), seen.p99_ms))
         .collect();
-    let [_, with, peak, without, ..] = medians;
+    let [_, with, peak, without, _, control] = medians;
+    let ratio = "× the p99 during a flood without a quota against a flood of another cluster";
+    figures.push(Figure { target: Some((1.3, 1.3)), ..figure("flood", ratio, without.p99_ms / control.p99_ms) });
     for (of, most, PhaseResult { done, refused, .. }) in [("quota", QUOTA.into(), with), ("peak", peak.done, without)] {
         let what = format!("% of the {of} of {most:.0} calls/s completed, {refused:.0}/s rejected");
         figures.push(figure("flood", what, 100.0 * done / most));
@@ -112,12 +117,4 @@ async fn flood(ours: &Commons, token: &str, callers: usize, length: Duration) ->
         })
     });
     Ok(try_join_all(all).await?.iter().fold((0.0, 0.0), |sum, [done, refused]| (sum.0 + done, sum.1 + refused)))
-}
-
-/// Creates an account and returns its token.
-async fn account(ours: &Commons, name: &str, quotas: Value) -> Result<String> {
-    let root = ours.client(&ours.token).await?;
-    root.call_json("account", "Create", &json!({"account": name, "quotas": quotas})).await?;
-    let made = root.call_json("account", "CreateToken", &json!({"account": name, "scopes": ["cache"]})).await?;
-    Ok(made["secret"].as_str().context("the reply has no token")?.into())
 }

@@ -8,11 +8,12 @@ use crate::Bench;
 use crate::figures::figure;
 use crate::processes::{Process, free_address, until};
 use crate::report::{Figure, median};
-use crate::stores::{Commons, Http, binary};
+use crate::stores::{Commons, Http};
 use anyhow::{Result, ensure};
 use futures::future::try_join_all;
 use serde_json::json;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 const HANDLER: &str = r#"exports.hello = (req, res) => {
@@ -22,8 +23,8 @@ const HANDLER: &str = r#"exports.hello = (req, res) => {
 const CONNECTIONS: usize = 16;
 const COLD_STARTS: usize = 9;
 
-pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
-    let mut ours = Commons::start(bench, &binary()?, 1).await?;
+pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let mut ours = Commons::start(bench, binary, 1).await?;
     let client = ours.client(&ours.token).await?.with_deadline(Duration::from_secs(60));
     let deploy = async |name: String| {
         let request = json!({"name": name, "runtime": "js", "source": format!("{HANDLER} // {name}")});

@@ -18,10 +18,20 @@ pub struct CpuTime {
 
 impl CpuTime {
     pub fn of(pid: u32) -> Result<CpuTime> {
+        CpuTime::read(pid, 14)
+    }
+
+    /// Includes the children that have ended, such as those in which Redis rewrites its log.
+    pub fn with_children(pid: u32) -> Result<Duration> {
+        Ok(CpuTime::of(pid)?.all() + CpuTime::read(pid, 16)?.all())
+    }
+
+    /// Reads this field of `/proc/PID/stat` and the next one.
+    fn read(pid: u32, field: usize) -> Result<CpuTime> {
         let text = fs::read_to_string(format!("/proc/{pid}/stat")).with_context(|| format!("process {pid} is gone"))?;
-        // The name, in brackets, may hold anything; fields 14 and 15 follow it as the 12th and 13th.
+        // The name, in brackets, is the second field and may hold anything.
         let after_name = text.rsplit_once(')').context("/proc/PID/stat")?.1;
-        let mut ticks = after_name.split_whitespace().skip(11).map(|field| field.parse::<u32>());
+        let mut ticks = after_name.split_whitespace().skip(field - 3).map(|field| field.parse::<u32>());
         let mut next = || Ok::<_, anyhow::Error>(TICK * ticks.next().context("/proc/PID/stat ends early")??);
         Ok(CpuTime { user: next()?, system: next()? })
     }
@@ -76,6 +86,7 @@ pub fn described(folder: &Path, filesystem: &str, fsync: (Duration, Duration)) -
         "memory": line("/proc/meminfo", "MemTotal"),
         "kernel": kernel,
         "load_before": line("/proc/loadavg", ""),
+        "versions": crate::stores::versions(),
         "filesystem": filesystem,
         "folder": folder.display().to_string(),
         "write_and_fdatasync_4k_ms": { "growing": ms(fsync.0), "in_place": ms(fsync.1) },

@@ -2,16 +2,17 @@
 //! bench` builds this program, installs those stores (the *peers*) and runs it.
 //!
 //! Each of the [`cases`] has a fixed number of workers with one command in flight each. A write stores 128 bytes under
-//! a random one of 100,000 keys. Every reply is checked, and means that the write is on disk. The two sides alternate
-//! in short rounds, so that a change in the speed of the disk or machine affects both. The printed figures are medians
-//! over the rounds.
+//! a random one of 100,000 preloaded keys. Commons is called with an ordinary account's token. Every reply is checked,
+//! and means that the write is on disk. The two sides alternate in short rounds, so that a change in the speed of the
+//! disk or machine affects both. The printed figures are medians over the rounds.
 //!
 //! The figures have these limits:
 //!
 //! - *The loop is closed*, unless `--rate` is given. The load slows down with the store, so p50 and p99 are what these
 //!   workers saw, not what independently arriving callers would see (coordinated omission).
 //! - *The work is not equal.* A Commons transfer writes a line in each wallet's statement. The peers change two
-//!   numbers, and Redis checks no balance. Their transfer is atomic, while ours has two steps.
+//!   numbers, and Redis checks no balance. Only in `t1same` does PostgreSQL store the lines and a request id too. Their
+//!   transfer is atomic, while ours has two steps.
 //! - *There is no network.* All traffic is on loopback, and the workers share the store's cores. The printed CPU time
 //!   per command shows how much the store and the workers used.
 //! - *The guarantees are not equal.* A write over RPC runs once even if it is retried after a lost reply, because it
@@ -19,11 +20,13 @@
 //! - *Redis's rewriting of its append-only file is off*, because it would affect only some rounds. The flushes and
 //!   compactions of Commons are on and may overlap a peer's round, so each round waits for the machine to be idle.
 //! - *Runs are short and the data is small.* The keys (4,096 for reads) fit in every cache. Compactions that a round
-//!   causes but that run after it are not counted.
-//! - *Redis gets one connection per writer and no pipelining.* `redis-benchmark -P` gives higher numbers.
+//!   causes but that run after it are not counted. The case `long` has neither this limit nor the one above.
+//! - *Redis gets one connection per worker*, while the workers of Commons share one. In `w1pipe`, `r1pipe` and `long`,
+//!   those of Redis share one too, which makes it much faster.
 
 mod args;
 mod cases;
+mod cgroup;
 mod compare;
 mod curves;
 mod disk;
@@ -35,7 +38,9 @@ mod machine;
 mod processes;
 mod profile;
 mod report;
+mod scale;
 mod sizes;
+mod stall;
 mod stores;
 mod timers;
 
@@ -63,7 +68,7 @@ async fn main() -> Result<()> {
     if let Some(folder) = &bench.args.profile {
         return profile::run(&bench, folder).await;
     }
-    if cases::CASES.iter().any(|case| bench.args.has(case.id)) {
+    if cases::CASES.iter().map(|case| &case.id).chain(scale::NAMES).any(|id| bench.args.has(id)) {
         println!("\n{}", Comparison::HEAD);
     }
     let mut compared = Vec::new();
@@ -72,20 +77,21 @@ async fn main() -> Result<()> {
             compare::run(&bench, case).await.context(case.id)?.into_iter().inspect(|of| println!("{}", of.line())),
         );
     }
-    if figures::NAMES.iter().any(|name| bench.args.has(name)) {
+    let (scaled, mut figures) = scale::run(&bench).await.context("scaling")?;
+    compared.extend(scaled.into_iter().inspect(|of| println!("{}", of.line())));
+    if scale::NAMES.iter().chain(figures::NAMES).any(|name| bench.args.has(name)) {
         println!("\n{}", Figure::HEAD);
     }
-    let mut results: Vec<_> = compared.iter().map(Comparison::json).collect();
+    figures.iter().for_each(|of| println!("{}", of.line()));
     for &name in figures::NAMES.iter().filter(|name| bench.args.has(name)) {
-        results.extend(
-            figures::run(&bench, name)
-                .await
-                .context(name)?
-                .iter()
-                .inspect(|of| println!("{}", of.line()))
-                .map(Figure::json),
-        );
+        let mut measured = figures::run(&bench, &stores::binary()?, name).await.context(name)?;
+        if let Some(before) = &bench.args.before {
+            let earlier = figures::run(&bench, before, name).await.context(name)?.into_iter();
+            measured.extend(earlier.map(|of| figures::figure(of.id, format!("{}, before", of.what), of.value)));
+        }
+        figures.extend(measured.into_iter().inspect(|of| println!("{}", of.line())));
     }
+    let results: Vec<_> = compared.iter().map(Comparison::json).chain(figures.iter().map(Figure::json)).collect();
     let curves = if bench.args.names("curves") { curves::run(&bench).await? } else { Vec::new() };
     let json = format!("{:#}\n", json!({"machine": machine, "results": results, "curves": curves}));
     for (path, text) in [(&bench.args.json, json), (&bench.args.svg, report::svg(&compared))] {

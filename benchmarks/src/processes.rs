@@ -9,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-const PREFIX: &str = "commons-bench-";
+pub const PREFIX: &str = "commons-bench-";
 const READY_WITHIN: Duration = Duration::from_secs(120);
 
 /// The temporary directory that holds the data of all stores. It is removed when dropped.
@@ -19,7 +19,7 @@ pub struct ScratchDir(TempDir);
 impl ScratchDir {
     pub fn new(under: &Path) -> Result<ScratchDir> {
         fs::create_dir_all(under).with_context(|| format!("cannot create {}", under.display()))?;
-        sweep(under);
+        sweep(under, fs::remove_dir_all);
         let dir = TempDir::with_prefix_in(format!("{PREFIX}{}-", std::process::id()), under);
         dir.map(ScratchDir).with_context(|| format!("cannot create a directory in {}", under.display()))
     }
@@ -36,12 +36,12 @@ impl ScratchDir {
 }
 
 /// Removes the directories of benchmarks that were killed. A directory's name contains its owner's pid.
-fn sweep(under: &Path) {
+pub fn sweep(under: &Path, remove: fn(PathBuf) -> std::io::Result<()>) {
     for entry in fs::read_dir(under).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let pid = name.strip_prefix(PREFIX).and_then(|rest| rest.split('-').next()?.parse::<u32>().ok());
         if pid.is_some_and(|pid| !Path::new(&format!("/proc/{pid}")).exists()) {
-            let _ = fs::remove_dir_all(entry.path());
+            let _ = remove(entry.path());
         }
     }
 }

@@ -3,7 +3,7 @@
 use crate::figures::figure;
 use crate::load::{KEYS, VALUE_BYTES};
 use crate::report::{Figure, median};
-use crate::stores::{Commons, binary};
+use crate::stores::Commons;
 use crate::{Bench, compare};
 use anyhow::{Context, Result, ensure};
 use services::{cache, mq};
@@ -12,10 +12,10 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// One reader pages through the keys of all groups. They were just written: none comes from a disk.
-pub async fn gather(bench: &Bench) -> Result<Vec<Figure>> {
-    let ours = Commons::start(bench, &binary()?, 1).await?;
+pub async fn gather(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let ours = Commons::start(bench, binary, 1).await?;
     ours.fill(0..KEYS).await?;
-    let (client, mut pages, mut walks) = (ours.client(&ours.token).await?, Vec::new(), Vec::new());
+    let (client, mut pages, mut walks) = (ours.client(&ours.account_token).await?, Vec::new(), Vec::new());
     for _ in 0..bench.args.rounds {
         let (began, mut keys, mut cursor) = (Instant::now(), Vec::new(), String::new());
         loop {
@@ -39,10 +39,10 @@ pub async fn gather(bench: &Bench) -> Result<Vec<Figure>> {
 }
 
 /// Subscribers of one `mq` topic: no disk is involved. One thread reads them all, and its time counts; sockets' buffers do not.
-pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
+pub async fn streams(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     const CONNECTIONS: usize = 50;
     const STREAMS: usize = 5000;
-    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let ours = Commons::start(bench, binary, 1).await?;
     let (publisher, node) = (ours.client(&ours.token).await?, &ours.nodes[0].process);
     let (empty, mut streams, mut times) = (node.resident_mib()?, Vec::new(), Vec::new());
     for _ in 0..CONNECTIONS {
@@ -72,9 +72,9 @@ pub async fn streams(bench: &Bench) -> Result<Vec<Figure>> {
 
 /// Memory is mostly caches of a fixed size, so its figure falls with more keys (see `flat`). The newest rows are only in
 /// memory and in the log, so that of the state rises. The ballast is left out.
-pub async fn keys(bench: &Bench) -> Result<Vec<Figure>> {
+pub async fn keys(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     let keys = (bench.args.keys / 2).min(1_000_000);
-    let ours = Commons::start(bench, &binary()?, 1).await?;
+    let ours = Commons::start(bench, binary, 1).await?;
     let node = &ours.nodes[0];
     let state = || disk_mib(&node.data.join("state"));
     let (memory, disk) = (node.process.resident_mib()?, state()?);

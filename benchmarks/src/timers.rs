@@ -3,7 +3,7 @@
 
 use crate::figures::figure;
 use crate::report::{Figure, median};
-use crate::stores::{Commons, binary};
+use crate::stores::Commons;
 use crate::{Bench, load};
 use anyhow::{Context, Result, ensure};
 use client::Client;
@@ -12,6 +12,7 @@ use serde_json::json;
 use services::cron::{ScheduleRequest, TriggerResponse};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::path::Path;
 use std::time::{Duration, Instant, UNIX_EPOCH};
 use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 use tokio::net::{TcpListener, TcpStream};
@@ -24,8 +25,8 @@ const BURST: u32 = 2000;
 /// By job: seconds since 1970.
 type Times = BTreeMap<u32, f64>;
 
-pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
-    let (mut due, called) = fire(bench).await?;
+pub async fn run(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
+    let (mut due, called) = fire(bench, binary).await?;
     let burst = due.split_off(&SPREAD);
     let late: Vec<f64> = due.iter().map(|(job, due)| (called[job] - due) * 1e3).collect();
     let latest = late.iter().copied().fold(0.0, f64::max);
@@ -38,8 +39,8 @@ pub async fn run(bench: &Bench) -> Result<Vec<Figure>> {
 }
 
 /// When the jobs of a new node were due, and when they called.
-async fn fire(bench: &Bench) -> Result<(Times, Times)> {
-    let ours = Commons::start_with(bench, &binary()?, 1, bench.args.groups, "--outbound private").await?;
+async fn fire(bench: &Bench, binary: &Path) -> Result<(Times, Times)> {
+    let ours = Commons::start_with(bench, binary, 1, bench.args.groups, "--outbound private").await?;
     let (client, listener) = (ours.client(&ours.token).await?, TcpListener::bind("127.0.0.1:0").await?);
     let (at, began, jobs) = (listener.local_addr()?, Instant::now(), SPREAD + BURST);
     let scheduling = futures::stream::iter(0..jobs).map(|job| schedule(&client, job, began, at));

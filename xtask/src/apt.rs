@@ -44,12 +44,12 @@ pub const CHROMIUM: Package = Package {
 };
 
 const PEER: &str = "is measured beside us; Debian also starts one of its own on the usual port, which is left alone";
-pub const PEERS: [Package; 4] = [
-    Package { name: "redis-server", why: PEER, present: || on_path("redis-server") },
-    Package { name: "etcd-server", why: PEER, present: || on_path("etcd") },
-    Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() },
-    Package { name: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() },
-];
+pub const REDIS: Package = Package { name: "redis-server", why: PEER, present: || on_path("redis-server") };
+pub const ETCD: Package = Package { name: "etcd-server", why: PEER, present: || on_path("etcd") };
+pub const POSTGRESQL: Package =
+    Package { name: "postgresql", why: PEER, present: || Path::new("/usr/bin/pg_ctlcluster").exists() };
+pub const NATS: Package =
+    Package { name: "nats-server", why: PEER, present: || Path::new("/usr/sbin/nats-server").exists() };
 
 /// Installs the packages that are missing, or fails with the command that installs them.
 pub fn install(packages: &[Package]) -> Result<()> {

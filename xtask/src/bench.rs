@@ -1,25 +1,41 @@
 //! `cargo xtask bench` and `profile`: build the release node and the load generator, install the peers, and measure.
 
 use crate::cargo::{self, Profile};
-use crate::{apt, paths, process, programs};
+use crate::{apt, paths, process, programs, tools};
 use anyhow::{Context, Result};
+use std::path::PathBuf;
+
+/// The peers that conda-forge has in a newer version than Debian: a name, conda-forge's package, and Debian's.
+const NEWER_PEERS: [(&str, &str, apt::Package); 2] =
+    [("redis", "redis-server=8.8.0", apt::REDIS), ("postgresql", "postgresql=18.6", apt::POSTGRESQL)];
 
 pub fn run(args: &[String]) -> Result<()> {
     // `--before` compares two builds of the node, and starts no peer.
-    if !args.iter().any(|arg| arg == "--before") {
-        apt::install(&apt::PEERS)?;
-        apt::install(&[apt::NODE])?;
+    let peers = if args.iter().any(|arg| arg == "--before") { Vec::new() } else { install_peers()? };
+    measure(args.to_vec(), peers)
+}
+
+/// Returns the directories of the peers that came from conda-forge.
+fn install_peers() -> Result<Vec<PathBuf>> {
+    let (mut directories, mut from_debian) = (Vec::new(), vec![apt::ETCD, apt::NATS, apt::NODE]);
+    for (name, package, fallback) in NEWER_PEERS {
+        match tools::conda(name, &[package], |_| Ok(())) {
+            Some(prefix) => directories.push(prefix.join("bin")),
+            None => from_debian.push(fallback),
+        }
     }
-    measure(args.to_vec())
+    apt::install(&from_debian)?;
+    Ok(directories)
 }
 
 /// Runs the same load on our nodes alone, under `perf`.
 pub fn profile(args: &[String]) -> Result<()> {
     apt::install(&[apt::PERF])?;
-    measure([args, &["--profile".into(), paths::target().join("profile").display().to_string()]].concat())
+    measure([args, &["--profile".into(), paths::target().join("profile").display().to_string()]].concat(), Vec::new())
 }
 
-fn measure(mut args: Vec<String>) -> Result<()> {
+/// `path` holds directories to search for the peers first.
+fn measure(mut args: Vec<String>, mut path: Vec<PathBuf>) -> Result<()> {
     let node = match args.iter().position(|arg| arg == "--binary") {
         Some(at) => {
             let node = std::path::absolute(args.get(at + 1).context("--binary needs the path of a node's binary")?)?;
@@ -36,5 +52,6 @@ fn measure(mut args: Vec<String>) -> Result<()> {
         // On some systems /tmp is in memory.
         command.arg("--data").arg(paths::target().join("bench"));
     }
-    process::run(command.args(args))
+    path.extend(std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()));
+    process::run(command.args(args).env("PATH", std::env::join_paths(path)?))
 }

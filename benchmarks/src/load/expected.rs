@@ -97,13 +97,13 @@ impl ExpectedValues {
 }
 
 /// Writes each of these keys once.
-pub async fn fill(writers: Vec<impl Writer>, keys: std::ops::Range<u64>) -> anyhow::Result<()> {
+pub async fn fill(writers: Vec<impl Writer>, keys: std::ops::Range<u64>, bytes: usize) -> anyhow::Result<()> {
     let all = writers.len();
     let filling = writers.into_iter().enumerate().map(async |(n, mut writer)| {
         let (mut name, mut value) = (String::new(), String::new());
         for key in keys.clone().skip(n).step_by(all) {
             put_key(&mut name, key);
-            put_value(&mut value, super::VALUE_BYTES, 0, key, 0);
+            put_value(&mut value, bytes, 0, key, 0);
             writer.set(&name, &value).await?;
         }
         anyhow::Ok(())

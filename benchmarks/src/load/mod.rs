@@ -25,6 +25,8 @@ pub const BEGINNING: Duration = Duration::from_millis(300);
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Round {
     pub commands_per_second: f64,
+    /// The number of commands, including those of the warm-up and those that ended after the round.
+    pub answered: usize,
     pub p50: Duration,
     pub p99: Duration,
     /// The device's, all of them; `None` if nobody counts them.
@@ -61,22 +63,23 @@ pub async fn round<W: Writer + 'static>(writers: Vec<W>, load: Load, pids: &[u32
     local.run_until(wait(load.length)).await;
     let after = CounterReading::now(pids, device)?;
     let mut done = local.run_until(running).await?.into_iter().collect::<Result<Vec<_>>>()?;
-    let owed = try_join_all(done.iter_mut().map(|(worker, _)| worker.check())).await?;
+    let owed = try_join_all(done.iter_mut().map(|(worker, ..)| worker.check())).await?;
     for wallet in 0..work::WALLETS {
         let missing: i64 = owed.iter().map(|owed| owed[wallet]).sum();
         ensure!(missing == 0, "LOST: wallet {wallet} lacks {missing} of what was acknowledged");
     }
-    summary(done.into_iter().flat_map(|(_, seen)| seen).collect(), load.length, before, after)
+    let answered = done.iter().map(|(.., answered)| answered).sum();
+    summary(done.into_iter().flat_map(|(_, seen, _)| seen).collect(), answered, load.length, before, after)
 }
 
-/// Works until the round is over; with the latency of each command that was answered within it.
+/// Works until the round is over. Returns the latencies of the commands within it, and the number of all commands.
 async fn drive<W: Writer>(
     mut worker: Worker<W>,
     n: usize,
     load: Load,
     began: Instant,
-) -> Result<(Worker<W>, Vec<Duration>)> {
-    let mut latencies = Vec::with_capacity(1 << 10);
+) -> Result<(Worker<W>, Vec<Duration>, usize)> {
+    let (mut latencies, mut answered) = (Vec::with_capacity(1 << 10), 0);
     for turn in (n..).step_by(load.workers) {
         let mut due = load.rate.map_or_else(Instant::now, |rate| began + Duration::from_secs_f64(turn as f64 / rate));
         if due > Instant::now() {
@@ -85,13 +88,14 @@ async fn drive<W: Writer>(
             due = Instant::now();
         }
         worker.step().await.with_context(|| format!("worker {n}"))?;
+        answered += 1;
         match began.elapsed() {
             time if time < BEGINNING => {}
             time if time < BEGINNING + load.length => latencies.push(due.elapsed()),
             _ => break,
         }
     }
-    Ok((worker, latencies))
+    Ok((worker, latencies, answered))
 }
 
 /// A reading of the resource counters.
@@ -117,6 +121,7 @@ impl CounterReading {
 
 fn summary(
     mut latencies: Vec<Duration>,
+    answered: usize,
     length: Duration,
     before: CounterReading,
     after: CounterReading,
@@ -132,6 +137,7 @@ fn summary(
     let flushes = before.flushes.zip(after.flushes).map(|(before, after)| after - before);
     Ok(Round {
         commands_per_second: commands as f64 / length.as_secs_f64(),
+        answered,
         p50: percentile(50),
         p99: percentile(99),
         flushes_per_second: flushes.map(|flushes| flushes as f64 / took.as_secs_f64()),

@@ -29,6 +29,8 @@ pub enum Work {
     Transfer,
     /// Publish to a topic of the worker's own, get it as a group's consumer, acknowledge it.
     Relay,
+    /// Resize a picture, which stores nothing.
+    Resize,
 }
 
 pub struct Worker<W> {
@@ -58,7 +60,7 @@ impl<W: Writer> Worker<W> {
             Work::Get { .. } => expected.fill(&mut writer).await?,
             Work::Transfer => wallets.extend((n..WALLETS).step_by(all)),
             Work::Relay => writer.subscribe(&topic).await?,
-            Work::Set { .. } | Work::Hot => {}
+            Work::Set { .. } | Work::Hot | Work::Resize => {}
         }
         for &number in &wallets {
             writer.open(&wallet(tag, number), FUNDS).await?;
@@ -96,6 +98,7 @@ impl<W: Writer> Worker<W> {
                 self.writer.transfer(&wallet(self.tag, from), &wallet(self.tag, to)).await
             }
             Work::Relay => self.writer.relay(&self.topic, self.expected.next(0).1).await,
+            Work::Resize => self.writer.resize().await,
         }
     }
 

@@ -34,7 +34,7 @@ pub async fn run(bench: &Bench, folder: &Path) -> Result<()> {
             if case.ours.0 == Kind::Http {
                 passes(bench, case, &ours, try_join_all((0..workers).map(|_| ours.http())).await?, &svg).await?;
             } else {
-                passes(bench, case, &ours, ours.rpc(workers, &ours.token).await?, &svg).await?;
+                passes(bench, case, &ours, ours.rpc(workers, &ours.account_token).await?, &svg).await?;
             }
         }
     }

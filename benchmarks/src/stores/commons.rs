@@ -3,19 +3,28 @@
 use super::http::Http;
 use super::rpc::Rpc;
 use crate::Bench;
+use crate::load::{self, VALUE_BYTES};
+use crate::machine::CpuTime;
 use crate::processes::{Process, free_address, until};
 use anyhow::{Context, Result, ensure};
 use client::Client;
-use serde_json::json;
+use serde_json::{Value, json};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The calls that the benchmark's account may have in flight on a node, which is more than any case has workers.
+const IN_FLIGHT: u32 = 2048;
 
 pub struct Commons {
     pub nodes: Vec<Node>,
     /// The cluster's own.
     pub token: String,
+    /// The token of an ordinary account. Its calls pass admission, which those with the cluster's token skip.
+    pub account_token: String,
     binary: PathBuf,
-    flags: &'static str,
+    /// Extra arguments for the nodes that are started next.
+    pub flags: &'static str,
     groups: Option<u16>,
 }
 
@@ -39,9 +48,16 @@ impl Commons {
         groups: Option<u16>,
         flags: &'static str,
     ) -> Result<Commons> {
-        let mut ours =
-            Commons { nodes: Vec::new(), token: String::new(), binary: binary.canonicalize()?, flags, groups };
+        let mut ours = Commons {
+            nodes: Vec::new(),
+            token: String::new(),
+            account_token: String::new(),
+            binary: binary.canonicalize()?,
+            flags,
+            groups,
+        };
         ours.grow(bench, 1).await?;
+        ours.account_token = ours.create_account("bench", json!([{"in_flight": IN_FLIGHT}])).await?;
         ours.grow(bench, nodes - 1).await?;
         Ok(ours)
     }
@@ -69,13 +85,10 @@ impl Commons {
     pub async fn settled(&self) -> Result<()> {
         until(async || {
             let client = self.client(&self.token).await?;
-            let told = client.call_json("_", "Nodes", &json!({})).await?;
-            let leads =
-                told["nodes"].as_array().into_iter().flatten().filter_map(|node| node["leads"].as_str()?.parse().ok());
-            let leads: Vec<u64> = leads.collect();
+            let leads = self.leads().await?;
             let share = leads.iter().sum::<u64>() / self.nodes.len() as u64;
             ensure!(
-                leads.len() == self.nodes.len() && leads.iter().all(|&n| n > 0 && n + 1 >= share),
+                leads.len() == self.nodes.len() && leads.iter().all(|&n| (n > 0 || share == 0) && n + 1 >= share),
                 "leaders: {leads:?}"
             );
             let moves = client.call_json("_", "Moves", &json!({})).await?;
@@ -84,6 +97,46 @@ impl Commons {
             Ok(client.call_json("wallet", "List", &json!({})).await.map(drop)?)
         })
         .await
+    }
+
+    /// Returns the number of groups that each node leads.
+    pub async fn leads(&self) -> Result<Vec<u64>> {
+        let reply = self.client(&self.token).await?.call_json("_", "Nodes", &json!({})).await?;
+        let nodes = reply["nodes"].as_array().into_iter().flatten();
+        Ok(nodes.filter_map(|node| node["leads"].as_str()?.parse().ok()).collect())
+    }
+
+    /// Creates an account, and returns a token for all services.
+    pub async fn create_account(&self, name: &str, quotas: Value) -> Result<String> {
+        let root = self.client(&self.token).await?;
+        root.call_json("account", "Create", &json!({"account": name, "quotas": quotas})).await?;
+        let made = root.call_json("account", "CreateToken", &json!({"account": name, "scopes": ["*"]})).await?;
+        Ok(made["secret"].as_str().context("the reply has no token")?.into())
+    }
+
+    /// Returns the values of these metrics of a node. They must have no labels.
+    pub async fn metrics<const N: usize>(&self, node: &Node, names: [&str; N]) -> Result<[f64; N]> {
+        let mut http = Http::connect(node.http, &self.token).await?;
+        let (text, mut values) = (std::str::from_utf8(http.fetch("/metrics").await?)?, [0.0; N]);
+        for (name, value) in names.into_iter().zip(&mut values) {
+            let mut series = text.lines().filter_map(|line| line.split_once(' '));
+            let found = series.find(|(series, _)| series.trim_end_matches("_total") == name);
+            *value = found.with_context(|| format!("the node has no metric {name}"))?.1.parse()?;
+        }
+        Ok(values)
+    }
+
+    /// Fails unless no compaction is due and the nodes are idle, which shows that none is running either.
+    pub async fn ensure_compacted(&self) -> Result<()> {
+        let (before, length) = (CpuTime::together(&self.pids()), Duration::from_millis(500));
+        load::wait(length).await;
+        let used = CpuTime::together(&self.pids()).since(before).all();
+        ensure!(used < length / 10, "the nodes are still busy");
+        for node in &self.nodes {
+            let [backlog] = self.metrics(node, ["commons_state_compaction_backlog_bytes"]).await?;
+            ensure!(backlog == 0.0, "{backlog} bytes still have to be compacted");
+        }
+        Ok(())
     }
 
     pub fn pids(&self) -> Vec<u32> {
@@ -103,12 +156,12 @@ impl Commons {
 
     /// Writes each of these keys once.
     pub async fn fill(&self, keys: std::ops::Range<u64>) -> Result<()> {
-        crate::load::fill(self.rpc(256, &self.token).await?, keys).await
+        load::fill(self.rpc(256, &self.account_token).await?, keys, VALUE_BYTES).await
     }
 
     /// A writer over HTTP/1.1, with a connection that is kept.
     pub async fn http(&self) -> Result<Http> {
-        Http::connect(self.nodes[0].http, &self.token).await
+        Http::connect(self.nodes[0].http, &self.account_token).await
     }
 }
 

@@ -28,6 +28,16 @@ impl Http {
     pub async fn post(&mut self, path: std::fmt::Arguments<'_>, body: std::fmt::Arguments<'_>) -> Result<&[u8]> {
         let body = body.to_string();
         write!(self.exchange.out, "POST {path}{}{}\r\n\r\n{body}", self.head, body.len())?;
+        self.reply().await
+    }
+
+    /// Returns the body of a 200.
+    pub async fn fetch(&mut self, path: &str) -> Result<&[u8]> {
+        write!(self.exchange.out, "GET {path}{}0\r\n\r\n", self.head)?;
+        self.reply().await
+    }
+
+    async fn reply(&mut self) -> Result<&[u8]> {
         let reply = self.exchange.run(whole).await?;
         ensure!(reply.starts_with(b"HTTP/1.1 200 "), "the node answered {}", String::from_utf8_lossy(reply));
         let body = find(reply, b"\r\n\r\n").context("the reply's headers are incomplete")? + 4;

@@ -8,19 +8,23 @@ mod etcd;
 mod exchange;
 mod http;
 mod jetstream;
+mod pipeline;
 mod postgres;
 mod redis;
 mod rpc;
 
-pub use commons::{Commons, binary};
+pub use commons::{Commons, Node, binary};
 pub use http::Http;
+pub use rpc::Rpc;
 
 use crate::Bench;
 use crate::load::{self, Load, Round};
 use anyhow::{Result, bail};
 use futures::future::try_join_all;
+use serde_json::{Value, json};
 use std::fmt;
 use std::path::Path;
+use std::process::Command;
 
 /// One worker's connection to a store, with one command in flight. A write returns once the store reports that it is on
 /// disk, and any other reply is an error. A store implements only the methods of the cases that it takes part in.
@@ -46,6 +50,10 @@ pub trait Writer {
         bail!("this store has no transfers")
     }
 
+    async fn resize(&mut self) -> Result<()> {
+        bail!("this store has no pictures")
+    }
+
     async fn subscribe(&mut self, _topic: &str) -> Result<()> {
         bail!("this store has no topics")
     }
@@ -61,9 +69,14 @@ pub trait Writer {
 pub enum Kind {
     Rpc(usize),
     Http,
+    /// Redis with a connection for each worker.
     Redis,
+    /// Redis with one connection for all workers.
+    RedisPipelined,
     Etcd(usize),
     Postgres,
+    /// PostgreSQL whose transfers also store two statement lines and a request id.
+    PostgresLedger,
     JetStream,
 }
 
@@ -73,8 +86,10 @@ impl fmt::Display for Kind {
             Kind::Rpc(_) => "our RPC",
             Kind::Http => "our HTTP",
             Kind::Redis => "redis",
+            Kind::RedisPipelined => "redis, pipelined",
             Kind::Etcd(_) => "etcd",
             Kind::Postgres => "postgres",
+            Kind::PostgresLedger => "postgres, same work",
             Kind::JetStream => "jetstream",
         })
     }
@@ -85,6 +100,7 @@ pub enum Store {
     Rpc(Commons),
     Http(Commons),
     Redis(redis::Redis),
+    RedisPipelined(redis::Redis),
     Etcd(etcd::Etcd),
     Postgres(postgres::Postgres),
     JetStream(jetstream::JetStream),
@@ -97,23 +113,45 @@ impl Store {
             Kind::Rpc(nodes) => Store::Rpc(Commons::start(bench, binary, nodes).await?),
             Kind::Http => Store::Http(Commons::start(bench, binary, 1).await?),
             Kind::Redis => Store::Redis(redis::Redis::start(&bench.scratch).await?),
+            Kind::RedisPipelined => Store::RedisPipelined(redis::Redis::start(&bench.scratch).await?),
             Kind::Etcd(nodes) => Store::Etcd(etcd::Etcd::start(&bench.scratch, nodes).await?),
-            Kind::Postgres => Store::Postgres(postgres::Postgres::start(&bench.scratch).await?),
+            Kind::Postgres => Store::Postgres(postgres::Postgres::start(&bench.scratch, false).await?),
+            Kind::PostgresLedger => Store::Postgres(postgres::Postgres::start(&bench.scratch, true).await?),
             Kind::JetStream => Store::JetStream(jetstream::JetStream::start(&bench.scratch).await?),
         })
     }
 
-    /// Workers share a connection where the protocol lets them (our RPC, etcd's gRPC), and have one each elsewhere.
+    /// Writes each of this many keys once.
+    pub async fn fill(&self, keys: u64, bytes: usize) -> Result<()> {
+        match self {
+            Store::Rpc(ours) | Store::Http(ours) => {
+                load::fill(ours.rpc(256, &ours.account_token).await?, 0..keys, bytes).await
+            }
+            Store::Redis(peer) | Store::RedisPipelined(peer) => {
+                load::fill(peer.pipelined(256).await?, 0..keys, bytes).await
+            }
+            Store::Etcd(peer) => load::fill(vec![peer.writer().await?; 256], 0..keys, bytes).await,
+            Store::Postgres(peer) => {
+                load::fill(try_join_all((0..16).map(|_| peer.writer())).await?, 0..keys, bytes).await
+            }
+            Store::JetStream(_) => bail!("this store has no keys"),
+        }
+    }
+
+    /// Workers share a connection for our RPC, etcd's gRPC and pipelined Redis, and have one each elsewhere.
     pub async fn round(&self, bench: &Bench, load: Load) -> Result<Round> {
         let (each, device) = (0..load.workers, &bench.device);
         match self {
             Store::Rpc(ours) => {
-                load::round(ours.rpc(load.workers, &ours.token).await?, load, &ours.pids(), device).await
+                load::round(ours.rpc(load.workers, &ours.account_token).await?, load, &ours.pids(), device).await
             }
             Store::Http(ours) => {
                 load::round(try_join_all(each.map(|_| ours.http())).await?, load, &ours.pids(), device).await
             }
             Store::Redis(peer) => load::round(peer.writers(load.workers).await?, load, &[peer.pid()], device).await,
+            Store::RedisPipelined(peer) => {
+                load::round(peer.pipelined(load.workers).await?, load, &[peer.pid()], device).await
+            }
             Store::Etcd(peer) => {
                 load::round(vec![peer.writer().await?; load.workers], load, &peer.pids(), device).await
             }
@@ -125,4 +163,19 @@ impl Store {
             }
         }
     }
+}
+
+/// Returns the version that each peer reports, or null if the peer is not installed.
+pub fn versions() -> Value {
+    let of = |program: &str| {
+        let script = format!("{}; {program} --version", postgres::FIND_PROGRAMS);
+        let output = Command::new("sh").args(["-c", &script]).output().ok()?;
+        Some(String::from_utf8(output.stdout).ok()?.lines().next()?.to_string())
+    };
+    json!({
+        "redis": of("redis-server"),
+        "postgres": of("postgres"),
+        "etcd": of("etcd"),
+        "nats": of("/usr/sbin/nats-server"),
+    })
 }

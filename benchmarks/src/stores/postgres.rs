@@ -1,4 +1,4 @@
-//! Runs Debian's PostgreSQL with its defaults (`synchronous_commit`, `fsync`). Statements are prepared, and a
+//! Runs PostgreSQL with its defaults (`synchronous_commit`, `fsync`). Statements are prepared, and a
 //! transaction takes one round trip.
 
 use super::Writer;
@@ -9,28 +9,39 @@ use std::net::SocketAddr;
 
 /// PostgreSQL refuses to run as root. In a user namespace it runs as another user and still owns our directories.
 const AS_A_USER: &[&str] = &["--map-user=65534", "sh", "-c"];
+/// Debian keeps the server's programs off the `PATH`. Any that are on it come first.
+pub const FIND_PROGRAMS: &str = "PATH=$PATH:$(ls -d /usr/lib/postgresql/*/bin 2>/dev/null | tail -n 1)";
 const TABLES: &str = "CREATE TABLE kv (key text PRIMARY KEY, value text);
-    CREATE TABLE wallets (id text PRIMARY KEY, balance bigint CHECK (balance >= 0))";
+    CREATE TABLE wallets (id text PRIMARY KEY, balance bigint CHECK (balance >= 0));
+    CREATE TABLE lines (wallet text, id bigserial, amount bigint, balance bigint, reference text,
+        created timestamptz DEFAULT now(), PRIMARY KEY (wallet, id));
+    CREATE TABLE requests (id text PRIMARY KEY, created timestamptz DEFAULT now())";
 const STATEMENTS: &str = "PREPARE put AS INSERT INTO kv VALUES ($1, $2) ON CONFLICT (key) DO UPDATE SET value = $2;
-    PREPARE add AS UPDATE wallets SET balance = balance + $2 WHERE id = $1";
+    PREPARE add AS UPDATE wallets SET balance = balance + $2 WHERE id = $1;
+    PREPARE book (text, bigint) AS
+        WITH changed AS (UPDATE wallets SET balance = balance + $2 WHERE id = $1 RETURNING balance)
+        INSERT INTO lines (wallet, amount, balance, reference) SELECT $1, $2, balance, 'bench' FROM changed;
+    PREPARE remember AS INSERT INTO requests VALUES ($1)";
 
 pub struct Postgres {
     process: Process,
     at: SocketAddr,
+    /// Whether a transfer also stores two statement lines and a unique request id, as one of Commons does.
+    has_ledger: bool,
 }
 
 impl Postgres {
-    pub async fn start(scratch: &ScratchDir) -> Result<Postgres> {
+    pub async fn start(scratch: &ScratchDir, has_ledger: bool) -> Result<Postgres> {
         let at = free_address()?;
         let script = format!(
-            "PATH=$PATH:$(ls -d /usr/lib/postgresql/*/bin | tail -n 1); initdb -D data -U postgres -A trust --no-locale --no-sync \
+            "{FIND_PROGRAMS}; initdb -D data -U postgres -A trust --no-locale --no-sync \
              && exec postgres -D data -h 127.0.0.1 -p {} -k '' -N 1100",
             at.port()
         );
         let mut process = Process::start(&scratch.folder("postgres")?, "unshare", [AS_A_USER, &[&script]].concat())?;
         process.listens(at).await.context("PostgreSQL")?;
         until(async || Session::connect(at).await).await?.query(TABLES).await?;
-        Ok(Postgres { process, at })
+        Ok(Postgres { process, at, has_ledger })
     }
 
     /// With a process for each connection that is open.
@@ -47,16 +58,21 @@ impl Postgres {
     pub async fn writer(&self) -> Result<Session> {
         let mut session = Session::connect(self.at).await?;
         session.query(STATEMENTS).await?;
+        session.last_request = self.has_ledger.then(|| (rand::random(), 0));
         Ok(session)
     }
 }
 
 /// Protocol 3.0, simple queries.
-pub struct Session(Exchange);
+pub struct Session {
+    exchange: Exchange,
+    /// With a ledger, the id of the last transfer: a random number for the session, and a counter.
+    last_request: Option<(u64, u64)>,
+}
 
 impl Session {
     async fn connect(at: SocketAddr) -> Result<Session> {
-        let mut session = Session(Exchange::connect(at).await?);
+        let mut session = Session { exchange: Exchange::connect(at).await?, last_request: None };
         session.send(b"", "\0\x03\0\0user\0postgres\0").await?;
         Ok(session)
     }
@@ -67,13 +83,14 @@ impl Session {
     }
 
     async fn send(&mut self, kind: &[u8], text: &str) -> Result<String> {
-        self.0.out.extend([kind, &(text.len() as u32 + 5).to_be_bytes(), text.as_bytes(), b"\0"].concat());
+        self.exchange.out.extend([kind, &(text.len() as u32 + 5).to_be_bytes(), text.as_bytes(), b"\0"].concat());
         let is_ready = |input: &[u8]| input[..input.len() - 1].ends_with(b"Z\0\0\0\x05");
         let (mut rest, mut value) =
-            (self.0.run(|input| Ok(is_ready(input).then_some(input.len()))).await?, String::new());
+            (self.exchange.run(|input| Ok(is_ready(input).then_some(input.len()))).await?, String::new());
         while let [kind, a, b, c, d, behind @ ..] = rest {
             let (body, next) = behind.split_at(u32::from_be_bytes([*a, *b, *c, *d]) as usize - 4);
-            ensure!(*kind != b'E' && body != b"UPDATE 0\0", "PostgreSQL answered {}", String::from_utf8_lossy(body));
+            let changed_nothing = body == b"UPDATE 0\0" || body == b"INSERT 0 0\0";
+            ensure!(*kind != b'E' && !changed_nothing, "PostgreSQL answered {}", String::from_utf8_lossy(body));
             if *kind == b'D' {
                 value = String::from_utf8(body[6..].to_vec())?;
             }
@@ -104,8 +121,14 @@ impl Writer for Session {
     async fn transfer(&mut self, from: &str, to: &str) -> Result<()> {
         // Rows are locked in one order, or transfers would deadlock.
         let (first, second, gain) = if from < to { (from, to, -1) } else { (to, from, 1) };
-        self.query(&format!("BEGIN; EXECUTE add('{first}', {gain}); EXECUTE add('{second}', {}); COMMIT", -gain))
-            .await
-            .map(drop)
+        let (remember, change) = match &mut self.last_request {
+            Some((session, number)) => {
+                *number += 1;
+                (format!("EXECUTE remember('{session:016x}{number:016x}'); "), "book")
+            }
+            None => (String::new(), "add"),
+        };
+        let changes = format!("EXECUTE {change}('{first}', {gain}); EXECUTE {change}('{second}', {})", -gain);
+        self.query(&format!("BEGIN; {remember}{changes}; COMMIT")).await.map(drop)
     }
 }

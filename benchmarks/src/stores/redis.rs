@@ -1,7 +1,8 @@
-//! Runs Debian's Redis with an fsync before each reply, and implements a minimal client for it.
+//! Runs Redis with an fsync before each reply, and implements a minimal client for it.
 
 use super::Writer;
 use super::exchange::{Exchange, find};
+use super::pipeline::Pipeline;
 use crate::processes::{Process, ScratchDir, free_address};
 use anyhow::{Context, Result, ensure};
 use std::io::Write;
@@ -46,6 +47,31 @@ impl Redis {
         self.process.pid()
     }
 
+    /// Turns on the rewriting of the append-only file, with Redis's default threshold.
+    pub async fn enable_rewrites(&self) -> Result<()> {
+        let mut writer = RedisWriter::connect(self.at).await?;
+        writer.ask(&["CONFIG", "SET", "auto-aof-rewrite-percentage", "100"])?;
+        stored(writer.exchange.run(line).await?)
+    }
+
+    /// Fails while the append-only file is being rewritten.
+    pub async fn ensure_rewritten(&self) -> Result<()> {
+        // Redis starts a rewrite that is due from a timer that runs ten times per second.
+        crate::load::wait(std::time::Duration::from_millis(250)).await;
+        let mut writer = RedisWriter::connect(self.at).await?;
+        writer.ask(&["INFO", "persistence"])?;
+        let info = value(writer.exchange.run(bulk).await?)?;
+        let is_done = info.contains("aof_rewrite_in_progress:0") && info.contains("aof_rewrite_scheduled:0");
+        ensure!(is_done, "Redis is still rewriting its append-only file");
+        Ok(())
+    }
+
+    /// Returns writers that share one connection.
+    pub async fn pipelined(&self, writers: usize) -> Result<Vec<Pipeline>> {
+        Ok(vec![Pipeline::connect(self.at).await?; writers])
+    }
+
+    /// Returns writers that have a connection each.
     pub async fn writers(&self, writers: usize) -> Result<Vec<RedisWriter>> {
         let mut all = Vec::new();
         for _ in 0..writers {
@@ -81,11 +107,7 @@ impl RedisWriter {
     }
 
     fn ask(&mut self, words: &[&str]) -> Result<()> {
-        write!(self.exchange.out, "*{}\r\n", words.len())?;
-        for word in words {
-            write!(self.exchange.out, "${}\r\n{word}\r\n", word.len())?;
-        }
-        Ok(())
+        encode(&mut self.exchange.out, words)
     }
 }
 
@@ -115,26 +137,43 @@ impl Writer for RedisWriter {
 
     async fn set(&mut self, key: &str, value: &str) -> Result<()> {
         self.ask(&["SET", key, value])?;
-        let reply = self.exchange.run(line).await?;
-        ensure!(reply == b"+OK\r\n", "SET answered {}", String::from_utf8_lossy(reply));
-        Ok(())
+        stored(self.exchange.run(line).await?)
     }
 
     async fn get(&mut self, key: &str) -> Result<String> {
         self.ask(&["GET", key])?;
-        let reply = self.exchange.run(bulk).await?;
-        let start = find(reply, b"\r\n").context("a reply without a line")? + 2;
-        Ok(String::from_utf8(reply[start..reply.len() - 2].to_vec())?)
+        value(self.exchange.run(bulk).await?)
     }
 }
 
+pub fn encode(out: &mut Vec<u8>, words: &[&str]) -> Result<()> {
+    write!(out, "*{}\r\n", words.len())?;
+    for word in words {
+        write!(out, "${}\r\n{word}\r\n", word.len())?;
+    }
+    Ok(())
+}
+
+/// Checks the reply to a `SET`.
+pub fn stored(reply: &[u8]) -> Result<()> {
+    ensure!(reply == b"+OK\r\n", "SET answered {}", String::from_utf8_lossy(reply));
+    Ok(())
+}
+
+/// Returns the text in the reply to a `GET`.
+pub fn value(reply: &[u8]) -> Result<String> {
+    ensure!(reply.starts_with(b"$"), "GET answered {}", String::from_utf8_lossy(reply));
+    let start = find(reply, b"\r\n").context("a reply without a line")? + 2;
+    Ok(String::from_utf8(reply[start..reply.len() - 2].to_vec())?)
+}
+
 /// The length of a reply of one line.
-fn line(input: &[u8]) -> Result<Option<usize>> {
+pub fn line(input: &[u8]) -> Result<Option<usize>> {
     Ok(find(input, b"\r\n").map(|end| end + 2))
 }
 
 /// The length of a reply of so many bytes.
-fn bulk(input: &[u8]) -> Result<Option<usize>> {
+pub fn bulk(input: &[u8]) -> Result<Option<usize>> {
     let Some(end) = find(input, b"\r\n") else { return Ok(None) };
     let text = std::str::from_utf8(&input[..end])?;
     let length = text.strip_prefix('$').with_context(|| format!("Redis answered {text}"))?;

@@ -4,7 +4,20 @@ use super::Writer;
 use anyhow::{Context, Result, ensure};
 use client::Client;
 use services::cache::{GetRequest, SetRequest};
-use services::{event, wallet};
+use services::{event, image, wallet};
+use std::sync::LazyLock;
+
+/// A BMP file of 256 by 256 pixels with 24 bits each.
+static PICTURE: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let (side, header_bytes) = (256_u32, 54);
+    let pixel_bytes = 3 * side * side;
+    let header =
+        [header_bytes + pixel_bytes, 0, header_bytes, 40, side, side, (24 << 16) | 1, 0, pixel_bytes, 0, 0, 0, 0];
+    let pixels = (0..side).flat_map(|y| (0..side).flat_map(move |x| [x as u8, y as u8, (x ^ y) as u8]));
+    (*b"BM").into_iter().chain(header.into_iter().flat_map(u32::to_le_bytes)).chain(pixels).collect()
+});
+/// The start of every PNG file of 200 by 200 pixels.
+const RESIZED: &str = "data:image/png;base64, iVBORw0KGgoAAAANSUhEUgAAAMgAAADI";
 
 pub struct Rpc {
     pub client: Client,
@@ -45,6 +58,14 @@ impl Writer for Rpc {
                 ..Default::default()
             })
             .await?;
+        Ok(())
+    }
+
+    async fn resize(&mut self) -> Result<()> {
+        let mut request = image::ResizeRequest { width: 200, ..Default::default() };
+        request.file.0.clone_from(&PICTURE);
+        let reply = self.client.call(request).await?;
+        ensure!(reply.base64.starts_with(RESIZED), "image.Resize answered {:.80}", reply.base64);
         Ok(())
     }
 

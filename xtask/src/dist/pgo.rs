@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The arguments of `cargo xtask bench` that make up the training load.
-const TRAINING: &str = "w1s w1 w3s w3 r1 r3 mix large h1r t1 e1 hot --busy --rounds 2 --seconds 1";
+const TRAINING: &str = "w1s w1 w3s w3 r1 r3 mix large h1r t1 e1 hot --busy --no-preload --rounds 2 --seconds 1";
 /// Functions that ran less often are left out of the profile. The compiler then treats image and password code as
 /// unknown; if it saw that code as cold, it would optimise it for size and make it slow.
 const COUNT_MIN: u64 = 1000;
