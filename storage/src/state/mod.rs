@@ -50,6 +50,7 @@ pub trait Engine: Send + Sync + 'static {
     fn stats(&self) -> Stats;
 
     /// About how many bytes the rows of a range take, without looking at them: what is in no file yet may be left out.
+    /// Large values may be counted as if they were spread evenly over all keys.
     fn bytes_in(&self, range: Range<&[u8]>) -> u64;
 
     /// Registers a callback for damage that a read finds. Only the first registration takes effect.
@@ -59,6 +60,18 @@ pub trait Engine: Send + Sync + 'static {
 
     /// Frees the disk space of deleted rows, if `free_bytes` is enough working space. This can take a long time.
     fn reclaim(&self, free_bytes: u64) {
+        let _ = free_bytes;
+    }
+
+    /// Returns whether [`Engine::collect_garbage`] has work to do. It is cheap enough to call every few seconds.
+    fn is_collection_due(&self, free_bytes: u64) -> bool {
+        let _ = free_bytes;
+        false
+    }
+
+    /// Frees the disk space of deleted and overwritten large values, as far as that is worth its cost on a disk with
+    /// `free_bytes` left. The engine does not do this by itself. It can take a long time.
+    fn collect_garbage(&self, free_bytes: u64) {
         let _ = free_bytes;
     }
 }

@@ -45,10 +45,11 @@ pub fn crc32(bytes: &[u8]) -> u32 {
     })
 }
 
-/// Flips a bit in the middle of the largest table of a stopped node's state engine.
+/// Flips a bit in the middle of the largest table or blob file of a stopped node's state engine.
 pub fn flip_in_largest_table(data: &Path) -> Result<()> {
     let files = fs::read_dir(data.join("state"))?.filter_map(|entry| entry.ok().map(|entry| entry.path()));
-    let tables = files.filter(|path| path.extension().is_some_and(|extension| extension == "sst"));
+    let tables =
+        files.filter(|path| path.extension().is_some_and(|extension| extension == "sst" || extension == "blob"));
     let largest = tables.map(|path| (path.metadata().map_or(0, |about| about.len()), path)).max();
     let (bytes, table) = largest.with_context(|| format!("{} has no table", data.display()))?;
     flip(&table, bytes / 2 * 8)

@@ -25,7 +25,9 @@ async fn three() -> Result<Cluster> {
 
 async fn fill(cluster: &Cluster) -> Result<()> {
     for n in 0..ROWS {
-        let value = format!("{n} {}", Alphanumeric.sample_string(&mut rand::rng(), 4 << 10));
+        // Half of the values stay in tables, and the others go to blob files.
+        let bytes = if n % 2 == 0 { 3 << 10 } else { 5 << 10 };
+        let value = format!("{n} {}", Alphanumeric.sample_string(&mut rand::rng(), bytes));
         let body = json!({"key": format!("k{n}"), "value": value});
         cluster.http(n % cluster.nodes.len()).call("/v1/cache/Set", &body).await?.done()?;
     }
@@ -136,12 +138,21 @@ async fn a_bit_in_any_file_of_a_node_that_is_down() -> Result<()> {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_bit_in_rows_that_a_running_node_reads() -> Result<()> {
+    a_running_node_reads_a_damaged("sst").await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_bit_in_large_values_that_a_running_node_reads() -> Result<()> {
+    a_running_node_reads_a_damaged("blob").await
+}
+
+async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     let mut cluster = three().await?;
     cluster.nodes[VICTIM].stop().await?;
     cluster.nodes[VICTIM].restart().await?;
     cluster.settled(SOON).await?;
     let data = cluster.nodes[VICTIM].data();
-    let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == "sst"));
+    let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
     let rows = data.join(largest.context("rows in files")?);
     flip(&rows, fs::metadata(&rows)?.len() / 2 * 8 + 1)?;
     // Every one is answered, also the one that meets it; which ends the node.

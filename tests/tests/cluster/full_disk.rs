@@ -120,6 +120,12 @@ async fn a_full_node_alone_refuses_growth_by_name_and_deletes_make_room() -> Res
     // As a compaction does that runs out of room, which sometimes happens here by itself: its tables are no part of the state.
     small.disk.fill(&small.data.join("state/999999.sst"), 0)?;
     node.restart().await.context("and once more")?;
+    node.kill()?;
+    // RocksDB does not delete an unfinished blob file by itself.
+    let unfinished = small.data.join("state/999998.blob");
+    small.disk.fill(&unfinished, 0)?;
+    node.restart().await.context("a restart with an unfinished blob file")?;
+    ensure!(!small.disk.path(&unfinished).exists(), "the unfinished blob file is still there");
     delete(&node.caller(), 2).await?;
     small.empty()?;
     let kept = |n: &usize| *n % 5 == 4;

@@ -23,6 +23,8 @@ use storage::state::{Engine, Stats};
 const EVERY: Duration = Duration::from_millis(100);
 /// How many checks pass between two compactions of deleted rows while the disk is full.
 const RECLAIM_EVERY: u32 = 30;
+/// How many checks pass before the engine is asked again whether it has garbage to collect.
+const COLLECT_EVERY: u64 = 20;
 /// Both engines, which may be mounts of their own.
 const PARTS: [&str; 2] = ["log", "state"];
 
@@ -69,8 +71,16 @@ pub fn watch(
     room: DiskPressure,
     yields: Exclusions,
 ) -> io::Result<Watch> {
-    let mut monitor =
-        Monitor { data: data.into(), ballast, engine, room, yields, reclaiming: Arc::default(), looks: 0 };
+    let mut monitor = Monitor {
+        data: data.into(),
+        ballast,
+        engine,
+        room,
+        yields,
+        reclaiming: Arc::default(),
+        looks: 0,
+        all_looks: 0,
+    };
     monitor.look();
     let (stop, stopped) = channel();
     let thread = thread::Builder::new().name("room".into()).spawn(move || {
@@ -89,7 +99,9 @@ struct Monitor {
     room: DiskPressure,
     yields: Exclusions,
     reclaiming: Arc<AtomicBool>,
+    /// The number of checks since the disk became full.
     looks: u32,
+    all_looks: u64,
 }
 
 impl Monitor {
@@ -118,8 +130,12 @@ impl Monitor {
         }
         self.yields.set(Exclusion::Full, level >= DiskLevel::Full);
         self.looks = if level >= DiskLevel::Full { self.looks + 1 } else { 0 };
+        self.all_looks += 1;
         if self.looks % RECLAIM_EVERY == 1 {
-            self.reclaim(free);
+            self.reclaim(move |engine| engine.reclaim(free));
+        } else if self.looks == 0 && self.all_looks.is_multiple_of(COLLECT_EVERY) && self.engine.is_collection_due(free)
+        {
+            self.reclaim(move |engine| engine.collect_garbage(free));
         }
     }
 
@@ -148,14 +164,14 @@ impl Monitor {
     }
 
     /// Compacts deleted rows, which take space until then. It runs on its own thread, because it can take long.
-    fn reclaim(&self, free: u64) {
+    fn reclaim(&self, compact: impl FnOnce(&dyn Engine) + Send + 'static) {
         if self.reclaiming.swap(true, Ordering::Relaxed) {
             return;
         }
         let (engine, reclaiming) = (self.engine.clone(), self.reclaiming.clone());
         let run = move || {
             let before: Stats = engine.stats();
-            engine.reclaim(free);
+            compact(&*engine);
             tracing::debug!(?before, after = ?engine.stats(), "deleted rows were compacted away");
             reclaiming.store(false, Ordering::Relaxed);
         };

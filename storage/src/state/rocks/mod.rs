@@ -8,10 +8,14 @@
 //! errors, but the node stops instead. Calls block on the disk, and writes stall when compaction lags far behind, so
 //! never call this engine on an async thread.
 
+mod blob_files;
+#[cfg(test)]
+mod blob_tests;
 mod bulk;
 mod error;
 #[cfg(test)]
 pub(in crate::state) mod fixture;
+mod garbage;
 mod opening;
 mod options;
 mod pending;
@@ -32,7 +36,7 @@ use bulk::Bulk;
 use error::classified;
 use pending::Pending;
 use rocksdb::properties;
-use rocksdb::{DB, FlushOptions, WriteOptions};
+use rocksdb::{CStrLike, DB, FlushOptions, Options, WriteOptions};
 use row::Row;
 use row_cache::RowCache;
 use std::ops::Range;
@@ -49,9 +53,6 @@ const PAUSE_WHEN_FULL: Duration = Duration::from_secs(11);
 /// How long a snapshot installation waits for disk space. A node that gives up must start again, which takes longer.
 const SPACE_TIMEOUT: Duration = Duration::from_secs(60);
 const SPACE_POLL_INTERVAL: Duration = Duration::from_millis(200);
-
-/// What a compaction of the options set here rewrites in one go, at most and roughly.
-const COMPACTED_AT_A_TIME: u64 = 512 << 20;
 
 /// RocksDB in one directory. Dropping it flushes and closes.
 pub struct Rocks {
@@ -73,8 +74,16 @@ impl Rocks {
     /// Opens `folder`, or refuses and leaves the rows in it as they were.
     pub fn open(folder: &Path, presence: Presence, settings: &Settings) -> Result<Rocks, OpenError> {
         opening::check(folder, presence)?;
-        let db =
-            opening::with_ballast(folder, || DB::open(&options::of(settings, presence), folder).map_err(classified))?;
+        Ok(Rocks::open_with(folder, &options::of(settings, presence))?)
+    }
+
+    fn open_with(folder: &Path, options: &Options) -> Result<Rocks, Error> {
+        let db = opening::with_ballast(folder, || {
+            let db = DB::open(options, folder).map_err(classified)?;
+            blob_files::check(&db)?;
+            blob_files::remove_unfinished(&db);
+            Ok(db)
+        })?;
         let mut unlogged = WriteOptions::default();
         unlogged.disable_wal(true);
         Ok(Rocks {
@@ -106,7 +115,7 @@ impl Rocks {
         error
     }
 
-    fn number(&self, property: &properties::PropName) -> u64 {
+    fn number(&self, property: impl CStrLike) -> u64 {
         // Unknown to this version of RocksDB, or no number: as good as none.
         self.db.property_int_value(property).ok().flatten().unwrap_or(0)
     }
@@ -155,11 +164,11 @@ impl Engine for Rocks {
         let (write_rate, pending) = (self.number(properties::ACTUAL_DELAYED_WRITE_RATE), self.pending());
         Stats {
             rows: self.number(properties::ESTIMATE_NUM_KEYS) + pending.all().filter_map(Row::stored).count() as u64,
-            live_bytes: self.number(properties::LIVE_SST_FILES_SIZE),
+            live_bytes: self.table_bytes() + self.blob_bytes(),
             unflushed_bytes: self.number(properties::CUR_SIZE_ALL_MEM_TABLES) + pending.size_bytes() as u64,
             cache_bytes: self.number(properties::BLOCK_CACHE_USAGE)
                 + self.number(properties::ESTIMATE_TABLE_READERS_MEM),
-            level0_files: self.number(&properties::num_files_at_level(0)),
+            level0_files: self.number(properties::num_files_at_level(0)),
             compaction_backlog_bytes: self.number(properties::ESTIMATE_PENDING_COMPACTION_BYTES),
             write_rate_limit: (write_rate > 0).then_some(write_rate),
             writes_stopped: self.number(properties::IS_WRITE_STOPPED) > 0,
@@ -171,7 +180,10 @@ impl Engine for Rocks {
         if range.is_empty() {
             return 0;
         }
-        self.db.get_approximate_sizes(&[rocksdb::Range::new(range.start, range.end)]).into_iter().sum()
+        let in_tables: u64 = self.db.get_approximate_sizes(&[rocksdb::Range::new(range.start, range.end)]).iter().sum();
+        // RocksDB does not know the size of the large values in a range, so the range gets its share of all of them.
+        let share = (in_tables as f64 / self.table_bytes().max(1) as f64).min(1.0);
+        in_tables + (share * self.live_blob_bytes() as f64) as u64
     }
 
     fn on_damage(&self, callback: OnDamage) {
@@ -179,10 +191,16 @@ impl Engine for Rocks {
     }
 
     fn reclaim(&self, free_bytes: u64) {
-        // What it rewrites at a time lies on the disk twice; a disk that fills up on the way would stop all writes.
-        let at_a_time = self.number(properties::ESTIMATE_LIVE_DATA_SIZE).min(COMPACTED_AT_A_TIME);
-        if free_bytes / 2 > at_a_time && self.flush().is_ok() {
-            self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
+        self.reclaim_all(free_bytes);
+    }
+
+    fn is_collection_due(&self, free_bytes: u64) -> bool {
+        self.due_through(free_bytes).is_some()
+    }
+
+    fn collect_garbage(&self, free_bytes: u64) {
+        if let Some(last) = self.due_through(free_bytes) {
+            self.rewrite_through(last, free_bytes);
         }
     }
 }

@@ -53,7 +53,9 @@ pub fn check(folder: &Path, presence: Presence) -> Result<(), OpenError> {
     let lost = |missing: String| Err(OpenError::Lost { folder: folder.into(), missing });
     if !names.iter().any(|name| name == "CURRENT") {
         // Files of a database without the one that names its manifest: opened as it is, it would come up empty.
-        let remains = names.iter().find(|name| name.ends_with(".sst") || name.starts_with("MANIFEST-"));
+        let remains = names
+            .iter()
+            .find(|name| name.ends_with(".sst") || name.ends_with(".blob") || name.starts_with("MANIFEST-"));
         return match (remains, presence) {
             (Some(remains), _) => lost(format!("there is {remains}, but no CURRENT")),
             (None, Presence::MustExist) => lost("there is no database in it".into()),

@@ -6,11 +6,11 @@ use rocksdb::{BlockBasedIndexType, BlockBasedOptions, Cache, DBCompressionType, 
 /// What bounds the engine's memory: block cache and, at most, four write buffers.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Blocks, indexes and filters read from files.
+    /// Blocks, large values, indexes and filters read from files.
     pub block_cache_bytes: usize,
     /// One memtable; a full one is flushed.
     pub write_buffer_bytes: usize,
-    /// How many table files of 2 to 8 MiB are kept open. Beyond this, a get must reopen its file, which costs more than
+    /// How many table and blob files of 2 to 8 MiB are kept open. Beyond this, a get must reopen its file, which costs more than
     /// the get.
     pub open_files: u64,
 }
@@ -32,7 +32,8 @@ fn cache(bytes: usize) -> Cache {
 
 pub fn of(settings: &Settings, presence: Presence) -> Options {
     let mut tables = BlockBasedOptions::default();
-    tables.set_block_cache(&cache(settings.block_cache_bytes));
+    let cache = cache(settings.block_cache_bytes);
+    tables.set_block_cache(&cache);
     // Else indexes and filters grow beside the cache, with the data and without a bound.
     tables.set_cache_index_and_filter_blocks(true);
     tables.set_cache_index_and_filter_blocks_with_high_priority(true);
@@ -67,6 +68,13 @@ pub fn of(settings: &Settings, presence: Presence) -> Options {
     // Small files in the upper levels make short compactions.
     options.set_target_file_size_base(2 << 20);
     options.set_target_file_size_multiplier(2);
+    // Large values go to blob files, so that compactions rewrite only their keys. `garbage` frees the space in them.
+    options.set_enable_blob_files(true);
+    options.set_min_blob_size(4 << 10);
+    options.set_blob_compression_type(DBCompressionType::Lz4);
+    options.set_blob_cache(&cache);
+    // A nearly full disk must have space for the live values of one file, or it cannot free any.
+    options.set_blob_file_size(8 << 20);
     // Spreads a flush's and a compaction's writes out, so that the log's fsync beside them waits less.
     options.set_bytes_per_sync(128 << 10);
     options.set_writable_file_max_buffer_size(128 << 10);

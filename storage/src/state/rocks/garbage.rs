@@ -1,0 +1,137 @@
+//! Frees the disk space of deleted and overwritten rows.
+//!
+//! RocksDB deletes a blob file once all of its values are garbage. To empty the others, it can move the live values out
+//! of the oldest files during compactions. If that is always on, every compaction does it whether or not those files
+//! hold garbage, and the bytes written for each new value grow with the size of the database. So it is switched on only
+//! for the compactions that this module starts.
+
+use super::Rocks;
+use super::blob_files::{self, BlobFile};
+use crate::state::Engine;
+use rocksdb::{BottommostLevelCompaction, CompactOptions, properties};
+use std::time::Duration;
+
+/// What a compaction of tables rewrites in one go, at most and roughly.
+const COMPACTED_AT_A_TIME: u64 = 512 << 20;
+/// How many bytes of live values one step of a collection moves. Other compactions wait for the step.
+const STEP_BYTES: u64 = 128 << 20;
+/// Less garbage than this is not worth a collection.
+const GARBAGE_BYTES_MIN: u64 = 8 << 20;
+/// Every flush of a large value adds a blob file, however small. They are merged when there are more than this many,
+/// plus one for every [`BYTES_PER_FILE`] of the state.
+pub(super) const SPARE_FILES: u64 = if cfg!(test) { 64 } else { 1024 };
+const BYTES_PER_FILE: u64 = 2 << 20;
+/// While there is any garbage, older blob files are rewritten, so that erased values do not stay on the disk for ever.
+/// RocksDB compacts deletes in tables after the same time.
+pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+
+impl Rocks {
+    pub(super) fn table_bytes(&self) -> u64 {
+        self.number(properties::LIVE_SST_FILES_SIZE)
+    }
+
+    /// Returns the size of the blob files, including their garbage.
+    pub(super) fn blob_bytes(&self) -> u64 {
+        self.number("rocksdb.live-blob-file-size")
+    }
+
+    pub(super) fn garbage_bytes(&self) -> u64 {
+        self.number("rocksdb.live-blob-file-garbage-size")
+    }
+
+    pub(super) fn live_blob_bytes(&self) -> u64 {
+        self.blob_bytes().saturating_sub(self.garbage_bytes())
+    }
+
+    /// Frees all the space that can be freed, whatever it costs.
+    pub(super) fn reclaim_all(&self, free_bytes: u64) {
+        blob_files::remove_unfinished(&self.db);
+        // What it rewrites at a time lies on the disk twice; a disk that fills up on the way would stop all writes.
+        let in_tables = self.number(properties::ESTIMATE_LIVE_DATA_SIZE).saturating_sub(self.live_blob_bytes());
+        if free_bytes / 2 <= in_tables.min(COMPACTED_AT_A_TIME) || self.flush().is_err() {
+            return;
+        }
+        // This moves no large values. It finds out which of them are garbage.
+        self.db.compact_range(None::<&[u8]>, None::<&[u8]>);
+        if let Some(last) = self.blob_files().iter().rfind(|file| file.garbage_bytes > 0) {
+            self.rewrite_through(last.number, free_bytes);
+        }
+    }
+
+    /// Returns the newest blob file that a collection should rewrite, if one is due.
+    pub(super) fn due_through(&self, free_bytes: u64) -> Option<u64> {
+        let files_max = SPARE_FILES + (self.table_bytes() + self.blob_bytes()) / BYTES_PER_FILE;
+        if self.number("rocksdb.num-blob-files") > files_max {
+            return self.blob_files().last().map(|file| file.number);
+        }
+        let garbage = self.garbage_bytes();
+        if garbage == 0 {
+            return None;
+        }
+        // A collection may rewrite all tables and all live values, so it waits for as much garbage if there is space.
+        let tolerated = self.live_blob_bytes().max(self.table_bytes()).min(free_bytes).max(GARBAGE_BYTES_MIN);
+        if garbage < tolerated {
+            return self.newest_expired();
+        }
+        // The oldest files that hold half of the garbage. The values in newer files are given time to become garbage.
+        let mut sum = 0;
+        let reaches_half = |file: &BlobFile| {
+            sum += file.garbage_bytes;
+            sum >= garbage / 2
+        };
+        self.blob_files().into_iter().find(reaches_half).map(|file| file.number)
+    }
+
+    /// Returns the newest of the oldest blob files that have outlived [`AGE_MAX`].
+    fn newest_expired(&self) -> Option<u64> {
+        let is_expired = |number: &u64| {
+            let modified = blob_files::path(&self.db, *number).metadata().and_then(|file| file.modified());
+            modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > AGE_MAX))
+        };
+        let mut numbers = blob_files::on_disk(&self.db);
+        numbers.sort_unstable();
+        numbers.into_iter().take_while(is_expired).last()
+    }
+
+    /// Moves the live values out of all blob files up to number `last`, in steps that fit into half of `free_bytes`.
+    pub(super) fn rewrite_through(&self, last: u64, free_bytes: u64) {
+        // Each step rewrites the tables, so it moves at least as many bytes as they have.
+        let step_bytes = STEP_BYTES.max(self.table_bytes()).min(free_bytes / 2);
+        if free_bytes / 2 <= self.table_bytes().min(COMPACTED_AT_A_TIME) {
+            return;
+        }
+        let mut oldest_before = None;
+        loop {
+            let (files, mut moved) = (self.blob_files(), 0);
+            let fits = |file: &&BlobFile| {
+                moved += file.bytes.saturating_sub(file.garbage_bytes);
+                file.number <= last && moved <= step_bytes
+            };
+            let (count, oldest) = (files.iter().take_while(fits).count(), files.first().map(|file| file.number));
+            // If the oldest file is still there, the step before has failed.
+            if count == 0 || oldest == oldest_before {
+                return;
+            }
+            oldest_before = oldest;
+            // RocksDB takes a share of the files, and rounds their number down.
+            self.rewrite_oldest(((count as f64 + 0.5) / files.len() as f64).min(1.0));
+        }
+    }
+
+    fn rewrite_oldest(&self, share: f64) {
+        const COLLECTS: &str = "enable_blob_garbage_collection";
+        let share = share.to_string();
+        if self.db.set_options(&[(COLLECTS, "true"), ("blob_garbage_collection_age_cutoff", &share)]).is_ok() {
+            let mut options = CompactOptions::default();
+            options.set_bottommost_level_compaction(BottommostLevelCompaction::ForceOptimized);
+            self.db.compact_range_opt(None::<&[u8]>, None::<&[u8]>, &options);
+        }
+        // An option takes effect even if RocksDB then fails to record it in its options file.
+        let _ = self.db.set_options(&[(COLLECTS, "false")]);
+    }
+
+    fn blob_files(&self) -> Vec<BlobFile> {
+        // Opening has shown that the list can be read.
+        blob_files::live(&self.db).unwrap_or_default()
+    }
+}
