@@ -154,7 +154,10 @@ async fn a_running_node_reads_a_damaged(extension: &str) -> Result<()> {
     let data = cluster.nodes[VICTIM].data();
     let largest = kinds(&data)?.into_iter().find(|file| file.extension().is_some_and(|e| e == extension));
     let rows = data.join(largest.context("rows in files")?);
-    flip(&rows, fs::metadata(&rows)?.len() / 2 * 8 + 1)?;
+    // The middle of the file lies between two of the four groups, where a block may be cached or hold no value.
+    for eighths in [3, 5] {
+        flip(&rows, fs::metadata(&rows)?.len() * eighths / 8 * 8 + 1)?;
+    }
     // Every one is answered, also the one that meets it; which ends the node.
     let met = wait::until("a read to meet the damage", SOON, || async {
         let said = cluster.nodes[VICTIM].said();
