@@ -42,6 +42,7 @@ impl SlowRuns {
 
 /// Runs `work` on this thread, while another takes over its other tasks. The calling task itself is blocked. A runtime
 /// with one thread, as in simulations, just runs the work.
+#[allow(clippy::disallowed_methods, reason = "it is called only on a runtime with several threads")]
 pub(crate) fn block_in_place<T>(work: impl FnOnce() -> T) -> T {
     match Handle::try_current().map(|runtime| runtime.runtime_flavor()) {
         Ok(RuntimeFlavor::MultiThread) => tokio::task::block_in_place(work),
