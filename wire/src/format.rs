@@ -5,7 +5,7 @@
 //! | 1 | Nodes did not announce a format. Such nodes are refused with an error that says so. |
 //! | 2 | The handshake lists the sender's formats. Meta rows have a version byte and travel as rows. `Away` frames. |
 //! | 3 | The data key is wrapped under the cluster secret. Message batches between routers, and held replies. |
-//! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. |
+//! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
