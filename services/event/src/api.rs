@@ -54,6 +54,7 @@ endpoints! { event:
 
     internal since(Format::V4) Command Watch(WatchRequest)             -> LeaveResponse,  key topic;
     internal since(Format::V4) Command NextV2(NextV2Request)           -> NextV2Response, key topic;
+    internal since(Format::V4) Query Offer(OfferRequest)               -> OfferResponse,  key topic;
     internal since(Format::V4) Command PublishDue(PublishDueRequest)   -> LeaveResponse,  key topic;
     internal since(Format::V4) Command Retry(RetryRequest)             -> LeaveResponse,  key topic;
     internal since(Format::V4) Command Keep(KeepRequest)               -> LeaveResponse,  key topic;

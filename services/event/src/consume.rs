@@ -3,7 +3,7 @@
 use super::api::*;
 use super::groups::{GIVEN_MAX, LEASE};
 use sdk::prelude::*;
-use sdk::{Closed, Request, Waited};
+use sdk::{Closed, Format, Request, Waited};
 use std::collections::VecDeque;
 use std::time::Duration;
 use wire::{Source, endpoint::kind};
@@ -81,6 +81,10 @@ struct Member {
     done: Vec<u64>,
     /// How many items the client had taken at the last check.
     seen: u64,
+    /// Whether the consumer reads [offers](super::offers).
+    reads_offers: bool,
+    /// The sequence number of the last offer that it has read.
+    offered: u64,
 }
 
 /// Streams one consumer's share of a group. The group advances when the client has taken an event, not when it was
@@ -96,7 +100,9 @@ async fn consume_in_group<T: Item>(cx: Cx, req: ConsumeRequest, mut out: Sink<T>
         (true, Ok(0) | Err(_)) => 30,
         (true, Ok(secs)) => secs,
     };
-    let mut member = Member { cx, topic, group, member, ack_wait, held: VecDeque::new(), done: vec![], seen: 0 };
+    let reads_offers = manual_ack && cx.is_active(Format::V4);
+    let (held, done) = (VecDeque::new(), vec![]);
+    let mut member = Member { cx, topic, group, member, ack_wait, held, done, seen: 0, reads_offers, offered: 0 };
     let ended = member.work(&mut out).await;
     member.record_taken(&mut out);
     let Member { cx, topic, group, member, done, .. } = member;
@@ -121,6 +127,12 @@ impl Member {
             if more {
                 continue;
             }
+            if self.reads_offers && !full && self.held.len() < GIVEN_MAX {
+                match self.send_offers(&state, out).await? {
+                    Ok(()) => continue,
+                    Err(Closed) => return Ok(()),
+                }
+            }
             let change = self.wait_for_change(&state, full);
             // With manual acknowledgement, a taken event is not worth a commit of its own unless that frees capacity.
             let waited = match self.ack_wait > 0 && self.held.len() < GIVEN_MAX {
@@ -135,6 +147,39 @@ impl Member {
         }
     }
 
+    /// Sends the events that are offered to the consumer, until it has to call `Next` again.
+    async fn send_offers<T: Item>(&mut self, state: &StateResponse, out: &mut Sink<T>) -> Result<Result<(), Closed>> {
+        let (node, nothing) = (self.cx.node_context().clone(), OfferResponse::default());
+        let mut call_at = node.now().plus(LEASE / 3);
+        while self.held.len() < GIVEN_MAX && node.now() < call_at {
+            let request = OfferRequest {
+                topic: self.topic.clone(),
+                group: self.group.clone(),
+                member: self.member.clone(),
+                after: self.offered,
+                next: state.next,
+                freed: state.freed,
+            };
+            // The clock may have been set back.
+            let time = node.now().until(call_at).min(LEASE / 3);
+            let Ok(reply) = out.unless_closed(self.cx.follow_for(request, &nothing, time)).await else {
+                return Ok(Err(Closed));
+            };
+            let Some(OfferResponse { event: Some(event), seq, .. }) = reply.map_err(as_own)? else { break };
+            // Only a consumer that holds nothing gets an offer, so the earlier events need no report.
+            self.record_taken(out);
+            self.done.clear();
+            self.held.push_back(seq);
+            self.offered = seq;
+            // The next call confirms the offer, so it must come before the event's deadline.
+            call_at = call_at.min(node.now().plus(Duration::from_secs(self.ack_wait.into()) / 2));
+            if self.send_event(T::new(event, 1), out).await?.is_err() {
+                return Ok(Err(Closed));
+            }
+        }
+        Ok(Ok(()))
+    }
+
     async fn next<T: Item>(&mut self, want: usize) -> Result<NextV2Response> {
         let next = NextRequest {
             topic: self.topic.clone(),
@@ -145,8 +190,9 @@ impl Member {
             want: want as u32,
             ack_wait: self.ack_wait,
         };
-        let answer = if T::HAS_ATTEMPT {
-            call_with_retries(&self.cx, NextV2Request { topic: self.topic.clone(), next }).await?
+        let answer = if T::HAS_ATTEMPT || self.reads_offers {
+            let request = NextV2Request { topic: self.topic.clone(), next, reads_offers: self.reads_offers };
+            call_with_retries(&self.cx, request).await?
         } else {
             let next = call_with_retries(&self.cx, next).await?;
             NextV2Response { attempts: vec![0; next.events.len()], next }

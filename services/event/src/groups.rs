@@ -13,7 +13,7 @@
 //! range until the storage engine has compacted them.
 
 use super::api::*;
-use super::log::{Log, TOPIC};
+use super::log::{Event, Log, TOPIC};
 use super::queue::{QUEUES, Queue};
 use super::retry::{NOBODY, WAITING};
 use sdk::prelude::*;
@@ -69,6 +69,11 @@ pub struct Open {
 }
 
 impl Open {
+    /// Returns the state of an event that has not been delivered yet.
+    pub fn new(seq: u64, event: &Event) -> Open {
+        Open { seq, id: event.id, key: event.key.clone(), tries: 0, ack_wait: 0, taken: false }
+    }
+
     /// Returns the number of the current or next attempt, starting at 1.
     pub fn attempt(&self) -> u32 {
         self.tries + 1

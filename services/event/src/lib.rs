@@ -20,6 +20,8 @@ mod groups;
 #[cfg(feature = "implementation")]
 mod log;
 #[cfg(feature = "implementation")]
+mod offers;
+#[cfg(feature = "implementation")]
 mod queue;
 #[cfg(feature = "implementation")]
 mod retry;

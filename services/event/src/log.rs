@@ -4,6 +4,7 @@
 //! the same name therefore lies before the new events, not among them.
 
 use super::api::*;
+use super::groups::Open;
 use sdk::prelude::*;
 use service_support_common::numbered::{first_not, moment, new_id, read_id, show_id};
 use std::time::Duration;
@@ -79,7 +80,7 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
     if log.first == log.next {
         trim_at(tx, tx.now())?;
     }
-    let mut ids = vec![];
+    let (mut ids, mut newest) = (vec![], None);
     for (id, News { message, key }) in events {
         let at = tx.now().max(Time(log.last.0 + 1));
         if let Some(id) = id {
@@ -87,7 +88,9 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
         }
         let id = id.unwrap_or_else(|| new_id(tx, at));
         log.bytes += event_bytes(&message, &key);
-        tx.put_at(&EVENTS, &log.next, &Event { id, at, key, message, bytes: log.bytes })?;
+        let event = Event { id, at, key, message, bytes: log.bytes };
+        tx.put_at(&EVENTS, &log.next, &event)?;
+        newest = Some(Open::new(log.next, &event));
         log.next += 1;
         log.last = at;
         ids.push(show_id(id));
@@ -97,6 +100,9 @@ pub fn append(tx: &mut Tx, events: impl IntoIterator<Item = (Option<u128>, News)
         cut(tx, &mut log, |event| event.bytes < keep)?;
     }
     tx.put(&TOPIC, &log)?;
+    if let Some(newest) = newest {
+        super::offers::offer(tx, &newest)?;
+    }
     super::watch::wake_all(tx)?;
     super::webhook::wake_all(tx)?;
     Ok(ids)

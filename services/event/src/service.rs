@@ -3,32 +3,13 @@
 use super::api::*;
 use super::groups::{AWAITED, FREE, GROUPS, HELD, KEYS};
 use super::log::{EVENTS, TOPIC};
-use super::{consume, dead, delayed, examples, log, queue, retry, share, watch, webhook};
+use super::{consume, dead, delayed, examples, log, offers, queue, retry, share, watch, webhook};
 use sdk::Service;
 
 /// Returns the `event` service.
 pub fn service() -> Service {
     examples::add(
-        Service::new("event", "Publish events to topics, consume live or replay")
-            .category("messaging")
-            .display_name("Events")
-            .row(&TOPIC)
-            .table(&EVENTS)
-            .table(&GROUPS)
-            .table(&FREE)
-            .table(&AWAITED)
-            .table(&KEYS)
-            .table(&HELD)
-            .row(&watch::WATCHERS)
-            .table(&log::PLACES)
-            .row(&delayed::DELAYS)
-            .table(&delayed::DELAYED)
-            .table(&queue::QUEUES)
-            .table(&retry::WAITING)
-            .table(&retry::COPIES)
-            .table(&dead::DEAD)
-            .table(&dead::DEAD_IDS)
-            .row(&webhook::HOOKED)
+        without_endpoints()
             .command(log::publish)
             .stream(consume::consume::<ConsumeResponse>)
             .query(log::read)
@@ -61,6 +42,7 @@ pub fn service() -> Service {
             .command(log::trim)
             .command(watch::watch)
             .command(share::next_v2)
+            .query(offers::read)
             .command(delayed::publish_due)
             .command(retry::retry)
             .command(retry::keep)
@@ -90,4 +72,29 @@ pub fn service() -> Service {
             .refuses::<SetWebhookRequest>(&[TOPIC_BLANK, NO_GROUP, BAD_WEBHOOK, GROUP_IN_USE, TOO_MANY_WEBHOOKS])
             .refuses::<DeleteWebhookRequest>(&[TOPIC_BLANK, NO_GROUP]),
     )
+}
+
+/// Returns the service with only its rows.
+pub fn without_endpoints() -> Service {
+    Service::new("event", "Publish events to topics, consume live or replay")
+        .category("messaging")
+        .display_name("Events")
+        .row(&TOPIC)
+        .table(&EVENTS)
+        .table(&GROUPS)
+        .table(&FREE)
+        .table(&AWAITED)
+        .table(&KEYS)
+        .table(&HELD)
+        .row(&watch::WATCHERS)
+        .table(&log::PLACES)
+        .row(&delayed::DELAYS)
+        .table(&delayed::DELAYED)
+        .table(&queue::QUEUES)
+        .table(&retry::WAITING)
+        .table(&retry::COPIES)
+        .table(&dead::DEAD)
+        .table(&dead::DEAD_IDS)
+        .row(&webhook::HOOKED)
+        .row(&offers::RECIPIENTS)
 }

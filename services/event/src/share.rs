@@ -5,6 +5,7 @@
 use super::api::*;
 use super::groups::{AWAITED, GIVEN_MAX, GROUPS, GroupTx, Open, deadline_timer, lease_timer};
 use super::log::{EVENTS, Event, REPLY_BYTES, TOPIC, id_of, start, to_response};
+use super::offers;
 use super::queue::{QUEUES, Queue};
 use super::retry::{Failure, NOBODY, NextAttempt, read_event};
 use sdk::prelude::*;
@@ -37,6 +38,11 @@ pub fn next(tx: &mut Tx, req: NextRequest) -> Result<NextResponse> {
 /// Finishes the events that the consumer reports as taken, frees those that never reached it, and gives it more.
 pub fn next_v2(tx: &mut Tx, req: NextV2Request) -> Result<NextV2Response> {
     let NextRequest { topic, group, member, done, held, want, ack_wait } = req.next;
+    match (req.reads_offers, want) {
+        (false, _) => {}
+        (true, 0) => offers::unregister(tx, &group, &member).map(drop)?,
+        (true, _) => offers::register(tx, &group, &member, ack_wait)?,
+    }
     let mut work = GroupTx::on_any(tx, &topic, &group)?;
     work.renew(&member)?;
     work.done_late(&done)?;
@@ -157,7 +163,7 @@ impl GroupTx<'_, '_> {
             let Some(event) = self.tx.get_at(&EVENTS, &seq)? else { continue };
             // After a reset, the group reads its dead letters again.
             self.take_dead_letter(seq)?;
-            let open = Open { seq, id: event.id, key: event.key.clone(), tries: 0, ack_wait: 0, taken: false };
+            let open = Open::new(seq, &event);
             if self.is_key_blocked(member, &open.key, ack_wait)? {
                 self.store_free(open)?;
                 capacity -= 1;
@@ -174,6 +180,7 @@ pub fn leave(tx: &mut Tx, req: LeaveRequest) -> Result<LeaveResponse> {
     let name = lease_timer(&req.group, &req.member);
     let is_member = tx.fired().is_some() || tx.timer(&name)?.is_some();
     tx.cancel_timer(&name)?;
+    offers::unregister(tx, &req.group, &req.member)?;
     let Some(mut work) = GroupTx::on(tx, &req.topic, &req.group)? else { return Ok(LeaveResponse {}) };
     work.progress.members = work.progress.members.saturating_sub(is_member.into());
     work.done_late(&req.done)?;
@@ -249,7 +256,12 @@ pub fn late(tx: &mut Tx, req: LateRequest) -> Result<LeaveResponse> {
     let now = work.tx.now();
     let held = work.held(&req.member)?;
     let mut all = if held.late.is_some_and(|late| late <= now) { held.open.clone() } else { vec![] };
-    let later = all.split_off(all.len().min(1));
+    let failures = match all.first() {
+        // An unconfirmed offer may never have reached the consumer, so it does not fail.
+        Some(oldest) => usize::from(offers::unregister(work.tx, &req.group, &req.member)? != Some(oldest.seq)),
+        None => 0,
+    };
+    let later = all.split_off(failures);
     for open in later.into_iter().rev() {
         work.free(&req.member, open)?;
     }

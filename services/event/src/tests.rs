@@ -1,6 +1,8 @@
+mod cost;
 mod delayed;
 mod groups;
 mod model;
+mod offers;
 mod retries;
 mod webhooks;
 

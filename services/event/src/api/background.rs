@@ -10,6 +10,8 @@ wire::api_types! {
         pub topic: String,
         /// The consumer's progress and capacity.
         pub next: NextRequest,
+        /// Whether the consumer reads offers, which are events that it is given when they are published.
+        pub reads_offers: bool,
     }
 
     /// Events for one consumer, with the numbers of their attempts.
@@ -18,6 +20,38 @@ wire::api_types! {
         pub next: NextResponse,
         /// The number of each event's attempt.
         pub attempts: Vec<u32>,
+    }
+
+    /// Reads the event that a consumer was given when it was published. The reply is empty until something happens.
+    pub struct OfferRequest {
+        /// The name of the topic.
+        #[schemars(transform = TOPIC.on())]
+        pub topic: String,
+        /// The name of the group.
+        #[schemars(transform = NAME.on())]
+        pub group: String,
+        /// The id of the consumer.
+        #[schemars(transform = ID.on())]
+        pub member: String,
+        /// The sequence number of the last offer that the consumer has read.
+        #[schemars(transform = SEQ.on())]
+        pub after: u64,
+        /// The counter of the same name in the reply to the consumer's last `Next`.
+        #[schemars(transform = SEQ.on())]
+        pub next: u64,
+        /// The counter of the same name in the reply to the consumer's last `Next`.
+        #[schemars(transform = SEQ.on())]
+        pub freed: u64,
+    }
+
+    /// What has happened for a waiting consumer.
+    pub struct OfferResponse {
+        /// The offered event, if there is a new one. It is in its first attempt.
+        pub event: Option<ConsumeResponse>,
+        /// The sequence number of the event.
+        pub seq: u64,
+        /// Whether the group may have events that the consumer must ask for with `Next`.
+        pub should_ask: bool,
     }
 
     /// Appends the delayed events that are due.

@@ -66,7 +66,7 @@ impl Model {
             ack_wait: (ACK_WAIT_MS / 1000) as u32,
             ..Default::default()
         };
-        let given = self.events.call(NextV2Request { topic: topic(), next }).unwrap();
+        let given = self.events.call(NextV2Request::default().topic(topic()).next(next)).unwrap();
         let got = given.next.events.first().map(|event| (&event.id, given.attempts[0]));
         assert_eq!(got, expected.map(|n| (&self.jobs[n].id, self.jobs[n].failures + 1)), "{:#?}", self.jobs);
         if let Some(n) = expected {
