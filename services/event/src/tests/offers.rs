@@ -120,6 +120,18 @@ fn an_offer_overtakes_neither_its_key_nor_a_free_or_unread_event() {
 }
 
 #[test]
+fn an_event_that_must_report_a_gap_is_not_offered() {
+    let events = queue(5);
+    Consumer::idle(&events, "lost");
+    publish(&events, "a");
+    events.advance(DAY * 8);
+    let mut consumer = Consumer::idle(&events, "a");
+    publish(&events, "b");
+    assert_eq!(consumer.news(), "?");
+    assert!(consumer.ask(16)[0].gap);
+}
+
+#[test]
 fn an_offer_to_a_lost_consumer_goes_to_another_and_uses_no_attempt() {
     let events = queue(1);
     Consumer::idle(&events, "lost");
