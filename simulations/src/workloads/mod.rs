@@ -19,6 +19,8 @@ mod outcomes;
 #[cfg(test)]
 mod queue;
 mod registers;
+#[cfg(test)]
+mod relay;
 mod searches;
 mod tables;
 #[cfg(test)]
