@@ -11,7 +11,7 @@ use std::time::Instant;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error};
+use wire::{Endpoint, Error, Key};
 
 /// A call that has passed ingress. Its caller is authenticated, and its body is a binary value of the endpoint's type.
 #[derive(Clone)]
@@ -44,6 +44,12 @@ pub type Pending = Pin<Box<dyn Future<Output = Result<Answer, Error>> + Send>>;
 pub trait Dispatch: Send + Sync + 'static {
     /// Runs a call. Every error says whether the call ran.
     fn call(&self, call: Call) -> Pending;
+
+    /// Runs a call whose `key` is already known, so that its body need not be decoded for routing. The key must be the
+    /// one of this body.
+    fn call_with_key(&self, call: Call, _key: Key) -> Pending {
+        self.call(call)
+    }
 }
 
 /// Runs service code that changes nothing, and turns a panic into an error for the caller.

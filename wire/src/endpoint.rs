@@ -214,7 +214,7 @@ pub struct Erased {
     pub request_to_json: fn(&[u8]) -> Result<Value, Error>,
     pub response_from_json: fn(Value) -> Result<Vec<u8>, Error>,
     pub response_to_json: fn(&[u8]) -> Result<Value, Error>,
-    check: fn(&[u8], &Limits) -> Result<(), Error>,
+    check: fn(&[u8], &Limits) -> Result<Key, Error>,
     /// The limits are compiled on first use and shared between clones.
     limits: Arc<OnceLock<Limits>>,
 }
@@ -281,6 +281,11 @@ impl Endpoint {
     /// Refuses a binary request that does not decode or has a field outside its limits. The ingress calls this once for
     /// every request, and so must any caller that bypasses the ingress.
     pub fn check(&self, request: &[u8]) -> Result<(), Error> {
+        self.checked_key(request).map(drop)
+    }
+
+    /// Does the work of [`Endpoint::check`] and [`Erased::key_of`], but decodes the request only once.
+    pub fn checked_key(&self, request: &[u8]) -> Result<Key, Error> {
         (self.check)(request, self.limits())
     }
 
@@ -324,8 +329,10 @@ pub fn encode<T: Serialize + ?Sized>(value: &T) -> Result<Vec<u8>, Error> {
     codec::encode(value).map_err(bad_body)
 }
 
-fn check<R: Request>(bytes: &[u8], limits: &Limits) -> Result<(), Error> {
-    limits.check(&decode::<R>(bytes)?).map_err(Error::from)
+fn check<R: Request>(bytes: &[u8], limits: &Limits) -> Result<Key, Error> {
+    let request = decode::<R>(bytes)?;
+    limits.check(&request)?;
+    Ok(request.key())
 }
 
 fn schema_of<T: JsonSchema>() -> Value {

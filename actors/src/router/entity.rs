@@ -17,8 +17,8 @@ use crate::registry::codec::Codec;
 use crate::shard::RunCommand;
 use crate::system::hot::HotEntities;
 use bytes::Bytes;
-use sdk::Error;
 use sdk::runtime::Run;
+use sdk::{Error, Key};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use wire::error::reasons;
@@ -112,8 +112,14 @@ impl EntityRouter {
         EntityRouter { live_queries: LiveQueries::new(cluster.clone(), local.clone()), cluster, local, hot }
     }
 
-    pub(super) async fn call(&self, service: &ServiceEntry, call: Call, run: RunEntity) -> Result<EntityReply, Error> {
-        let (entity, group) = self.locate(&call)?;
+    pub(super) async fn call(
+        &self,
+        service: &ServiceEntry,
+        call: Call,
+        key: Option<Key>,
+        run: RunEntity,
+    ) -> Result<EntityReply, Error> {
+        let (entity, group) = self.locate(&call, key)?;
         self.route(EntityCall { service, call, entity, group, run }).await
     }
 
@@ -129,7 +135,7 @@ impl EntityRouter {
         let Run::Query(run) = &service.endpoint(call.endpoint.name)?.1 else {
             return Err(reasons::NO_SUCH_ENDPOINT.refuse(format!("{} is no query", call.endpoint.id())));
         };
-        let (entity, group) = self.locate(&call)?;
+        let (entity, group) = self.locate(&call, None)?;
         let (until, is_local) = (monotonic_now() + timeout, self.cluster.has_replica(group));
         let permit = if is_local { None } else { self.live_queries.remote_permit() };
         loop {
@@ -154,8 +160,8 @@ impl EntityRouter {
     }
 
     /// The entity that a call addresses, and the group that owns it.
-    fn locate(&self, call: &Call) -> Result<(Arc<str>, GroupId), Error> {
-        let entity = entity_id::of(call, &self.local.key, &*self.cluster.env)?;
+    fn locate(&self, call: &Call, key: Option<Key>) -> Result<(Arc<str>, GroupId), Error> {
+        let entity = entity_id::of(call, key, &self.local.key, &*self.cluster.env)?;
         let group = self.cluster.group_of(call.endpoint.space(&call.account), call.endpoint.service, &entity);
         Ok((entity, group))
     }

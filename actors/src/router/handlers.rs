@@ -195,7 +195,7 @@ impl Caller for HandlerCaller {
         Box::pin(async move {
             // Ingress enforces the limits of other calls, and this one does not pass through it.
             router.parts.services.check_limits(&call).map_err(|error| error.at(&call.endpoint.id()))?;
-            let answer = router.dispatch(call).await;
+            let answer = router.dispatch(call, None).await;
             trusted.clear();
             single_reply(answer?)
         })

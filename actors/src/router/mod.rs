@@ -52,9 +52,9 @@ use forward::Forwarder;
 use gather::Gather;
 use handlers::Handlers;
 use ractor::ActorRef;
-use sdk::Error;
 use sdk::public::Site;
 use sdk::runtime::Run;
+use sdk::{Error, Key};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
 use std::time::Instant;
@@ -152,7 +152,7 @@ impl Router {
     }
 
     /// Like [`Dispatch::call`], but internal endpoints are reachable too. Calls between services start here.
-    async fn dispatch(&self, call: Call) -> Result<Answer, Error> {
+    async fn dispatch(&self, call: Call, key: Option<Key>) -> Result<Answer, Error> {
         let Parts { services, local, scatter, admission, entities, handlers, forwarder, system, .. } = &*self.parts;
         if call.endpoint.service == system::SERVICE {
             return boxed(|| system.dispatch(call)).await.map(Answer::Reply);
@@ -163,8 +163,10 @@ impl Router {
         check_deadline(call.deadline)?;
         let _permit = admission.admit(&call.account, call.body.len())?;
         match run {
-            Run::Command(run) => entities.call(service, call, RunEntity::Command(run.clone())).await.map(Answer::from),
-            Run::Query(run) => entities.call(service, call, RunEntity::Query(run.clone())).await.map(Answer::from),
+            Run::Command(run) => {
+                entities.call(service, call, key, RunEntity::Command(run.clone())).await.map(Answer::from)
+            }
+            Run::Query(run) => entities.call(service, call, key, RunEntity::Query(run.clone())).await.map(Answer::from),
             Run::Gather { .. } => boxed(|| Gather { service, local, scatter }.page(call)).await,
             Run::Local(_) | Run::Handler(_) | Run::Stream(_) if !forwarder.runs_locally(service.name()) => {
                 boxed(|| forwarder.call(service, call)).await
@@ -173,10 +175,9 @@ impl Router {
             Run::NotYet(why) => Err(reasons::NOT_YET.refuse(*why)),
         }
     }
-}
 
-impl Dispatch for Router {
-    fn call(&self, call: Call) -> Pending {
+    /// Runs a call that comes from ingress.
+    fn enter(&self, call: Call, key: Option<Key>) -> Pending {
         let router = self.clone();
         Box::pin(async move {
             let endpoint = call.endpoint.clone();
@@ -187,8 +188,18 @@ impl Dispatch for Router {
                 let detail = format!("no endpoint {}", endpoint.id());
                 return Err(reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1"));
             }
-            router.dispatch(call).await.map_err(|error| error.at(&endpoint.id()))
+            router.dispatch(call, key).await.map_err(|error| error.at(&endpoint.id()))
         })
+    }
+}
+
+impl Dispatch for Router {
+    fn call(&self, call: Call) -> Pending {
+        self.enter(call, None)
+    }
+
+    fn call_with_key(&self, call: Call, key: Key) -> Pending {
+        self.enter(call, Some(key))
     }
 }
 

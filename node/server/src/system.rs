@@ -15,7 +15,7 @@ use actors::router::Router;
 use actors::system::SERVICE;
 use cluster::member::Member;
 use std::sync::Arc;
-use wire::{Endpoint, Kind};
+use wire::{Endpoint, Key, Kind};
 
 /// All endpoints of `_`, for the catalogue.
 pub fn endpoints() -> impl Iterator<Item = Endpoint> {
@@ -39,6 +39,13 @@ pub struct SystemDispatch {
 }
 
 impl Dispatch for SystemDispatch {
+    fn call_with_key(&self, call: Call, key: Key) -> Pending {
+        match call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Command | Kind::Query) {
+            true => self.router.call_with_key(call, key),
+            false => self.call(call),
+        }
+    }
+
     fn call(&self, call: Call) -> Pending {
         let is_among = |endpoints: &[Endpoint]| endpoints.iter().any(|endpoint| endpoint.name == call.endpoint.name);
         let reads_settings =

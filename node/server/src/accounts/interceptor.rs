@@ -20,7 +20,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons::BAD_REQUEST_ID;
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
-use wire::{Endpoint, Error, Outcome};
+use wire::{Endpoint, Error, Key, Outcome};
 
 /// Endpoints of `_` that go into the audit log.
 const AUDITED: &[&str] = &["BeginBackup", "Resume", "Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
@@ -39,7 +39,8 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
 }
 
 /// Hands a call inside whose endpoint the caller may call. `address` is the client's, for the audit log.
-/// `user_entry` is the end-user function that runs in place of the endpoint's own.
+/// `user_entry` is the end-user function that runs in place of the endpoint's own. `key` is that of the call's body, and
+/// so is passed on only with an unchanged body.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
@@ -47,6 +48,7 @@ pub async fn dispatch(
     address: Option<IpAddr>,
     user_entry: Option<Arc<UserEntry>>,
     call: Call,
+    key: Key,
 ) -> Result<Answer, Error> {
     if let Some(entry) = user_entry {
         let mut call = end_users::separate_request_id(caller, call);
@@ -61,7 +63,7 @@ pub async fn dispatch(
         SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address, call)).await,
         actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
         _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call)?).await,
-        _ => inside.call(call).await,
+        _ => inside.call_with_key(call, key).await,
     }
 }
 

@@ -32,7 +32,7 @@ use std::time::Duration;
 use wire::error::reasons;
 use wire::ids::{ClusterId, NodeId};
 use wire::rpc::REQUEST_ID_BYTES_MAX;
-use wire::{Endpoint, Error, Kind, Outcome, Reason};
+use wire::{Endpoint, Error, Key, Kind, Outcome, Reason};
 
 /// The longest request as text, unless its endpoint takes larger ones: JSON is wordier than what it says.
 pub const TEXT_BYTES_MAX: usize = 8 << 20;
@@ -135,8 +135,8 @@ impl IngressState {
         let counted = if resolved.endpoint.kind == Kind::Stream { Counted::Stream } else { Counted::Call };
         let IngressRequest { caller, request_id, deadline, trace, body, stale_ok } = call;
         let admitted = self.authorize(&caller, &resolved.endpoint).and_then(|user_entry| {
-            self.check(&resolved.endpoint, &body)?;
-            Ok((user_entry.cloned(), self.gate.enter(counted, body.len())?))
+            let key = self.check(&resolved.endpoint, &body)?;
+            Ok((user_entry.cloned(), key, self.gate.enter(counted, body.len())?))
         });
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
@@ -146,10 +146,10 @@ impl IngressState {
         let address = caller.address().filter(|_| is_audited && self.status.active_format() >= wire::Format::V4);
         async move {
             let named = |error: Error| error.at(&resolved.id);
-            let (user_entry, mut permit) = admitted.map_err(named)?;
+            let (user_entry, key, mut permit) = admitted.map_err(named)?;
             let mut share = caller.admit(&call).await?;
-            let pending = AssertUnwindSafe(interceptor::dispatch(&inside, &meter, &caller, address, user_entry, call));
-            let answer = pending.catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
+            let pending = interceptor::dispatch(&inside, &meter, &caller, address, user_entry, call, key);
+            let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
             Ok(match answer.map_err(named)? {
                 Answer::Reply(bytes) => IngressResponse::Reply(bytes),
@@ -180,12 +180,13 @@ impl IngressState {
         Ok(Some(entry))
     }
 
-    /// Enforces the limits of a request in its binary encoding. Every call from outside passes here.
-    fn check(&self, endpoint: &Endpoint, body: &[u8]) -> Result<(), Error> {
+    /// Enforces the limits of a request in its binary encoding, and returns its key. Every call from outside passes here.
+    fn check(&self, endpoint: &Endpoint, body: &[u8]) -> Result<Key, Error> {
         endpoint.check_format(self.status.active_format())?;
         check_size(endpoint, body.len())?;
-        endpoint.check(body)?;
-        scopes::check_names(endpoint, body, &self.catalogue)
+        let key = endpoint.checked_key(body)?;
+        scopes::check_names(endpoint, body, &self.catalogue)?;
+        Ok(key)
     }
 }
 
