@@ -18,6 +18,9 @@ use wire::error::reasons;
 pub(crate) const BUDGET_ROWS: usize = 64;
 /// A large row counts as several.
 const BYTES_AS_A_ROW: usize = 4096;
+/// No row counts as more bytes than this, so that a read of one large row and a few small ones stays within the budget.
+/// It would otherwise be read twice.
+const ROW_BYTES_MAX: usize = 40 * BYTES_AS_A_ROW;
 /// How many short reads may wait for the disk at the same time.
 const DISK_THREADS: usize = 32;
 /// Accounts are hashed to this many queues.
@@ -112,8 +115,10 @@ impl Budgeted<'_> {
         BUDGET_ROWS.checked_sub(self.spent.get()).ok_or_else(|| reasons::OVERLOADED.refuse("the read is too long"))
     }
 
-    fn spend(&self, rows: usize, bytes: usize) -> Result<(), Error> {
-        self.spent.set(self.spent.get() + rows.max(1) + bytes / BYTES_AS_A_ROW);
+    fn spend<'r>(&self, rows: impl ExactSizeIterator<Item = &'r Bytes>) -> Result<(), Error> {
+        let count = rows.len().max(1);
+        let bytes: usize = rows.map(|row| row.len().min(ROW_BYTES_MAX)).sum();
+        self.spent.set(self.spent.get() + count + bytes / BYTES_AS_A_ROW);
         self.remaining().map(drop)
     }
 }
@@ -122,14 +127,14 @@ impl Rows for Budgeted<'_> {
     fn get(&self, key: &[u8]) -> Result<Option<Bytes>, Error> {
         self.remaining()?;
         let row = self.rows.get(key)?;
-        self.spend(1, row.as_ref().map_or(0, Bytes::len))?;
+        self.spend(row.iter())?;
         Ok(row)
     }
 
     fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> Result<Vec<(Bytes, Bytes)>, Error> {
         // A result that this shortens has one row more than the budget, and so is never returned.
         let rows = self.rows.scan(from, to, order, limit.min(self.remaining()? + 1))?;
-        self.spend(rows.len(), rows.iter().map(|(_, row)| row.len()).sum())?;
+        self.spend(rows.iter().map(|(_, row)| row))?;
         Ok(rows)
     }
 }
@@ -165,6 +170,7 @@ mod tests {
         };
         assert_eq!(scan(Table(BUDGET_ROWS, 10)), Some(BUDGET_ROWS));
         assert_eq!(scan(Table(BUDGET_ROWS + 1, 10)), None);
+        assert_eq!(scan(Table(1, 1 << 20)), Some(1));
         assert_eq!(scan(Table(2, 1 << 20)), None);
         let gets = |count| Budgeted::run(&Table(1, 10), |rows| (0..count).filter(|_| rows.get(b"a").is_ok()).count());
         assert_eq!((gets(BUDGET_ROWS), gets(BUDGET_ROWS + 1)), (Some(BUDGET_ROWS), None));
