@@ -13,8 +13,8 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// The calls that the benchmark's account may have in flight on a node, which is more than any case has workers.
-const IN_FLIGHT: u32 = 2048;
+/// The calls that the benchmark's account may have in flight on a node. It raises the account's window to 256 calls.
+const IN_FLIGHT: u32 = 4096;
 
 pub struct Commons {
     pub nodes: Vec<Node>,

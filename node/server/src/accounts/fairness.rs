@@ -16,7 +16,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout};
 use wire::Kind;
 
-/// A quarter of the window. Fewer turns shorten a modest account's wait, but cost the busy account more throughput.
+/// A quarter of the default window. Fewer turns shorten a modest account's wait, but cost the busy account more throughput.
 pub(super) const TURNS: usize = 32;
 /// The longest wait for a turn. It limits what a busy account loses when calls are slow because of disks or networks.
 const WAIT_MAX: Duration = Duration::from_millis(20);

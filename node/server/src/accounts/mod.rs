@@ -25,6 +25,7 @@ pub(crate) mod tenant;
 #[cfg(test)]
 mod tests;
 mod usage;
+mod window;
 
 pub use access::Access;
 pub use caller::Caller;

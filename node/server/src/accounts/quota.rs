@@ -1,6 +1,6 @@
 //! Enforces the quotas of an account, and shares a node fairly between accounts.
 //!
-//! All accounts share the runtime's queues. Therefore, with or without quotas, only a fixed number of an account's
+//! All accounts share the runtime's queues. Therefore, with or without quotas, only a limited number of an account's
 //! calls, its *window*, is in the runtime at a time. Further calls wait in the account's own queue, and are refused
 //! when that is full. A slow disk or follower keeps calls in the runtime for longer, so the window admits them only as
 //! fast as the cluster commits. A call of another account waits behind at most one window of them, and
@@ -11,6 +11,7 @@ use super::end_users::limits::Open;
 use super::fairness::TURNS;
 use super::private::LeaseRequest;
 use super::tenant::{Tenant, unverified};
+use super::window::Window;
 use super::{SERVICE, ask, lock, storage};
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -20,7 +21,6 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::timeout_at;
 use wire::{Endpoint, Error};
 
-const WINDOW: usize = 128;
 /// The longest wait for a place in the window: an election fits in.
 const WAIT: Duration = Duration::from_secs(3);
 /// Calls and streams of an account without a quota of them: an eighth of what a node takes.
@@ -30,9 +30,9 @@ const IN_FLIGHT: i64 = 2048;
 pub struct Quotas {
     /// Names its buckets in the registry.
     lane: &'static str,
-    window: Arc<Semaphore>,
+    window: Window,
     /// For calls of `account`, which slow calls of services must not hold up.
-    registry_window: Arc<Semaphore>,
+    registry_window: Window,
     /// The part of the window that remains while the account gives way to others.
     turns: Arc<Semaphore>,
     /// By service; the empty name is all together.
@@ -41,9 +41,8 @@ pub struct Quotas {
 
 impl Quotas {
     pub fn new(lane: &'static str) -> Quotas {
-        let window = || Arc::new(Semaphore::new(WINDOW));
         let turns = Arc::new(Semaphore::new(TURNS));
-        Quotas { lane, window: window(), registry_window: window(), turns, budgets: Mutex::default() }
+        Quotas { lane, window: Window::default(), registry_window: Window::default(), turns, budgets: Mutex::default() }
     }
 }
 
@@ -114,7 +113,8 @@ impl Share {
             }
         }
         let window = if endpoint.service == SERVICE { &quotas.registry_window } else { &quotas.window };
-        let place = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.clone().acquire_owned());
+        let in_flight = quota("").filter(|_| endpoint.service != SERVICE).map_or(0, |quota| quota.in_flight);
+        let place = timeout_at(deadline.min(Instant::now() + WAIT).into(), window.sized_for(in_flight).acquire_owned());
         share.window =
             place.await.map_err(|_| too_many("the account calls faster than the cluster answers".into(), 100))?.ok();
         if !is_own {
@@ -188,6 +188,7 @@ mod tests {
     use crate::accounts::api::RevokeTokenRequest;
     use crate::accounts::private::{SnapshotRequest, SnapshotResponse};
     use crate::accounts::tenant::Tenants;
+    use crate::accounts::window::SIZE_MIN as WINDOW;
     use actors::call::{Answer, Call, Dispatch, Pending};
     use futures::FutureExt;
 
@@ -221,7 +222,20 @@ mod tests {
         for endpoint in std::iter::repeat_n(&get, WINDOW).chain([&revoke]) {
             held.push(Share::take(&tenant, &tenant.own, &account, endpoint, Instant::now() + WAIT).await.unwrap());
         }
-        assert_eq!((held.len(), tenant.own.window.available_permits()), (WINDOW + 1, 0));
+        assert_eq!((held.len(), tenant.own.window.sized_for(0).available_permits()), (WINDOW + 1, 0));
+    }
+
+    #[tokio::test]
+    async fn a_high_quota_of_calls_in_flight_admits_more_calls_at_once() {
+        let tenant = Tenants::new(Arc::new(Registry), None).find("acme").await.unwrap().unwrap();
+        let account = Account { quotas: vec![Quota { in_flight: 4096, ..Quota::default() }], ..Account::default() };
+        let get = Endpoint::of::<services::cache::GetRequest>();
+        let take = || Share::take(&tenant, &tenant.own, &account, &get, Instant::now() + WAIT);
+        let mut held = Vec::new();
+        for _ in 0..2 * WINDOW {
+            held.push(take().await.unwrap());
+        }
+        assert_eq!(tenant.own.window.sized_for(4096).available_permits(), 0);
     }
 
     #[tokio::test(start_paused = true)]
