@@ -1,6 +1,7 @@
 //! The state that a node publishes about itself through gossip, and the limits on its fields.
 
 use super::GossipError;
+use super::leaders::{DIGITS_MAX, LEADS};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::ids::{Incarnation, NodeId};
@@ -58,7 +59,8 @@ const NUMBER: usize = 20;
 /// The size limit of one node's state: keys, values, and about 30 bytes for chitchat's id.
 const STATE: usize = 1024;
 const _: () = {
-    let (fields, mut at, mut total) = ([LISTEN, HTTP, VERSION, ZONE, (TOPOLOGY, NUMBER)], 0, 2 * NUMBER + 19);
+    let fields = [LISTEN, HTTP, VERSION, ZONE, (TOPOLOGY, NUMBER), (LEADS, DIGITS_MAX)];
+    let (mut at, mut total) = (0, 2 * NUMBER + 19);
     while at < fields.len() {
         total += fields[at].0.len() + fields[at].1;
         at += 1;

@@ -8,6 +8,7 @@
 //! | `failure_detector` | Decides which nodes are alive. |
 //! | `seeds` | Chooses the addresses to contact beside those that chitchat knows. |
 //! | `member` | The state that a node publishes, which is under 1 KiB. |
+//! | `leaders` | The groups that each node leads. |
 //! | [`starts`] | Delays the gossip of a node that is in a crash loop. |
 //! | `membership` | The interface, and its stand-in for simulations. |
 //!
@@ -34,6 +35,7 @@
 mod counters;
 mod failure_detector;
 mod frame;
+mod leaders;
 mod member;
 mod membership;
 mod run;
@@ -53,7 +55,8 @@ pub use seeds::Seeds;
 
 use crate::trust::Keyring;
 use counters::Stats;
-use run::{Channels, Leave, ThreadConfig, View, run};
+use run::{Announced, Channels, Leave, ThreadConfig, View, run};
+use std::collections::BTreeMap;
 use std::io;
 use std::net::{SocketAddr, UdpSocket};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -62,7 +65,7 @@ use std::time::Duration;
 use tokio::runtime;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
-use wire::ids::ClusterId;
+use wire::ids::{ClusterId, GroupId, NodeId};
 
 /// The identity, addresses and seeds of a gossip instance.
 pub struct Options {
@@ -136,7 +139,7 @@ pub enum GossipError {
 pub struct Gossip {
     address: SocketAddr,
     stats: Arc<Stats>,
-    topology: watch::Sender<u64>,
+    announced: watch::Sender<Announced>,
     view: watch::Receiver<View>,
     seen: watch::Receiver<Vec<MemberStatus>>,
     failed: Arc<Mutex<Option<String>>>,
@@ -154,12 +157,13 @@ impl Gossip {
         options.member.check()?;
         let (socket, address) = bind(&options)?;
         let (leave, left) = oneshot::channel();
-        let (topology, topology_seen) = watch::channel(0);
-        let (view_sender, view) = watch::channel(View { at: Instant::now(), seen: Vec::new(), duplicate: None });
+        let (announced, to_announce) = watch::channel(Announced::default());
+        let (view_sender, view) =
+            watch::channel(View { at: Instant::now(), seen: Vec::new(), claims: BTreeMap::new(), duplicate: None });
         let (seen_sender, seen) = watch::channel(Vec::new());
         let stats = Arc::new(Stats::default());
         let channels =
-            Channels { tuning, stats: stats.clone(), topology: topology_seen, view: view_sender, seen: seen_sender };
+            Channels { tuning, stats: stats.clone(), announced: to_announce, view: view_sender, seen: seen_sender };
         let start = ThreadConfig::new(options, socket, address, channels);
         let runtime = runtime::Builder::new_current_thread().enable_all().build().map_err(GossipError::Thread)?;
         let failed = Arc::new(Mutex::new(None));
@@ -173,7 +177,7 @@ impl Gossip {
             runtime.shutdown_background();
         };
         let thread = thread::Builder::new().name("gossip".into()).spawn(work).map_err(GossipError::Thread)?;
-        Ok(Gossip { address, stats, topology, view, seen, failed, leave: Some(leave), thread: Some(thread) })
+        Ok(Gossip { address, stats, announced, view, seen, failed, leave: Some(leave), thread: Some(thread) })
     }
 
     /// Returns the address to which other nodes send.
@@ -185,9 +189,9 @@ impl Gossip {
     /// Each node is represented by its latest incarnation, and among duplicates by a live one. A node that is only
     /// known through others is not included.
     pub fn seen(&self) -> Vec<MemberStatus> {
-        let view = self.view.borrow().clone();
+        let view = self.view.borrow();
         let age = view.at.elapsed();
-        view.seen.into_iter().map(|seen| MemberStatus { since: seen.since + age, ..seen }).collect()
+        view.seen.iter().cloned().map(|seen| MemberStatus { since: seen.since + age, ..seen }).collect()
     }
 
     /// Watches the same list for changes, with each `since` as of the change. The channel closes when gossip ends.
@@ -203,7 +207,19 @@ impl Gossip {
 
     /// Tells the others which topology this node knows.
     pub fn set_topology_version(&self, version: u64) {
-        self.topology.send_replace(version);
+        self.announced.send_modify(|announced| announced.topology_version = version);
+    }
+
+    /// Tells the others which groups this node leads.
+    pub fn set_led_groups(&self, groups: impl IntoIterator<Item = GroupId>) {
+        let leads = leaders::encode(groups);
+        self.announced.send_modify(|announced| announced.leads = leads);
+    }
+
+    /// Returns the leader of each group that a live node says it leads. This is a hint, which lags by a few rounds.
+    pub fn leaders(&self) -> BTreeMap<GroupId, NodeId> {
+        let view = self.view.borrow();
+        leaders::of(&view.claims, &view.seen)
     }
 
     pub fn counters(&self) -> Counters {

@@ -3,6 +3,7 @@
 
 use super::counters::{DropReason, Stats};
 use super::failure_detector::{DuplicateNode, FailureDetector, InstanceId, Observation};
+use super::leaders::{Claims, LEADS};
 use super::member::{Liveness, Member, MemberStatus, TOPOLOGY};
 use super::seeds::{ContactRotation, Seeds, keep_resolving};
 use super::session::{Identity, Keys, Session};
@@ -30,7 +31,7 @@ pub struct ThreadConfig {
     pub seeds: Seeds,
     pub tuning: Tuning,
     pub stats: Arc<Stats>,
-    pub topology: watch::Receiver<u64>,
+    pub announced: watch::Receiver<Announced>,
     pub view: watch::Sender<View>,
     pub seen: watch::Sender<Vec<MemberStatus>>,
 }
@@ -39,9 +40,9 @@ impl ThreadConfig {
     pub fn new(options: Options, socket: UdpSocket, advertise: SocketAddr, channels: Channels) -> ThreadConfig {
         let keyring = options.keyring;
         let keys: Keys = Arc::new(move || keyring.gossip_keys().into_iter().map(|(id, key)| (id.0, key)).collect());
-        let Channels { tuning, stats, topology, view, seen } = channels;
+        let Channels { tuning, stats, announced, view, seen } = channels;
         let Options { cluster, member, seeds, .. } = options;
-        ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, topology, view, seen }
+        ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, announced, view, seen }
     }
 }
 
@@ -49,9 +50,17 @@ impl ThreadConfig {
 pub struct Channels {
     pub tuning: Tuning,
     pub stats: Arc<Stats>,
-    pub topology: watch::Receiver<u64>,
+    pub announced: watch::Receiver<Announced>,
     pub view: watch::Sender<View>,
     pub seen: watch::Sender<Vec<MemberStatus>>,
+}
+
+/// The parts of this node's published state that change while it runs.
+#[derive(Clone, Default)]
+pub struct Announced {
+    pub topology_version: u64,
+    /// The encoded set of groups that it leads.
+    pub leads: String,
 }
 
 /// The thread's latest view and the time at which it was taken, from which current ages are computed.
@@ -59,6 +68,7 @@ pub struct Channels {
 pub struct View {
     pub at: Instant,
     pub seen: Vec<MemberStatus>,
+    pub claims: Claims,
     pub duplicate: Option<DuplicateNode>,
 }
 
@@ -67,7 +77,7 @@ pub struct Leave;
 
 /// Runs until it is asked to leave or chitchat fails.
 pub async fn run(start: ThreadConfig, leave: oneshot::Receiver<Leave>) -> Result<(), String> {
-    let ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, topology, view, seen } = start;
+    let ThreadConfig { cluster, member, advertise, socket, keys, seeds, tuning, stats, announced, view, seen } = start;
     let token = OsRng.try_next_u64().map_err(|error| error.to_string())?.max(1);
     let identity = Identity { cluster, node: member.node, incarnation: member.incarnation, token };
     let socket = tokio::net::UdpSocket::from_std(socket).map_err(|error| error.to_string())?;
@@ -87,7 +97,7 @@ pub async fn run(start: ThreadConfig, leave: oneshot::Receiver<Leave>) -> Result
         detector,
         rounds,
         contacts,
-        topology,
+        announced,
         member,
         advertise,
         live,
@@ -126,7 +136,7 @@ struct GossipLoop {
     detector: FailureDetector,
     rounds: ContactRotation,
     contacts: watch::Receiver<BTreeSet<SocketAddr>>,
-    topology: watch::Receiver<u64>,
+    announced: watch::Receiver<Announced>,
     member: Member,
     advertise: SocketAddr,
     /// The nodes that chitchat contacts by itself. It needs one heartbeat more than our detector to count a node as
@@ -173,17 +183,21 @@ impl GossipLoop {
     }
 
     async fn poll(&mut self, after: std::time::Duration) {
-        let version = *self.topology.borrow_and_update();
+        let Announced { topology_version, leads } = self.announced.borrow().clone();
         for (node, incarnation) in self.encrypted.departures() {
             self.detector.left(node, incarnation);
         }
         let stats = self.stats.clone();
-        let (observations, live, entries) = self
+        let (observations, claims, live, entries) = self
             .chitchat
             .with_chitchat(|chitchat| {
-                chitchat.self_node_state().set(TOPOLOGY, version);
+                let state = chitchat.self_node_state();
+                state.set(TOPOLOGY, topology_version);
+                if state.get(LEADS).unwrap_or_default() != leads {
+                    state.set(LEADS, &leads);
+                }
                 let live = chitchat.live_nodes().map(|id| id.gossip_advertise_addr);
-                (observations(chitchat, &stats), live.collect(), chitchat.node_states().len() as u64)
+                (observations(chitchat, &stats), claims(chitchat), live.collect(), chitchat.node_states().len() as u64)
             })
             .await;
         self.live = live;
@@ -196,10 +210,10 @@ impl GossipLoop {
             counters.longest_gap = counters.longest_gap.max(after);
             counters.longest_silence = self.detector.longest_silence();
         }
-        self.publish(version);
+        self.publish(topology_version, claims);
     }
 
-    fn publish(&self, topology_version: u64) {
+    fn publish(&self, topology_version: u64, claims: Claims) {
         let me = MemberStatus {
             member: self.member.clone(),
             health: Liveness::Alive,
@@ -227,7 +241,7 @@ impl GossipLoop {
             }
             changed
         });
-        self.view.send_replace(View { at: Instant::now(), seen, duplicate });
+        self.view.send_replace(View { at: Instant::now(), seen, claims, duplicate });
     }
 
     /// Contacts the nodes that chitchat does not: seeds, dead nodes, and live nodes that it does not count as live yet.
@@ -280,4 +294,12 @@ fn observations(chitchat: &Chitchat, stats: &Stats) -> Vec<Observation> {
             Some(Observation { id, heartbeat: state.heartbeat().into(), member, topology_version })
         })
         .collect()
+}
+
+fn claims(chitchat: &Chitchat) -> Claims {
+    let states = chitchat.node_states().iter();
+    let claimed = states.filter_map(|(id, state)| {
+        Some(((NodeId(id.node_id.parse().ok()?), Incarnation(id.generation_id)), state.get(LEADS)?.to_string()))
+    });
+    claimed.collect()
 }

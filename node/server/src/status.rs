@@ -54,8 +54,7 @@ impl Status for NodeStatus {
     fn status(&self) -> Value {
         let meta = self.member.meta().borrow().clone();
         let alive = self.alive(&meta);
-        let leaders: BTreeMap<GroupId, NodeId> =
-            self.handles.keys().filter_map(|group| Some((*group, self.leader(&meta, *group)?))).collect();
+        let leaders = self.leaders(&meta);
         let (room, full) = (self.member.room(), self.member.room().full_nodes());
         let nodes = meta.nodes.iter().map(|row| {
             let replicas = meta.topology.placed.iter().filter(|placed| placed.node == row.node).count();
@@ -163,11 +162,27 @@ impl NodeStatus {
         meta.nodes.iter().map(|row| row.node).filter(alive).collect()
     }
 
-    fn leader(&self, meta: &Meta, group: GroupId) -> Option<NodeId> {
-        let handle = self.handles.get(&group)?;
-        match handle.leading() {
+    /// Returns the known leaders. Raft names those of the groups that are placed on this node, and gossip the others.
+    fn leaders(&self, meta: &Meta) -> BTreeMap<GroupId, NodeId> {
+        let gossiped = self.gossip.get().map(Gossip::leaders).unwrap_or_default();
+        let leader = |group: GroupId, handle: &GroupHandle| match handle.leading() {
             Some(_) => Some(self.node),
-            None => meta.topology.node_of(group, handle.leader()?),
+            None if meta.topology.of(group).any(|placed| placed.node == self.node) => {
+                meta.topology.node_of(group, handle.leader()?)
+            }
+            None => gossiped.get(&group).copied(),
+        };
+        self.handles.iter().filter_map(|(group, handle)| Some((*group, leader(*group, handle)?))).collect()
+    }
+
+    /// Publishes this node's topology version and leaderships through gossip, once that has started.
+    pub(crate) fn announce(&self) {
+        let Some(gossip) = self.gossip.get() else { return };
+        let meta = self.member.meta().borrow().clone();
+        gossip.set_topology_version(meta.version());
+        if meta.active >= Format::V4 {
+            let led = self.handles.iter().filter(|(_, handle)| handle.leading().is_some());
+            gossip.set_led_groups(led.map(|(group, _)| *group));
         }
     }
 

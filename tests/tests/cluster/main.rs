@@ -24,6 +24,7 @@ mod photos;
 mod python;
 mod recover;
 mod rolling;
+mod routing;
 mod scaling;
 mod search;
 mod secret;

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
 use std::time::{Duration, Instant};
-use wire::ids::{ClusterId, Incarnation, NodeId};
+use wire::ids::{ClusterId, GroupId, Incarnation, NodeId};
 
 /// For what takes a moment; far beyond what it takes.
 const SOON: Duration = Duration::from_secs(60);
@@ -104,6 +104,21 @@ fn nodes_find_each_other_through_one_seed_and_tell_of_themselves() {
     assert_eq!(two.seen()[1].topology_version, 41, "its own");
     let counters = three.counters();
     assert_eq!((counters.bad_state, counters.bad_message, counters.replayed, counters.entries), (0, 0, 0, 3));
+}
+
+#[test]
+fn the_leaders_are_those_that_live_nodes_claim() {
+    let one = start(options(1, 1, &[]), PATIENT);
+    let two = start(options(2, 1, &[&one]), PATIENT);
+    let leaders = || one.leaders().into_iter().map(|(group, node)| (group.0, node.0)).collect::<Vec<_>>();
+    one.set_led_groups([GroupId(0)]);
+    two.set_led_groups([GroupId(5), GroupId(1024)]);
+    until("leader of each group", || leaders() == [(0, 1), (5, 2), (1024, 2)]);
+    one.set_led_groups([]);
+    two.set_led_groups([GroupId(0)]);
+    until("transfer", || leaders() == [(0, 2)]);
+    two.stop();
+    until("end of the stopped node's claim", || leaders().is_empty());
 }
 
 #[test]

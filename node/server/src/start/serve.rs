@@ -7,17 +7,16 @@ use crate::assembly::scrub::{self, Scrubber};
 use crate::ingress::{Catalogue, Identity, IngressState, http, rpc};
 use crate::settings::SettingsAdmin;
 use crate::shutdown;
-use crate::status::Status;
+use crate::status::{NodeStatus, Status};
 use crate::system::SystemDispatch;
 use crate::telemetry::{NodeGauge, Observer};
-use cluster::gossip::Gossip;
 use cluster::member::Member;
 use cluster::transport::Network;
 use cluster::trust::Keyring;
 use sdk::Service;
 use std::io;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 /// How long a stopping node whose listeners are closed waits for the calls that other nodes forwarded to it.
@@ -95,8 +94,7 @@ pub async fn until_stopped(
     stop: shutdown::Stop,
     ready: OnReady,
 ) -> io::Result<()> {
-    let gossip = node.status.gossip.clone();
-    let readiness = tokio::spawn(report_readiness(ingress.clone(), node.member.clone(), gossip, ready));
+    let readiness = tokio::spawn(report_readiness(ingress.clone(), node.status.clone(), ready));
     let trust = trust(keyring, &node.network);
     // The listeners have a signal of their own, because they stay open while leaderships are handed over.
     let (closer, closing) = shutdown::channel();
@@ -154,8 +152,10 @@ pub fn trust(keyring: Keyring, network: &Network) -> rpc::Trust {
     rpc::Trust { keyring, nodes: Some(nodes) }
 }
 
-/// Says when the node is ready, and while it is not, what it waits for.
-async fn report_readiness(ingress: Arc<IngressState>, member: Member, gossip: Arc<OnceLock<Gossip>>, ready: OnReady) {
+/// Says when the node is ready, and while it is not, what it waits for. It then keeps the node's gossip current.
+async fn report_readiness(ingress: Arc<IngressState>, status: Arc<NodeStatus>, ready: OnReady) {
+    /// One round of gossip.
+    const ANNOUNCE: Duration = Duration::from_millis(200);
     const LOOK: Duration = Duration::from_millis(20);
     const SAY: Duration = Duration::from_secs(5);
     /// A healthy node may wait this long for its peers and for elections.
@@ -175,13 +175,10 @@ async fn report_readiness(ingress: Arc<IngressState>, member: Member, gossip: Ar
         }
     }
     ready(&ingress);
-    let mut meta = member.meta();
+    let mut rounds = tokio::time::interval(ANNOUNCE);
+    rounds.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
     loop {
-        if let Some(gossip) = gossip.get() {
-            gossip.set_topology_version(meta.borrow_and_update().version());
-        }
-        if meta.changed().await.is_err() {
-            return;
-        }
+        rounds.tick().await;
+        status.announce();
     }
 }
