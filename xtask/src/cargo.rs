@@ -44,7 +44,9 @@ pub fn build(profile: Profile, program: &str) -> Result<PathBuf> {
         (Profile::Dev, _) => &["--workspace", "--example", "wallet"],
         // The node is selected alone, so that no other package adds a feature such as tokio's `test-util` to it.
         (Profile::Release, "commons") => &["--release", "--package", "node"],
-        // Selecting the node too lets the load generator reuse its dependencies.
+        // The load generator needs only the API types of a few services, which is much less to compile.
+        (Profile::Release, "benchmarks") => &["--release", "--package", program],
+        // Selecting the node too lets the program reuse its dependencies.
         (Profile::Release, _) => &["--release", "--package", "node", "--package", program],
     };
     run(with_rocksdb(profile, &["build", "--bin", program])?.args(selection))?;

@@ -25,7 +25,10 @@ pub fn build() -> Result<PathBuf> {
     let (counts, text) = (work.path().join("counts"), work.path().join("counts.txt"));
 
     eprintln!("dist: building an instrumented node (1 of 3)");
-    let instrumented = build_with("-Cprofile-generate")?;
+    // Counters are inserted before link-time optimisation, so this build can do without it. The flags turn it off,
+    // because another cargo profile would change the symbols that the counts belong to.
+    let instrumented =
+        build_with(&["-Cprofile-generate", "-Clto=off", "-Clinker-plugin-lto=no", "-Cembed-bitcode=no"])?;
 
     eprintln!("dist: training it under the benchmark's load (2 of 3)");
     let mut training = programs::with_node(&load, &instrumented);
@@ -37,14 +40,14 @@ pub fn build() -> Result<PathBuf> {
     run(Command::new(&profdata).args(["merge", "--output"]).arg(&profile).arg(&text))?;
 
     eprintln!("dist: building the node with the profile (3 of 3)");
-    build_with(&format!("-Cprofile-use={}", profile.display()))
+    build_with(&[&format!("-Cprofile-use={}", profile.display())])
 }
 
-/// Naming the target keeps the flag away from build scripts and macros, and leaves `release/commons` as it is.
-fn build_with(flag: &str) -> Result<PathBuf> {
+/// Naming the target keeps the flags away from build scripts and macros, and leaves `release/commons` as it is.
+fn build_with(flags: &[&str]) -> Result<PathBuf> {
     let host = rustc_fact("host")?;
     let args = ["build", "--release", "--package", "node", "--bin", "commons", "--target", &host];
-    run(cargo::with_rocksdb(Profile::Release, &args)?.env("CARGO_ENCODED_RUSTFLAGS", flag))?;
+    run(cargo::with_rocksdb(Profile::Release, &args)?.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")))?;
     Ok(paths::target().join(host).join("release/commons"))
 }
 
