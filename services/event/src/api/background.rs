@@ -22,7 +22,9 @@ wire::api_types! {
         pub attempts: Vec<u32>,
     }
 
-    /// Reads the event that a consumer was given when it was published. The reply is empty until something happens.
+    /// Reads the event that a consumer was given when it was published.
+    ///
+    /// The reply is empty until something happens.
     pub struct OfferRequest {
         /// The name of the topic.
         #[schemars(transform = TOPIC.on())]
