@@ -36,12 +36,12 @@ impl Case {
 }
 
 pub const CASES: &[Case] = &[
-    case("w1s", "writes", Rpc(1), Redis, SET).by(&[1, 16]).aim(0.6, 0.8),
-    case("w1", "writes", Rpc(1), Redis, SET).by(&[64, 256]).aim(0.7, 1.0),
+    case("w1s", "writes", Rpc(1), Redis, SET).by(&[1, 16]).aim(0.6, 1.0),
+    case("w1", "writes", Rpc(1), Redis, SET).by(&[64, 256]).aim(0.7, 1.1),
     case("w1pipe", "writes", Rpc(1), RedisPipelined, SET).by(&[64, 256]),
     Case { is_long: true, ..case("long", "writes, with compaction", Rpc(1), RedisPipelined, MANY_KEYS) },
     case("w1p", "writes", Rpc(1), Postgres, SET),
-    case("w3s", "writes, 3 nodes", Rpc(3), Etcd(3), SET).by(&[1]).aim(1.3, 1.5),
+    case("w3s", "writes, 3 nodes", Rpc(3), Etcd(3), SET).by(&[1]).aim(1.3, 2.0),
     case("w3", "writes, 3 nodes", Rpc(3), Etcd(3), SET).by(&[16, 64, 256]).aim(1.6, 3.0),
     case("r1", "reads", Rpc(1), Redis, GET).aim(0.5, 0.8),
     case("r1pipe", "reads", Rpc(1), RedisPipelined, GET),

@@ -50,7 +50,7 @@ async fn idle(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
     Ok(vec![
         figure("start", "s from an empty data directory until every group answers", started.as_secs_f64()),
         figure("join", "s until two more nodes hold their share of an empty cluster", joined.as_secs_f64()),
-        Figure { target: Some((3.0, 1.5)), ..figure("idle", "% of a core for each of three idle nodes", percent) },
+        Figure { target: Some((2.0, 1.0)), ..figure("idle", "% of a core for each of three idle nodes", percent) },
     ])
 }
 
@@ -72,7 +72,7 @@ async fn fail(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
         ours.settled().await?;
     }
     let what = format!("s without writes after kill -9 of a leader, the longest of {}", bench.args.rounds);
-    Ok(vec![Figure { target: Some((5.0, 3.0)), ..figure("fail", what, longest.as_secs_f64()) }])
+    Ok(vec![Figure { target: Some((2.5, 1.0)), ..figure("fail", what, longest.as_secs_f64()) }])
 }
 
 async fn flat(bench: &Bench, binary: &Path) -> Result<Vec<Figure>> {
