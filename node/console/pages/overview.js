@@ -45,7 +45,7 @@ function cluster(status) {
 function figures(status) {
   const { nodes, groups, disk, tolerates_failures: spare } = status;
   const missing = nodes.filter((node) => !health(status, node).up).map((node) => node.id);
-  // A node knows the leaders only of groups that it holds.
+  // A node has first-hand knowledge of the leaders only for groups that it holds.
   const held = groups.filter((group) => group.nodes.includes(status.node));
   const leaderless = held.filter((group) => !group.leader || missing.includes(group.leader)).length;
   const led = held.length === groups.length ? "All have a leader" : `${held.length} on this node`;
