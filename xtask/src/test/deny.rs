@@ -1,8 +1,8 @@
 //! Checks the licences, bans, sources and security advisories of dependencies with cargo-deny.
 
-use super::run_within;
+use super::{Unreachable, run_within};
 use crate::{cargo, paths, process, tools};
-use anyhow::Result;
+use anyhow::{Result, ensure};
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
@@ -15,10 +15,8 @@ pub fn licences() -> Result<()> {
 
 /// The advisory database is a git repository that some networks cannot reach. The step then says that it checked nothing.
 pub fn advisories() -> Result<()> {
-    if !deny()?.args(["fetch", "db"]).stderr(Stdio::null()).status()?.success() {
-        eprintln!("advisories were NOT checked: their database could not be fetched");
-        return Ok(());
-    }
+    let fetched = deny()?.args(["fetch", "db"]).stderr(Stdio::null()).status()?.success();
+    ensure!(fetched, Unreachable("the advisory database"));
     run_within(5, deny()?.args(["check", "--disable-fetch", "advisories"]))
 }
 

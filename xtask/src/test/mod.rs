@@ -11,6 +11,7 @@ mod steps;
 
 use crate::process::{display, run as run_command};
 use anyhow::{Context, Result, bail, ensure};
+use std::fmt;
 use std::process::Command;
 use std::time::Instant;
 
@@ -24,6 +25,16 @@ enum Level {
 
 /// A step's name, the lowest level that includes it, and its function.
 type Step = (&'static str, Level, fn() -> Result<()>);
+
+/// Names something on the internet that a step needs and this machine cannot reach. It does not fail the run.
+#[derive(Debug)]
+struct Unreachable(&'static str);
+
+impl fmt::Display for Unreachable {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} could not be fetched", self.0)
+    }
+}
 
 /// Cheap steps come first. A failure does not stop the run, so that one run reports every problem.
 const STEPS: &[Step] = &[
@@ -61,10 +72,14 @@ pub fn run(args: &[String]) -> Result<()> {
     for (name, _, step) in select(args)? {
         eprintln!("== {name}");
         let began = Instant::now();
-        let outcome = step().map(|()| "ok".into()).unwrap_or_else(|error| {
-            failed.push(*name);
-            format!("FAILED: {error:#}")
-        });
+        let outcome = match step() {
+            Ok(()) => "ok".into(),
+            Err(error) if error.is::<Unreachable>() => format!("NOT RUN: {error}"),
+            Err(error) => {
+                failed.push(*name);
+                format!("FAILED: {error:#}")
+            }
+        };
         let line = format!("{name:<14} {:>4} s  {outcome}", began.elapsed().as_secs());
         eprintln!("== {line}");
         summary += &format!("    {line}\n");
