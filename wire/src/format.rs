@@ -6,6 +6,7 @@
 //! | 2 | The handshake lists the sender's formats. Meta rows have a version byte and travel as rows. `Away` frames. |
 //! | 3 | The data key is wrapped under the cluster secret. Message batches between routers, and held replies. |
 //! | 4 | [Extensions](crate::extension) of released endpoints, and the rows and messages that they need. Idempotency records hash requests with XXH3. |
+//! | 5 | The stored replies of function calls. |
 //!
 //! A binary *knows* a range of formats ([`Formats::KNOWN`]). A cluster writes only its *active* format, which is a row
 //! of the meta group and is raised once every node knows a newer one. Until then each node can go back to its previous
@@ -34,6 +35,8 @@ impl Format {
     pub const V3: Format = Format(3);
     /// The format that introduced extensions of released endpoints.
     pub const V4: Format = Format(4);
+    /// The format of release 0.1.2.
+    pub const V5: Format = Format(5);
 }
 
 /// An inclusive range of formats that a binary can read and write.
@@ -45,7 +48,7 @@ pub struct Formats {
 
 impl Formats {
     /// The formats of this binary.
-    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V4 };
+    pub const KNOWN: Formats = Formats { oldest: Format(2), newest: Format::V5 };
 
     /// Returns the range that contains only `format`.
     pub const fn only(format: Format) -> Formats {
