@@ -142,6 +142,54 @@ fn a_little_garbage_is_collected_once_its_file_is_old() {
     assert_holds(&rocks, (0..8).filter(|n| *n != 3));
 }
 
+const DAY: Duration = Duration::from_secs(24 * 3600);
+
+fn change_time(path: &Path, change: impl Fn(SystemTime) -> SystemTime) {
+    let file = File::options().write(true).open(path).expect("opened");
+    file.set_modified(change(file.metadata().and_then(|file| file.modified()).expect("read"))).expect("set");
+}
+
+#[test]
+fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
+    let folder = temp_dir();
+    let (mut collections, step) = (0, DAY + Duration::from_secs(1));
+    // Each day adds a file with one deleted value. Opening again shows that the files' times are enough.
+    for day in 0..45 {
+        blob_paths(&folder).iter().for_each(|path| change_time(path, |time| time - step));
+        let rocks = open(folder.path(), Presence::MayCreate);
+        put(&rocks, 2 * day..2 * day + 2);
+        delete(&rocks, 2 * day..2 * day + 1);
+        compact(&rocks);
+        if rocks.is_collection_due(PLENTY) {
+            collections += 1;
+            rocks.collect_garbage(PLENTY);
+        }
+        assert!(day < 30 || !is_in_a_blob_file(&folder, 2 * (day - 30)), "day {day}");
+    }
+    assert_eq!(collections, 2, "on days 30 and 38");
+    assert_holds(&open(folder.path(), Presence::MustExist), (1..90).step_by(2));
+}
+
+#[test]
+fn wrong_file_times_neither_prevent_nor_repeat_a_collection() {
+    let folder = written();
+    let rocks = open(folder.path(), Presence::MustExist);
+    put(&rocks, 8..16);
+    delete(&rocks, 9..10);
+    compact(&rocks);
+    change_time(&blob_paths(&folder)[0], |time| time + 1000 * DAY);
+    change_time(&blob_paths(&folder)[1], |time| time - 31 * DAY);
+    rocks.collect_garbage(PLENTY);
+    assert!(!is_in_a_blob_file(&folder, 9));
+
+    delete(&rocks, 10..11);
+    compact(&rocks);
+    change_time(&blob_paths(&folder)[0], |time| time - 31 * DAY);
+    assert!(!rocks.is_collection_due(PLENTY));
+    *rocks.collected_by_age.lock().expect("locked") = Some(SystemTime::now() - garbage::AGE_INTERVAL);
+    assert!(rocks.is_collection_due(PLENTY));
+}
+
 #[test]
 fn many_small_blob_files_are_merged() {
     let folder = temp_dir();

@@ -9,7 +9,8 @@ use super::Rocks;
 use super::blob_files::{self, BlobFile};
 use crate::state::Engine;
 use rocksdb::{BottommostLevelCompaction, CompactOptions, properties};
-use std::time::Duration;
+use std::sync::PoisonError;
+use std::time::{Duration, SystemTime};
 
 /// What a compaction of tables rewrites in one go, at most and roughly.
 const COMPACTED_AT_A_TIME: u64 = 512 << 20;
@@ -24,6 +25,9 @@ const BYTES_PER_FILE: u64 = 2 << 20;
 /// While there is any garbage, older blob files are rewritten, so that erased values do not stay on the disk for ever.
 /// RocksDB compacts deletes in tables after the same time.
 pub(super) const AGE_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+/// A collection rewrites all tables, however few files it empties. So it takes along the files that would reach
+/// [`AGE_MAX`] within this time, and age causes no other collection until this time has passed.
+pub(super) const AGE_INTERVAL: Duration = Duration::from_secs(7 * 24 * 3600);
 
 impl Rocks {
     pub(super) fn table_bytes(&self) -> u64 {
@@ -58,20 +62,34 @@ impl Rocks {
         }
     }
 
-    /// Returns the newest blob file that a collection should rewrite, if one is due.
-    pub(super) fn due_through(&self, free_bytes: u64) -> Option<u64> {
+    pub(super) fn is_due(&self, free_bytes: u64) -> bool {
+        self.due_by_size(free_bytes).or_else(|| self.due_by_age()).is_some()
+    }
+
+    /// Runs the collection that is due, if one is.
+    pub(super) fn collect(&self, free_bytes: u64) {
+        if let Some(last) = self.due_by_size(free_bytes) {
+            self.rewrite_through(last, free_bytes);
+        } else if let Some(last) = self.due_by_age() {
+            let started = SystemTime::now();
+            self.rewrite_through(last, free_bytes);
+            if self.blob_files().first().is_none_or(|oldest| oldest.number > last) {
+                *self.collected_by_age.lock().unwrap_or_else(PoisonError::into_inner) = Some(started);
+            }
+        }
+    }
+
+    /// Returns the newest blob file to rewrite if there are too many files or too much garbage.
+    fn due_by_size(&self, free_bytes: u64) -> Option<u64> {
         let files_max = SPARE_FILES + (self.table_bytes() + self.blob_bytes()) / BYTES_PER_FILE;
         if self.number("rocksdb.num-blob-files") > files_max {
             return self.blob_files().last().map(|file| file.number);
         }
         let garbage = self.garbage_bytes();
-        if garbage == 0 {
-            return None;
-        }
         // A collection may rewrite all tables and all live values, so it waits for as much garbage if there is space.
         let tolerated = self.live_blob_bytes().max(self.table_bytes()).min(free_bytes).max(GARBAGE_BYTES_MIN);
         if garbage < tolerated {
-            return self.newest_expired();
+            return None;
         }
         // The oldest files that hold half of the garbage. The values in newer files are given time to become garbage.
         let mut sum = 0;
@@ -82,19 +100,25 @@ impl Rocks {
         self.blob_files().into_iter().find(reaches_half).map(|file| file.number)
     }
 
-    /// Returns the newest of the oldest blob files that have outlived [`AGE_MAX`].
-    fn newest_expired(&self) -> Option<u64> {
-        let is_expired = |number: &u64| {
-            let modified = blob_files::path(&self.db, *number).metadata().and_then(|file| file.modified());
-            modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age > AGE_MAX))
-        };
+    /// Returns the newest blob file to rewrite if the oldest has outlived [`AGE_MAX`].
+    fn due_by_age(&self) -> Option<u64> {
+        // The files' times alone would keep the interval, but not on a file system whose clock is behind the node's.
+        let collected = *self.collected_by_age.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.garbage_bytes() == 0 || collected.is_some_and(|at| at.elapsed().is_ok_and(|ago| ago < AGE_INTERVAL)) {
+            return None;
+        }
+        // A file that was written while the clock was ahead has no age, and must not hold up the newer ones.
+        let age = |number: &u64| blob_files::path(&self.db, *number).metadata().ok()?.modified().ok()?.elapsed().ok();
         let mut numbers = blob_files::on_disk(&self.db);
         numbers.sort_unstable();
-        numbers.into_iter().take_while(is_expired).last()
+        if numbers.iter().find_map(age)? <= AGE_MAX {
+            return None;
+        }
+        numbers.into_iter().rfind(|number| age(number).is_some_and(|age| age > AGE_MAX - AGE_INTERVAL))
     }
 
     /// Moves the live values out of all blob files up to number `last`, in steps that fit into half of `free_bytes`.
-    pub(super) fn rewrite_through(&self, last: u64, free_bytes: u64) {
+    fn rewrite_through(&self, last: u64, free_bytes: u64) {
         // Each step rewrites the tables, so it moves at least as many bytes as they have.
         let step_bytes = STEP_BYTES.max(self.table_bytes()).min(free_bytes / 2);
         if free_bytes / 2 <= self.table_bytes().min(COMPACTED_AT_A_TIME) {

@@ -42,7 +42,7 @@ use row_cache::RowCache;
 use std::ops::Range;
 use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError, RwLock};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime};
 use view::RocksView;
 
 /// How long flushes are suspended after the disk was full. RocksDB checks every 5 s whether at least one write buffer
@@ -68,6 +68,8 @@ pub struct Rocks {
     damage: OnceLock<OnDamage>,
     /// When a flush last found the disk full, and its error.
     full: Mutex<Option<(Instant, Error)>>,
+    /// When old blob files were last collected, since the database was opened.
+    collected_by_age: Mutex<Option<SystemTime>>,
 }
 
 impl Rocks {
@@ -95,6 +97,7 @@ impl Rocks {
             dead: OnceLock::new(),
             damage: OnceLock::new(),
             full: Mutex::default(),
+            collected_by_age: Mutex::default(),
         })
     }
 
@@ -195,13 +198,11 @@ impl Engine for Rocks {
     }
 
     fn is_collection_due(&self, free_bytes: u64) -> bool {
-        self.due_through(free_bytes).is_some()
+        self.is_due(free_bytes)
     }
 
     fn collect_garbage(&self, free_bytes: u64) {
-        if let Some(last) = self.due_through(free_bytes) {
-            self.rewrite_through(last, free_bytes);
-        }
+        self.collect(free_bytes);
     }
 }
 
