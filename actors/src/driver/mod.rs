@@ -161,12 +161,14 @@ impl ShardDriver {
                 }
             }
         }
-        if !received {
-            return self.advance(now);
+        if received {
+            self.send();
         }
-        self.send();
         self.advance(now);
-        self.fire(now);
+        if received {
+            self.fire(now);
+        }
+        while self.shard.is_sweep_due() && self.sweep(now) {}
     }
 
     /// Whether any work can continue only after an event.
@@ -249,14 +251,24 @@ impl ShardDriver {
             return;
         }
         self.send();
+        self.sweep(now);
+        self.fire(now);
+    }
+
+    /// Returns whether a sweep was proposed.
+    fn sweep(&mut self, now: Now) -> bool {
+        let Some(store) = self.config.rows.get() else { return false };
         let shard = &mut self.shard;
         match store.view(|rows| Ok(shard.sweep(&Committed(rows), now))) {
-            Ok(Ok(Some(step))) => self.perform(step),
+            Ok(Ok(Some(step))) => {
+                self.perform(step);
+                return true;
+            }
             Ok(Ok(None)) => {}
             Ok(Err(error)) => tracing::error!(%error, "cannot delete expired rows"),
             Err(error) => tracing::error!(%error, "cannot read expired rows"),
         }
-        self.fire(now);
+        false
     }
 
     /// Whether nothing is waiting, in flight or held only in memory, so that the driver may be dropped (P2).

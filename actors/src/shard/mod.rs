@@ -25,6 +25,7 @@ mod reconcile;
 mod replies;
 mod saga;
 mod sessions;
+mod sweep;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -51,19 +52,17 @@ use incoming::{Incoming, RunContext};
 use outbox::Outbox;
 use quarantine::Quarantine;
 pub use quarantine::QuarantineEntry;
-use sdk::runtime::{Declared, Delta, Op, Rows, expiry};
+use sdk::runtime::{Declared, Delta, Op, Rows};
 use sdk::{Error, Service, Time};
 use sessions::Sessions;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 use std::time::Instant;
+use sweep::Sweeps;
 use timers::Timers;
 use wire::error::reasons;
 use wire::ids::{GroupId, Term};
 use wire::{Format, Outcome};
-
-/// The most expired rows that one sweep deletes (P15).
-const SWEEP_ROWS_MAX: usize = 256;
 
 /// An action that the driver must perform. Steps are performed in order.
 pub enum Step {
@@ -100,6 +99,7 @@ pub struct Shard {
     settling: BTreeMap<u64, Vec<ReplyTo>>,
     quarantine: Quarantine,
     timers: Timers,
+    sweeps: Sweeps,
     /// The latest time seen. It never goes back within this shard (P13).
     latest: Time,
     /// The cluster's active format, which commands can ask for.
@@ -147,6 +147,7 @@ impl Shard {
             settling: BTreeMap::new(),
             quarantine: Quarantine::default(),
             timers: Timers::default(),
+            sweeps: Sweeps::default(),
             latest: wire::Rfc3339(0),
             format: Format::V3,
             local_messages_max: LOCAL_MESSAGES_MAX,
@@ -214,7 +215,8 @@ impl Shard {
 
     /// Whether the outcome of a proposal or an acknowledgement would give it work.
     pub fn awaits_event(&self) -> bool {
-        !self.is_open() || !self.outbox.is_quiet() || !self.settling.is_empty() || !self.timers.is_quiet(self.latest)
+        let is_quiet = self.outbox.is_quiet() && self.timers.is_quiet(self.latest) && !self.sweeps.has_backlog();
+        !self.is_open() || !is_quiet || !self.settling.is_empty()
     }
 
     /// Starts opening the shard in `term`, under an `epoch` that has never been used.
@@ -275,6 +277,7 @@ impl Shard {
         self.sessions = Sessions::default();
         self.outbox = Outbox::default();
         self.timers = Timers::default();
+        self.sweeps = Sweeps::default();
         // A retry under the same id waits for the saga again, on whichever node leads by then.
         for reply in std::mem::take(&mut self.settling).into_values().flatten() {
             reply.send(Err(replies::lost(Outcome::Unknown)));
@@ -380,24 +383,6 @@ impl Shard {
         })
     }
 
-    /// Deletes expired rows, idle sessions and acknowledged messages. Returns `None` if there are none.
-    pub fn sweep(&mut self, rows: &dyn Rows, now: Now) -> Result<Option<Step>, Error> {
-        let SpeculativeState::Open { term, epoch, proposed, .. } = self.view else { return Ok(None) };
-        let now = self.tick(now);
-        let layered = sdk::runtime::Layered { base: rows, delta: &self.staged };
-        let early_ns = if self.mutants.has(Mutant::SweepEarly) { 1_000_000_000 } else { 0 };
-        let mut ops = expiry::sweep(&layered, self.service.name(), now.time.0 + early_ns, SWEEP_ROWS_MAX)?;
-        let rest = SWEEP_ROWS_MAX.saturating_sub(ops.len());
-        ops.extend(self.sessions.sweep(self.service.name(), now.time, rest));
-        ops.extend(self.outbox.acks(self.shard_id.service));
-        if ops.is_empty() {
-            return Ok(None);
-        }
-        let mut batch = Batch::new(epoch, proposed + 1);
-        self.stage(&mut batch, ops);
-        Ok(Some(self.propose(term, batch, now)))
-    }
-
     fn proposed(&self) -> u64 {
         match self.view {
             SpeculativeState::Open { proposed, .. } => proposed,
@@ -413,6 +398,7 @@ impl Shard {
     fn stage(&mut self, batch: &mut Batch, ops: Vec<Op>) {
         for op in ops {
             self.timers.staged(&op, self.shard_id.service);
+            self.sweeps.staged(&op, self.shard_id.service);
             self.staged.stage(batch.n, op.clone());
             batch.push(op);
         }

@@ -25,13 +25,15 @@ pub(crate) const AHEAD_NS: i64 = 2_000_000_000;
 pub(super) struct Timers {
     /// No timer is due before this time.
     next_ns: Option<i64>,
+    /// Whether the index has no entry before `next_ns`. It may have some if a timer could not fire or be read.
+    is_next_first: bool,
     /// The proposal that carries the last round of timers.
     in_flight: Option<u64>,
 }
 
 impl Timers {
     pub(super) fn load(rows: &dyn Rows, service: &str) -> Result<Timers, Error> {
-        Ok(Timers { next_ns: next(rows, service)?, in_flight: None })
+        Ok(Timers { next_ns: next(rows, service)?, is_next_first: true, in_flight: None })
     }
 
     /// Takes note of a staged effect that sets a timer.
@@ -100,9 +102,12 @@ impl Shard {
             return Ok(vec![]);
         }
         let service = self.service.name();
-        let (from, to) = keys::timers_until(service, by.0);
+        let (_, to) = keys::timers_until(service, by.0);
+        // A scan from the start of the index would step over the deleted entries that are not compacted yet.
+        let first_ns = self.timers.next_ns.filter(|_| self.timers.is_next_first);
+        let from = keys::timer(service, first_ns.unwrap_or(0), &[]).to_vec();
         // Timers that do not fire now are found again below, and new ones are noted as they are staged.
-        self.timers.next_ns = None;
+        (self.timers.next_ns, self.timers.is_next_first) = (None, false);
         let (mut batch, mut steps) = (Batch::new(epoch, proposed + 1), vec![]);
         let (mut left, mut fired, mut scanned, mut at) = (None, 0, 0, from.clone());
         // Timers that cannot fire at the moment are skipped, so that they do not block the others.
@@ -130,6 +135,7 @@ impl Shard {
         let from = if left.is_none() { at } else { from };
         let staged = Layered { base: rows, delta: &self.staged };
         let next = staged.scan(&from, &end, Order::Ascending, 1);
+        self.timers.is_next_first = next.is_ok() && left.is_none();
         let next = next
             .as_deref()
             .unwrap_or_default()

@@ -1,23 +1,40 @@
 //! Tests that a sweep is a bounded log entry which deletes only what has expired (P15).
 
-use super::fixture::{Proposed, TestShard, bump, session};
+use super::fixture::{Committed, Proposed, TestShard, bump, session};
 use crate::shard::Step;
+use crate::shard::batch::Batch;
 use crate::test_service::FadeRequest;
+use bytes::Bytes;
 use cluster::group::Settled;
+use sdk::runtime::{Op, Order, Rows, keys};
+use std::cell::RefCell;
+use std::ops::Range;
 use std::time::Duration;
 use wire::rpc::RequestId;
 
-/// How many effects a sweep has; it is applied.
+/// Runs one sweep, applies it, and returns the number of its effects.
 fn sweep(fixture: &mut TestShard) -> usize {
-    match fixture.shard.sweep(&fixture.rows, fixture.now).unwrap() {
-        None => 0,
-        Some(Step::Propose { entry, replies, .. }) => {
-            let ops = entry.ops.len();
-            fixture.settle(Proposed { entry, replies }, Settled::Applied);
-            ops
-        }
-        Some(Step::Confirm { .. }) => panic!("a sweep without effects"),
+    let steps = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
+    apply(fixture, steps)
+}
+
+fn apply(fixture: &mut TestShard, steps: impl IntoIterator<Item = Step>) -> usize {
+    let mut ops = 0;
+    for step in steps {
+        let Step::Propose { entry, replies, .. } = step else { panic!("a step without effects") };
+        ops += entry.ops.len();
+        fixture.settle(Proposed { entry, replies }, Settled::Applied);
     }
+    ops
+}
+
+/// Writes a row for each number, all of which expire after a millisecond.
+fn write(fixture: &mut TestShard, rows: Range<usize>) -> Vec<Step> {
+    let request = |n| FadeRequest { entity: format!("e{n}"), ttl_ms: 1 };
+    let (commands, _answers): (Vec<_>, Vec<_>) = rows.map(|n| fixture.command(&request(n), RequestId::None)).unzip();
+    let steps = fixture.run(commands);
+    fixture.passes(Duration::from_millis(1));
+    steps
 }
 
 #[test]
@@ -60,4 +77,75 @@ fn p15_a_sweep_that_was_lost_is_made_again() {
     assert_eq!(sweep(&mut fixture), 0, "it counts its rest from the view's opening");
     fixture.passes(Duration::from_secs(600));
     assert_eq!(sweep(&mut fixture), 1);
+}
+
+#[test]
+fn p15_a_backlog_shrinks_however_many_rows_are_written_during_one_commit() {
+    let mut fixture = TestShard::new();
+    let mut steps = write(&mut fixture, 0..2048);
+    steps.extend(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap());
+    apply(&mut fixture, steps);
+    for commit in 1..=5 {
+        let before = fixture.rows.0.len();
+        let mut steps = write(&mut fixture, commit * 2048..(commit + 1) * 2048);
+        while fixture.shard.is_sweep_due() {
+            steps.extend(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap());
+        }
+        apply(&mut fixture, steps);
+        assert_eq!(fixture.rows.0.len(), before - 2 * 256);
+    }
+}
+
+#[test]
+fn p15_a_sweep_of_a_backlog_waits_for_the_one_before() {
+    let mut fixture = TestShard::new();
+    let steps = write(&mut fixture, 0..300);
+    apply(&mut fixture, steps);
+    let first = fixture.shard.sweep(&fixture.rows, fixture.now).unwrap();
+    assert!(fixture.shard.awaits_event() && !fixture.shard.is_sweep_due());
+    assert_eq!(sweep(&mut fixture), 0);
+    apply(&mut fixture, first);
+    assert_eq!(sweep(&mut fixture), 2 * 44);
+    assert!(!fixture.shard.awaits_event() && !fixture.shard.is_sweep_due());
+}
+
+/// Rows that remember where each scan started.
+struct Watched<'a>(&'a Committed, RefCell<Vec<Vec<u8>>>);
+
+impl Rows for Watched<'_> {
+    fn get(&self, key: &[u8]) -> sdk::Result<Option<Bytes>> {
+        self.0.get(key)
+    }
+
+    fn scan(&self, from: &[u8], to: &[u8], order: Order, limit: usize) -> sdk::Result<Vec<(Bytes, Bytes)>> {
+        self.1.borrow_mut().push(from.to_vec());
+        self.0.scan(from, to, order, limit)
+    }
+}
+
+/// Commits an entry of an index that has no row, as an import of old data may.
+fn add_entry(fixture: &mut TestShard, key: Bytes) {
+    let mut batch = Batch::new(1, fixture.shard.proposed() + 1);
+    fixture.shard.stage(&mut batch, vec![Op::Put { key, value: Bytes::new() }]);
+    let step = fixture.shard.propose(super::fixture::TERM, batch, fixture.now);
+    apply(fixture, [step]);
+}
+
+#[test]
+fn p15_sweeps_and_timers_do_not_scan_what_they_deleted_but_find_entries_that_are_added_there() {
+    for key in [keys::due, keys::timer] {
+        let mut fixture = TestShard::new();
+        let service = fixture.shard.shard_id.service;
+        let (now_ns, first) = (fixture.now.time.0, key(service, fixture.now.time.0, b"row"));
+        for (due_ns, is_after_first) in [(now_ns, false), (now_ns + 5, true), (7, false)] {
+            add_entry(&mut fixture, key(service, due_ns, b"row"));
+            let rows = Watched(&fixture.rows, RefCell::default());
+            let mut steps = Vec::from_iter(fixture.shard.sweep(&rows, fixture.now).unwrap());
+            steps.extend(fixture.shard.fire(&rows, fixture.now, None, &mut || [5; 32]).unwrap());
+            let mut starts = rows.1.into_inner().into_iter().filter(|from| from[0] == first[0]);
+            assert!(!is_after_first || starts.all(|from| from > first));
+            assert_eq!((apply(&mut fixture, steps), fixture.rows.0.len()), (1, 0));
+            fixture.passes(Duration::from_millis(1));
+        }
+    }
 }

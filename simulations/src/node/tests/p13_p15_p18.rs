@@ -50,22 +50,25 @@ fn p13_a_query_after_a_restart_is_not_before_what_was_committed() {
 }
 
 #[test]
-fn p15_a_sweep_is_bounded_and_in_the_end_nothing_is_left() {
+fn p15_one_tick_deletes_all_expired_rows_in_bounded_entries_and_calls_run_in_between() {
     let mut scenario = Scenario::new();
     let client = scenario.bare("alice");
     let calls: Vec<usize> =
-        (0..700).map(|n| scenario.begin(client, Kind::Lend { ttl_ms: 1 }, &format!("e{n}"))).collect();
+        (0..2000).map(|n| scenario.begin(client, Kind::Lend { ttl_ms: 1 }, &format!("e{n}"))).collect();
     calls.into_iter().for_each(|call| drop(scenario.end(call)));
     scenario.run_ms(10);
+    assert_eq!(scenario.ending_rows(), 2 * 2000, "a row and its place in the index each");
+    scenario.world.plan.sweep_every_ms = 3_600_000;
+    scenario.world.at(0, Event::Sweep(scenario.world.lives));
+    scenario.add(client, Kind::Append, "e");
     let mut before = scenario.ending_rows();
-    assert_eq!(before, 2 * 700, "a row and its place in the index each");
-    let life = scenario.world.lives;
+    assert!(before > 2000, "the call waited for most of the sweep");
+    let until = scenario.world.now + 500 * MS;
     while before > 0 {
-        scenario.world.plan.sweep_every_ms = 3_600_000;
-        scenario.world.at(0, Event::Sweep(life));
-        scenario.run_ms(20);
+        assert!(scenario.world.now < until, "{before} rows are left");
+        scenario.world.run_until(scenario.world.now + 10, |_| false).expect("nothing is violated");
         let left = scenario.ending_rows();
-        assert!(left < before && before - left <= 2 * 256, "one sweep took {} rows", before - left);
+        assert!(before - left <= 2 * 256, "one sweep took {} rows", before - left);
         before = left;
     }
 }
