@@ -85,14 +85,16 @@ fn p15_a_backlog_shrinks_however_many_rows_are_written_during_one_commit() {
     let mut steps = write(&mut fixture, 0..2048);
     steps.extend(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap());
     apply(&mut fixture, steps);
+    let service = fixture.shard.shard_id.service;
+    let backlog = |rows: &Committed| rows.0.keys().filter(|key| keys::parse_due(service, key).is_some()).count();
     for commit in 1..=5 {
-        let before = fixture.rows.0.len();
+        let before = backlog(&fixture.rows);
         let mut steps = write(&mut fixture, commit * 2048..(commit + 1) * 2048);
         while fixture.shard.is_sweep_due() {
             steps.extend(fixture.shard.sweep(&fixture.rows, fixture.now).unwrap());
         }
         apply(&mut fixture, steps);
-        assert_eq!(fixture.rows.0.len(), before - 2 * 256);
+        assert_eq!(backlog(&fixture.rows), before - 256);
     }
 }
 

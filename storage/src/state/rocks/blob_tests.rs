@@ -157,17 +157,18 @@ fn old_blob_files_are_collected_together_and_none_outlives_the_limit() {
     for day in 0..45 {
         blob_paths(&folder).iter().for_each(|path| change_time(path, |time| time - step));
         let rocks = open(folder.path(), Presence::MayCreate);
-        put(&rocks, 2 * day..2 * day + 2);
-        delete(&rocks, 2 * day..2 * day + 1);
+        put(&rocks, 3 * day..3 * day + 3);
+        // RocksDB would move a delete of the first key next to its table, without merging the two.
+        delete(&rocks, 3 * day + 1..3 * day + 2);
         compact(&rocks);
         if rocks.is_collection_due(PLENTY) {
             collections += 1;
             rocks.collect_garbage(PLENTY);
         }
-        assert!(day < 30 || !is_in_a_blob_file(&folder, 2 * (day - 30)), "day {day}");
+        assert!(day < 30 || !is_in_a_blob_file(&folder, 3 * (day - 30) + 1), "day {day}");
     }
     assert_eq!(collections, 2, "on days 30 and 38");
-    assert_holds(&open(folder.path(), Presence::MustExist), (1..90).step_by(2));
+    assert_holds(&open(folder.path(), Presence::MustExist), (0..135).filter(|n| n % 3 != 1));
 }
 
 #[test]
