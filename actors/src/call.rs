@@ -50,6 +50,11 @@ pub trait Dispatch: Send + Sync + 'static {
     fn call_with_key(&self, call: Call, _key: Key) -> Pending {
         self.call(call)
     }
+
+    /// How far the time that calls see is ahead of the wall clock, if it is (P13).
+    fn clock_lead(&self) -> Option<crate::clock::ClockLead> {
+        None
+    }
 }
 
 /// Runs service code that changes nothing, and turns a panic into an error for the caller.

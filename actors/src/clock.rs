@@ -1,21 +1,33 @@
 //! The node's clock, which commands, queries and expiry use (P13).
 
+pub(crate) mod lead;
+pub(crate) mod recorded;
+
+pub use lead::ClockLead;
+
 use crate::env::Env;
 use crate::peers::Peers;
+use recorded::RecordedTimes;
 use sdk::Time;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// How far the clock may jump beyond the time that has really passed.
-const JUMP_MAX: Duration = Duration::from_millis(500);
-/// After a larger jump of the wall clock, the clock runs faster by one part in this many until it has caught up.
-const CATCH_UP: u32 = 20;
+const JUMP_MAX_NS: i64 = 500_000_000;
+/// While it differs from the wall clock, the clock runs fast or slow by one part in this many.
+const SLEW: u32 = 20;
+/// How far a clock that is ahead of the wall clock may run beyond the latest recorded time. A node that restarts
+/// continues from that time, so this bounds the difference between it and the nodes that kept running.
+const UNRECORDED_MAX_NS: i64 = 3_000_000_000;
+/// A heartbeat that was seen within this time shows that the cluster's time has a lead.
+const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(3);
 
-/// A clock that follows a wall clock, never goes back, and limits forward jumps.
+/// A clock that follows a wall clock, but never goes back and limits forward jumps.
 ///
 /// In any interval it advances by at most that interval, plus a twentieth of it, plus 500 ms, however often it is read.
-/// Setting the machine's clock forward by a day therefore expires nothing at once. It is pure: both clocks are passed
-/// in, so that simulations can control them.
+/// Setting the machine's clock forward by a day therefore expires nothing at once. While the wall clock is behind, it
+/// runs slow by a twentieth, for as long as its time is being recorded. It is pure: both clocks are passed in, so that
+/// simulations can control them.
 #[derive(Clone, Debug)]
 pub struct SlewedClock {
     time_ns: i64,
@@ -23,53 +35,59 @@ pub struct SlewedClock {
     at: Duration,
     /// The limit for `time_ns`, which advances with the time that really passes.
     ceiling_ns: i64,
+    /// The latest time that a group has recorded or the wall clock has confirmed.
+    anchor_ns: i64,
     is_catching_up: bool,
 }
 
 impl SlewedClock {
     pub fn new(wall_ns: i64, at: Duration) -> SlewedClock {
-        SlewedClock {
-            time_ns: wall_ns,
-            at,
-            ceiling_ns: wall_ns.saturating_add(JUMP_MAX.as_nanos() as i64),
-            is_catching_up: false,
-        }
+        let ceiling_ns = wall_ns.saturating_add(JUMP_MAX_NS);
+        SlewedClock { time_ns: wall_ns, at, ceiling_ns, anchor_ns: wall_ns, is_catching_up: false }
     }
 
-    /// Raises the clock to `time`, which the cluster has already reached.
+    /// Raises the clock to `time`, which a group has recorded. The clock must have just been read, because the time
+    /// since its last reading is added on top.
     pub fn not_before(&mut self, time: Time) {
-        self.time_ns = self.time_ns.max(time.0);
+        self.anchor_ns = self.anchor_ns.max(time.0);
+        self.raise(time.0);
+    }
+
+    fn raise(&mut self, time_ns: i64) {
+        self.time_ns = self.time_ns.max(time_ns);
         self.ceiling_ns = self.ceiling_ns.max(self.time_ns);
     }
 
-    /// Jumps to the time that a group has `seen`, as far as the wall clock agrees.
-    ///
-    /// Without this, a node that started a day late and was then corrected would stop the clocks of the groups that it
-    /// leads for most of a day.
-    pub fn catch_up(&mut self, seen: Time, wall_ns: i64) {
-        self.not_before(wire::Rfc3339(seen.0.min(wall_ns)));
+    /// The time that the clock would show at `at` if it ran at the real rate.
+    fn extrapolated_ns(&self, at: Duration) -> i64 {
+        after(self.time_ns, at.saturating_sub(self.at))
     }
 
     /// Returns the current time, given the wall clock and the monotonic time since any fixed instant.
     pub fn move_to(&mut self, wall_ns: i64, at: Duration) -> Time {
         let passed = at.saturating_sub(self.at);
         self.at = self.at.max(at);
-        let grown = i64::try_from((passed + passed / CATCH_UP).as_nanos()).unwrap_or(i64::MAX);
-        self.ceiling_ns = self.ceiling_ns.saturating_add(grown);
+        self.ceiling_ns = after(self.ceiling_ns, passed + passed / SLEW);
         let is_ahead = wall_ns > self.ceiling_ns;
         if is_ahead && !self.is_catching_up {
             let ahead_ms = (wall_ns - self.ceiling_ns) / 1_000_000;
             tracing::warn!(ahead_ms, "the wall clock jumped forward; the node's clock will catch up gradually");
         }
         self.is_catching_up = is_ahead;
-        let is_stopped = wall_ns < self.time_ns;
-        self.time_ns = wall_ns.clamp(self.time_ns, self.ceiling_ns);
-        if !is_stopped {
-            // Time during which the clock followed earns no credit for a jump. Time during which it stood still does.
-            self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(JUMP_MAX.as_nanos() as i64));
+        let slow_ns = after(self.time_ns, passed - passed / SLEW);
+        let floor_ns = slow_ns.min(self.anchor_ns.saturating_add(UNRECORDED_MAX_NS)).max(self.time_ns);
+        self.time_ns = wall_ns.clamp(floor_ns, self.ceiling_ns);
+        if wall_ns >= self.time_ns {
+            self.anchor_ns = self.time_ns;
         }
+        // Time that has passed earns no credit for a later jump.
+        self.ceiling_ns = self.ceiling_ns.min(self.time_ns.saturating_add(JUMP_MAX_NS));
         wire::Rfc3339(self.time_ns)
     }
+}
+
+fn after(time_ns: i64, passed: Duration) -> i64 {
+    time_ns.saturating_add(i64::try_from(passed.as_nanos()).unwrap_or(i64::MAX))
 }
 
 /// The monotonic time. It comes from tokio, so that simulations can pause it.
@@ -81,45 +99,91 @@ pub(crate) fn monotonic_now() -> Instant {
 /// clock.
 pub struct Clock {
     started: Instant,
-    /// The clock, and whether it is set.
-    slewed: Mutex<(SlewedClock, bool)>,
+    state: Mutex<State>,
+    recorded: Mutex<RecordedTimes>,
     env: Arc<dyn Env>,
     peers: Arc<dyn Peers>,
 }
 
+struct State {
+    slewed: SlewedClock,
+    is_set: bool,
+    /// When a new heartbeat was last seen.
+    heartbeat_at: Option<Instant>,
+}
+
 impl Clock {
-    pub fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>) -> Clock {
-        Clock { started: monotonic_now(), slewed: Mutex::new((SlewedClock::new(0, Duration::ZERO), false)), env, peers }
+    pub(crate) fn new(env: Arc<dyn Env>, peers: Arc<dyn Peers>, recorded: RecordedTimes) -> Clock {
+        let state = State { slewed: SlewedClock::new(0, Duration::ZERO), is_set: false, heartbeat_at: None };
+        Clock { started: monotonic_now(), state: Mutex::new(state), recorded: Mutex::new(recorded), env, peers }
     }
 
-    /// See [`SlewedClock::not_before`].
-    pub fn not_before(&self, time: Time) {
-        self.slewed.lock().unwrap_or_else(|broken| broken.into_inner()).0.not_before(time);
+    /// Raises the clock to the latest time that any replica on this node has recorded. It reads rows.
+    pub(crate) fn follow_replicas(&self) -> Result<(), storage::replica::Error> {
+        let mut recorded = lock(&self.recorded);
+        let (heartbeat_ns, result) = (recorded.heartbeat_ns, recorded.update());
+        let state = &mut *lock(&self.state);
+        if state.is_set {
+            self.advance(state);
+        }
+        state.slewed.not_before(wire::Rfc3339(recorded.latest_ns));
+        if recorded.heartbeat_ns > heartbeat_ns {
+            state.heartbeat_at = Some(monotonic_now());
+        }
+        result
     }
 
-    /// The time for a write to a group that has `seen` some time (see [`SlewedClock::catch_up`]). It is `None` until
-    /// the clock is set.
+    /// The time for a write to a shard that has `seen` some time. It is `None` until the clock is set.
     pub fn now_after(&self, seen: Time) -> Option<Time> {
-        let (slewed, is_set) = &mut *self.slewed.lock().unwrap_or_else(|broken| broken.into_inner());
-        let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
-        if !*is_set {
-            (*slewed, *is_set) = (SlewedClock::new(self.peers.clock_agreed(wall_ns)?.max(slewed.time_ns), at), true);
+        let state = &mut *lock(&self.state);
+        if !state.is_set {
+            let agreed_ns = self.peers.clock_agreed(self.env.wall_ns())?;
+            let recorded = wire::Rfc3339(state.slewed.time_ns);
+            (state.slewed, state.is_set) = (SlewedClock::new(agreed_ns, monotonic_now() - self.started), true);
+            state.slewed.not_before(recorded);
         }
         // This comes first, so that the time since the last reading is not added on top of the jump.
-        slewed.move_to(wall_ns, at);
-        slewed.catch_up(seen, wall_ns);
-        Some(wire::Rfc3339(slewed.time_ns))
+        self.advance(state);
+        state.slewed.raise(seen.0);
+        Some(wire::Rfc3339(state.slewed.time_ns))
     }
 
     /// The current time. Until the clock is set this is the plain wall clock, and reading it has no lasting effect.
     pub fn now(&self) -> Time {
         self.now_after(wire::Rfc3339(0)).unwrap_or_else(|| wire::Rfc3339(self.env.wall_ns()))
     }
+
+    /// How far the clock is ahead of the wall clock, unless the peers show that the wall clock is the wrong one.
+    pub(crate) fn lead(&self) -> Option<ClockLead> {
+        let time = self.now();
+        ClockLead::between(wire::Rfc3339(self.env.wall_ns()), time).filter(|_| self.peers.clock_off().is_none())
+    }
+
+    fn advance(&self, State { slewed, heartbeat_at, .. }: &mut State) {
+        let (wall_ns, at) = (self.env.wall_ns(), monotonic_now() - self.started);
+        // A wall clock that the peers reject is ignored, and the clock runs at the rate of theirs. If it gained on
+        // them, it would take their time along once this node leads again.
+        let target_ns = match self.peers.clock_off() {
+            None => wall_ns,
+            Some(_) if heartbeat_at.is_some_and(|seen| monotonic_now() - seen < HEARTBEAT_AGE_MAX) => i64::MIN,
+            Some(_) => slewed.extrapolated_ns(at),
+        };
+        slewed.move_to(target_ns, at);
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::peers::{NoPeers, PeerError};
+    use bytes::Bytes;
+    use futures::future::BoxFuture;
+    use std::sync::atomic::{AtomicI64, Ordering};
+    use wire::ids::NodeId;
 
     const START: i64 = 1_000_000_000_000;
     const SECOND: i64 = 1_000_000_000;
@@ -129,18 +193,37 @@ mod tests {
         let after =
             |wall: i64| SlewedClock::new(START, Duration::ZERO).move_to(START + wall, Duration::from_secs(1)).0 - START;
         assert_eq!(after(SECOND), SECOND);
-        assert_eq!(after(-5 * SECOND), 0);
+        assert_eq!(after(-5 * SECOND), SECOND - SECOND / 20);
         assert_eq!(after(86_400 * SECOND), SECOND + SECOND / 20 + SECOND / 2);
     }
 
     #[test]
-    fn it_catches_up_at_once_as_far_as_both_a_group_and_the_wall_have_come() {
-        let tomorrow = START + 86_400 * SECOND;
-        for (seen, wall) in [(START, tomorrow), (tomorrow, START)] {
-            let mut slewed = SlewedClock::new(START - 86_400 * SECOND, Duration::ZERO);
-            slewed.catch_up(wire::Rfc3339(seen), wall);
-            assert_eq!(slewed.move_to(wall, Duration::ZERO).0, START);
+    fn it_catches_up_at_once_with_a_recorded_time() {
+        let mut slewed = SlewedClock::new(START - 86_400 * SECOND, Duration::ZERO);
+        slewed.not_before(wire::Rfc3339(START));
+        assert_eq!(slewed.move_to(START + 86_400 * SECOND, Duration::ZERO).0, START);
+    }
+
+    #[test]
+    fn p13_with_a_lead_it_runs_slow_until_it_meets_the_wall_clock() {
+        let mut slewed = SlewedClock::new(START, Duration::ZERO);
+        slewed.not_before(wire::Rfc3339(START + 7200 * SECOND));
+        for secs in 1..=41 * 3600 {
+            let wall = START + secs * SECOND;
+            let time = slewed.move_to(wall, Duration::from_secs(secs as u64));
+            assert_eq!(time.0, wall.max(START + 7200 * SECOND + secs * (SECOND - SECOND / 20)));
+            slewed.not_before(time);
         }
+        assert_eq!(slewed.time_ns, START + 41 * 3600 * SECOND);
+    }
+
+    #[test]
+    fn p13_with_a_lead_it_stays_near_the_recorded_time_and_earns_no_jump() {
+        let mut slewed = SlewedClock::new(START, Duration::ZERO);
+        let (recorded, hour) = (START + 7200 * SECOND, Duration::from_secs(3600));
+        slewed.not_before(wire::Rfc3339(recorded));
+        assert_eq!(slewed.move_to(START + 3600 * SECOND, hour).0, recorded + 3 * SECOND);
+        assert_eq!(slewed.move_to(START + 86_400 * SECOND, hour).0, recorded + 3 * SECOND + SECOND / 2);
     }
 
     #[test]
@@ -168,10 +251,53 @@ mod tests {
     }
 
     #[test]
-    fn a_clock_set_back_stands_and_goes_on_where_the_wall_catches_up() {
+    fn a_clock_set_back_runs_slow_and_goes_on_where_the_wall_catches_up() {
         let mut slewed = SlewedClock::new(START, Duration::ZERO);
-        assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START);
+        assert_eq!(slewed.move_to(START - 60 * SECOND, Duration::from_secs(1)).0, START + SECOND - SECOND / 20);
         // The wall clock is corrected a minute later, and that minute really passed.
         assert_eq!(slewed.move_to(START + 61 * SECOND, Duration::from_secs(61)).0, START + 61 * SECOND);
+    }
+
+    /// A machine whose wall clock is shifted by some seconds, and whose peers reject any shift.
+    struct Machine(Instant, AtomicI64);
+
+    impl Env for Machine {
+        fn wall_ns(&self) -> i64 {
+            after(START + self.1.load(Ordering::Relaxed) * SECOND, monotonic_now() - self.0)
+        }
+
+        fn random(&self) -> rand::rngs::StdRng {
+            rand::SeedableRng::seed_from_u64(1)
+        }
+    }
+
+    impl Peers for Machine {
+        fn me(&self) -> NodeId {
+            NodeId(1)
+        }
+
+        fn call(&self, to: NodeId, body: Bytes, deadline: Instant) -> BoxFuture<'static, Result<Bytes, PeerError>> {
+            NoPeers::new(self.me()).call(to, body, deadline)
+        }
+
+        fn cut_off(&self) -> bool {
+            false
+        }
+
+        fn clock_off(&self) -> Option<wire::Error> {
+            (self.1.load(Ordering::Relaxed) != 0).then(|| wire::error::reasons::CLOCK_OFF.refuse("off"))
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn p13_a_wall_clock_that_the_peers_reject_makes_the_clock_neither_gain_nor_lose() {
+        for shift in [86_400, -86_400] {
+            let machine = Arc::new(Machine(monotonic_now(), AtomicI64::new(0)));
+            let clock = Clock::new(machine.clone(), machine.clone(), RecordedTimes::new(vec![], [].into()));
+            assert_eq!(clock.now().0, START);
+            machine.1.store(shift, Ordering::Relaxed);
+            tokio::time::advance(Duration::from_secs(3600)).await;
+            assert_eq!((clock.now().0, clock.lead()), (START + 3600 * SECOND, None));
+        }
     }
 }

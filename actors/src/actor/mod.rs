@@ -122,6 +122,11 @@ impl Actor for ShardActor {
 
 impl State {
     fn handle(&mut self, myself: &ActorRef<ActorMessage>, message: ActorMessage) {
+        if matches!(message, ActorMessage::Wake) && !self.driver.is_open() {
+            // A log that was just replayed may hold a much later time. What the shard wrote before the clock has moved
+            // there would expire early. The shard reports it if its own mark cannot be read.
+            drop(self.clock.follow_replicas());
+        }
         let Some(time) = self.clock.now_after(self.driver.latest()) else {
             // The clock is not set yet, so nothing is in flight. A later tick picks up the waiting work.
             self.mailbox.wake_received();

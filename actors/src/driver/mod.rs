@@ -276,6 +276,10 @@ impl ShardDriver {
         self.config.inbox.is_empty() && self.shard.is_idle(now.time)
     }
 
+    pub fn is_open(&self) -> bool {
+        self.shard.is_open()
+    }
+
     /// The latest time that the shard has seen.
     pub fn latest(&self) -> sdk::Time {
         self.shard.latest()

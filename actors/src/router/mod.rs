@@ -33,7 +33,7 @@ pub use start::{IdleConfig, StartError};
 
 use crate::actor::supervisor::StartService;
 use crate::call::{Answer, Call, Dispatch, Pending};
-use crate::clock::monotonic_now;
+use crate::clock::{ClockLead, monotonic_now};
 use crate::groups::lease::WorkerLeases;
 use crate::groups::local::LocalGroups;
 use crate::groups::scatter::Scatter;
@@ -200,6 +200,10 @@ impl Dispatch for Router {
 
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
         self.enter(call, Some(key))
+    }
+
+    fn clock_lead(&self) -> Option<ClockLead> {
+        self.parts.local.clock.lead()
     }
 }
 

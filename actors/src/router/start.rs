@@ -9,6 +9,7 @@ use super::{Parts, Router, sweeper};
 use crate::actor::ActorConfig;
 use crate::actor::mailbox::Mailbox;
 use crate::actor::supervisor::{NodeSupervisor, StartService};
+use crate::clock::recorded::RecordedTimes;
 use crate::clock::{Clock, monotonic_now};
 use crate::driver::ShardConfig;
 use crate::format::ActiveFormat;
@@ -91,7 +92,10 @@ impl Router {
         idle_config: IdleConfig,
     ) -> Result<Router, StartError> {
         let (env, initial) = (node.env.clone(), meta.borrow().clone());
-        let clock = Arc::new(Clock::new(env.clone(), peers.clone()));
+        let replicas = groups.iter().filter(|(id, _)| **id != GroupId::META).map(|(_, group)| group.rows.clone());
+        let recorded = RecordedTimes::new(replicas.collect(), services.iter().map(Service::name).collect());
+        let clock = Arc::new(Clock::new(env.clone(), peers.clone(), recorded));
+        clock.follow_replicas()?;
         let format = ActiveFormat::new(meta.clone());
         let relay = Arc::new(RouterRelay::new());
         let (supervisor, _) = NodeSupervisor::spawn(None, NodeSupervisor, ()).await.map_err(StartError::actors)?;
@@ -99,7 +103,6 @@ impl Router {
         for service in services.into_iter().map(Arc::new) {
             let mut actors = BTreeMap::new();
             for (id, group) in groups.iter().filter(|(id, _)| **id != GroupId::META) {
-                restore_clock(&clock, group, service.name())?;
                 let mailbox = Arc::new(Mailbox::default());
                 let shard = ShardConfig {
                     service: service.clone(),
@@ -154,18 +157,6 @@ impl Router {
         sweeper::start(&router, idle_config.sweep_interval);
         Ok(router)
     }
-}
-
-/// Raises the clock to the time of the service's last entry in a local replica. A replica that is added later is read
-/// when its shard opens.
-fn restore_clock(clock: &Clock, group: &GroupEntry, service: &str) -> Result<(), StartError> {
-    match group.rows.get().map(|store| cluster::runtime::mark(&store, service)) {
-        // `Gone` means that the replica was removed from its group after this node opened it.
-        None | Some(Ok(None) | Err(storage::replica::Error::Gone(_))) => {}
-        Some(Ok(Some(mark))) => clock.not_before(wire::Rfc3339(mark.now_ns)),
-        Some(Err(error)) => return Err(error.into()),
-    }
-    Ok(())
 }
 
 async fn start_service(

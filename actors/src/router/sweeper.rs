@@ -1,16 +1,21 @@
 //! A background task that gives shards work without a call (P15).
 //!
 //! It sends a tick to every running actor, which then deletes expired rows or stops if it is idle. It also starts the
-//! actor of any shard that this node leads and that has expired rows, due timers or unsent messages.
+//! actor of any shard that this node leads and that has expired rows, due timers or unsent messages. Before
+//! that it raises the node's clock to the groups' time, and records the time while the clock has a lead (P13).
 
 use super::{Parts, Router};
 use crate::actor::ActorMessage;
 use crate::actor::supervisor::SupervisorMessage;
+use crate::clock::lead::{LeadLog, record_time};
+use crate::clock::monotonic_now;
 use crate::driver::{Committed, next_work};
 use cluster::runtime::{Mark, mark_in};
+use rand::Rng;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use storage::replica::ReplicaStore;
+use wire::Format;
 use wire::ids::{GroupId, Index};
 
 /// Spawns the task, which runs until the router is dropped.
@@ -20,15 +25,32 @@ pub(super) fn start(router: &Router, interval: Duration) {
     tokio::spawn(async move {
         let mut interval = tokio::time::interval(interval);
         interval.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Skip);
+        let mut lead_log = LeadLog::default();
         loop {
             interval.tick().await;
             let Some(router) = router.upgrade() else { return };
+            keep_time(&router.parts, &mut lead_log);
             for (group, cache) in &mut groups {
                 sweep_group(&router.parts, *group, cache);
                 tokio::task::yield_now().await;
             }
         }
     });
+}
+
+fn keep_time(Parts { cluster, local, .. }: &Parts, log: &mut LeadLog) {
+    // The terms are read first, so that the clock has seen all that earlier leaders recorded.
+    let data_groups = cluster.groups().iter().filter(|(id, _)| **id != GroupId::META);
+    let led: Vec<_> = data_groups.filter_map(|(_, group)| Some((&group.handle, group.handle.leading()?))).collect();
+    if let Err(error) = local.clock.follow_replicas() {
+        tracing::error!(%error, "cannot read a group's time");
+    }
+    let lead = local.clock.lead();
+    log.update(lead, monotonic_now());
+    if lead.is_some() && cluster.meta().active >= Format::V5 {
+        let (epoch, now) = (cluster.env.random().random(), local.clock.now());
+        led.into_iter().for_each(|(group, term)| record_time(&**group, term, epoch, now));
+    }
 }
 
 fn sweep_group(Parts { cluster, services, local, .. }: &Parts, group: GroupId, cache: &mut WorkCache) {

@@ -9,7 +9,7 @@ use crate::invariants::clock_never_falls;
 use bytes::{Buf, BufMut, Bytes, BytesMut};
 use std::collections::BTreeMap;
 use storage::replica::{Error, ReplicaStore, Rows};
-use storage::state::{Op, View};
+use storage::state::{Op, Order, View};
 use wire::ids::GroupId;
 
 /// The tag of the marks' rows. The rows of the SDK and of the shards have other tags.
@@ -66,15 +66,21 @@ pub fn mark(store: &ReplicaStore, writer: &str) -> Result<Option<Mark>, Error> {
 
 /// Like [`mark`], but reads from a point-in-time view.
 pub fn mark_in(rows: &Rows<'_>, writer: &str) -> Result<Option<Mark>, Error> {
-    match rows.get(&key(writer))? {
-        None => Ok(None),
-        Some(mut bytes) if bytes.len() == 24 => {
-            Ok(Some(Mark { epoch: bytes.get_u64(), n: bytes.get_u64(), now_ns: bytes.get_i64() }))
-        }
-        Some(_) => {
-            Err(Error::Malformed { what: format!("the mark of writer {writer}"), why: "it is not 24 bytes long" })
-        }
+    rows.get(&key(writer))?.map(|bytes| decode(writer, bytes)).transpose()
+}
+
+/// The marks of all writers.
+pub fn marks_in(rows: &Rows<'_>) -> Result<Vec<(String, Mark)>, Error> {
+    let found = rows.scan(&[MARK][..]..&[MARK + 1][..], Order::Ascending, usize::MAX)?;
+    let named = found.into_iter().map(|(key, bytes)| (String::from_utf8_lossy(&key[1..]).into_owned(), bytes));
+    named.map(|(writer, bytes)| decode(&writer, bytes).map(|mark| (writer, mark))).collect()
+}
+
+fn decode(writer: &str, mut bytes: Bytes) -> Result<Mark, Error> {
+    if bytes.len() != 24 {
+        return Err(Error::Malformed { what: format!("the mark of writer {writer}"), why: "it is not 24 bytes long" });
     }
+    Ok(Mark { epoch: bytes.get_u64(), n: bytes.get_u64(), now_ns: bytes.get_i64() })
 }
 
 /// Returns the write of a writer's mark.

@@ -34,7 +34,7 @@ pub use applier::{Applier, ApplyJob, members};
 pub use disk::{DiskLevel, DiskPressure};
 pub use driver::LoopDriver;
 pub use exclusions::{Exclusion, Exclusions};
-pub use fence::{Mark, mark, mark_in};
+pub use fence::{Mark, mark, mark_in, marks_in};
 pub use fsync::{Fsync, OnFsync};
 pub use handle::{GroupHandle, SendRequest};
 pub use leadership::Leadership;

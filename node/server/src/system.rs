@@ -11,6 +11,7 @@ use crate::backups::Backups;
 use crate::settings::{self, SettingsAdmin};
 use crate::telemetry::{self, Observer};
 use actors::call::{Answer, Call, Dispatch, Pending};
+use actors::clock::ClockLead;
 use actors::router::Router;
 use actors::system::SERVICE;
 use cluster::member::Member;
@@ -39,6 +40,10 @@ pub struct SystemDispatch {
 }
 
 impl Dispatch for SystemDispatch {
+    fn clock_lead(&self) -> Option<ClockLead> {
+        self.router.clock_lead()
+    }
+
     fn call_with_key(&self, call: Call, key: Key) -> Pending {
         match call.endpoint.service != SERVICE && matches!(call.endpoint.kind, Kind::Command | Kind::Query) {
             true => self.router.call_with_key(call, key),

@@ -27,11 +27,13 @@ const MS_NS: i64 = 1_000_000;
 pub struct Wall {
     pub ahead_ns: i64,
     pub drift_ppm: i64,
+    /// How far it was set back after all clocks had been ahead by that much. This does not count as being off.
+    pub corrected_ns: i64,
 }
 
 impl Wall {
     pub fn ns(&self, now_us: u64) -> i64 {
-        true_ns(now_us) + self.ahead_ns + now_us as i64 * self.drift_ppm / 1_000
+        true_ns(now_us) - self.corrected_ns + self.ahead_ns + now_us as i64 * self.drift_ppm / 1_000
     }
 
     fn is_off(&self) -> bool {

@@ -231,7 +231,8 @@ impl World {
         for machine in 0..self.machines.len() {
             let (ms, ppm) = (self.plan.clock_ms_max as i64, self.plan.drift_ppm_max as i64);
             let mut either = |most: i64| self.rng.below(2 * most as u64 + 1) as i64 - most;
-            self.machines[machine].wall = Wall { ahead_ns: either(ms) * 1_000_000, drift_ppm: either(ppm) };
+            self.machines[machine].wall =
+                Wall { ahead_ns: either(ms) * 1_000_000, drift_ppm: either(ppm), corrected_ns: 0 };
         }
         self.start_clients();
         self.start_faults();

@@ -25,7 +25,7 @@ pub async fn run(run: Run) -> Result<(), String> {
         if let Some(wrong) = alarms.rung.iter().find(|(_, times, early)| *times != 1 || *early) {
             return broken(format!("a timer rang (token, times, early): {wrong:?}"));
         }
-        if alarms.rung.len() as u64 == set || run.leapt() {
+        if alarms.rung.len() as u64 == set {
             return Ok(());
         }
         // tidy: sleep because the last is not due yet

@@ -3,6 +3,7 @@
 
 mod accounts;
 mod bad_input;
+mod clocks;
 mod conformance;
 mod contract;
 mod damage;

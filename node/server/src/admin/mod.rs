@@ -5,6 +5,7 @@
 //! function. Without a meta leader, `Nodes`, `Groups` and `Doctor` ask the nodes directly.
 
 pub mod api;
+mod clock;
 mod doctor;
 pub mod force_remove;
 pub mod groups;
@@ -74,7 +75,7 @@ pub async fn answer(
         MovesRequest::ENDPOINT => encode(&moves::moves(&look(member, call).await?)),
         DoctorRequest::ENDPOINT => {
             let (seen, parked) = futures::join!(look_or_survey(member, call), parked(router, call));
-            encode(&doctor::doctor(&seen?, services, parked.as_ref()))
+            encode(&clock::add_finding(doctor::doctor(&seen?, services, parked.as_ref()), router.clock_lead()))
         }
         PlanRequest::ENDPOINT => {
             let asked: PlanRequest = wire::endpoint::decode(&call.body)?;

@@ -2,6 +2,7 @@
 //! reach.
 
 mod backups;
+mod clock_lead;
 mod clocks;
 #[cfg(feature = "long-tests")]
 mod counts;

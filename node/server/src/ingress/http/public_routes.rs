@@ -155,7 +155,9 @@ async fn answer(
     let (route, service) = (found.routed.route, found.resolved.endpoint.service);
     let allowed = if route.is_upload() { "PUT, HEAD, OPTIONS" } else { "GET, HEAD, OPTIONS" };
     let answered = async {
-        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()))?;
+        // Links are dated by the cluster's time, and must not last longer while that is ahead of the wall clock.
+        let lead = ingress.dispatch.clock_lead().map(|lead| lead.0).unwrap_or_default();
+        let (account, visit) = routes.site.open(&route, &found.rest, sdk::Time(SystemEnv.wall_ns()).plus(lead))?;
         let mut route_call = RouteCall { ingress, found, account, visit };
         route_call.visit.is_head = parts.method == Method::HEAD;
         match (&parts.method, route.is_upload()) {

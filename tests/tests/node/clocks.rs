@@ -1,0 +1,63 @@
+//! A single node that was started once with its clock ahead (P13).
+
+use anyhow::{Result, ensure};
+use serde_json::json;
+use std::time::Duration;
+use tests::cli::{Ran, commons};
+use tests::faults::Clock;
+use tests::{Node, Setup, Verb, wait};
+
+const SOON: Duration = Duration::from_secs(30);
+
+fn run(node: &Node, args: &[&str]) -> Result<Ran> {
+    let (token, address) = (node.token().unwrap_or_default(), node.listen().to_string());
+    commons(["--node", &address, "--token", &token].into_iter().chain(args.iter().copied()))
+}
+
+#[tokio::test]
+async fn time_moves_on_after_a_start_two_hours_ahead_and_doctor_names_a_remedy_that_works() -> Result<()> {
+    let (setup, clock) = Clock::on(Setup::new(Verb::Start)?, 2 * 3_600_000)?;
+    let mut node = setup.start().await?;
+    node.caller().call("/v1/wallet/Credit", &json!({"amount": 100, "reference": "pay"})).await?.done()?;
+    node.kill()?;
+    clock.set(0)?;
+    node.restart().await?;
+
+    // The cache has recorded no time yet, and must not start from the wall clock and then jump.
+    let http = node.caller();
+    for (key, ttl) in [("long", 3600), ("short", 1)] {
+        http.call("/v1/cache/Set", &json!({"key": key, "value": "v", "ttl": ttl})).await?.done()?;
+    }
+    http.call("/v1/wallet/Authorize", &json!({"amount": 30, "reference": "taxi", "ttl": 5})).await?.done()?;
+    let job = json!({"id": "j", "name": "j", "interval": "*/10 * * * * *", "callback": "http://127.0.0.1:9/"});
+    http.call("/v1/cron/Schedule", &job).await?.done()?;
+    wait::until("the end of the hold and the key, and a run of the job", SOON, || async {
+        let wallet = http.call("/v1/wallet/Balance", &json!({})).await?.done()?;
+        let key = http.call("/v1/cache/Get", &json!({"key": "short"})).await?.done()?;
+        let runs = http.call("/v1/cron/Runs", &json!({"id": "j"})).await?.done()?;
+        Ok((wallet["available"] == "100" && key["value"] != "v" && !runs["runs"][0].is_null()).then_some(()))
+    })
+    .await?;
+    ensure!(http.call("/v1/cache/Get", &json!({"key": "long"})).await?.done()?["value"] == "v");
+
+    let (doctor, problem) = (run(&node, &["doctor"])?, "time is 2.0 hours ahead of the system clock");
+    ensure!(doctor.code == Some(1) && doctor.out.contains(problem), "{doctor:?}");
+    ensure!(node.said().contains(problem) && node.said().contains("commons export"), "{}", node.said());
+
+    // The first remedy is a new cluster.
+    http.call("/v1/cron/Pause", &json!({"id": "j"})).await?.done()?;
+    let (export, new) = (node.path("export").display().to_string(), Setup::new(Verb::Start)?.start().await?);
+    for (node, verb) in [(&node, "export"), (&new, "import")] {
+        let ran = run(node, &[verb, "--account", "local", &export])?;
+        ensure!(ran.code == Some(0), "{ran:?}");
+    }
+    ensure!(new.caller().call("/v1/wallet/Balance", &json!({})).await?.done()?["balance"] == "100");
+    ensure!(!run(&new, &["doctor"])?.out.contains("system clock"));
+
+    // The other is to stay stopped until the wall clock has caught up.
+    node.kill()?;
+    clock.set(2 * 3_600_000)?;
+    node.restart().await?;
+    ensure!(!run(&node, &["doctor"])?.out.contains("system clock"));
+    node.check_no_panic()
+}
