@@ -16,6 +16,7 @@
 mod actor;
 mod blocking;
 pub mod call;
+pub mod call_id;
 pub mod clock;
 pub mod driver;
 pub mod env;

@@ -12,6 +12,7 @@
 
 pub mod cluster;
 pub mod consensus;
+mod guests;
 #[cfg(test)]
 mod hunt;
 pub mod invariants;

@@ -5,6 +5,7 @@ use crate::cluster::{ClientCall, ClientEvent};
 use crate::consensus::Rng;
 use crate::node::Queue;
 use crate::outside::OutboundRequest;
+use actors::call_id::CallId;
 use bytes::Bytes;
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
@@ -204,10 +205,33 @@ impl Client {
         let endpoint = Endpoint::of::<R>();
         let reads = matches!(endpoint.kind, wire::Kind::Query | wire::Kind::Gather | wire::Kind::Local);
         let ticket = (!reads).then(|| Ticket::new(&self.session));
-        let body: Bytes = wire::endpoint::encode(&request)?.into();
+        let body = wire::endpoint::encode(&request)?.into();
+        self.retry::<R>(endpoint, body, || ticket.as_ref().map_or(RequestId::None, Ticket::id)).await
+    }
+
+    /// Calls an endpoint of `service` as the ingress does for an end user who sends the request id `id`.
+    pub(crate) async fn call_as_user<R: Request>(
+        &self,
+        service: &sdk::Service,
+        user: &sdk::EndUser,
+        id: &str,
+        request: R,
+    ) -> Result<R::Response, Error> {
+        let (public, body) = (Endpoint::of::<R>(), wire::endpoint::encode(&request)?);
+        let entry = service.user_entry(public.public_name()).ok_or_else(|| sdk::end_user::closed(&public))?;
+        entry.admit(user)?;
+        let id = CallId::end_user(user, &body, &RequestId::Caller(id.into())).map_or(RequestId::None, RequestId::from);
+        self.retry::<R>(entry.internal.clone(), (entry.wrap)(user.clone(), &body)?.into(), || id.clone()).await
+    }
+
+    async fn retry<R: Request>(
+        &self,
+        endpoint: Endpoint,
+        body: Bytes,
+        request_id: impl Fn() -> RequestId,
+    ) -> Result<R::Response, Error> {
         loop {
-            let request_id = ticket.as_ref().map_or(RequestId::None, Ticket::id);
-            let mut answer = self.send(endpoint.clone(), request_id, body.clone(), ATTEMPT_TIMEOUT);
+            let mut answer = self.send(endpoint.clone(), request_id(), body.clone(), ATTEMPT_TIMEOUT);
             let response = tokio::time::timeout(ATTEMPT_TIMEOUT + Duration::from_secs(1), answer.recv()).await;
             match response {
                 Ok(Some(ClientEvent::Reply(Ok(bytes)))) => return wire::endpoint::decode(&bytes),

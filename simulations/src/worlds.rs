@@ -51,6 +51,7 @@ pub static WORLDS: &[World] = &[
     World { name: "node", run: run_node, explain: explain_node, slice: 120 },
     World { name: "cluster", run: run_cluster, explain: explain_cluster, slice: 200 },
     World { name: "services", run: run_services, explain: explain_cluster, slice: 30 },
+    World { name: "apps", run: run_apps, explain: explain_cluster, slice: 40 },
     World { name: "storm", run: run_storm, explain: explain_storm, slice: 0 },
 ];
 
@@ -96,6 +97,12 @@ fn explain_cluster(seed: u64) -> String {
 fn run_services(seed: u64, trace: bool) -> Result<RunSummary, String> {
     let report =
         cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &workloads::services(), &workloads::all())?;
+    RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
+}
+
+fn run_apps(seed: u64, trace: bool) -> Result<RunSummary, String> {
+    let (services, work) = workloads::apps();
+    let report = cluster::run_with(cluster::Plan::of(seed), new_trace(trace), &services, &work)?;
     RunSummary::new(&report.counts, report.trace_hash, report.virtual_ms)
 }
 

@@ -1,6 +1,7 @@
 //! Determines the id of the entity that a call addresses, and generates one if the call creates the entity.
 
 use crate::call::Call;
+use crate::call_id::CallId;
 use crate::env::Env;
 use crate::shard::Mutant;
 use hmac::{Hmac, Mac};
@@ -31,7 +32,7 @@ pub(super) fn of(call: &Call, key: Option<Key>, cluster_key: &[u8; 32], env: &dy
 fn generate(call: &Call, cluster_key: &[u8; 32], env: &dyn Env) -> String {
     let id = match &call.request_id {
         RequestId::None => return sdk::runtime::uuid(env.random().random()),
-        RequestId::Caller(id) => format!("c{id}"),
+        RequestId::Caller(id) => format!("c{}", CallId::parse(id).key()),
         RequestId::Session { client, n, .. } => format!("s{client:032x}{n}"),
     };
     let mut mac = Hmac::<Sha256>::new_from_slice(cluster_key).expect("HMAC takes keys of any length");

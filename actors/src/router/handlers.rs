@@ -4,6 +4,7 @@ use super::Router;
 use super::live_query::TrustedReplicas;
 use super::pool::Pool;
 use crate::call::{Answer, Call, catch_panic, log_panic};
+use crate::call_id::CallId;
 use crate::clock::monotonic_now;
 use crate::protocol::Topic;
 use crate::registry::ServiceEntry;
@@ -147,14 +148,8 @@ impl HandlerCaller {
     /// The request id of the next call. The nth call of a retried handler gets the same id again (P12).
     fn next_request_id(&self) -> RequestId {
         let n = self.calls.fetch_add(1, Ordering::Relaxed);
-        match &self.request_id {
-            _ if self.router.parts.cluster.env.has(Mutant::NoInnerIds) => RequestId::None,
-            RequestId::None => RequestId::None,
-            // A client's id never contains a space, so it cannot equal one of these. An id that is derived from a
-            // session starts with the space, so that no client's id is its prefix.
-            RequestId::Caller(id) => RequestId::Caller(format!("{id} {n}")),
-            RequestId::Session { client, n: outer, .. } => RequestId::Caller(format!(" {client:032x} {outer} {n}")),
-        }
+        let id = CallId::inner(&self.request_id, n).filter(|_| !self.router.parts.cluster.env.has(Mutant::NoInnerIds));
+        id.map_or(RequestId::None, RequestId::from)
     }
 
     /// Stale reads are never allowed, because the handler's own reply could not be marked as stale.

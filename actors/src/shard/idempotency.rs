@@ -5,18 +5,18 @@
 
 use super::Command;
 use super::cipher::ReplyCipher;
+use crate::call_id::CallId;
 use bytes::Bytes;
 use hmac::Mac;
 use sdk::runtime::{Op, Order, Rows, keys, value::Value};
 use sdk::{Error, Time};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use std::time::Duration;
 use wire::rpc::RequestId;
 use wire::{Format, Outcome, codec, error::reasons};
 use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed, xxh3_128_with_seed};
 
-/// How long an id that a caller chose is remembered. The documentation and the reply's header state this time.
-pub const CALLER_ID_RETENTION_NS: i64 = 24 * 3600 * 1_000_000_000;
 /// The most records that are reported for one id and group. An id is meant for a single call.
 const CALLS_MAX: usize = 1_000;
 /// The tag of a session's rows. The other tags are defined in [`keys`].
@@ -44,6 +44,11 @@ enum StoredReply {
     Never,
     /// The reply is held until this saga has ended (P9). This variant exists since format 3.
     Pending(u64),
+    /// Like `Pending`, for an id whose key does not show its retention. This variant exists since format 5.
+    PendingFor {
+        saga: u64,
+        retention: Duration,
+    },
 }
 
 impl IdempotencyRecord {
@@ -71,14 +76,27 @@ impl IdempotencyRecord {
     /// The record of a call whose reply is held until `saga` has ended.
     pub(super) fn pending(command: &Command, hash: [u8; 16], saga: u64) -> IdempotencyRecord {
         let low = if let RequestId::Session { low, .. } = command.request_id { low } else { 0 };
-        IdempotencyRecord { hash, low, reply: StoredReply::Pending(saga) }
+        let reply = match call_id(command).filter(CallId::is_tagged) {
+            Some(id) => StoredReply::PendingFor { saga, retention: id.origin().retention() },
+            None => StoredReply::Pending(saga),
+        };
+        IdempotencyRecord { hash, low, reply }
     }
 
     /// The saga that the reply is held for.
     pub(super) fn saga(&self) -> Option<u64> {
         match self.reply {
-            StoredReply::Pending(saga) => Some(saga),
+            StoredReply::Pending(saga) | StoredReply::PendingFor { saga, .. } => Some(saga),
             _ => None,
+        }
+    }
+
+    /// When this record, which is stored at `key`, expires if its saga ends now. A session's record has no expiry, and
+    /// is deleted with the session.
+    pub(super) fn settled_due(&self, key: &[u8], now: Time) -> Option<Time> {
+        match self.reply {
+            StoredReply::PendingFor { retention, .. } => Some(now.plus(retention)),
+            _ => keys::once_id(key).map(|id| now.plus(CallId::parse(&id).origin().retention())),
         }
     }
 
@@ -99,7 +117,7 @@ impl IdempotencyRecord {
         let plain = match self.reply {
             StoredReply::Plain(plain) => plain,
             StoredReply::Sealed(sealed) => codec::decode(&cipher.open(key, &sealed.0)?).map_err(broken)?,
-            StoredReply::Never | StoredReply::Pending(_) => return Ok(None),
+            StoredReply::Never | StoredReply::Pending(_) | StoredReply::PendingFor { .. } => return Ok(None),
         };
         Ok(Some(plain.map(|bytes| Bytes::from(bytes.0))))
     }
@@ -159,21 +177,23 @@ pub(super) fn key(command: &Command) -> Option<Bytes> {
     let (service, account) = (command.endpoint.service, command.account.as_ref());
     match &command.request_id {
         RequestId::None => None,
-        RequestId::Caller(id) => Some(keys::once(account, id, service, command.endpoint.name, &command.entity)),
+        RequestId::Caller(id) => {
+            Some(keys::once(account, CallId::parse(id).key(), service, command.endpoint.name, &command.entity))
+        }
         RequestId::Session { client, n, .. } => Some(session_key(service, account, *client, *n)),
+    }
+}
+
+fn call_id(command: &Command) -> Option<CallId<'_>> {
+    match &command.request_id {
+        RequestId::Caller(id) => Some(CallId::parse(id)),
+        RequestId::None | RequestId::Session { .. } => None,
     }
 }
 
 /// The key of the tombstone that would forbid this command.
 pub(super) fn tombstone_key(command: &Command) -> Option<Bytes> {
-    match &command.request_id {
-        // The id of a handler's call is the handler's id, a space and a number. Fencing an id fences all such calls.
-        RequestId::Caller(id) => {
-            let own = id.split(' ').next().unwrap_or_default();
-            Some(keys::once(&command.account, own, command.endpoint.service, "", ""))
-        }
-        RequestId::None | RequestId::Session { .. } => None,
-    }
+    Some(keys::once(&command.account, call_id(command)?.fenced_as()?, command.endpoint.service, "", ""))
 }
 
 pub(super) fn session_prefix(service: &str) -> Vec<u8> {
@@ -260,37 +280,9 @@ pub(crate) fn find_records(
     Ok(found)
 }
 
-/// The lifetime of an idle client session (P5).
-const SESSION_CALL_RETENTION_NS: i64 = 600_000_000_000;
-
-/// The prefix of the ids of a job's calls. No caller's id contains a space.
-const JOB_CALL: &str = " job ";
-
-/// When the record at `key` expires if its saga ends now. A session's record has no expiry, and is deleted with the
-/// session.
-pub(super) fn settled_due(key: &[u8], now: Time) -> Option<Time> {
-    keys::once_id(key).map(|id| expires_at(&id, now))
-}
-
-/// When a record that is stored now under `id` expires.
-fn expires_at(id: &str, now: Time) -> Time {
-    let retention_ns = match id {
-        // It is needed for as long as the job may be retried (P12).
-        id if id.starts_with(JOB_CALL) => sdk::runtime::JOB_CALLS_KEPT.as_nanos() as i64,
-        // This is a handler's call for a client's session. The session does not delete it, and does not retry after
-        // this time.
-        id if id.starts_with(' ') => SESSION_CALL_RETENTION_NS,
-        _ => CALLER_ID_RETENTION_NS,
-    };
-    wire::Rfc3339(now.0.saturating_add(retention_ns))
-}
-
 /// When this command's record expires. `until` is the time that the command itself set.
 pub(super) fn due(command: &Command, now: Time, until: Option<Time>) -> Option<Time> {
-    let by_id = match &command.request_id {
-        RequestId::Caller(id) => Some(expires_at(id, now)),
-        RequestId::Session { .. } | RequestId::None => None,
-    };
+    let by_id = call_id(command).map(|id| now.plus(id.origin().retention()));
     by_id.into_iter().chain(until).min()
 }
 
@@ -301,20 +293,23 @@ fn broken(error: codec::CodecError) -> Error {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::call_id::Origin;
+    use crate::shard::tests::fixture::{TestShard, bump, caller, session};
 
     /// If the record of a job's transfer expired before the job, the transfer would be made again.
     #[test]
-    fn a_record_lasts_as_long_as_its_call_may_be_retried() {
-        let days = |id: &str| {
-            let due = settled_due(&keys::once("a", id, "wallet", "Transfer", "w"), wire::Rfc3339(0));
-            due.map(|due| due.0 as f64 / CALLER_ID_RETENTION_NS as f64)
+    fn a_settled_record_lasts_as_long_as_its_call_may_be_retried() {
+        let minutes = |id: RequestId| {
+            let (command, _answer) = TestShard::new().command(&bump("e", 1), id);
+            let record = IdempotencyRecord::pending(&command, [0; 16], 1);
+            assert_eq!(record.saga(), Some(1));
+            record.settled_due(&key(&command).unwrap(), wire::Rfc3339(0)).map(|due| due.0 / 60_000_000_000)
         };
-        assert_eq!((days("order 17"), days(" job 5 0"), days("job 5 0")), (Some(1.0), Some(7.0), Some(1.0)));
-        assert!(days(" 00ff 3 0").is_some_and(|days| days < 0.01));
-        assert_eq!(
-            settled_due(&session_key("wallet", "a", 7, 1), wire::Rfc3339(0)),
-            None,
-            "its session takes it along"
-        );
+        let (day, week) = (Some(24 * 60), Some(7 * 24 * 60));
+        assert_eq!(["order 17", " job 5 0", "job 5 0"].map(|id| minutes(caller(id))), [day, week, day]);
+        let guest = |origin| minutes(CallId::guest("ab", origin).into());
+        assert_eq!([Origin::Guest, Origin::Job, Origin::Session].map(guest), [day, week, Some(10)]);
+        assert_eq!(minutes(CallId::inner(&session(1, 1), 0).unwrap().into()), Some(10));
+        assert_eq!(minutes(session(1, 1)), None, "the record is deleted with its session");
     }
 }

@@ -31,9 +31,7 @@ mod tests;
 mod timers;
 
 pub use command::{Command, EFFECTS_BYTES_MAX, RunCommand};
-pub(crate) use idempotency::{
-    CALLER_ID_RETENTION_NS, IdempotencyRecord, find_records, has_sessions, store as store_record,
-};
+pub(crate) use idempotency::{IdempotencyRecord, find_records, has_sessions, store as store_record};
 pub use local::LOCAL_MESSAGES_MAX;
 pub use mutants::{Mutant, Mutants};
 pub(crate) use outbox::{has_pending_messages, pending_channels};

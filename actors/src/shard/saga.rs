@@ -111,7 +111,7 @@ impl Shard {
             // A record that belongs to another call is left unchanged.
             let record = super::idempotency::decode(&Value::decode("~once", row)?.payload)?;
             if record.saga() == Some(number) {
-                let due = super::idempotency::settled_due(&once, now.time);
+                let due = record.settled_due(&once, now.time);
                 ops.extend(super::idempotency::store(service, once, &record.settled(&result), due)?);
             }
         }

@@ -5,10 +5,11 @@
 
 use super::{System, peer_call, shard_call};
 use crate::call::Call;
+use crate::call_id::Origin;
 use crate::clock::monotonic_now;
 use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::protocol::{GroupResult, GroupsRequest, PeerRequest, RecordedCall};
-use crate::shard::{CALLER_ID_RETENTION_NS, IdempotencyRecord, RunCommand, find_records, store_record};
+use crate::shard::{IdempotencyRecord, RunCommand, find_records, store_record};
 use bytes::Bytes;
 use futures::future::{join_all, try_join_all};
 use schemars::JsonSchema;
@@ -178,7 +179,7 @@ impl GroupOperation for Fence<'_> {
 fn write_tombstone(service: &'static str, account: &str, id: &str) -> RunCommand {
     let key = keys::once(account, id, service, "", "");
     Arc::new(move |tx, _| {
-        let due = wire::Rfc3339(tx.now().0.saturating_add(CALLER_ID_RETENTION_NS));
+        let due = tx.now().plus(Origin::Caller.retention());
         store_record(service, key.clone(), &IdempotencyRecord::never(), Some(due))?
             .into_iter()
             .for_each(|op| tx.stage(op));

@@ -5,9 +5,20 @@ use super::{files, queries};
 use futures::FutureExt;
 use sdk::prelude::*;
 use service_support_common::inner;
+use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::Guest;
+use std::sync::Arc;
+
+/// Names this service in the internal endpoints of stored replies.
+#[derive(Clone, Default)]
+pub struct Apps;
+
+impl GuestService for Apps {
+    const NAME: &'static str = "app";
+}
 
 pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
     let loaded = match inner::call(&cx, LoadRequest::default().name(req.name)).await {
@@ -18,18 +29,25 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
     if let Some(response) = files::respond(&cx, &loaded, &req.request).await? {
         return Ok(response);
     }
+    let invocation = Retriable::<Apps>::new(&cx, &label(&loaded.app.name), &req.context);
     // An exception or the key of a secret is only for the owner to read.
-    run(&cx, &req.context, &loaded, req.request).await.map_err(|error| {
+    invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await.map_err(|error| {
         let is_private = [FAILED, BAD_CODE, BAD_ENV].iter().any(|reason| error.is(reason));
         if is_private { FAILED.because("the app failed: its log has the details") } else { error }
     })
 }
 
-async fn run(cx: &Cx, context: &Context, loaded: &Loaded, request: HttpRequest) -> Result<HttpResponse> {
+async fn run(
+    cx: &Cx,
+    context: &Context,
+    loaded: &Loaded,
+    request: HttpRequest,
+    effects: Arc<Effects>,
+) -> Result<HttpResponse> {
     let (name, read) = (&loaded.app.name, || read_code(cx, loaded).boxed());
     let guest =
         Guest { label: label(name), settings: &loaded.settings, digest: &loaded.layout.code_digest, code: &read };
-    let ran = guest.run(cx, context, request).await;
+    let ran = guest.run(cx, context, request, &effects).await;
     if !ran.logs.is_empty() {
         // The app has run and the visitor needs its response, so a failure to store the log is ignored.
         let _ = cx.call(AppendRequest { name: name.clone(), lines: ran.logs }).await;

@@ -6,12 +6,13 @@ use super::{build, deploy, ids, queries, serve, versions};
 use sdk::blob::WRONG_PLACE;
 use sdk::{Bytes, Service, Time};
 use service_support_guest::directory::REGIONS;
+use service_support_guest::replies;
 use service_support_guest::site::DOMAIN;
 use service_support_source::repo;
 
 /// Returns the `app` service.
 pub fn service() -> Service {
-    examples(
+    let service = examples(
         repo::declare(Service::new("app", "Host static sites and web apps"))
             .category("hosting")
             .display_name("Apps")
@@ -64,7 +65,8 @@ pub fn service() -> Service {
             .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
             .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY]),
-    )
+    );
+    replies::declare::<serve::Apps>(service)
 }
 
 fn examples(service: Service) -> Service {

@@ -18,13 +18,16 @@ pub async fn call(cx: Cx, user: EndUser, req: CallRequest) -> Result<CallRespons
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_ALLOWED.because("no function with this name is open to end users")),
     };
-    let (mut context, mut request) = (req.context, invoke::post(&cx, req.request));
-    request.headers.push(Header::new(USER_HEADER, header_value(&user)));
+    let mut context = req.context;
     // The ids of the function's own calls derive from this one, and one user must never get another's stored replies.
     if !context.request_id.is_empty() {
         context.request_id = format!("{} of user {}", context.request_id, user.id);
     }
-    let response = invoke::run(&cx, &context, &loaded, request).await.map_err(invoke::without_details)?;
+    let invocation = invoke::retriable(&cx, &loaded.function.name, &context).with_request(&req.request)?;
+    let mut request = invoke::post(&cx, req.request);
+    request.headers.push(Header::new(USER_HEADER, header_value(&user)));
+    let response = invocation.run(|effects| invoke::run(&cx, &context, &loaded, request, effects)).await;
+    let response = response.map_err(invoke::without_details)?;
     // A 4xx response is meant for the caller, but the body of a 5xx response often holds an exception.
     if response.status >= 500 {
         return Err(FAILED.because(format!("function failed: status {}", response.status)));

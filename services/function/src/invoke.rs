@@ -6,16 +6,38 @@ use sdk::prelude::*;
 use serde_json::{Map, Value};
 use service_support_common::inner;
 use service_support_guest::directory::normal;
+use service_support_guest::effects::Effects;
 use service_support_guest::gateway::Context;
 use service_support_guest::http::{HttpRequest, HttpResponse};
+use service_support_guest::replies::{GuestService, Retriable};
 use service_support_guest::run::Guest;
+use std::sync::Arc;
 
 /// How much of an error response's body is quoted.
 const QUOTED_CHARS_MAX: usize = 1000;
 
-pub async fn call(cx: Cx, req: CallRequest) -> Result<CallResponse> {
-    let loaded = inner::call(&cx, LoadRequest::default().name(normal(&req.name))).await?;
-    reply(run(&cx, &req.context, &loaded, post(&cx, req.request)).await?)
+/// Names this service in the internal endpoints of stored replies.
+#[derive(Clone, Default)]
+pub struct Functions;
+
+impl GuestService for Functions {
+    const NAME: &'static str = "function";
+}
+
+/// Identifies an invocation of the function `name`.
+pub fn retriable<'a>(cx: &'a Cx, name: &str, context: &Context) -> Retriable<'a, Functions> {
+    Retriable::new(cx, &label(name), context)
+}
+
+pub async fn call(cx: Cx, CallRequest { name, request, context, .. }: CallRequest) -> Result<CallResponse> {
+    let (cx, name) = (&cx, normal(&name));
+    let invocation = retriable(cx, &name, &context).with_request(&request)?;
+    invocation.announce().await?;
+    let attempt = |effects| async move {
+        let loaded = inner::call(cx, LoadRequest::default().name(name)).await?;
+        run(cx, &context, &loaded, post(cx, request), effects).await
+    };
+    reply(invocation.run(attempt).await?)
 }
 
 /// Turns the function's response into the reply of `Call`.
@@ -40,7 +62,8 @@ pub async fn serve(cx: Cx, req: ServeRequest) -> Result<HttpResponse> {
         Err(error) if !error.is(&NOT_FOUND) => return Err(error),
         _ => return Err(NOT_FOUND.because("not found")),
     };
-    run(&cx, &req.context, &loaded, req.request).await.map_err(without_details)
+    let invocation = retriable(&cx, &loaded.function.name, &req.context);
+    invocation.run(|effects| run(&cx, &req.context, &loaded, req.request, effects)).await.map_err(without_details)
 }
 
 /// Hides what only the function's owner may read, such as an exception or the key of a secret.
@@ -50,14 +73,20 @@ pub fn without_details(error: Error) -> Error {
 }
 
 /// Runs the version in use, and stores what it logged.
-pub async fn run(cx: &Cx, context: &Context, loaded: &Loaded, request: HttpRequest) -> Result<HttpResponse> {
+pub async fn run(
+    cx: &Cx,
+    context: &Context,
+    loaded: &Loaded,
+    request: HttpRequest,
+    effects: Arc<Effects>,
+) -> Result<HttpResponse> {
     let Func { name, status, version, .. } = &loaded.function;
     if *version == 0 {
         return Err(NOT_DEPLOYED.because(format!("the function cannot be called yet: its status is {status}")));
     }
     let read = || read_code(cx, loaded).boxed();
     let guest = Guest { label: label(name), settings: &loaded.settings, digest: &loaded.code.digest, code: &read };
-    let ran = guest.run(cx, context, request).await;
+    let ran = guest.run(cx, context, request, &effects).await;
     append(cx, context, name, ran.logs).await;
     ran.result
 }

@@ -7,6 +7,7 @@ use sdk::blob::WRONG_PLACE;
 use sdk::end_user::Audience;
 use sdk::{Bytes, JsonObject, Reason, Service, Time};
 use service_support_guest::directory::REGIONS;
+use service_support_guest::replies;
 use service_support_guest::site::{BAD_ARCHIVE, BAD_REPO, DOWNLOAD_FAILED};
 use service_support_source::repo;
 
@@ -43,7 +44,7 @@ const CALL_ERRORS: &[Reason] = &[
 
 /// Returns the `function` service.
 pub fn service() -> Service {
-    examples(
+    let service = examples(
         repo::declare(Service::new("function", "Run JavaScript, TypeScript and WebAssembly functions"))
             .category("hosting")
             .display_name("Functions")
@@ -101,7 +102,8 @@ pub fn service() -> Service {
             .refuses::<UploadRequest>(&[MISSING_NAME, BAD_NAME, BAD_SOURCE, WRONG_PLACE])
             .refuses::<VersionsRequest>(&[MISSING_NAME, NOT_FOUND])
             .refuses::<RollbackRequest>(&[MISSING_NAME, NOT_FOUND, BUSY, NOT_DEPLOYED]),
-    )
+    );
+    replies::declare::<invoke::Functions>(service)
 }
 
 fn examples(service: Service) -> Service {

@@ -1,6 +1,7 @@
 //! Tests of the service's rules, with a fake engine. `tests/tests/node/functions` tests the real one.
 
 mod end_users;
+mod retries;
 mod triggers;
 
 use super::*;
@@ -135,8 +136,9 @@ fn a_retry_gives_each_call_the_same_id_even_if_other_calls_differ() {
     let (sandbox, gateway) = sandbox();
     sandbox.call(script("a")).unwrap();
     let debits = |id: &str, calls: Value| {
-        let request = CallRequest::default().name("hello".into()).request(object(json!({ "calls": calls })));
-        sandbox.call(request.context(Context { request_id: id.into(), ..Context::default() })).unwrap();
+        let request =
+            CallRequest::default().name("hello".into()).request(object(json!({ "calls": calls, "fail": true })));
+        sandbox.call(request.context(Context { request_id: id.into(), ..Context::default() })).unwrap_err();
         let made = std::mem::take(&mut *gateway.calls());
         made.into_iter().filter(|call| call.endpoint == "Debit").map(|call| call.request_id).collect::<Vec<_>>()
     };
@@ -145,7 +147,7 @@ fn a_retry_gives_each_call_the_same_id_even_if_other_calls_differ() {
     assert_eq!(debits("one", json!(["Read", "Debit", "Debit"])), first);
     assert_ne!(debits("two", json!(["Debit"]))[0], first[0]);
     assert_eq!(debits("", json!(["Debit"])), [""]);
-    assert_eq!(log(&sandbox).lines().count(), 4);
+    assert_eq!(log(&sandbox).matches("info").count(), 4);
 }
 
 #[test]

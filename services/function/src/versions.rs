@@ -127,6 +127,8 @@ pub fn delete(tx: &mut Tx, _: DeleteRequest) -> Result<DeleteResponse> {
 }
 
 pub fn append(tx: &mut Tx, req: AppendRequest) -> Result<Done> {
+    // Only the router repeats this call, so its record need not last as long as a caller's.
+    tx.keep_reply_until(tx.now().plus(std::time::Duration::from_secs(600)));
     // The function may have been deleted while it ran.
     tx.get(&FUNCTION)?.map_or(Ok(()), |_| logs::append(tx, &LOG, req.lines)).map(|()| Done {})
 }

@@ -262,14 +262,8 @@ impl NodeProcess {
         let (out, slot, env) = (tasks.out.clone(), tasks.router.clone(), tasks.machine.clone());
         let peers = Arc::new(SimulatedPeers { me: node, out: out.clone(), room, standing: tasks.standing.clone() });
         tasks.agent = tasks.backups.map(|mode| mode.agent(&mut groups, meta.clone(), peers.clone(), env.clone()));
-        let me = NodeConfig {
-            node,
-            incarnation,
-            public_url: "".into(),
-            outbound: Arc::new(way),
-            env,
-            resources: Default::default(),
-        };
+        let resources = crate::guests::resources(way.0.clone(), Arc::downgrade(&slot), &services);
+        let me = NodeConfig { node, incarnation, public_url: "".into(), outbound: Arc::new(way), env, resources };
         tasks.runtime.spawn(async move {
             match Router::start(services, groups, meta, KEY, peers, me).await {
                 Ok(router) => drop(slot.set(router)),

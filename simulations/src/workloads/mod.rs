@@ -6,8 +6,10 @@ mod bank;
 mod chains;
 mod counters;
 mod edits;
+mod end_users;
 mod feed;
 mod files;
+mod functions;
 mod history;
 mod jobs;
 #[cfg(test)]
@@ -60,6 +62,17 @@ pub fn storm(seed: u64) -> (Plan, Vec<Workload>) {
         workloads.push(Workload::new("pieces", files::pieces));
     }
     (plan, workloads)
+}
+
+/// Returns the services and workloads of the world `apps`: end users under rules, and functions.
+pub(crate) fn apps() -> (Services, Vec<Workload>) {
+    let services = || {
+        use services::{cache, db, event, function, wallet};
+        vec![cache::service(), db::service(), event::service(), function::service(), wallet::service()]
+    };
+    // A failed event waits up to 64 s for its retry.
+    let functions = Workload::new("functions", functions::run).within_ms(120_000);
+    (Arc::new(services), vec![Workload::new("end_users", end_users::run), functions])
 }
 
 /// Returns the services that the workloads need: some built-in ones and the probe.

@@ -29,6 +29,16 @@ fn random_seeds_hold() {
 }
 
 #[test]
+fn end_users_and_functions_write_once_and_get_their_first_reply() {
+    let (services, workloads) = super::apps();
+    for seed in 0..if cfg!(feature = "long-tests") { 60 } else { 5 } {
+        if let Err(why) = run_with(Plan::of(seed), Trace::default(), &services, &workloads) {
+            panic!("seed {seed}: {why}\nreplay: cargo xtask simulate --world apps --seed {seed} --trace");
+        }
+    }
+}
+
+#[test]
 fn no_row_is_seen_by_another_account() {
     crate::Simulation::of(|| vec![::services::cache::service()]).clients(1, super::accounts::run).seeds(5).check();
 }

@@ -1,10 +1,12 @@
 //! Tests that a call takes effect once under its request id (P5).
 
 use super::fixture::{HOUR, Proposed, TestShard, bump, caller, reply_of, session};
+use crate::call_id::{CallId, Origin};
 use crate::shard::idempotency::hash;
 use crate::shard::{Command, Step};
 use crate::test_service::{BumpRequest, DENIED, DenyRequest};
 use cluster::group::Settled;
+use std::time::Duration;
 use wire::error::reasons;
 use wire::rpc::RequestId;
 use wire::{Format, Outcome};
@@ -166,4 +168,37 @@ fn the_hash_of_a_call_is_fixed_for_each_format() {
     command.endpoint.sensitive = true;
     let [old, new] = hashes(&command);
     assert_eq!(old, new, "a sensitive payload keeps its HMAC");
+}
+
+#[test]
+fn p5_an_id_is_kept_until_the_end_of_its_origins_retention() {
+    let end_user = |user: sdk::EndUser| CallId::end_user(&user, b"body", &caller("k")).unwrap().into();
+    let (minutes, day) = (|n: u64| Duration::from_secs(60 * n), 24 * HOUR);
+    let rows: [(RequestId, Duration); 10] = [
+        (caller("k"), day),
+        (CallId::inner(&caller("k"), 0).unwrap().into(), day),
+        (end_user(sdk::EndUser::default().id("ann".into())), day),
+        (end_user(sdk::EndUser::default()), day),
+        (CallId::guest("ab", Origin::Guest).into(), day),
+        (caller(" enqueue 1 0"), day),
+        (CallId::inner(&session(1, 1), 0).unwrap().into(), minutes(10)),
+        (CallId::guest("ab", Origin::Session).into(), minutes(10)),
+        (caller(" job 5 0"), 7 * day),
+        (CallId::guest("ab", Origin::Job).into(), 7 * day),
+    ];
+    for (id, retention) in rows {
+        let mut fixture = TestShard::new();
+        fixture.call(&bump("e", 1), id.clone()).unwrap();
+        fixture.passes(retention - Duration::from_millis(1));
+        assert_eq!(repeat(&mut fixture, &bump("e", 1), id.clone()).unwrap().count, 1, "{id:?}");
+        fixture.passes(Duration::from_millis(1));
+        assert_eq!(fixture.call(&bump("e", 1), id.clone()).unwrap().count, 2, "{id:?}");
+    }
+}
+
+#[test]
+fn p5_a_triggers_call_finds_the_record_that_it_stored_before_format_5() {
+    let mut fixture = TestShard::new();
+    fixture.call(&bump("e", 1), caller(" guest ab")).unwrap();
+    assert_eq!(repeat(&mut fixture, &bump("e", 1), CallId::guest("ab", Origin::Job).into()).unwrap().count, 1);
 }

@@ -13,6 +13,7 @@ pub use api::*;
 
 use super::{SERVICE, System, peer_call, shard_call};
 use crate::call::Call;
+use crate::call_id::CallId;
 use crate::clock::monotonic_now;
 use crate::groups::scatter::{GroupFuture, GroupOperation};
 use crate::groups::view::no_leader;
@@ -32,7 +33,6 @@ use wire::Outcome;
 use wire::endpoint::{decode, encode};
 use wire::error::reasons;
 use wire::ids::GroupId;
-use wire::rpc::RequestId;
 
 /// How many groups work on a task at the same time.
 const CONCURRENCY: usize = 4;
@@ -155,11 +155,8 @@ impl<'a> AccountTasks<'a> {
             }
         }
         // The id has the same form as that of a handler's first call.
-        let id = match &self.call.request_id {
-            RequestId::Caller(id) => format!("{id} 0"),
-            RequestId::Session { client, n, .. } => format!(" {client:032x} {n} 0"),
-            RequestId::None => format!(" {:032x}", cluster.env.random().random::<u128>()),
-        };
+        let id = CallId::inner(&self.call.request_id, 0);
+        let id = id.unwrap_or_else(|| CallId::generated(cluster.env.random().random())).key().to_string();
         let task = |(group, rows)| (group, Task::Import(ImportRequest { rows, ..request.clone() }, id.clone()));
         let tasks = rows_by_group.into_iter().map(task).collect();
         Ok(ImportResponse { taken: self.run(tasks).await.map_err(partly_done)?.taken })

@@ -2,11 +2,12 @@
 
 use super::{Caller, secret};
 use actors::call::Call;
+use actors::call_id::{self, CallId, Origin};
 use serde_json::json;
-use service_support_guest::gateway::{Context, SERVICES};
+use service_support_guest::gateway::{Context, Invoker, SERVICES};
 use std::time::Instant;
 use wire::rpc::RequestId;
-use wire::{Endpoint, Error, Kind};
+use wire::{Endpoint, Error, Format, Kind};
 
 /// The identity of a function or app that calls the catalogue.
 pub(super) struct Guest {
@@ -24,13 +25,20 @@ pub(super) fn takes_context(endpoint: &Endpoint) -> bool {
 }
 
 /// Overwrites the request's `context`, whatever the client sent. A request without that field stays as it is.
-pub(super) fn with_context(caller: &Caller, call: Call) -> Result<Call, Error> {
-    let digest = |id: String| sdk::hex(&secret::digest(&id));
-    let request_id = match &call.request_id {
-        RequestId::None => String::new(),
-        RequestId::Caller(id) => digest(format!("caller {id}")),
-        RequestId::Session { client, n, .. } => digest(format!("session {client} {n}")),
+pub(super) fn with_context(caller: &Caller, call: Call, active: Format) -> Result<Call, Error> {
+    let invoker = match &call.request_id {
+        // Older nodes would take the invoker for a part of the id, and so would a deployment that stores the id.
+        _ if active < Format::V5 || call.endpoint.name != "Call" => Invoker::Caller,
+        RequestId::None => Invoker::Caller,
+        RequestId::Session { .. } => Invoker::Session,
+        RequestId::Caller(id) => match CallId::parse(id).origin() {
+            Origin::Session => Invoker::Session,
+            Origin::Job => Invoker::Trigger,
+            Origin::Caller | Origin::EndUser | Origin::Guest | Origin::Service => Invoker::Caller,
+        },
     };
+    let digest = call_id::describe(&call.request_id).map(|id| sdk::hex(&secret::digest(&id)));
+    let request_id = digest.map(|digest| invoker.request_id(&digest)).unwrap_or_default();
     let time_ms = (call.deadline.saturating_duration_since(Instant::now()).as_millis() as u64).max(1);
     let mut request = (call.endpoint.request_to_json)(&call.body)?;
     request["context"] = json!(Context { scopes: caller.actor().scopes, request_id, depth: caller.depth(), time_ms });

@@ -10,6 +10,7 @@ use super::private::{AnnounceRequest, LogRequest, LogV2Request};
 use super::{Caller, SERVICE, SYSTEM, ask, audit, end_users, guest, scope, secret, storage};
 use crate::deadline::DEADLINE_MAX;
 use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::CallId;
 use actors::system::account_data::{ExportRequest, ImportRequest};
 use actors::system::outcome::OutcomeRequest;
 use sdk::end_user::UserEntry;
@@ -20,7 +21,7 @@ use std::sync::Arc;
 use std::time::Instant;
 use wire::error::reasons::BAD_REQUEST_ID;
 use wire::rpc::{REQUEST_ID_BYTES_MAX, RequestId};
-use wire::{Endpoint, Error, Key, Outcome};
+use wire::{Endpoint, Error, Format, Key, Outcome};
 
 /// Endpoints of `_` that go into the audit log.
 const AUDITED: &[&str] = &["BeginBackup", "Resume", "Drain", "Undrain", "Remove", "RetryParked", "DropParked", "Erase"];
@@ -38,14 +39,14 @@ pub fn charged_as(call: &Call) -> Result<Cow<'_, Endpoint>, Error> {
     Ok(Cow::Owned(endpoint))
 }
 
-/// Hands a call inside whose endpoint the caller may call. `address` is the client's, for the audit log.
+/// Dispatches a call whose endpoint the caller may call. `active` is the cluster's format.
 /// `user_entry` is the end-user function that runs in place of the endpoint's own. `key` is that of the call's body, and
 /// so is passed on only with an unchanged body.
 pub async fn dispatch(
     inside: &Arc<dyn Dispatch>,
     meter: &Meter,
     caller: &Caller,
-    address: Option<IpAddr>,
+    active: Format,
     user_entry: Option<Arc<UserEntry>>,
     call: Call,
     key: Key,
@@ -53,16 +54,18 @@ pub async fn dispatch(
     if let Some(entry) = user_entry {
         let mut call = end_users::separate_request_id(caller, call);
         if guest::takes_context(&call.endpoint) {
-            call = guest::with_context(caller, call)?;
+            call = guest::with_context(caller, call, active)?;
         }
         return Box::pin(end_users::run(&**inside, &entry, caller.end_user(), call)).await;
     }
+    // Older nodes cannot store a client's address in the audit log.
+    let address = || caller.address().filter(|_| active >= Format::V4);
     match call.endpoint.service {
         // Data sets belong to the whole cluster, so their calls need no account.
-        SERVICE if call.endpoint.shared => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
-        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address, call)).await,
-        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address, call)).await,
-        _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call)?).await,
+        SERVICE if call.endpoint.shared => Box::pin(to_runtime(inside, caller.actor(), address(), call)).await,
+        SERVICE => Box::pin(to_registry(&**inside, meter, caller.actor(), address(), call)).await,
+        actors::system::SERVICE => Box::pin(to_runtime(inside, caller.actor(), address(), call)).await,
+        _ if guest::takes_context(&call.endpoint) => inside.call(guest::with_context(caller, call, active)?).await,
         _ => inside.call_with_key(call, key).await,
     }
 }
@@ -113,7 +116,7 @@ async fn to_registry(
 pub(super) fn separate(caller: &str, id: &RequestId) -> RequestId {
     let id = match id {
         RequestId::None => return RequestId::None,
-        RequestId::Caller(id) => id.clone(),
+        RequestId::Caller(id) => CallId::parse(id).key().into(),
         RequestId::Session { client, n, .. } => format!("{client} {n}"),
     };
     RequestId::Caller(sdk::hex(&secret::digest(&format!("{caller} {id}"))))

@@ -5,15 +5,16 @@ use crate::accounts::api::BAD_SCOPE;
 use crate::accounts::scope;
 use crate::deadline::time_for;
 use crate::request::IngressRequest;
+use actors::call_id::{CallId, Origin};
 use futures::future::BoxFuture;
-use service_support_guest::gateway::{Gateway, GuestCall, SharedGateway};
+use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
 use std::sync::{Arc, Weak};
 use std::time::Instant;
 use wire::error::reasons;
 use wire::frame::Trace;
 use wire::rpc::RequestId;
 use wire::unknown::Strictness;
-use wire::{Error, Kind};
+use wire::{Error, Format, Kind};
 
 /// The reference is weak, because the ingress holds the node's resources, and so this gateway.
 struct IngressGateway(Weak<IngressState>);
@@ -32,6 +33,11 @@ impl Gateway for IngressGateway {
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>> {
         let ingress = self.ingress();
         Box::pin(async move { enter(&*ingress?, call).await })
+    }
+
+    fn writes(&self, service: &str, endpoint: &str) -> bool {
+        self.ingress()
+            .is_ok_and(|ingress| ingress.catalogue.find(service, endpoint).is_ok_and(|found| !found.endpoint.reads))
     }
 
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error> {
@@ -64,14 +70,35 @@ async fn enter(ingress: &IngressState, call: GuestCall) -> Result<String, Error>
     operation.restrict_integers(&mut request, active);
     operation.unknown_fields(&request, Strictness::Lenient)?;
     let (resolved, body) = operation.select(request, active, false)?;
-    // No client's id contains a space.
     let request_id = match call.request_id.as_str() {
         "" => RequestId::None,
-        id => RequestId::Caller(format!(" guest {id}")),
+        id => CallId::guest(id, origin(call.invoker, active)).into(),
     };
     let request = IngressRequest { caller, request_id, deadline, trace: Trace::default(), body, stale_ok: false };
     match ingress.enter(&resolved, request).await? {
         IngressResponse::Reply(reply) | IngressResponse::Stale(reply) => Ok(json::print(&resolved.shown(&reply)?)),
         IngressResponse::Items(_) => Err(reasons::PANICKED.refuse("a stream answered a call")),
+    }
+}
+
+/// Returns the origin of a guest's calls, so that they are remembered for as long as the invocation may be retried.
+fn origin(invoker: Invoker, active: Format) -> Origin {
+    match invoker {
+        Invoker::Session if active >= Format::V5 => Origin::Session,
+        Invoker::Trigger if active >= Format::V5 => Origin::Job,
+        _ => Origin::Guest,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_guests_calls_are_kept_as_long_as_its_reply_and_older_nodes_get_no_tag() {
+        for invoker in [Invoker::Caller, Invoker::Session, Invoker::Trigger] {
+            assert_eq!(origin(invoker, Format::V5).retention(), invoker.retention());
+            assert_eq!(origin(invoker, Format::V4), Origin::Guest);
+        }
     }
 }

@@ -141,14 +141,12 @@ impl IngressState {
         let (account, endpoint) = (caller.account().clone(), resolved.endpoint.clone());
         let call = Call { account, endpoint, request_id, deadline, trace, body, stale_ok };
         let (resolved, inside, meter) = (resolved.clone(), self.dispatch.clone(), self.access.meter.clone());
-        // Older nodes cannot store addresses in the audit log.
-        let is_audited = [crate::accounts::SERVICE, actors::system::SERVICE].contains(&resolved.endpoint.service);
-        let address = caller.address().filter(|_| is_audited && self.status.active_format() >= wire::Format::V4);
+        let active = self.status.active_format();
         async move {
             let named = |error: Error| error.at(&resolved.id);
             let (user_entry, key, mut permit) = admitted.map_err(named)?;
             let mut share = caller.admit(&call).await?;
-            let pending = interceptor::dispatch(&inside, &meter, &caller, address, user_entry, call, key);
+            let pending = interceptor::dispatch(&inside, &meter, &caller, active, user_entry, call, key);
             let answer = AssertUnwindSafe(pending).catch_unwind().await.unwrap_or_else(|_| Err(panicked()));
             meter.count(&caller, &resolved.endpoint, answer.is_err());
             Ok(match answer.map_err(named)? {

@@ -104,7 +104,7 @@ impl Calls {
             false => (!is_own(name) && self.sampled.take(began)).then(new_trace),
         };
         let request_id = match &call.request_id {
-            RequestId::Caller(id) if !endpoint.sensitive => Some(id.clone()),
+            RequestId::Caller(id) if !endpoint.sensitive => Some(actors::call_id::CallId::parse(id).key().into()),
             _ => None,
         };
         let span = parent.map(|parent| Box::new(self.span(parent, name, call.caller.account(), began)));

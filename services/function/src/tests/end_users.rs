@@ -9,7 +9,11 @@ fn user(id: &str) -> EndUser {
 }
 
 fn call_as(sandbox: &Sandbox, user: &EndUser, request: Value) -> Result<Value> {
-    let context = Context { request_id: "1".into(), ..holding(&["admin"]) };
+    call_once_as(sandbox, user, "", request)
+}
+
+fn call_once_as(sandbox: &Sandbox, user: &EndUser, id: &str, request: Value) -> Result<Value> {
+    let context = Context { request_id: id.into(), ..holding(&["admin"]) };
     let request = CallRequest::default().name("Hello".into()).request(object(request)).context(context);
     Ok(sandbox.call_as_user(user, request)?.response.0.into())
 }
@@ -77,11 +81,18 @@ fn the_function_keeps_its_own_scopes_and_users_share_no_request_ids() {
     let (sandbox, gateway) = sandbox();
     sandbox.call(script("a").end_users(true).scopes(vec!["wallet:Debit".into()])).unwrap();
     for id in ["ann", "ann", "bob"] {
-        call_as(&sandbox, &user(id), json!({"calls": ["Debit"]})).unwrap();
+        call_once_as(&sandbox, &user(id), "1", json!({"calls": ["Debit"], "fail": true})).unwrap_err();
     }
     let [first, retry, other] = &gateway.calls().clone()[..] else { panic!("the function makes one call each time") };
     assert_eq!(first.scopes, ["wallet:Debit"]);
     assert!(first.request_id == retry.request_id && first.request_id != other.request_id);
+}
+
+#[test]
+fn a_user_never_gets_the_stored_response_of_another() {
+    let sandbox = echoing_the_user();
+    let [ann, bob] = ["ann", "bob"].map(|id| call_once_as(&sandbox, &user(id), "1", json!({})).unwrap().to_string());
+    assert!(ann.contains("ann") && bob.contains("bob"), "{ann} {bob}");
 }
 
 #[test]

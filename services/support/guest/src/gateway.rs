@@ -23,7 +23,7 @@ pub const SERVICES: [(&str, &str); 2] = [("function", "fn"), ("app", "apps")];
 pub struct Context {
     /// The scopes of the caller's token.
     pub scopes: Vec<String>,
-    /// The call's request id. It is empty if the call has none.
+    /// The call's request id. It is empty if the call has none. See [`Context::invoker`].
     pub request_id: String,
     /// How many guests are waiting for this call.
     pub depth: u32,
@@ -35,6 +35,48 @@ impl Context {
     pub fn is_empty(&self) -> bool {
         *self == Context::default()
     }
+
+    /// Splits the request id into the invoker that [`Invoker::request_id`] put there, and the id itself.
+    pub fn invoker(&self) -> (Invoker, &str) {
+        let strip = |invoker: Invoker| Some((invoker, self.request_id.strip_prefix(invoker.prefix())?));
+        strip(Invoker::Session).or_else(|| strip(Invoker::Trigger)).unwrap_or((Invoker::Caller, &self.request_id))
+    }
+}
+
+/// What started an invocation, which decides how long it may be retried.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Invoker {
+    /// A caller who chose the request id.
+    #[default]
+    Caller,
+    /// A client library that generated the request id.
+    Session,
+    /// An event or a schedule. Events and the calls of jobs are both kept for seven days.
+    Trigger,
+}
+
+impl Invoker {
+    /// Returns the [`Context::request_id`] of the invocation `id`. The invoker travels in that field, because the
+    /// layout of a context is released.
+    pub fn request_id(self, id: &str) -> String {
+        format!("{}{id}", self.prefix())
+    }
+
+    pub fn retention(self) -> Duration {
+        Duration::from_secs(match self {
+            Invoker::Caller => 24 * 3600,
+            Invoker::Session => 600,
+            Invoker::Trigger => 7 * 24 * 3600,
+        })
+    }
+
+    fn prefix(self) -> &'static str {
+        match self {
+            Invoker::Caller => "",
+            Invoker::Session => "session:",
+            Invoker::Trigger => "trigger:",
+        }
+    }
 }
 
 /// The node's gateway, as a resource.
@@ -45,6 +87,8 @@ pub struct SharedGateway(pub Arc<dyn Gateway>);
 pub trait Gateway: Send + Sync {
     /// Calls an endpoint as a token would, with the checks of scopes, quotas and fields. It returns the reply's JSON.
     fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String, Error>>;
+    /// Returns whether the endpoint exists and can change data.
+    fn writes(&self, service: &str, endpoint: &str) -> bool;
     /// Refuses unless every scope of `wanted` is valid and is allowed by those of `held`.
     fn check_scopes(&self, held: &[String], wanted: &[String]) -> Result<(), Error>;
 }
@@ -63,5 +107,6 @@ pub struct GuestCall {
     pub json: String,
     /// The id under which the call takes effect once. It is empty if the call has none.
     pub request_id: String,
+    pub invoker: Invoker,
     pub time: Duration,
 }

@@ -7,17 +7,20 @@
 //! | [`http`] | requests and responses, and how the server passes a public request to a service |
 //! | [`settings`] | a guest's environment, scopes and limits |
 //! | [`run`] | one invocation, with the host calls `fetch` and `commons.call` |
+//! | [`replies`], [`effects`] | what a retried invocation finds of its earlier attempts |
 //! | [`code`], [`logs`], [`directory`] | stored code, stored log lines, and ids that are unique in the cluster |
 //! | [`site`] | the host names of apps, and the limits of their archives |
 //! | [`testing`] | an engine and a gateway for `Sandbox` tests |
 
 pub mod code;
 pub mod directory;
+pub mod effects;
 pub mod engine;
 pub mod gateway;
 pub mod http;
 pub mod logs;
 pub mod reasons;
+pub mod replies;
 pub mod run;
 pub mod settings;
 pub mod site;

@@ -1,5 +1,6 @@
 //! Runs one invocation of a guest, and answers its host calls.
 
+use crate::effects::Effects;
 use crate::engine::{Engine, Failure, Host, HostCall, HostReply, Invocation, Language, Program, Report, SharedEngine};
 use crate::gateway::{Context, Gateway, GuestCall, SharedGateway};
 use crate::http::{DEPTH_HEADER, Header, HttpRequest, HttpResponse};
@@ -16,6 +17,7 @@ use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
+use wire::error::reasons::ID_REUSED;
 
 /// The most guests that may wait for each other in a chain.
 pub const DEPTH_MAX: u32 = 8;
@@ -25,6 +27,9 @@ const CALLS_MAX: u32 = 1000;
 const REPLY_TIME: Duration = Duration::from_millis(300);
 /// The time for compiling, if the caller has no deadline.
 const COMPILE_TIME: Duration = Duration::from_secs(600);
+
+/// How much of a call's name or key an error quotes.
+const NAME_CHARS_MAX: usize = 128;
 
 /// Returns the code of a guest.
 pub type ReadCode<'a> = dyn Fn() -> BoxFuture<'a, Result<Vec<u8>>> + Send + Sync + 'a;
@@ -48,19 +53,27 @@ pub struct Ran {
 impl Guest<'_> {
     /// Compiles the guest on this node, and checks that it has its handler.
     pub async fn check(&self, cx: &Cx, context: &Context) -> Result<()> {
-        match self.invoke(cx, context, None).await?.result {
+        match self.invoke(cx, context, None, &Effects::default()).await?.result {
             Ok(_) => Ok(()),
             Err(Failure::Threw(why) | Failure::Limit(why) | Failure::Time(why)) => Err(BAD_CODE.because(why)),
             Err(failure) => Err(failure.into()),
         }
     }
 
-    /// Passes a request to the guest.
-    pub async fn run(&self, cx: &Cx, context: &Context, request: HttpRequest) -> Ran {
-        let (result, mut logged) = match self.invoke(cx, context, Some(request)).await {
+    /// Passes a request to the guest, and adds the writes that it makes to `effects`.
+    pub async fn run(&self, cx: &Cx, context: &Context, request: HttpRequest, effects: &Effects) -> Ran {
+        let (mut result, mut logged) = match self.invoke(cx, context, Some(request), effects).await {
             Ok(Report { result, logs }) => (result.map_err(Error::from), logs),
             Err(error) => (Err(error), vec![]),
         };
+        // The guest may have caught the error of the call that differed.
+        match (effects.conflict(), &mut result) {
+            (Some(conflict), Err(error)) if !error.detail.contains(&conflict) => {
+                error.detail += &format!("\n{conflict}")
+            }
+            (Some(conflict), Ok(_)) => logged.push(("warn".into(), conflict)),
+            _ => {}
+        }
         // Overload is not logged, because each line would add a write to it.
         if let Some(error) = result.as_ref().err().filter(|error| error.outcome != wire::Outcome::NotRun) {
             logged.push(("error".into(), error.detail.clone()));
@@ -68,7 +81,13 @@ impl Guest<'_> {
         Ran { result, logs: logs::lines(logged) }
     }
 
-    async fn invoke(&self, cx: &Cx, context: &Context, request: Option<HttpRequest>) -> Result<Report> {
+    async fn invoke(
+        &self,
+        cx: &Cx,
+        context: &Context,
+        request: Option<HttpRequest>,
+        effects: &Effects,
+    ) -> Result<Report> {
         if context.depth >= DEPTH_MAX {
             return Err(TOO_DEEP.because(format!("functions may call each other at most {DEPTH_MAX} levels deep")));
         }
@@ -78,7 +97,7 @@ impl Guest<'_> {
             ms => Duration::from_millis(ms).saturating_sub(REPLY_TIME).max(Duration::from_millis(ms / 2)),
         };
         let until = cx.node_context().now().plus(time);
-        let host = GuestHost { guest: self, cx, context, until, calls: Mutex::default() };
+        let host = GuestHost { guest: self, cx, context, effects, until, calls: Mutex::default() };
         let env = try_join_all(self.settings.env.iter().map(|(name, value)| host.variable(name, value))).await?;
         let invocation = Invocation {
             request,
@@ -110,6 +129,7 @@ struct GuestHost<'a, 'code> {
     guest: &'a Guest<'code>,
     cx: &'a Cx,
     context: &'a Context,
+    effects: &'a Effects,
     /// When the caller stops waiting.
     until: Time,
     /// How many calls the guest has made in total, and of each endpoint.
@@ -137,18 +157,31 @@ impl Host for GuestHost<'_, '_> {
                 let count = by_endpoint.entry(name.clone()).or_default();
                 *count += u32::from(key.is_empty());
                 let which = if key.is_empty() { json!(count) } else { json!(key) };
-                let request_id = match self.context.request_id.as_str() {
+                let request_id = match self.context.invoker().1 {
                     "" => String::new(),
                     id => hex(&Sha256::digest(json!([id, self.guest.label, name, which]).to_string())),
                 };
-                let call = GuestCall { request_id, ..self.call_of(&service, &endpoint, json) };
-                async move { self.limited(HttpResponse::json(200, gateway(self.cx)?.call(call).await?)) }.boxed()
+                self.call_catalogue(GuestCall { request_id, ..self.call_of(&service, &endpoint, json) }, which).boxed()
             }
         }
     }
 }
 
 impl GuestHost<'_, '_> {
+    /// `which` is the call's key, or its number among the calls of its endpoint.
+    async fn call_catalogue(&self, call: GuestCall, which: Value) -> HostReply {
+        let gateway = gateway(self.cx)?;
+        let write = (!call.request_id.is_empty() && gateway.writes(&call.service, &call.endpoint))
+            .then(|| format!("{}.{} #{which}", call.service, call.endpoint).chars().take(NAME_CHARS_MAX).collect());
+        let mut reply = gateway.call(call).await;
+        match (write, &mut reply) {
+            (Some(write), Ok(_)) => self.effects.add(write),
+            (Some(write), Err(error)) if error.is(&ID_REUSED) => error.detail = self.effects.add_conflict(write),
+            _ => {}
+        }
+        self.limited(HttpResponse::json(200, reply?))
+    }
+
     fn time_left(&self) -> Duration {
         self.cx.node_context().now().until(self.until).min(self.guest.settings.limits().wall)
     }
@@ -163,6 +196,7 @@ impl GuestHost<'_, '_> {
             endpoint: endpoint.into(),
             json,
             request_id: String::new(),
+            invoker: self.context.invoker().0,
             time: self.time_left(),
         }
     }

@@ -2,6 +2,7 @@
 
 mod end_users;
 mod isolation;
+mod retries;
 
 use anyhow::{Context, Result};
 use serde_json::{Value, json};

@@ -7,15 +7,15 @@ pub(crate) mod limits;
 pub(super) mod sessions;
 
 use super::api::Token;
-use super::{Caller, scope, secret};
+use super::{Caller, scope};
 use actors::call::{Answer, Call, Dispatch};
+use actors::call_id::CallId;
 use limits::Limits;
 use sdk::EndUser;
 use sdk::end_user::UserEntry;
 use sessions::Session;
 use std::sync::Arc;
 use wire::error::reasons;
-use wire::rpc::RequestId;
 use wire::{Endpoint, Error, Kind};
 
 /// The credentials of one end user.
@@ -43,21 +43,11 @@ impl UserProof {
 
 /// Gives each end user a name space of request ids, so that nobody can read or block the reply of another.
 pub(super) fn separate_request_id(caller: &Caller, call: Call) -> Call {
-    let id = match &call.request_id {
-        _ if !caller.is_end_user() => return call,
-        RequestId::None => return call,
-        RequestId::Caller(id) => format!("caller {id}"),
-        RequestId::Session { client, n, .. } => format!("session {client} {n}"),
-    };
-    // Callers who are not signed in cannot be told apart, so only the same request counts as a retry.
-    let user = caller.end_user();
-    let owner = if user.is_signed_in() { ("user", user.id.as_bytes()) } else { ("request", &call.body[..]) };
-    let request_id = format!(" {} {} {}", owner.0, short_digest(owner.1), short_digest(id.as_bytes()));
-    Call { request_id: RequestId::Caller(request_id), ..call }
-}
-
-fn short_digest(bytes: &[u8]) -> String {
-    sdk::hex(&secret::digest(bytes)[..20])
+    let id = caller.is_end_user().then(|| CallId::end_user(&caller.end_user(), &call.body, &call.request_id));
+    match id.flatten() {
+        Some(id) => Call { request_id: id.into(), ..call },
+        None => call,
+    }
 }
 
 /// Runs a call with the endpoint's end-user function.

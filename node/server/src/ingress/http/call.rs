@@ -120,7 +120,7 @@ async fn respond(ingress: &IngressState, parts: &Parts, (resolved, request): Pre
         response = reply::sensitive(response);
     }
     if has_id {
-        headers::set_idempotency_retention(response.headers_mut());
+        headers::set_idempotency_retention(response.headers_mut(), &resolved.endpoint);
     }
     Ok(response)
 }

@@ -49,8 +49,16 @@ pub fn request_id(headers: &HeaderMap) -> Result<RequestId, Error> {
     Ok(RequestId::Caller(id.to_string()))
 }
 
-pub fn set_idempotency_retention(headers: &mut HeaderMap) {
-    headers.insert(KEPT, HeaderValue::from_static("86400"));
+/// States how long the reply is stored. A reply that holds a secret is deleted early.
+pub fn set_idempotency_retention(headers: &mut HeaderMap, endpoint: &wire::Endpoint) {
+    let seconds = match (endpoint.service, endpoint.public_name()) {
+        ("account", "CreateToken" | "CreatePublishableToken") => 600,
+        ("otp", "Enroll") => 3600,
+        // The reply is deleted when its code expires, and its `expires_at` says when that is.
+        ("otp", "Generate" | "Send") => return,
+        _ => actors::call_id::Origin::Caller.retention().as_secs(),
+    };
+    headers.insert(KEPT, seconds.into());
 }
 
 /// Returns whether the caller accepts a stale read.

@@ -83,7 +83,7 @@ async fn take(
     let (name, is_named) = match upload {
         RequestId::Caller(name) => (name, true),
         // The service keeps no result for a name that starts with a space.
-        _ => (format!(" {:032x}", rand::random::<u128>()), false),
+        _ => (actors::call_id::CallId::generated(rand::random()).key().into(), false),
     };
     let conditions = Conditions::of(&parts.headers);
     let (ingress, digest) = (ingress.clone(), String::new());

@@ -27,7 +27,7 @@ pub async fn put(mut route_call: RouteCall, parts: &Parts, body: &mut Body) -> R
         (route_call.visit.content, route_call.visit.is_last) = (content, ends && completes);
         // Any other piece may come twice. With a space the id is no caller's.
         let id = match route_call.visit.is_last {
-            true => RequestId::Caller(format!(" {:032x}", rand::random::<u128>())),
+            true => actors::call_id::CallId::generated(rand::random()).into(),
             false => RequestId::None,
         };
         let served = route_call.insist(id).await?;

@@ -1,0 +1,189 @@
+//! [`CallId`], a request id together with its origin, which decides how long its idempotency record is kept (P5).
+//!
+//! Calls carry an id as the text of [`RequestId::Caller`], and this module is the only one that reads or writes the
+//! form of that text. The *key* is the part that is stored. It must never change, because it finds the records of
+//! earlier releases and determines the ids of new entities (P12).
+//!
+//! | origin | key | retention |
+//! |---|---|---|
+//! | [`Origin::Caller`] | the caller's own text, which has no space | 24 hours |
+//! | [`Origin::EndUser`] | ` user USER ID` or ` request BODY ID`, with digests | 24 hours |
+//! | [`Origin::Guest`] | ` guest DIGEST` | 24 hours |
+//! | [`Origin::Service`] | any other text that starts with a space | 24 hours |
+//! | [`Origin::Session`] | ` CLIENT N`, or a guest's key | 10 minutes |
+//! | [`Origin::Job`] | ` job ID`, or a guest's key | 7 days |
+//!
+//! The id of a handler's inner call is the handler's id, a space and a number, so it has the same origin. A guest's key
+//! does not show that a session or a job started the guest. Since format 5, a tag before the key says so.
+
+use sha2::{Digest, Sha256};
+use std::borrow::Cow;
+use std::time::Duration;
+use wire::rpc::RequestId;
+
+/// The tags, which start with a character that no key has.
+const TAGS: [(&str, Origin); 2] = [("\tsession", Origin::Session), ("\tjob", Origin::Job)];
+
+/// Who made a request id, and so who may retry under it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Origin {
+    /// The holder of an ordinary token chose it.
+    Caller,
+    /// An end user chose it.
+    EndUser,
+    /// A function or an app derived it from the id of its invocation.
+    Guest,
+    /// A service passed it to [`sdk::Cx::under`]. It may be derived from a caller's id, so it must last as long.
+    Service,
+    /// A client library or a node generated it, and retries only until the call's deadline.
+    Session,
+    /// A job generated it. This includes the jobs that run functions for events and schedules.
+    Job,
+}
+
+impl Origin {
+    /// Returns how long a call may be retried under an id of this origin.
+    pub const fn retention(self) -> Duration {
+        match self {
+            Origin::Caller | Origin::EndUser | Origin::Guest | Origin::Service => Duration::from_secs(24 * 3600),
+            Origin::Session => Duration::from_secs(600),
+            Origin::Job => sdk::runtime::JOB_CALLS_KEPT,
+        }
+    }
+
+    fn of_key(key: &str) -> Origin {
+        let Some(derived) = key.strip_prefix(' ') else { return Origin::Caller };
+        match derived.split(' ').next().unwrap_or_default() {
+            "user" | "request" => Origin::EndUser,
+            "guest" => Origin::Guest,
+            "job" => Origin::Job,
+            client if client.len() == 32 && client.bytes().all(|byte| byte.is_ascii_hexdigit()) => Origin::Session,
+            _ => Origin::Service,
+        }
+    }
+}
+
+/// A request id whose idempotency record is stored under a key and expires by the clock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CallId<'a> {
+    origin: Origin,
+    key: Cow<'a, str>,
+}
+
+impl<'a> CallId<'a> {
+    /// Reads the text of a [`RequestId::Caller`], or a stored key.
+    pub fn parse(text: &'a str) -> CallId<'a> {
+        let tagged = TAGS.iter().find_map(|(tag, origin)| Some((*origin, text.strip_prefix(tag)?)));
+        let (origin, key) = tagged.unwrap_or_else(|| (Origin::of_key(text), text));
+        CallId { origin, key: key.into() }
+    }
+
+    /// Returns the id of the `n`th call that a handler makes under `outer`. A retried handler gets the same id (P12).
+    pub fn inner(outer: &RequestId, n: u32) -> Option<CallId<'static>> {
+        let (origin, key) = match outer {
+            RequestId::None => return None,
+            RequestId::Caller(text) => {
+                let CallId { origin, key } = CallId::parse(text);
+                (origin, format!("{key} {n}"))
+            }
+            RequestId::Session { client, n: outer, .. } => (Origin::Session, format!(" {client:032x} {outer} {n}")),
+        };
+        Some(CallId { origin, key: key.into() })
+    }
+
+    /// Returns the id of a call that has none of its own, so that the node can retry it. `random` must be unguessable.
+    pub fn generated(random: u128) -> CallId<'static> {
+        CallId { origin: Origin::Session, key: format!(" {random:032x}").into() }
+    }
+
+    /// Returns the id of a guest's call. An `origin` other than [`Origin::Guest`] needs format 5.
+    pub fn guest(digest: &str, origin: Origin) -> CallId<'static> {
+        CallId { origin, key: format!(" guest {digest}").into() }
+    }
+
+    /// Moves `id` into the name space of one end user, so that nobody can read or block the reply of another. Callers
+    /// who are not signed in cannot be told apart, so for them only the same `body` counts as a retry.
+    pub fn end_user(user: &sdk::EndUser, body: &[u8], id: &RequestId) -> Option<CallId<'static>> {
+        let digest = |bytes: &[u8]| sdk::hex(&Sha256::digest(bytes)[..20]);
+        let id = digest(describe(id)?.as_bytes());
+        let (kind, owner) = if user.is_signed_in() { ("user", user.id.as_bytes()) } else { ("request", body) };
+        Some(CallId { origin: Origin::EndUser, key: format!(" {kind} {} {id}", digest(owner)).into() })
+    }
+
+    pub fn origin(&self) -> Origin {
+        self.origin
+    }
+
+    /// Returns the text under which the id's records are stored.
+    pub fn key(&self) -> &str {
+        &self.key
+    }
+
+    /// Returns the id that a caller would fence to stop this call (P6): its own, or that of the outermost handler.
+    pub(crate) fn fenced_as(&self) -> Option<&str> {
+        self.key.split(' ').next().filter(|_| self.origin == Origin::Caller)
+    }
+
+    /// Returns whether the key alone would give the id another origin.
+    pub(crate) fn is_tagged(&self) -> bool {
+        self.origin != Origin::of_key(&self.key)
+    }
+}
+
+impl From<CallId<'_>> for RequestId {
+    fn from(id: CallId<'_>) -> RequestId {
+        match TAGS.iter().find(|(_, origin)| *origin == id.origin && id.is_tagged()) {
+            Some((tag, _)) => RequestId::Caller(format!("{tag}{}", id.key)),
+            None => RequestId::Caller(id.key.into_owned()),
+        }
+    }
+}
+
+/// Returns a text that is the same for every attempt of a call, from which other ids are derived.
+pub fn describe(id: &RequestId) -> Option<String> {
+    match id {
+        RequestId::None => None,
+        RequestId::Caller(text) => Some(format!("caller {}", CallId::parse(text).key)),
+        RequestId::Session { client, n, .. } => Some(format!("session {client} {n}")),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn caller(text: &str) -> RequestId {
+        RequestId::Caller(text.into())
+    }
+
+    /// The keys are those that `db3261c` stores.
+    #[test]
+    fn keys_are_as_released_and_origins_survive_the_wire_and_inner_calls() {
+        let (ann, session) = (sdk::EndUser::default().id("ann".into()), RequestId::Session { client: 7, n: 3, low: 1 });
+        let end_user = |user| CallId::end_user(user, b"body", &caller("k")).unwrap();
+        let (anonymous, client) = (sdk::EndUser::default(), " 00000000000000000000000000000007");
+        let id = "67b4591137569f5eee084661cfde146949fd44dc";
+        let rows = [
+            (CallId::parse("job"), "job".to_string(), Origin::Caller),
+            (end_user(&ann), format!(" user 49915e0d7d4b402e3017d010bc1c0e83cac6c797 {id}"), Origin::EndUser),
+            (end_user(&anonymous), format!(" request 230d8358dc8e8890b4c58deeb62912ee2f20357a {id}"), Origin::EndUser),
+            (CallId::guest("ab", Origin::Guest), " guest ab".into(), Origin::Guest),
+            (CallId::guest("ab", Origin::Job), " guest ab".into(), Origin::Job),
+            (CallId::guest("ab", Origin::Session), " guest ab".into(), Origin::Session),
+            (CallId::parse(" enqueue 1"), " enqueue 1".into(), Origin::Service),
+            (CallId::parse(" job 5"), " job 5".into(), Origin::Job),
+            (CallId::generated(7), client.into(), Origin::Session),
+            (CallId::inner(&session, 0).unwrap(), format!("{client} 3 0"), Origin::Session),
+        ];
+        for (id, key, origin) in rows {
+            assert_eq!((id.key(), id.origin()), (key.as_str(), origin));
+            // An older node would store a tag as part of the key.
+            let needs_tag = key.starts_with(" guest") && origin != Origin::Guest;
+            let sent = RequestId::from(id);
+            assert_eq!(sent != caller(&key), needs_tag, "{sent:?}");
+            assert_eq!(describe(&sent), Some(format!("caller {key}")));
+            let RequestId::Caller(inner) = CallId::inner(&sent, 2).unwrap().into() else { panic!("it has a text") };
+            assert_eq!(CallId::parse(&inner), CallId { origin, key: format!("{key} 2").into() });
+        }
+    }
+}

@@ -1,0 +1,95 @@
+//! Tests of invocations that are retried under a request id.
+
+use super::*;
+use futures::future::BoxFuture;
+use sdk::Format;
+use service_support_guest::gateway::{Gateway, GuestCall, Invoker, SharedGateway};
+use std::sync::atomic::{AtomicU32, Ordering};
+use wire::error::reasons::ID_REUSED;
+
+fn retry(sandbox: &Sandbox, id: &str, request: Value) -> Result<Value> {
+    let context = Context { request_id: id.into(), ..Context::default() };
+    let request = CallRequest::default().name("hello".into()).request(object(request)).context(context);
+    Ok(sandbox.call(request)?.response.0.into())
+}
+
+/// The function responds with the number of its run and a text that must not be stored in the clear.
+fn counting_runs() -> Sandbox {
+    let (sandbox, runs) = (Sandbox::new(service()), AtomicU32::new(0));
+    sandbox.provide(Arc::new(FakeGateway::default().shared()));
+    sandbox.provide(Arc::new(engine(move |_, invocation| {
+        let run = if invocation.request.is_some() { runs.fetch_add(1, Ordering::Relaxed) + 1 } else { 0 };
+        (vec![], responded(&json!({ "run": run, "text": "private" }).to_string()))
+    })));
+    sandbox.call(script("a")).unwrap();
+    sandbox
+}
+
+#[test]
+fn the_first_response_is_returned_until_the_id_expires() {
+    for (invoker, seconds) in [(Invoker::Caller, 86_400), (Invoker::Session, 600), (Invoker::Trigger, 7 * 86_400)] {
+        let (sandbox, id) = (counting_runs(), invoker.request_id("one"));
+        let run = |id: &str| retry(&sandbox, id, json!({})).unwrap()["run"].take();
+        assert_eq!([run(&id), run("two"), run(&id), run(""), run("")], [1, 2, 1, 3, 4]);
+        sandbox.advance(Duration::from_secs(seconds - 1));
+        assert_eq!(run(&id), 1);
+        sandbox.advance(Duration::from_secs(1));
+        assert_eq!(run(&id), 5);
+    }
+}
+
+#[test]
+fn a_stored_response_is_encrypted_belongs_to_its_request_and_outlives_the_function() {
+    let sandbox = counting_runs();
+    let rows = sandbox.row_count();
+    retry(&sandbox, "", json!({})).unwrap();
+    assert_eq!(sandbox.row_count(), rows, "a call without a request id stores nothing");
+    let first = retry(&sandbox, "one", json!({"n": 1})).unwrap();
+    assert!(sandbox.row_count() > rows && !sandbox.dump().concat().contains("private"));
+    assert!(retry(&sandbox, "one", json!({"n": 2})).unwrap_err().is(&ID_REUSED));
+    assert!(retry(&sandbox.account("other"), "one", json!({"n": 1})).unwrap_err().is(&NOT_FOUND));
+    sandbox.call(DeleteRequest { name: "hello".into() }).unwrap();
+    assert_eq!(retry(&sandbox, "one", json!({"n": 1})).unwrap(), first);
+}
+
+#[test]
+fn nothing_is_stored_while_older_nodes_run() {
+    let sandbox = counting_runs();
+    sandbox.set_format(Format::V4);
+    let rows = sandbox.row_count();
+    assert_ne!(retry(&sandbox, "one", json!({})).unwrap(), retry(&sandbox, "one", json!({})).unwrap());
+    assert_eq!(sandbox.row_count(), rows);
+}
+
+/// Refuses every `Debit` after the first, as a shard does if the body has changed.
+#[derive(Default)]
+struct ChangedDebits(AtomicU32);
+
+impl Gateway for ChangedDebits {
+    fn call(&self, call: GuestCall) -> BoxFuture<'static, Result<String>> {
+        let is_changed = call.endpoint == "Debit" && self.0.fetch_add(1, Ordering::Relaxed) > 0;
+        Box::pin(async move { if is_changed { Err(ID_REUSED.refuse("reused")) } else { Ok("{}".into()) } })
+    }
+
+    fn writes(&self, _: &str, endpoint: &str) -> bool {
+        endpoint != "Read"
+    }
+
+    fn check_scopes(&self, _: &[String], _: &[String]) -> Result<()> {
+        Ok(())
+    }
+}
+
+#[test]
+fn a_failed_invocation_runs_again_and_a_different_write_is_explained() {
+    let (sandbox, _) = sandbox();
+    sandbox.provide(Arc::new(SharedGateway(Arc::new(ChangedDebits::default()))));
+    sandbox.call(script("a")).unwrap();
+    let first = retry(&sandbox, "one", json!({"calls": ["Read", "Debit", "Credit"], "fail": true})).unwrap_err();
+    assert!(first.is(&FAILED) && !first.detail.contains("earlier attempt"), "{first}");
+    let second = retry(&sandbox, "one", json!({"calls": ["Read", "Debit"], "fail": true})).unwrap_err();
+    let explanation = "wallet.Debit #1 with a different body. That call stands, and this one was refused. \
+        Calls that are known to have taken effect: wallet.Debit #1, wallet.Credit #1";
+    assert!(second.is(&FAILED) && second.detail.ends_with(explanation), "{second}");
+    assert!(log(&sandbox).contains(explanation));
+}

@@ -1,0 +1,196 @@
+//! Stored replies, which let a retried invocation return the response of its first successful attempt.
+//!
+//! Each invocation that has a request id is an entity of its own, with one encrypted row that expires with the id. The
+//! row holds the response once an attempt has succeeded. Until then the guest runs again, and the row lists the writes
+//! that failed attempts have made. Nothing is stored before format 5 is active.
+
+use crate::effects::Effects;
+use crate::gateway::{Context, Invoker};
+use crate::http::HttpResponse;
+use schemars::JsonSchema;
+use sdk::{Bytes, Cx, Error, Format, Key, Read, Request, Result, Row, Service, Tx, View, hex};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
+use std::marker::PhantomData;
+use std::sync::Arc;
+use std::time::Duration;
+use wire::endpoint::{decode, encode, kind};
+use wire::error::reasons::{DISK_FULL, ID_REUSED};
+use wire::{Outcome, api_types};
+
+/// The sealed [`Attempts`] of an invocation.
+static ATTEMPTS: Row<Bytes> = Row::new("attempts").expiring();
+const SEAL_LABEL: &str = "attempts";
+/// How long the router may repeat a `~Record` call.
+const RECORD_RETRY_TIME: Duration = Duration::from_secs(60);
+
+/// A service that runs guests.
+pub trait GuestService: Clone + Default + Send + Sync + 'static {
+    const NAME: &'static str;
+}
+
+api_types! {
+    /// What the attempts of one invocation have done.
+    pub struct Attempts {
+        /// The digest of the request that succeeded.
+        pub request: Bytes,
+        /// The response of the first attempt that succeeded.
+        pub response: Option<HttpResponse>,
+        /// The writes that failed attempts have made.
+        pub writes: Vec<String>,
+    }
+}
+
+macro_rules! requests {
+    ($($(#[$doc:meta])* $kind:ident $name:ident {$($field:ident: $type:ty),*} -> $response:ty, frees $frees:literal;)*) => {$(
+        $(#[$doc])*
+        #[derive(Clone, Default, Serialize, Deserialize, JsonSchema)]
+        #[serde(default, bound(deserialize = "S: Default", serialize = ""))]
+        #[schemars(bound = "S: Default", rename = "GuestAttemptRequest")]
+        struct $name<S> {
+            invocation: String,
+            $($field: $type,)*
+            #[serde(skip)]
+            service: PhantomData<S>,
+        }
+
+        impl<S: GuestService> Request for $name<S> {
+            type Response = $response;
+            type Kind = kind::$kind;
+            const SERVICE: &'static str = S::NAME;
+            const ENDPOINT: &'static str = concat!("~", stringify!($name));
+            const KEY: &'static str = "invocation";
+            const INTERNAL: bool = true;
+            const SENSITIVE: bool = true;
+            const FREES: bool = $frees;
+            const SINCE: Format = Format::V5;
+            const BODY_BYTES_MAX: usize = 3 << 20;
+
+            fn key(&self) -> Key {
+                Key::of(&self.invocation)
+            }
+        }
+    )*};
+}
+
+requests! {
+    /// Leaves only its idempotency record. It is allowed on a full disk, where a function may have to delete data.
+    Command Start {} -> (), frees true;
+    /// Reads the attempts.
+    Query Recall {} -> Attempts, frees false;
+    /// Stores an attempt, and returns whether it was stored. An earlier success is never replaced.
+    Command Record { attempts: Attempts, seconds: u64 } -> bool, frees false;
+}
+
+/// Adds the row and the internal endpoints to a service.
+pub fn declare<S: GuestService>(service: Service) -> Service {
+    service
+        .row(&ATTEMPTS)
+        .command(|_: &mut Tx, _: Start<S>| Ok(()))
+        .query(|view: &View, _: Recall<S>| read(view))
+        .command(record::<S>)
+}
+
+fn read(rows: &impl Read) -> Result<Attempts> {
+    rows.get(&ATTEMPTS)?.map_or_else(|| Ok(Attempts::default()), |sealed| decode(&rows.open(SEAL_LABEL, &sealed)?))
+}
+
+fn record<S>(tx: &mut Tx, req: Record<S>) -> Result<bool> {
+    tx.keep_reply_until(tx.now().plus(RECORD_RETRY_TIME));
+    if read(tx)?.response.is_some() {
+        return Ok(false);
+    }
+    let (sealed, due) = (tx.seal(SEAL_LABEL, &encode(&req.attempts)?), tx.now().plus(Duration::from_secs(req.seconds)));
+    tx.put_until(&ATTEMPTS, &sealed, due).map(|()| true)
+}
+
+/// An invocation that may be retried.
+pub struct Retriable<'a, S> {
+    cx: &'a Cx,
+    invoker: Invoker,
+    /// The invocation's entity, or `None` if nothing is stored for it.
+    entity: Option<String>,
+    request: Bytes,
+    service: PhantomData<S>,
+}
+
+impl<'a, S: GuestService> Retriable<'a, S> {
+    /// Identifies the invocation of the guest `label` under the request id of `context`.
+    pub fn new(cx: &'a Cx, label: &str, context: &Context) -> Retriable<'a, S> {
+        let (invoker, id) = context.invoker();
+        // The entity's id is longer than any guest's name.
+        let entity = || format!("invocation:{}", hex(&Sha256::digest(serde_json::json!([label, id]).to_string())));
+        let entity = (!id.is_empty() && cx.is_active(Format::V5)).then(entity);
+        Retriable { cx, invoker, entity, request: Bytes::default(), service: PhantomData }
+    }
+
+    /// Ties the stored reply to `request`, for a request id that does not depend on it.
+    pub fn with_request(mut self, request: &impl Serialize) -> Result<Self> {
+        if self.entity.is_some() {
+            self.request = Bytes(Sha256::digest(encode(request)?).to_vec());
+        }
+        Ok(self)
+    }
+
+    /// Makes one write under the handler's own request id. The guest's calls have other ids, so without this write an
+    /// outcome lookup would not see the invocation, and a fence would not stop it (P6).
+    pub async fn announce(&self) -> Result<()> {
+        let Some(invocation) = self.entity.clone().filter(|_| self.invoker == Invoker::Caller) else { return Ok(()) };
+        self.cx.call(Start::<S> { invocation, service: PhantomData }).await.map_err(without_id)
+    }
+
+    /// Returns the stored response if an earlier attempt succeeded, and otherwise makes an attempt. An attempt has
+    /// succeeded if its status is below 400.
+    pub async fn run<F>(&self, attempt: impl FnOnce(Arc<Effects>) -> F) -> Result<HttpResponse>
+    where
+        F: Future<Output = Result<HttpResponse>>,
+    {
+        let Some(invocation) = &self.entity else { return attempt(Arc::default()).await };
+        // Attempts differ in these calls, so they must not count towards the request ids of the caller's later commands.
+        let cx = self.cx.under(&format!(" attempt {}", hex(&self.cx.node_context().random::<16>())));
+        let recall = || cx.call(Recall::<S> { invocation: invocation.clone(), service: PhantomData });
+        let record = |attempts| {
+            let seconds = self.invoker.retention().as_secs();
+            cx.call(Record::<S> { invocation: invocation.clone(), attempts, seconds, service: PhantomData })
+        };
+        let earlier = recall().await.map_err(without_id)?;
+        if let Some(response) = self.replay(&earlier)? {
+            return Ok(response);
+        }
+        let effects = Arc::new(Effects::after(earlier.writes.clone()));
+        let response = match attempt(effects.clone()).await {
+            Ok(response) if response.status < 400 => response,
+            failed => {
+                if effects.writes() != earlier.writes {
+                    // The list only explains a later error, and the caller needs the present one.
+                    let _ = record(Attempts::default().writes(effects.writes())).await;
+                }
+                return failed;
+            }
+        };
+        match record(Attempts::default().request(self.request.clone()).response(Some(response.clone()))).await {
+            // A concurrent attempt succeeded first, and both callers must get the same response.
+            Ok(false) => Ok(self.replay(&recall().await.map_err(not_stored)?)?.unwrap_or(response)),
+            // A guest that only reads or deletes must keep working on a full disk.
+            Err(error) if !error.is(&DISK_FULL) => Err(not_stored(error)),
+            _ => Ok(response),
+        }
+    }
+
+    fn replay(&self, attempts: &Attempts) -> Result<Option<HttpResponse>> {
+        if attempts.response.is_some() && attempts.request != self.request {
+            return Err(ID_REUSED.refuse("this request id was used for another call; use a new one"));
+        }
+        Ok(attempts.response.clone())
+    }
+}
+
+/// Removes the name of an internal endpoint from an error, so that it gets the name of the caller's.
+fn without_id(error: Error) -> Error {
+    Error { id: String::new(), ..error }
+}
+
+fn not_stored(error: Error) -> Error {
+    let detail = format!("the code ran, but its response could not be stored for retries: {}", error.detail);
+    Error { detail, outcome: Outcome::Unknown, ..without_id(error) }
+}

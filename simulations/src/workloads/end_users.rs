@@ -1,0 +1,85 @@
+//! End users share a table under the rule `owner == $user`, and all use the same request ids. Each write takes effect
+//! once and is repeated with its first reply, and nobody reads or changes another user's record. The table is split
+//! after one record, so that the rules are also checked across groups.
+
+use super::{broken, sure};
+use crate::run::{Client, Run};
+use futures::future::try_join_all;
+use sdk::end_user::{EndUser, NOT_ALLOWED};
+use sdk::{Json, JsonObject, Request, Service};
+use services::db::*;
+use std::fmt::Debug;
+
+const USERS: [&str; 2] = ["ann", "bob"];
+const TABLE: &str = "notes";
+
+struct User<'a> {
+    client: Client,
+    db: &'a Service,
+    user: EndUser,
+}
+
+impl User<'_> {
+    async fn call<R: Request>(&self, id: &str, request: R) -> Result<R::Response, wire::Error> {
+        self.client.call_as_user(self.db, &self.user, id, request).await
+    }
+
+    /// Makes a write and repeats it, as a client that has lost the reply would.
+    async fn write<R: Request<Response: PartialEq + Debug>>(
+        &self,
+        id: &str,
+        request: R,
+    ) -> Result<R::Response, String> {
+        let (first, retry) = (self.call(id, request.clone()).await, self.call(id, request).await);
+        if first != retry {
+            return broken(format!("{id} of {} returned {first:?} and then {retry:?}", self.user.id));
+        }
+        sure(id, first)
+    }
+}
+
+pub async fn run(run: Run) -> Result<(), String> {
+    let (client, db) = (run.client(run.account()), service());
+    sure(
+        "a table",
+        client.call(ConfigureTableRequest { table: TABLE.into(), split_rows: 1, ..Default::default() }).await,
+    )?;
+    let own = || "owner == $user".to_string();
+    let rules = SetRulesRequest::default().table(TABLE.into()).read(own()).create(own()).update(own()).delete(own());
+    sure("the rules", client.call(rules).await)?;
+    for name in USERS {
+        let first = CreateRequest { table: TABLE.into(), id: name.into(), record: record(name, 0) };
+        sure("a record", client.call(first).await)?;
+    }
+    let user =
+        |name: &str| User { client: run.client(run.account()), db: &db, user: EndUser::default().id(name.into()) };
+    try_join_all([work(&run, user(USERS[0]), USERS[1]), work(&run, user(USERS[1]), USERS[0])]).await.map(drop)
+}
+
+fn record(owner: &str, n: i64) -> JsonObject {
+    [("owner".into(), Json(owner.into())), ("n".into(), Json(n.into()))].into()
+}
+
+/// Each round creates a record, updates the user's first one, tries to take over that of `other`, and deletes the new one.
+async fn work(run: &Run, me: User<'_>, other: &str) -> Result<(), String> {
+    let (name, table) = (me.user.id.as_str(), || TABLE.to_string());
+    for n in (1..i64::MAX).take_while(|n| *n == 1 || run.goes_on()) {
+        let create = CreateRequest { table: table(), id: String::new(), record: record(name, n) };
+        let created = me.write(&format!("create-{n}"), create).await?.id;
+        let update =
+            |id: &str| UpdateRequest { table: table(), id: id.into(), record: record(name, n), ..Default::default() };
+        me.write(&format!("update-{n}"), update(name)).await?;
+        let stolen = me.call(&format!("steal-{n}"), update(other)).await;
+        if !stolen.as_ref().is_err_and(|error| error.is(&NOT_ALLOWED)) {
+            return broken(format!("{name} changed the record of {other}: {stolen:?}"));
+        }
+        let page = sure("a read", me.call(&format!("read-{n}"), ReadV2Request::default().table(table())).await)?;
+        let is_current = |found: &JsonObject| found.0["owner"] == name && found.0["n"] == n;
+        if page.records.len() != 2 || !page.records.iter().all(is_current) {
+            return broken(format!("in round {n}, {name} reads {:?}", page.records));
+        }
+        me.write(&format!("delete-{n}"), DeleteRequest { table: table(), id: created, if_version: 0 }).await?;
+        run.pause(600).await;
+    }
+    Ok(())
+}

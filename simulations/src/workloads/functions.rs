@@ -1,0 +1,124 @@
+//! Callers and events run functions that write and sometimes fail. Each invocation takes effect once however often it is
+//! attempted, and all successful attempts return the same response.
+
+use super::{broken, sure};
+use crate::guests::{COUNT, PAY};
+use crate::run::{Client, Run};
+use futures::future::{try_join, try_join3};
+use sdk::{Json, JsonObject};
+use service_support_guest::gateway::Context;
+use services::function::{CallRequest, DeployRequest, FAILED};
+use services::{cache, event, wallet};
+
+const TOPIC: &str = "orders";
+const BALANCE: i64 = 10_000;
+
+pub async fn run(run: Run) -> Result<(), String> {
+    let client = run.client(run.account());
+    let credit = wallet::CreditRequest { amount: BALANCE, reference: "seed".into(), ..Default::default() };
+    sure("a credit", client.call(credit).await)?;
+    sure(
+        "a write",
+        client.call(cache::SetRequest { key: COUNT.into(), value: "0".into(), ..Default::default() }).await,
+    )?;
+    for (name, topic) in [(PAY, TOPIC), (COUNT, "")] {
+        let deploy = DeployRequest::default().name(name.into()).runtime("js".into()).source(name.into());
+        sure("a deploy", client.call(deploy.topic(topic.into()).context(context(name))).await)?;
+    }
+    let (called, published, ()) = try_join3(pay(&run, &client), publish(&run, &client), count(&run, &client)).await?;
+    let mut orders = [called, published].concat();
+    orders.sort();
+    loop {
+        let paid = paid_orders(&client).await?;
+        if let Some(twice) = paid.windows(2).find(|pair| pair[0] == pair[1]) {
+            return broken(format!("the order {} was paid twice", twice[0]));
+        }
+        // Events may still wait for a retry. The workload's time limit catches one that is never paid.
+        if paid == orders || run.leapt() {
+            return Ok(());
+        }
+        run.pause(2000).await;
+    }
+}
+
+/// Returns the context that the ingress would add to a call with this request id.
+fn context(id: &str) -> Context {
+    Context { scopes: vec!["admin".into()], request_id: id.into(), depth: 0, time_ms: 5000 }
+}
+
+fn order_request(order: &str) -> JsonObject {
+    [("order".into(), Json(order.into()))].into()
+}
+
+/// Repeats an invocation until it succeeds. Returns `None` if it writes something else than an earlier attempt did.
+async fn invoke(run: &Run, client: &Client, name: &str, order: &str) -> Result<Option<JsonObject>, String> {
+    let request = CallRequest::default().name(name.into()).request(order_request(order)).context(context(order));
+    loop {
+        match client.call(request.clone()).await {
+            Err(error) if error.detail.contains("cache.Set #1 with a different body") => return Ok(None),
+            Err(error) if error.is(&FAILED) => run.pause(200).await,
+            reply => return Ok(Some(sure("an invocation", reply)?.response)),
+        }
+    }
+}
+
+/// Sends each order twice at once, and once more afterwards. Returns the orders.
+async fn pay(run: &Run, client: &Client) -> Result<Vec<String>, String> {
+    let mut orders = vec![];
+    while run.goes_on() || orders.is_empty() {
+        let order = format!("call {}", orders.len());
+        let attempt = || invoke(run, client, PAY, &order);
+        let (first, second) = try_join(attempt(), attempt()).await?;
+        let third = attempt().await?;
+        if first != second || first != third {
+            return broken(format!("{order} was answered with {first:?}, {second:?} and {third:?}"));
+        }
+        orders.push(order);
+        run.pause(600).await;
+    }
+    Ok(orders)
+}
+
+async fn publish(run: &Run, client: &Client) -> Result<Vec<String>, String> {
+    let mut orders = vec![];
+    while run.goes_on() || orders.is_empty() {
+        let order = format!("event {}", orders.len());
+        let event = event::PublishRequest { topic: TOPIC.into(), message: order_request(&order), key: String::new() };
+        sure("an event", client.call(event).await)?;
+        orders.push(order);
+        run.pause(2000).await;
+    }
+    Ok(orders)
+}
+
+/// Every invocation adds one, also if it ends with the error that its retry wrote something else.
+async fn count(run: &Run, client: &Client) -> Result<(), String> {
+    for n in (1..u64::MAX).take_while(|n| *n == 1 || run.goes_on()) {
+        let order = format!("count {n}");
+        let first = invoke(run, client, COUNT, &order).await?;
+        if first.is_some() && invoke(run, client, COUNT, &order).await? != first {
+            return broken(format!("the retry of {order} did not return {first:?}"));
+        }
+        let counted = sure("a read", client.call(cache::GetRequest { key: COUNT.into() }).await)?.value;
+        if counted != n.to_string() {
+            return broken(format!("{n} invocations counted to {counted}"));
+        }
+        run.pause(600).await;
+    }
+    Ok(())
+}
+
+/// Returns the references of all debits, sorted.
+async fn paid_orders(client: &Client) -> Result<Vec<String>, String> {
+    let (mut paid, mut cursor) = (vec![], String::new());
+    loop {
+        let request = wallet::TransactionsRequest { limit: 100, cursor, include_hidden: true, ..Default::default() };
+        let page = sure("a statement", client.call(request).await)?;
+        paid.extend(page.transactions.into_iter().filter(|entry| entry.amount < 0).map(|entry| entry.reference));
+        if page.cursor.is_empty() {
+            paid.sort();
+            return Ok(paid);
+        }
+        cursor = page.cursor;
+    }
+}

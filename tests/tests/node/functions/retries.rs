@@ -1,0 +1,95 @@
+//! Tests that every kind of caller can retry for as long as the manual says, across restarts with a later clock.
+
+use super::SOON;
+use anyhow::{Context, Result};
+use serde_json::{Value, json};
+use tests::faults::Clock;
+use tests::http::Http;
+use tests::{Setup, Verb, wait};
+
+const MINUTE_MS: i64 = 60_000;
+const DAY_MS: i64 = 24 * 60 * MINUTE_MS;
+
+/// The reference of the debit depends on a read, and the response is random.
+const BUY: &str = "exports.buy = async () => {
+    const { balance } = await commons.call('wallet', 'Balance', {});
+    await commons.call('wallet', 'Debit', { amount: 1, reference: 'at ' + balance });
+    return { receipt: crypto.randomUUID(), time: Date.now() } }";
+/// It pays, and then fails until the cache key `open` exists.
+const SHIP: &str = "exports.ship = async ({ body }) => {
+    await commons.call('wallet', 'Transfer', { from_id: 'default', to_id: 'courier', amount: 1, reference: body.order });
+    await commons.call('cache', 'Get', { key: 'open' });
+    console.log('shipped', body.order) ; return {} }";
+
+async fn call(http: &Http, path: &str, body: Value) -> Result<Value> {
+    http.call(&format!("/v1/{path}"), &body).await?.done()
+}
+
+async fn balance(http: &Http, id: &str) -> Result<Value> {
+    Ok(call(http, "wallet/Balance", json!({ "id": id })).await?["balance"].take())
+}
+
+/// Signs in, and makes one write as each kind of caller, always under the same request id.
+async fn write_as_everybody(owner: &Http, page: &Http) -> Result<Vec<Value>> {
+    let signed_in =
+        call(page, "user/SignIn", json!({"email": "ann@example.com", "password": "a long password"})).await?;
+    let user = Http::new(page.at, Some(signed_in["access_token"].as_str().context("a token")?.into()));
+    let (buy, note, visitor) = (json!({"name": "buy"}), json!({"table": "notes", "record": {"n": 1}}), owner.visitor());
+    let calls = [
+        (owner, "/v1/function/Call", &buy),
+        (&user, "/v1/function/Call", &buy),
+        (&visitor, "/fn/buy", &buy),
+        (&user, "/v1/db/Create", &note),
+        (page, "/v1/db/Create", &note),
+    ];
+    let mut replies = vec![];
+    for (caller, path, body) in calls {
+        replies.push(caller.call_once(path, body, "order-1").await?.done()?);
+    }
+    Ok(replies)
+}
+
+#[tokio::test]
+async fn a_retry_returns_its_first_reply_for_a_day_and_an_event_pays_once() -> Result<()> {
+    let (setup, clock) = Clock::on(Setup::new(Verb::Start)?.arg("--groups").arg("2"), 0)?;
+    let mut node = setup.start().await?;
+    let owner = node.caller().new_account("shop").await?;
+    let request = json!({"account": "shop", "scopes": ["user", "function", "db"]});
+    let token = node.caller().call_once("/v1/account/CreatePublishableToken", &request, "token").await?;
+    assert_eq!(token.header("commons-idempotency-kept-seconds"), Some("600"));
+    let page = Http::new(node.http(), Some(token.done()?["secret"].as_str().context("a secret")?.into()));
+    call(&page, "user/SignUp", json!({"email": "ann@example.com", "password": "a long password"})).await?;
+    call(&owner, "db/SetRules", json!({"table": "notes", "create": "n == 1"})).await?;
+    call(&owner, "wallet/Credit", json!({"amount": 100, "reference": "seed"})).await?;
+    call(&owner, "wallet/Create", json!({"id": "courier"})).await?;
+    owner.deploy("buy", BUY, json!({"end_users": true})).await?;
+    owner.deploy("ship", SHIP, json!({"topic": "orders"})).await?;
+
+    // A fence stops a function that has not started, and an outcome lookup sees one that has.
+    assert_eq!(owner.get("/v1/_/outcome/late?fence=1&service=function").await?.done()?["state"], "not_seen");
+    let late = owner.call_once("/v1/function/Call", &json!({"name": "buy"}), "late").await?.json()?;
+    assert_eq!(late["reason"], "request_id_given_up", "{late}");
+    let first = write_as_everybody(&owner, &page).await?;
+    assert_eq!(owner.get("/v1/_/outcome/order-1").await?.done()?["state"], "done");
+
+    clock.set(DAY_MS - 20 * MINUTE_MS)?;
+    node.restart().await?;
+    assert_eq!(write_as_everybody(&owner, &page).await?, first);
+    assert_eq!(balance(&owner, "").await?, "97");
+    call(&owner, "event/Publish", json!({"topic": "orders", "message": {"order": "17"}})).await?;
+    wait::until("the courier's fee", SOON, || async { Ok((balance(&owner, "courier").await? == "1").then_some(())) })
+        .await?;
+
+    clock.set(3 * DAY_MS)?;
+    node.restart().await?;
+    call(&owner, "cache/Set", json!({"key": "open", "value": "yes"})).await?;
+    wait::until("the event's retry", SOON, || async {
+        Ok(owner.function("Logs", json!({"name": "ship"})).await?.text().contains("shipped 17").then_some(()))
+    })
+    .await?;
+    assert_eq!(balance(&owner, "courier").await?, "1");
+    let later = write_as_everybody(&owner, &page).await?;
+    assert!(later.iter().zip(&first).all(|(later, first)| later != first), "{later:?}");
+    assert_eq!(balance(&owner, "").await?, "93");
+    node.check_no_panic()
+}
