@@ -35,7 +35,7 @@ const COMMANDS: &[Command] = &[
     ("build", "Build the release binary and print its path", "", programs::build),
     ("dist", "Build a profile-guided binary and package it as a tarball and a .deb", "[--out DIR] [--revision N] [--no-pgo | --binary FILE]", dist::run),
     ("new", "Create a service from a template", "service NAME", new::run),
-    ("openapi", "Regenerate services/openapi.json, the client's examples and the table of services", "", programs::openapi),
+    ("openapi", "Regenerate services/openapi.json, the client's examples and the services' pages", "", programs::openapi),
     ("clients", "Generate the TypeScript and Python clients", "[--out DIR] [--wheel-out DIR]", clients::run),
     ("docs", "Generate the API reference as a static site and print its first page", "[DIR]", docs::run),
     ("tidy", "Check the project rules that the compiler does not", "", tidy::run),

@@ -47,7 +47,7 @@ pub fn schemathesis_command(args: &[String]) -> Result<Command> {
 pub fn openapi(_: &[String]) -> Result<()> {
     let args = ["test", "--quiet", "--workspace", "--lib", "--test", "catalogue", "derived"];
     run(cargo::with_rocksdb(Profile::Dev, &args)?.env("COMMONS_WRITE_DERIVED", "1").stdout(Stdio::null()))?;
-    eprintln!("services/openapi.json, the client's examples and the tables in docs/ are up to date; see `git diff`");
+    eprintln!("services/openapi.json, the client's examples and the services' pages are up to date; see `git diff`");
     Ok(())
 }
 

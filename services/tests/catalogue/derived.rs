@@ -7,15 +7,22 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::PathBuf;
 
-/// Path from the clone's root, and what it must hold.
-fn derived() -> Vec<(&'static str, String)> {
+/// Returns the path of each file from the repository's root, and the text that it must have.
+fn derived() -> Vec<(String, String)> {
     let document = openapi(&services::all(), env!("CARGO_PKG_VERSION"));
     let document = serde_json::to_string_pretty(&document).expect("a document is plain data");
-    vec![
-        ("services/openapi.json", document + "\n"),
-        ("client/tests/examples/calls.rs", calls()),
-        ("docs/services.md", services_page()),
-    ]
+    let described = describe(&services::all());
+    let mut files = vec![
+        ("services/openapi.json".into(), document + "\n"),
+        ("client/tests/examples/calls.rs".into(), calls(&described)),
+        ("docs/services.md".into(), services_page(&described)),
+    ];
+    for service in &described {
+        let path = format!("docs/services/{}.md", service.name);
+        let old = std::fs::read_to_string(root().join(&path)).unwrap_or_default();
+        files.push((path, super::pages::page(service, &old)));
+    }
+    files
 }
 
 /// Of this run: clones share a target folder, and may have been built elsewhere.
@@ -28,13 +35,13 @@ fn read(path: &str) -> String {
 }
 
 /// Returns the page as it is on disk, with a new table between its marker lines.
-fn services_page() -> String {
+fn services_page(described: &[Described]) -> String {
     const BEGIN: &str = "<!-- services:begin -->\n";
     const END: &str = "<!-- services:end -->\n";
     let page = read("docs/services.md");
     let (before, rest) = page.split_once(BEGIN).expect("docs/services.md has the line <!-- services:begin -->");
     let (_, after) = rest.split_once(END).expect("docs/services.md has the line <!-- services:end -->");
-    let rows: String = describe(&services::all()).iter().map(row).collect();
+    let rows: String = described.iter().map(row).collect();
     format!("{before}{BEGIN}| Service | Purpose | What it needs | Endpoints |\n|---|---|---|---|\n{rows}{END}{after}")
 }
 
@@ -43,10 +50,11 @@ fn row(Described { name, summary, endpoints, .. }: &Described) -> String {
         let note = if endpoint.not_yet.is_empty() { "" } else { " (not implemented)" };
         format!("{}{note}", endpoint.name)
     });
-    let has_page =
-        std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("../docs/services/{name}.md")).exists();
-    let title = if has_page { format!("[`{name}`](services/{name}.md)") } else { format!("`{name}`") };
-    format!("| {title} | {summary} | {} | {} |\n", needs(name), names.collect::<Vec<_>>().join(", "))
+    format!(
+        "| [`{name}`](services/{name}.md) | {summary} | {} | {} |\n",
+        needs(name),
+        names.collect::<Vec<_>>().join(", ")
+    )
 }
 
 /// Returns what a service needs besides a node. Its manifest says so in `[package.metadata.commons]`, as `needs = "…"`.
@@ -62,12 +70,12 @@ fn needs(service: &str) -> String {
 }
 
 /// Every example as Rust: compiled by the client's tests, and compared with what it must send.
-fn calls() -> String {
+fn calls(described: &[Described]) -> String {
     let mut out = String::from(
         "// Every example of the catalogue as the docs print it. Written by `cargo xtask openapi`.\n\
          // tidy: long because it is one list that nobody edits\n\nuse super::*;\n",
     );
-    for service in describe(&services::all()) {
+    for service in described {
         for endpoint in &service.endpoints {
             for (n, example) in endpoint.examples.iter().enumerate() {
                 let name = format!("{}_{}_{}", service.name, endpoint.name.to_lowercase(), n + 1);
@@ -97,9 +105,9 @@ fn files_are_as_the_catalogue_says() {
     let root = root();
     for (path, want) in derived() {
         if std::env::var_os("COMMONS_WRITE_DERIVED").is_some() {
-            std::fs::write(root.join(path), &want).unwrap_or_else(|why| panic!("{path}: {why}"));
+            std::fs::write(root.join(&path), &want).unwrap_or_else(|why| panic!("{path}: {why}"));
         }
-        let there = std::fs::read_to_string(root.join(path)).unwrap_or_default();
+        let there = std::fs::read_to_string(root.join(&path)).unwrap_or_default();
         let differs = there.lines().zip(want.lines()).position(|(there, want)| there != want);
         assert!(
             there == want,

@@ -8,6 +8,7 @@ mod derived;
 mod leniency;
 mod limits;
 mod original;
+mod pages;
 mod schema;
 mod secrets;
 
