@@ -25,6 +25,10 @@ pub fn add(own: Vec<Service>) -> Result<(), String> {
         }
         names.push(name);
     }
+    // The server compiles limits on first use. An invalid pattern in a program's own service must fail at the start.
+    for endpoint in own.iter().flat_map(Service::endpoints) {
+        endpoint.limits();
+    }
     OWN.set(own).map_err(|_| "this program's services were added twice".into())
 }
 

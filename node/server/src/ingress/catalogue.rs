@@ -1,4 +1,4 @@
-//! The catalogue: every endpoint that clients can call, indexed by name, with its schemas compiled once at start.
+//! The catalogue: every endpoint that clients can call, indexed by name, with its schemas compiled on first use.
 
 use super::Operation;
 use bytes::Bytes;
@@ -15,17 +15,17 @@ use wire::{Endpoint, Error, Format};
 /// One endpoint, ready to be called.
 pub struct ResolvedEndpoint {
     pub endpoint: Endpoint,
-    /// `wallet.credit`
+    /// The endpoint's id, such as `wallet.credit`.
     pub id: String,
     pub request: Coercer,
     pub response: Coercer,
-    /// [`Endpoint::schema_hash`]: binary bodies of these types are taken.
+    /// The [`Endpoint::schema_hash`]. A binary body is accepted only if it has the same hash.
     pub schema: u64,
 }
 
 /// The endpoints that can be called from outside: those of every service, of `_` and of `account`, except internal ones.
 pub struct Catalogue {
-    services: BTreeMap<&'static str, BTreeMap<&'static str, Arc<Operation>>>,
+    services: BTreeMap<&'static str, BTreeMap<&'static str, Entry>>,
     /// The endpoints that are open to end users, by service and public name.
     user_entries: BTreeMap<(&'static str, &'static str), Arc<UserEntry>>,
     definitions: Vec<Service>,
@@ -33,10 +33,21 @@ pub struct Catalogue {
     described: OnceLock<Vec<Described>>,
 }
 
+/// An operation that is compiled on first use. Compiling all of them would take most of a node's start.
+struct Entry {
+    released: Endpoint,
+    extensions: Vec<Endpoint>,
+    compiled: OnceLock<Arc<Operation>>,
+}
+
+impl Entry {
+    fn operation(&self) -> &Arc<Operation> {
+        self.compiled.get_or_init(|| Arc::new(Operation::new(&self.released, &self.extensions)))
+    }
+}
+
 impl ResolvedEndpoint {
     pub fn of(endpoint: Endpoint) -> ResolvedEndpoint {
-        // A pattern that is none shows now, not at the first call.
-        endpoint.limits();
         ResolvedEndpoint {
             id: endpoint.id(),
             request: Coercer::of(&(endpoint.request)()),
@@ -46,17 +57,17 @@ impl ResolvedEndpoint {
         }
     }
 
-    /// A caller's JSON as the service reads it.
+    /// Converts a caller's JSON into the binary request that the service reads.
     pub fn body(&self, mut json: Value) -> Result<Bytes, Error> {
         wire::exact::restrict(&mut json, &self.request, Format::V4);
         let strict = self.request.coerce(json, Origin::Json).map_err(|error| Error::from(error).at(&self.id))?;
         (self.endpoint.request_from_json)(strict).map(Bytes::from).map_err(|error| error.at(&self.id))
     }
 
-    /// A service's answer as callers read it.
+    /// Converts a service's binary reply into the JSON that callers receive.
     pub fn shown(&self, reply: &[u8]) -> Result<Value, Error> {
         let strict = (self.endpoint.response_to_json)(reply).map_err(|error| {
-            // The service ran; what it said is not what it declared.
+            // The service ran, but its reply does not match its declared type.
             let detail = format!("the reply cannot be read: {}", error.detail);
             reasons::PANICKED.refuse(detail).with_outcome(wire::Outcome::Ran).at(&self.id)
         })?;
@@ -66,17 +77,17 @@ impl ResolvedEndpoint {
 
 impl Catalogue {
     pub fn new(services: &[Service]) -> Catalogue {
-        let mut compiled: BTreeMap<_, _> =
-            services.iter().map(|service| (service.name(), compile(service.endpoints().cloned()))).collect();
-        compiled.insert(actors::system::SERVICE, compile(crate::system::endpoints()));
+        let mut by_name: BTreeMap<_, _> =
+            services.iter().map(|service| (service.name(), entries(service.endpoints().cloned()))).collect();
+        by_name.insert(actors::system::SERVICE, entries(crate::system::endpoints()));
         let registry = [crate::accounts::api::endpoints(), service_support_data::store::endpoints()].concat();
-        compiled.insert(crate::accounts::SERVICE, compile(registry));
+        by_name.insert(crate::accounts::SERVICE, entries(registry));
         let user_entries = services
             .iter()
             .flat_map(|service| service.endpoints().filter_map(|endpoint| service.user_entry(endpoint.name)))
             .map(|entry| ((entry.public.service, entry.public.public_name()), Arc::new(entry.clone())))
             .collect();
-        Catalogue { services: compiled, user_entries, definitions: services.to_vec(), described: OnceLock::new() }
+        Catalogue { services: by_name, user_entries, definitions: services.to_vec(), described: OnceLock::new() }
     }
 
     /// Returns how an endpoint is open to end users, or `None` if it is closed.
@@ -86,17 +97,18 @@ impl Catalogue {
 
     /// Finds an endpoint by the names under which it is declared. Extensions are not found.
     pub fn exact(&self, service: &str, endpoint: &str) -> Option<&Arc<ResolvedEndpoint>> {
-        Some(self.services.get(service)?.get(endpoint)?.released())
+        Some(self.services.get(service)?.get(endpoint)?.operation().released())
     }
 
     /// Returns the operation of an endpoint that was found in this catalogue.
     pub(crate) fn operation(&self, resolved: &ResolvedEndpoint) -> &Arc<Operation> {
-        &self.services[resolved.endpoint.service][resolved.endpoint.public_name()]
+        self.services[resolved.endpoint.service][resolved.endpoint.public_name()].operation()
     }
 
     /// Like [`Catalogue::find`], but also finds extensions, which Rust callers name by their request type.
     pub(crate) fn find_any_version(&self, service: &str, endpoint: &str) -> Result<&Arc<ResolvedEndpoint>, Error> {
-        let extension = || self.services.get(service)?.values().find_map(|operation| operation.extension(endpoint));
+        let has_it = |entry: &&Entry| entry.extensions.iter().any(|extension| extension.name == endpoint);
+        let extension = || self.services.get(service)?.values().find(has_it)?.operation().extension(endpoint);
         self.exact(service, endpoint).or_else(extension).map_or_else(|| self.find(service, endpoint), Ok)
     }
 
@@ -110,17 +122,17 @@ impl Catalogue {
             let detail = format!("No such API: there is no service {service:?}{hint}");
             return Err(reasons::NO_SUCH_SERVICE.refuse(detail).at("v1"));
         };
-        // The first letter may be small, the rest is exact.
+        // The first letter may be lowercase. The rest must match exactly.
         let mut letters = endpoint.chars();
-        let raised: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
-        endpoints.get(raised.as_str()).map(|operation| operation.released()).ok_or_else(|| {
+        let capitalized: String = letters.next().into_iter().flat_map(char::to_uppercase).chain(letters).collect();
+        endpoints.get(capitalized.as_str()).map(|entry| entry.operation().released()).ok_or_else(|| {
             let hint = did_you_mean(endpoint, endpoints.keys().copied());
             let detail = format!("No such API: {service} has no endpoint {endpoint:?}{hint}");
             reasons::NO_SUCH_ENDPOINT.refuse(detail).at("v1")
         })
     }
 
-    /// Of all services, the node's own too.
+    /// Returns the names of all services, including the node's built-in ones.
     pub fn names(&self) -> impl Iterator<Item = &str> {
         self.services.keys().copied()
     }
@@ -132,15 +144,19 @@ impl Catalogue {
 }
 
 /// Groups the public endpoints of one service into operations.
-fn compile(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, Arc<Operation>> {
+fn entries(table: impl IntoIterator<Item = Endpoint>) -> BTreeMap<&'static str, Entry> {
     let table: Vec<Endpoint> = table.into_iter().filter(|endpoint| !endpoint.internal).collect();
     let released = table.iter().filter(|endpoint| endpoint.extends.is_none());
-    released.map(|endpoint| (endpoint.name, Arc::new(Operation::new(endpoint, &table)))).collect()
+    let entry = |released: &Endpoint| {
+        let extensions = table.iter().filter(|other| other.extends == Some(released.name)).cloned().collect();
+        (released.name, Entry { released: released.clone(), extensions, compiled: OnceLock::new() })
+    };
+    released.map(entry).collect()
 }
 
 /// Returns `; did you mean "wallet"?`, or nothing when no name is near.
 pub fn did_you_mean<'a>(given: &str, names: impl Iterator<Item = &'a str>) -> String {
-    // A name from outside may be as long as a request: distance is quadratic.
+    // A caller's name may be as long as a whole request, and computing the edit distance takes quadratic time.
     if given.chars().count() > 64 {
         return String::new();
     }
